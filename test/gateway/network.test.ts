@@ -135,6 +135,20 @@ ${READ}; print(select.select([], [s], [], 0)[1])`
     expect((await warned)[0].message).toContain('no decision within 1 ms')
   })
 
+  it('reports an exception of connect that comes after the timeout', async () => {
+    const late: ((error: Error) => void)[] = []
+    const messages: string[] = []
+    await using slow = await startNetwork({
+      connect: () => new Promise((_, reject) => late.push(reject)),
+      onError: ({ message }) => messages.push(message),
+      limits: { decideMs: 1 },
+    })
+    expect((await slow.run('curl', ['-q', SERVER.v4], { env })).status).toBe(REFUSED)
+    late[0]!(new Error('too late'))
+    await new Promise(resolve => setImmediate(resolve))
+    expect(messages).toEqual([expect.stringContaining('no decision'), 'too late'])
+  })
+
   it('reports a passed name that has no address', async () => {
     connect = () => 'pass'
     expect((await curl('-4', 'gone.example')).status).toBe(REFUSED)

@@ -6,6 +6,7 @@ import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { NodeWatch } from '../../node/watch/node-watch.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { earlierMark } from '../../stack/base/mark.ts'
+import { callGuarded } from '../../stack/base/rethrow.ts'
 import { PlumbingTurns } from '../base/plumbing-turns.ts'
 import { optionTexts } from '../file/events/events.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
@@ -199,7 +200,7 @@ export class LabWatch {
     const { waiting } = this
     if (waiting.length === 0) return
     this.waiting = []
-    for (const sink of this.sinks) sink(waiting)
+    for (const sink of this.sinks) callGuarded(() => sink(waiting))
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { callGuarded } from '../../stack/base/rethrow.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { type JournalSummary, readJournal, summarize } from '../state/journal.ts'
@@ -67,7 +68,8 @@ export async function pruneLabs(options: PruneOptions): Promise<PrunedLab[]> {
     let removal: Removal | null = null
     let error = ''
     try {
-      if (!spare) removal = await removeLab(directory, options.shim, options.say)
+      if (!spare)
+        removal = await removeLab(directory, options.shim, text => callGuarded(() => options.say?.(text)))
     } catch (cause) {
       error = (cause as Error).message
     }

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../../stack/base/errors.ts'
+import { callGuarded } from '../../stack/base/rethrow.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { stepThrough } from '../base/long-work.ts'
@@ -72,8 +73,10 @@ export async function bringUp(asked: Topology, options: UpOptions): Promise<'up'
     journal.write({ kind: 'up' })
     return 'up'
   } catch (error) {
-    options.say?.('rolling back')
-    await removeLab(directory, options.shim, options.say)
+    // `say` may be the cause of the failure, and must not prevent the rollback too.
+    const say = (text: string): void => callGuarded(() => options.say?.(text))
+    say('rolling back')
+    await removeLab(directory, options.shim, say)
     throw error
   } finally {
     journal.close()

@@ -2,8 +2,10 @@
  * A disk in virtual time that guarantees only what `machine/disk.ts` promises: a power loss may discard any part of
  * unsynced data. Simulations can inject faults.
  */
+
 import { StackError } from '../../stack/base/errors.ts'
 import type { Random } from '../../stack/base/prng.ts'
+import { rethrow } from '../../stack/base/rethrow.ts'
 import { after, type Instant, microseconds } from '../../stack/base/time.ts'
 import type { Disk, DiskFile, DiskLock, OpenMode } from '../../stack/machine/disk.ts'
 import { type Inode, Platter, type SyncRequest } from './platter.ts'
@@ -135,7 +137,7 @@ class ProgramDisk implements Disk {
     const { settings } = this.disk
     return new Promise((resolve, reject) => {
       if (this.isGone) return
-      const fault = settings.fault?.(operation, path) ?? null
+      const fault = faultOf(settings, operation, path)
       this.disk.operations++
       if (fault !== null) this.disk.faults++
       const isSync = operation === 'sync' || operation === 'sync-folder'
@@ -286,5 +288,15 @@ class VirtualFile implements DiskFile {
 
   close(): Promise<void> {
     return Promise.resolve()
+  }
+}
+
+/** A rejected operation would pass for a broken disk, so an exception from `fault` is an uncaught one. */
+function faultOf(settings: DiskSettings, operation: DiskOperation, path: string): DiskFault | null {
+  try {
+    return settings.fault?.(operation, path) ?? null
+  } catch (error) {
+    rethrow(error)
+    return null
   }
 }

@@ -2,6 +2,7 @@
  * A hash over all events and their times, to check that two runs are the same; module "trace" adds every packet that
  * passes.
  */
+import { rethrow } from '../../stack/base/rethrow.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
@@ -63,7 +64,11 @@ export class Trace {
     if (this.listener === null) return
     const packet = new Uint8Array(messageBytes(mp))
     readMessage(mp, 0, packet, 0, packet.length, 'kernel')
-    this.listener(runtime.clock.now(), isRead, packet)
+    try {
+      this.listener(runtime.clock.now(), isRead, packet)
+    } catch (error) {
+      rethrow(error)
+    }
   }
 
   /** The hash, as eight hexadecimal digits. */

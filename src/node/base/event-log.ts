@@ -1,4 +1,5 @@
 /** The most recent events of a node, for `GET /events` and for clients that follow them. */
+import { callGuarded } from '../../stack/base/rethrow.ts'
 import type { StackEvent } from '../../stack/streams/runtime.ts'
 
 const EVENTS_MAX = 512
@@ -32,11 +33,11 @@ export class EventLog {
     const event = { number: this.next++, time: new Date(this.wallMs()).toISOString(), level, name, text }
     this.ring.push(event)
     if (this.ring.length > EVENTS_MAX) this.ring.shift()
-    for (const listener of this.listeners) listener(event)
+    for (const listener of this.listeners) callGuarded(() => listener(event))
   }
 
   /**
-   * Calls `listener` for each new event.
+   * Calls `listener` for each new event. An exception from it is an uncaught exception.
    * @returns a function that unsubscribes
    */
   listen(listener: (event: NodeEvent) => void): () => void {

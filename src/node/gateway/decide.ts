@@ -11,7 +11,15 @@ import { Fallbacks } from './fallbacks.ts'
 import type { Mocks } from './mocks/mocks.ts'
 import type { GatewayNames } from './names/names.ts'
 import { HOST_NAME } from './rules/rules.ts'
-import type { FlowModule, FlowVerdict, GatewayContext, GatewayFlow, GatewayPart, NamedFlow } from './types.ts'
+import type {
+  ConnectAnswer,
+  FlowModule,
+  FlowVerdict,
+  GatewayContext,
+  GatewayFlow,
+  GatewayPart,
+  NamedFlow,
+} from './types.ts'
 
 const REFUSE: FlowVerdict = { action: 'refuse' }
 /** A refusal by the rules. They report it themselves, and may allow the other family. */
@@ -126,7 +134,16 @@ export class FlowDecider implements GatewayPart {
   }
 
   private attempt(flow: NamedFlow): Promise<FlowVerdict> {
-    const verdict = this.inTime(flow, this.ask(flow))
+    // A copy, so that the function cannot change a destination that the rules have allowed.
+    const answer = (async () => this.context.options.connect!({ ...flow }))()
+    const verdict = this.inTime(
+      flow,
+      answer.then(given => this.follow(flow, given)),
+    )
+    // `inTime` no longer reports errors once it has refused the flow, after a timeout or at the close.
+    let isDecided = false
+    answer.catch(error => isDecided && this.report(error, flow))
+    void verdict.then(() => (isDecided = true))
     this.fallbacks.add(
       flow,
       verdict.then(final => (isFailure(final) ? final : null)),
@@ -186,9 +203,7 @@ export class FlowDecider implements GatewayPart {
     })
   }
 
-  private async ask(flow: NamedFlow): Promise<FlowVerdict> {
-    // A copy, so that the function cannot change a destination that the rules have allowed.
-    const answer = await this.context.options.connect!({ ...flow })
+  private async follow(flow: NamedFlow, answer: ConnectAnswer): Promise<FlowVerdict> {
     if (answer === 'refuse' || answer === 'drop') {
       if (flow.name === HOST_NAME) this.reportHostPort(flow.port, answer)
       return { action: answer }

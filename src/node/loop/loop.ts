@@ -212,6 +212,10 @@ export class NodeLoop {
         // Step 6: poll...
         more ||= !servesSockets && busyPoll.poll()
       } while (more && recent[0]! < end)
+    } catch (error) {
+      // A timer has thrown. If the process survives that, the remaining work and the next deadline need a turn.
+      this.schedule()
+      throw error
     } finally {
       if (this.state === 'running') this.state = 'asleep'
     }

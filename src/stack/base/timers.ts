@@ -99,7 +99,13 @@ export class Timers {
       const timer = this.heap[0]!
       if (timer.at > now || timer.sequence > before) return
       this.cancel(timer)
-      timer.callback(now)
+      try {
+        timer.callback(now)
+      } catch (error) {
+        // The exception interrupts the host's loop, which must come back for the other timers.
+        this.wake()
+        throw error
+      }
     }
   }
 

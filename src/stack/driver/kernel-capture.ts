@@ -102,6 +102,7 @@ export function startKernelCapture(options: KernelCaptureOptions): KernelCapture
       sink.close?.()
       settle(totals)
     } catch (error) {
+      totals.failure ??= (error as Error).message
       fail(error)
     }
     return totals

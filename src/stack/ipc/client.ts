@@ -1,6 +1,8 @@
 /** Attaching to a node: `putnext/ipc`. */
+
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../base/errors.ts'
+import { callGuarded } from '../base/rethrow.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
 import { mapSharedMemory } from '../host/shared-memory.ts'
 import { loadShim, type Shim } from '../host/shim.ts'
@@ -64,7 +66,7 @@ class Client implements IpcClient, Leaver {
     channel.ref(false)
     port.onDown = error => {
       detached(this)
-      this.onDown?.(error)
+      callGuarded(() => this.onDown?.(error))
     }
     attached(this)
   }

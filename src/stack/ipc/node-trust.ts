@@ -2,7 +2,9 @@
  * Lets an attached command call services with its node's `trust`. The node pushes `tls` on its end of each connection,
  * so the key never leaves it. Only the node's user can attach, and could read the key anyway.
  */
+
 import { StackError } from '../base/errors.ts'
+import { callGuarded } from '../base/rethrow.ts'
 import type { TcpConnection } from '../socket/tcp/connection.ts'
 import { sealCall, setPlainPeers } from '../socket/trusted.ts'
 import type { Runtime } from '../streams/runtime.ts'
@@ -60,10 +62,10 @@ function sealInNode(stream: Stream, options: SealOptions): Seal {
       const { freshMs = FRESH_MS_MAX, ...handshake } = answer as Handshake
       staleMs = wallMs() + freshMs
       Object.assign(seal, handshake, { isSealed: true })
-      if (!stream.isClosed) seal.onSealed?.(null)
+      if (!stream.isClosed) callGuarded(() => seal.onSealed?.(null))
     },
     error => {
-      seal.onSealed?.(error)
+      callGuarded(() => seal.onSealed?.(error))
       if (!stream.isClosed) (stream.driverState as ConnectionEnd).abort()
     },
   )

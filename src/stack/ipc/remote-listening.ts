@@ -109,6 +109,10 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
     this.arrivals.reportAgain()
   }
 
+  notifyOfNext(): void {
+    this.arrivals.notifyOfNext()
+  }
+
   get hasNext(): boolean {
     return this.arrivals.hasNext
   }

@@ -108,6 +108,10 @@ export class KernelListening implements ListeningEnd {
     this.arrivals.reportAgain()
   }
 
+  notifyOfNext(): void {
+    this.arrivals.notifyOfNext()
+  }
+
   get hasNext(): boolean {
     const { arrivals, sockets } = this
     for (let { first } = arrivals; first?.destroyed === true; { first } = arrivals)

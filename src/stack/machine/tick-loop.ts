@@ -72,10 +72,11 @@ export class TickLoop {
       for (let i = 0; i < TURNS_MAX && scheduler.programEvents === 0; i++) if (!runtime.turn()) break
       this.turned()
     } finally {
+      // Also after a timer has thrown, in case the process survives that.
       this.running = false
+      if (!scheduler.idle) this.wake()
+      this.deadline.set()
     }
-    if (!scheduler.idle) this.wake()
-    this.deadline.set()
   }
 
   /** Hook called after the run queue has run. */

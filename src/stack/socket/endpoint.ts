@@ -184,7 +184,8 @@ export class UdpEndpoint {
 
   /**
    * Called for every datagram, with the control block (`transport/unitdata.ts`) followed by the data. The program then
-   * owns the message: free it, keep it, or send it.
+   * owns the message: free it, keep it, or send it. An exception from the callback is an uncaught exception, unless
+   * `stream.onUncaught` is set.
    */
   set onMessage(receiver: ((mp: Mblk) => void) | null) {
     this.receiver = receiver
@@ -201,8 +202,9 @@ export class UdpEndpoint {
     let left = TURN_MESSAGES
     try {
       for (; left > 0 && this.receiver !== null && !stream.isClosed; left--) {
-        const mp = stream.getmsg()
-        if (mp === null) return
+        // `getmsg` would throw the error of a stream that has failed meanwhile, which is for `onDown` to report.
+        if (stream.top.first === null) return
+        const mp = stream.getmsg()!
         if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.reportError(mp)
         else this.receiver(mp)
       }
@@ -277,7 +279,7 @@ export class UdpEndpoint {
   /**
    * Sends the caller's memory without copying it.
    * @param bytes - must not change until `onReleased` is called
-   * @param onReleased - called once, when the stack is done with the bytes, unless the result is false. Must not throw
+   * @param onReleased - called once, when the stack is done with the bytes, unless the result is false
    * @returns false if there is no room
    * @throws StackError as {@link sendTo}; `onReleased` has been called then
    */

@@ -55,6 +55,10 @@ export class ModuleKeeper implements BlockKeeper {
     this.arena = queue.stream.runtime.arena
   }
 
+  get isClosed(): boolean {
+    return this.queue.removed && !this.hasFailed
+  }
+
   get holderName(): string {
     return `${this.queue.stream.name}/${this.name}`
   }

@@ -8,6 +8,7 @@ import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
 import type { Mark } from '../base/mark.ts'
 import type { Random } from '../base/prng.ts'
+import { callGuarded } from '../base/rethrow.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
@@ -289,6 +290,6 @@ export class Runtime {
       throw new TypeError(
         `runtime.event needs a level (${EVENT_LEVELS.join(', ')}), a name and a text, as in runtime.event('warn', 'mine.full', 'no room')`,
       )
-    this.onEvent({ at: this.clock.now(), level, name, text })
+    callGuarded(() => this.onEvent({ at: this.clock.now(), level, name, text }))
   }
 }

@@ -2,7 +2,9 @@
  * The stream head: the queue pair at the top, where a program reads and writes. Its procedures and its state are
  * here; {@link Stream} offers the calls.
  */
+
 import { StackError } from '../base/errors.ts'
+import { callGuarded, rethrow } from '../base/rethrow.ts'
 import { builtIn } from './built-in.ts'
 import { readError } from './condition.ts'
 import { headFlush } from './flush.ts'
@@ -21,7 +23,7 @@ import {
   M_SETOPTS,
 } from './mblk/types.ts'
 import type { ModuleInfo } from './module.ts'
-import { FLUSHALL, flushq, putq, type Queue } from './queue.ts'
+import { FLUSHALL, flushq, putq, type Queue, qenable } from './queue.ts'
 
 /** Maximum pending ioctl requests per stream. */
 export const IOCTLS_MAX = 64
@@ -45,7 +47,7 @@ export interface Program {
    * @param mp - consumed: an M_CTL that reached the head
    */
   control(mp: Mblk): void
-  /** Called when one of the other callbacks threw. */
+  /** Called when one of the other callbacks threw. An exception from this one is an uncaught exception. */
   uncaught(error: unknown): void
 }
 
@@ -55,6 +57,7 @@ export class Callbacks implements Program {
   onWritable: (() => void) | null = null
   onDown: (() => void) | null = null
   onControl: ((mp: Mblk) => void) | null = null
+  /** Receives exceptions from the other callbacks. If null, they are uncaught exceptions. */
   onUncaught: ((error: unknown) => void) | null = null
 
   readable(): void {
@@ -75,7 +78,8 @@ export class Callbacks implements Program {
   }
 
   uncaught(error: unknown): void {
-    this.onUncaught?.(error)
+    if (this.onUncaught === null) rethrow(error)
+    else this.onUncaught(error)
   }
 }
 
@@ -178,24 +182,33 @@ function settleIoctl(head: Head, mp: Mblk): void {
 }
 
 function readService(q: Queue<Head>): void {
-  if (q.first !== null) notifyProgram(q.state.program, READABLE)
+  const { first, count } = q
+  if (first === null) return
+  const { program } = q.state
+  try {
+    program.readable()
+  } catch (error) {
+    // The program has not chosen to pause, so it is called again. If it has read nothing, that waits for the next
+    // message, or it might throw forever.
+    q.wantsReader = true
+    if (q.first !== first || q.count !== count) qenable(q)
+    reportException(program, error)
+  }
 }
 
 function writeService(q: Queue<Head>): void {
   notifyProgram(q.state.program, WRITABLE)
 }
 
-const READABLE = 0
-const WRITABLE = 1
-const DOWN = 2
+const WRITABLE = 0
+const DOWN = 1
 
 function notifyProgram(program: Program, what: number): void {
   try {
-    if (what === READABLE) program.readable()
-    else if (what === WRITABLE) program.writable()
+    if (what === WRITABLE) program.writable()
     else program.down()
   } catch (error) {
-    program.uncaught(error)
+    reportException(program, error)
   }
 }
 
@@ -203,6 +216,10 @@ function deliverControl(program: Program, mp: Mblk): void {
   try {
     program.control(toProgram(mp))
   } catch (error) {
-    program.uncaught(error)
+    reportException(program, error)
   }
+}
+
+function reportException(program: Program, error: unknown): void {
+  callGuarded(() => program.uncaught(error))
 }

@@ -6,7 +6,9 @@
  * {@link Stream.bottom} never rests, so modules, multiplexors and programs see none of this.
  * @see streamio(7I), open(9E), getmsg(2), putmsg(2)
  */
+
 import { StackError } from '../base/errors.ts'
+import { callGuarded } from '../base/rethrow.ts'
 import { isBuiltIn } from './built-in.ts'
 import { checkSent, handOn } from './checked/sent.ts'
 import { checkPolicyOf, mustBePolicy } from './declaration.ts'
@@ -241,7 +243,10 @@ export class Stream {
     this.callbacks.onControl = callback
   }
 
-  /** Receives exceptions from the program's callbacks, which are not faults of the stream. */
+  /**
+   * Receives exceptions from the program's callbacks, which are not faults of the stream. Without it, they are uncaught
+   * exceptions.
+   */
   set onUncaught(callback: (error: unknown) => void) {
     this.callbacks.onUncaught = callback
   }
@@ -323,7 +328,7 @@ export class Stream {
     let answer: IoctlAnswer | null = null
     let isLate = false
     const take = (given: IoctlAnswer): void => {
-      if (isLate) onLate?.(given)
+      if (isLate) callGuarded(() => onLate?.(given))
       else answer = given
     }
     this.request(

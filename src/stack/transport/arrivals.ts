@@ -59,6 +59,11 @@ export class Arrivals<T> {
     this.notify(CONN_IND)
   }
 
+  /** Announces the waiting connections again when the next one arrives. */
+  notifyOfNext(): void {
+    this.reported = false
+  }
+
   /** Reports that the listener is open. */
   opened(): void {
     this.notify(CONN_CON)

@@ -72,4 +72,6 @@ export interface ListeningEnd {
   change(settings: Partial<ConnectionSettings>): void
   /** Announces the waiting connections again, for a program that missed the first announcement. */
   notifyAgain(): void
+  /** Announces the waiting connections again when the next one arrives. */
+  notifyOfNext?(): void
 }

@@ -1,4 +1,5 @@
 /** Records a history of client operations. */
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import type { HistoryEvent } from './history.ts'
 
 /** An operation that a client is about to perform. */
@@ -76,6 +77,6 @@ export class RecordedClient {
 
   private add(event: Omit<HistoryEvent, 'time'>): void {
     this.recorder.add(event)
-    this.onEvent?.(this.recorder.events.at(-1)!)
+    callGuarded(() => this.onEvent?.(this.recorder.events.at(-1)!))
   }
 }

@@ -3,6 +3,7 @@
  * answered when it completes, possibly after later commands.
  */
 
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { parseJson } from '../../../stack/base/text/json.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
 import { controlTable, type KnownControls } from '../../../stack/transport/congestion/controls.ts'
@@ -48,7 +49,7 @@ export class Session {
   /** @param write - receives each output line, without its line ending */
   constructor(commands: Readonly<Record<string, Command>>, write: (line: string) => void) {
     this.commands = commands
-    this.write = write
+    this.write = line => callGuarded(() => write(line))
   }
 
   /** Whether the stack has started, after which its options are fixed. */

@@ -1,5 +1,7 @@
 /** Sends test datagrams over a node's own UDP. Each has its own header, followed by a shared payload. */
+
 import { formatAddress, type IpAddress } from '../../../stack/base/address/address.ts'
+import type { StackError } from '../../../stack/base/errors.ts'
 import {
   type Destination,
   destination,
@@ -9,6 +11,7 @@ import {
   UdpEndpoint,
   type UdpError,
 } from '../../../stack/socket/endpoint.ts'
+import { dropAnswersAfterHangup } from '../../../stack/socket/hangup.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { copyBytes } from '../../../stack/streams/mblk/copy.ts'
@@ -78,7 +81,13 @@ class UdpFlow implements DatagramFlow {
     copyBytes(arena, 'edge', data.dblk.bytes, data.wptr, head, 0, own)
     data.wptr += own
     if (size > own) data.cont = this.block.share(size - own)
-    if ((size === own || data.cont !== null) && this.endpoint.sendTo(data, this.to, this.options)) return true
+    try {
+      if ((size === own || data.cont !== null) && this.endpoint.sendTo(data, this.to, this.options))
+        return true
+    } catch (error) {
+      if ((error as StackError).code === 'ERR_NO_BUFFERS') return false
+      throw error
+    }
     freemsg(data)
     return false
   }
@@ -110,6 +119,7 @@ export function openUdpFlow(
   )
   const flow = new UdpFlow(endpoint, block, { address, port }, null, () => endpoint.close())
   const head = new Uint8Array(DATAGRAM_HEADER_BYTES)
+  dropAnswersAfterHangup(endpoint)
   endpoint.onMessage = mp => eachDatagram(mp, head, (bytes, size) => flow.onDatagram?.(bytes, size))
   endpoint.onWritable = () => flow.onWritable?.()
   endpoint.onError = error => {
@@ -144,6 +154,7 @@ export function listenForUdpFlows(
     flows.delete(name)
     return null
   }
+  dropAnswersAfterHangup(endpoint)
   endpoint.onMessage = mp => {
     if (listener.onDatagram !== undefined) return eachDatagram(mp, head, listener.onDatagram)
     const flow = flowOf(mp)

@@ -9,6 +9,7 @@
 
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
+import { dropAnswersAfterHangup } from '../../../stack/socket/hangup.ts'
 import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
@@ -88,6 +89,7 @@ export class SmallServices {
     if (port === null) return null
     // Only echo can answer all datagrams of a super-datagram at once.
     const endpoint = UdpEndpoint.open(this.runtime, { bind: { port }, superDatagrams: name === 'echo' }, name)
+    dropAnswersAfterHangup(endpoint)
     endpoint.onMessage = onMessage
     this.endpoints.push(endpoint)
     return endpoint

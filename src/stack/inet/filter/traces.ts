@@ -1,5 +1,7 @@
 /** Reports to its readers which rules took a packet. */
+
 import { StackError } from '../../base/errors.ts'
+import { callGuarded } from '../../base/rethrow.ts'
 import { FilterProgram, type FilterStep } from './compile.ts'
 import type { Evaluation } from './evaluate.ts'
 import { fieldsText } from './packet-fields.ts'
@@ -71,13 +73,14 @@ export class FilterTraces {
         handle: rule?.rule.handle ?? null,
         rule: rule === null ? `policy ${chain.policy}` : ruleText(rule.rule),
       }))
-      trace.report({
+      const line = {
         packet: fieldsText(evaluation.fields),
         verdict: VERDICTS[verdict]!,
         rules,
         isTableFull,
         skipped: trace.skipped,
-      })
+      }
+      callGuarded(() => trace.report(line))
       trace.skipped = 0
     }
   }

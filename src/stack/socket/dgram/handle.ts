@@ -6,7 +6,6 @@
 
 import { type BlockList, isIP } from 'node:net'
 import { StackError } from '../../base/errors.ts'
-import { rethrow } from '../../base/rethrow.ts'
 import { Stream } from '../../streams/stream.ts'
 import type { EndpointNames } from '../../transport/datagram-end.ts'
 import { checkDatagramPort } from '../../transport/gate.ts'
@@ -117,7 +116,6 @@ export class UdpHandle extends ClosedHandle {
       mustWait: () => isCallbackDue() && this.keepalive !== null && this.program === undefined,
       onRefused: refusal => this.sender.verdicts?.refused(refusal),
     })
-    this.stream.onUncaught = rethrow
     this.stream.onDown = () => owner.onDown(this.stream.poll().error)
     this.program = host.program
     this.program?.handles.add(this)

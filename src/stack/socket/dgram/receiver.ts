@@ -49,8 +49,9 @@ export class DgramReceiver {
     if (this.to.mustWait?.() === true) return this.wait()
     try {
       for (let left = TURN_MESSAGES; left > 0 && !stream.isClosed; left--) {
-        const mp = stream.getmsg()
-        if (mp === null) return
+        // `getmsg` would throw the error of a stream that has failed meanwhile, which is for `onDown` to report.
+        if (stream.top.first === null) return
+        const mp = stream.getmsg()!
         if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.receiveError(mp)
         else this.receiveData(mp)
       }

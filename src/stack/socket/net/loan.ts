@@ -2,7 +2,9 @@
  * Memory that a program has lent with `writeOwned`. It waits in the socket's write queue like any chunk, so that order,
  * `cork`, `end` and errors work as for `write`. Only the outbox treats it differently.
  */
+
 import type { Writable } from 'node:stream'
+import { callGuarded } from '../../base/rethrow.ts'
 import { closedError } from './errors.ts'
 
 export interface Loan {
@@ -28,7 +30,7 @@ export function writeLoan(
   const release = (): void => {
     if (isReleased) return
     isReleased = true
-    onReleased(bytes)
+    callGuarded(() => onReleased(bytes))
   }
   const loan: Loan = { isSent: false, release }
   if (chunk.length > 0) loans.set(chunk, loan)

@@ -322,7 +322,7 @@ export class Socket extends NodeSocket {
   /**
    * Sends the caller's memory without copying, after the data already written.
    * @param bytes - must not change until `onReleased` is called
-   * @param onReleased - called when the peer has the bytes. Must not throw
+   * @param onReleased - called when the peer has the bytes
    * @returns false if there is no room. Unlike `write`, it has then sent nothing: wait for `drain` and try again, or
    * use {@link writeOwned}
    * @throws as {@link putmsg}
@@ -336,7 +336,7 @@ export class Socket extends NodeSocket {
    * Sends the caller's memory without copying, and waits for room if there is none. The data is queued in order with
    * `write` and `end`. Await each call, or the queue grows without limit.
    * @param bytes - must not change until `onReleased` is called, which is usually after the Promise has resolved
-   * @param onReleased - called once, also after a failure. Must not throw
+   * @param onReleased - called once, also after a failure
    * @returns resolves when the connection has accepted the bytes; rejects if the socket fails or closes before that
    * @throws TypeError `ERR_INVALID_ARG_TYPE`
    */

@@ -248,7 +248,7 @@ export class TcpConnection implements Program {
    * Sends the caller's memory without copying it.
    * @param bytes - must not change until `onReleased` is called
    * @param onReleased - called once, unless the result is false: when the peer has acknowledged the bytes, a short
-   * write was copied, or the connection has ended. Must not throw
+   * write was copied, or the connection has ended
    * @returns false if there is no room: wait for {@link onWritable}
    * @throws StackError as {@link putmsg}; `onReleased` has been called then. TypeError `ERR_INVALID_ARG_TYPE`,
    * immediately

@@ -38,6 +38,8 @@ export class TcpListener {
   /** On a node with several processors: frees the port for the others. */
   private unclaim: (() => void) | null = null
   private waitingCallback: (() => void) | null = null
+  /** Number of calls of {@link accept}. */
+  private accepts = 0
   /** Called once when an asynchronous listen completes (see {@link isOpen}), with `error` if it failed. */
   onOpen: ((error: StackError | null) => void) | null = null
   /** Called once if the listener stops without having been closed, because the stack is gone. */
@@ -49,7 +51,6 @@ export class TcpListener {
     this.acceptOptions = { options: { accept: this.listening } }
     stream.onReadable = () => this.reportPrimitives()
     stream.onDown = () => this.goesDown()
-    stream.onUncaught = rethrow
     stream.hold()
   }
 
@@ -65,7 +66,7 @@ export class TcpListener {
     listener.sealed =
       gate?.backlogFor(service ?? undefined, gatedPort(options.port, options.transport), {
         accept: () => listener.acceptStream(),
-        onReady: () => listener.reportSealed(),
+        onReady: () => listener.reportWaiting(),
       }) ?? null
     if (listener.sealed !== null) sealedListeners.set(listener.stream, listener.sealed.services)
     return listener
@@ -119,11 +120,17 @@ export class TcpListener {
     this.sealed?.notifyAgain()
   }
 
-  private reportSealed(): void {
+  private reportWaiting(): void {
+    const { accepts } = this
     try {
       this.waitingCallback?.()
     } catch (error) {
       rethrow(error)
+      if (this.stream.isClosed) return
+      // The program has not accepted until null, so it is called again. If it has accepted nothing, that waits for the
+      // next connection, or it might throw forever.
+      if (this.accepts === accepts) this.listening.notifyOfNext?.()
+      else (this.sealed ?? this.listening).notifyAgain()
     }
   }
 
@@ -132,7 +139,7 @@ export class TcpListener {
       const primitive = primitiveOf(mp)
       freemsg(mp)
       if (primitive === CONN_IND && this.sealed !== null) this.sealed.fill()
-      else if (primitive === CONN_IND) this.waitingCallback?.()
+      else if (primitive === CONN_IND) this.reportWaiting()
       else if (primitive === CONN_CON) this.onOpen?.(null)
       else if (primitive === DISCON_IND) this.reportEnd()
       if (this.stream.isClosed) return
@@ -158,6 +165,7 @@ export class TcpListener {
    * @throws StackError if an autopushed module refuses the connection, which is then closed
    */
   accept(): TcpConnection | null {
+    this.accepts++
     if (this.sealed === null) {
       const stream = this.acceptStream()
       return stream === null ? null : TcpConnection.accepted(stream, null)

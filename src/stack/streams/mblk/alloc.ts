@@ -27,7 +27,8 @@ export function allocHeader(arena: Arena): UniqueMblk | null {
 /**
  * Wraps the caller's memory in a message, without copying.
  * @param bytes - the caller's memory; must not change until `freeRoutine` has run
- * @param freeRoutine - called once, when the last reference is freed, possibly from inside the stack; must not throw
+ * @param freeRoutine - called once, when the last reference is freed, possibly from inside the stack. Its exception
+ * makes a module fail; a program's is an uncaught exception
  * @returns the block with `rptr` 0 and `wptr` at the end, or null when too many exist
  * @see esballoc(9F)
  */

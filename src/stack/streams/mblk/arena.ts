@@ -5,6 +5,7 @@
  */
 
 import { AssertionError, assert } from '../../base/assert.ts'
+import { rethrow } from '../../base/rethrow.ts'
 import { lastPassed } from '../last-passed.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
 import {
@@ -577,7 +578,7 @@ export class Arena {
     dblk.link = this.freeForeign
     this.freeForeign = dblk
     this.foreignInUse--
-    if (lender === null) return freeRoutine!(bytes, cookie)
+    if (lender === null) return returnToProgram(freeRoutine!, bytes, cookie)
     // The caller may be in the middle of anything, so the module fails only when it is next called.
     const { running } = this
     dblk.lender = null
@@ -585,7 +586,8 @@ export class Arena {
     try {
       freeRoutine!(bytes, cookie)
     } catch (error) {
-      lender.violation ??= error as Error
+      if (lender.isClosed === true) rethrow(error)
+      else lender.violation ??= error as Error
     }
     this.running = running
     lastPassed.mp = null
@@ -599,6 +601,15 @@ export class Arena {
       if (dblk.bytes[i] === POISON) continue
       throw new AssertionError(`a freed ${dblk.sizeClass!.name} block was written at byte ${i - dblk.base}`)
     }
+  }
+}
+
+/** The caller is in the middle of freeing a message, which an exception would leave half freed. */
+function returnToProgram(freeRoutine: FreeRoutine, bytes: Uint8Array, cookie: number): void {
+  try {
+    freeRoutine(bytes, cookie)
+  } catch (error) {
+    rethrow(error)
   }
 }
 

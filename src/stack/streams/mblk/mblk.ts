@@ -45,6 +45,8 @@ const MAKER: Holder = { holderName: 'the program that made it', isProgram: true 
 export interface BlockKeeper extends Holder {
   /** The first misuse of a call. It fails the module even if the module catches the error. */
   violation: Error | null
+  /** True if the instance was closed without a fault, so that no later call can report a violation. */
+  readonly isClosed?: boolean
 }
 
 export const isKeeper = (keeper: Mblk['keeper']): keeper is BlockKeeper =>

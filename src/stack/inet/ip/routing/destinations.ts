@@ -13,6 +13,7 @@ import {
 } from '../../../base/address/address.ts'
 import { hasZone, LINK_LOCAL_WORD } from '../../../base/address/zone.ts'
 import type { Random } from '../../../base/prng.ts'
+import { callGuarded } from '../../../base/rethrow.ts'
 import { NEXT_HOP_ALL } from '../../../streams/mblk/mblk.ts'
 import {
   type AddressTable,
@@ -114,7 +115,7 @@ export class Destinations {
   invalidate(): void {
     this.generation = (this.generation + 1) | 0 || 1
     this.edits++
-    for (const watcher of this.watchers) watcher()
+    for (const watcher of this.watchers) callGuarded(watcher)
   }
 
   /**

@@ -3,7 +3,6 @@
  * Only `accept` lets segments reach that record, and there are no cookies, so nothing else leads to a connection.
  */
 import { StackError } from '../../../base/errors.ts'
-import { rethrow } from '../../../base/rethrow.ts'
 import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { getq } from '../../../streams/queue.ts'
@@ -109,7 +108,6 @@ export class HeldSyns implements SynHolder {
     const listen = { port: 0, backlog: BACKLOG_MAX, settings: options.settings ?? {} }
     this.stream = Stream.open(runtime, 'tcp', { options: { listen } })
     this.stream.onReadable = () => this.report()
-    this.stream.onUncaught = rethrow
     this.listening = this.stream.bottom.state as Listening
     const { listener } = this.listening
     tcp.listeners.remove(listener)

@@ -65,6 +65,10 @@ export class Listening implements ListeningEnd {
     this.notify()
   }
 
+  notifyOfNext(): void {
+    this.reported = false
+  }
+
   /** Whether a connection is waiting; if not, the program will be notified when one is. */
   get hasNext(): boolean {
     if (this.listener.waiting === 0) this.reported = false
