@@ -138,11 +138,6 @@ export const EXCEPTIONS = [
     reason: 'what a callback of a program throws is told as Node tells it',
   },
   {
-    path: 'src/distributed/service/naming/cache.ts',
-    name: 'a timer',
-    reason: 'a microtask, in which what a listener of a program throws is told as Node tells it',
-  },
-  {
     path: 'src/node/modules/module-loader.ts',
     name: 'process',
     reason: 'modules are loaded from files, while virtual time stands still',

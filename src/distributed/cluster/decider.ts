@@ -4,6 +4,7 @@
  */
 
 import { Again } from '../../stack/base/again.ts'
+import { rethrow } from '../../stack/base/rethrow.ts'
 import { between, type Instant } from '../../stack/base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
@@ -68,20 +69,32 @@ export class Decider {
   }
 
   private async decide(): Promise<void> {
-    const { cluster, rule, heartbeatMs } = this.place
+    const { cluster, heartbeatMs } = this.place
     const { incarnation } = this.seat
     if (this.seat.signal.aborted || cluster.find(incarnation) === null) return
     const isMaster = this.isTurn()
     const next = isMaster ? this.nextView() : null
     const view = next ?? cluster.view
     if (view === null) return
-    const changes = changesOfWork(cluster, view, incarnation, rule)
+    const changes = this.changesOfWork(view)
     if (next !== null || changes.length > 0) {
       // Whether or not the write succeeds, check again after a heartbeat, unless a change arrives first.
       this.again.in(heartbeatMs)
       await this.write(next, changes).catch(() => {})
     }
     if (isMaster) this.counting.now()
+  }
+
+  /** If the program's rule throws, the work stays where it is until the next heartbeat. */
+  private changesOfWork(view: View): PieceChange[] {
+    const { cluster, rule, heartbeatMs } = this.place
+    try {
+      return changesOfWork(cluster, view, this.seat.incarnation, rule)
+    } catch (error) {
+      rethrow(error)
+      this.again.in(heartbeatMs)
+      return []
+    }
   }
 
   private nextView(): View | null {

@@ -3,6 +3,7 @@
 import { anyAborted } from '../../stack/base/again.ts'
 import { delay } from '../../stack/base/delay.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { callGuarded, rethrow, warnOfException } from '../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { checkOptions, need } from '../store/client/arguments.ts'
@@ -33,7 +34,10 @@ export interface MemberOptions {
   readonly heartbeatMs?: number
   /** The rule that assigns work. Must be the same on all members. By default each member gets a share by its weight. */
   readonly assign?: AssignmentRule
-  /** Called for every view (the cluster's member list and master), in order. */
+  /**
+   * Called for every view (the cluster's member list and master), in order. An exception from it goes to `onEvent` as
+   * `member.failed`. Without `onEvent`, it is an uncaught exception.
+   */
   readonly onView?: (view: View) => void
   /** Called for events that should be logged. */
   readonly onEvent?: (level: 'info' | 'warn' | 'error', name: string, text: string) => void
@@ -159,7 +163,8 @@ export class Member {
   /**
    * Starts accepting work from a group.
    * @param program - called for each piece assigned to this member. It should return when `piece.signal` is aborted or
-   * the work is done
+   * the work is done. If it throws, it runs again after a pause, and the exception goes to `onEvent` as
+   * `member.work-failed`, or else becomes a process warning
    * @param options - `weight`: this member's relative share of the work; 1 by default
    */
   async work(group: string, program: Program, options: { readonly weight?: number } = {}): Promise<void> {
@@ -307,12 +312,14 @@ export class Member {
     try {
       this.options.onView?.(view)
     } catch (error) {
-      this.event('error', 'member.failed', `onView: ${(error as Error)?.message ?? error}`)
+      if (this.options.onEvent === undefined) rethrow(error)
+      else this.event('error', 'member.failed', `onView: ${(error as Error)?.message ?? error}`)
     }
   }
 
   private event(level: 'info' | 'warn' | 'error', name: string, text: string): void {
-    this.options.onEvent?.(level, name, text)
+    if (this.options.onEvent === undefined && name === 'member.work-failed') warnOfException(name, text)
+    callGuarded(() => this.options.onEvent?.(level, name, text))
   }
 
   /** Joins the cluster, and rejoins whenever this member drops out. */

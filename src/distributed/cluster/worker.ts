@@ -2,6 +2,7 @@
 
 import { Again } from '../../stack/base/again.ts'
 import { backoff, delay } from '../../stack/base/delay.ts'
+import { followsFromAbort } from '../../stack/base/rethrow.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'
@@ -132,8 +133,9 @@ export class PieceWorker {
         await program(piece)
         return
       } catch (error) {
-        if (piece.signal.aborted) return
-        onFailed(piece, error)
+        const { aborted } = piece.signal
+        if (!aborted || !followsFromAbort(error)) onFailed(piece, error)
+        if (aborted) return
         await delay(time, heartbeatMs * backoff(FAILED_HEARTBEATS, FAILED_HEARTBEATS_MAX, failures))
       }
   }

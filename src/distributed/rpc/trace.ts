@@ -24,5 +24,5 @@ export interface RpcTraceEvent {
   readonly result: string
 }
 
-/** Called synchronously for each call that ends. It must be fast, and errors it throws are ignored. */
+/** Called synchronously for each call that ends. It must be fast. An exception from it is an uncaught exception. */
 export type RpcTrace = (event: RpcTraceEvent) => void

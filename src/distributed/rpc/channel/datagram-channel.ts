@@ -64,7 +64,10 @@ export class DatagramChannel implements RpcChannel {
   }
 
   receive(): Mblk | null {
-    for (let mp = this.endpoint.getmsg(); mp !== null; mp = this.endpoint.getmsg()) {
+    const { stream } = this.endpoint
+    // `getmsg` would throw the error of a stream that has failed meanwhile, which `onClosed` reports.
+    while (stream.top.first !== null) {
+      const mp = stream.getmsg()!
       if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.onControl(mp)
       // An empty datagram is not a message.
       else if (mp.cont === null || messageBytes(mp.cont) === 0) freemsg(mp)

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest'
 import type { TestChannel } from '../../../../test/support/rpc/channel-pair.ts'
 import { failureOf, clientRig as rig } from '../../../../test/support/rpc/client-rig.ts'
 import { DOUBLE, double, SAME, succeed } from '../../../../test/support/rpc/scripted-server.ts'
+import { ProcessErrors } from '../../../../test/support/uncaught.ts'
 import { sysAuth } from '../auth.ts'
 import type { RpcProcedure } from '../stub-types.ts'
 import type { RpcTraceEvent } from '../trace.ts'
@@ -372,6 +373,7 @@ describe('rpc/client/client: what it tells', () => {
   })
 
   it('a trace of each call, told outside of it, whatever the hook does', async () => {
+    using seen = new ProcessErrors()
     const events: RpcTraceEvent[] = []
     const trace = (event: RpcTraceEvent): void => {
       events.push(event)
@@ -392,6 +394,8 @@ describe('rpc/client/client: what it tells', () => {
     ])
     expect(events[0]!.endedAt - events[0]!.beganAt).toBe(20_000)
     expect(events[0]!.xid).toBe(server.calls[0]!.xid >>> 0)
+    await seen.flush()
+    expect(seen.uncaught).toHaveLength(2)
     finish()
   })
 

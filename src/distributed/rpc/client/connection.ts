@@ -1,5 +1,7 @@
 /** A client's channel: opened on demand, reopened with backoff when lost, and abandoned if that takes too long. */
+
 import { StackError } from '../../../stack/base/errors.ts'
+import { warnOfException } from '../../../stack/base/rethrow.ts'
 import { after, type Duration } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -81,7 +83,7 @@ export class ClientConnection {
     try {
       made = this.source()
     } catch (error) {
-      return this.fails(asStackError(error))
+      return this.sourceFails(error)
     }
     if (!(made instanceof Promise)) return this.attach(made)
     made.then(
@@ -90,9 +92,20 @@ export class ClientConnection {
         else channel.abort()
       },
       error => {
-        if (attempt === this.attempt && this.state === 'opening') this.fails(asStackError(error))
+        if (attempt === this.attempt && this.state === 'opening') this.sourceFails(error)
       },
     )
+  }
+
+  /** A persistent client hides its failed attempts, but an exception from the program's code may be a bug. */
+  private sourceFails(thrown: unknown): void {
+    const error = asStackError(thrown)
+    if (error !== thrown && this.settings.persistent && error.message !== this.lastError?.message)
+      warnOfException(
+        'rpc.connect-failed',
+        `an RPC client tries to connect again after an exception: ${error.message}`,
+      )
+    this.fails(error)
   }
 
   private attach(channel: RpcChannel): void {

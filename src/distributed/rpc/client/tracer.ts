@@ -1,5 +1,6 @@
 /** Reports ended calls to a client's trace hook. The hook never runs inside the client, so it may call anything. */
 
+import { rethrow } from '../../../stack/base/rethrow.ts'
 import type { RpcTrace, RpcTraceEvent } from '../trace.ts'
 import type { ClientCall } from './call.ts'
 
@@ -40,8 +41,8 @@ export class ClientTracer {
     for (const event of events) {
       try {
         trace(event)
-      } catch {
-        // A failing hook must not fail calls.
+      } catch (error) {
+        rethrow(error)
       }
     }
   }

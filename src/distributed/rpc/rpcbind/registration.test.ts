@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest'
+import { ProcessErrors } from '../../../../test/support/uncaught.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { seconds } from '../../../stack/base/time.ts'
 import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
 import { RpcRegistration } from './registration.ts'
 
 describe('rpc/rpcbind/registration: an onTrouble that throws', () => {
-  it('keeps no entry from being renewed, and nothing is rejected that nobody waits for', async () => {
+  it('keeps no entry from being renewed, and is an uncaught exception', async () => {
+    using seen = new ProcessErrors()
     const test = makeTestRuntime()
     let sets = 0
     let isDown = false
@@ -35,5 +37,7 @@ describe('rpc/rpcbind/registration: an onTrouble that throws', () => {
     expect(sets).toBe(2)
     await registration.close()
     test.finish()
+    await seen.flush()
+    expect(seen.uncaught.map(String)).toEqual(Array(2).fill('Error: of the program'))
   })
 })

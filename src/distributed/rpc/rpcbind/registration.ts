@@ -11,6 +11,7 @@ import {
   UNSPECIFIED_V4,
 } from '../../../stack/base/address/address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -46,7 +47,7 @@ export interface RegistrationOptions {
   readonly leaseSeconds?: number
   /** Address at which callers reach the server, if it is not on rpcbind's machine. */
   readonly address?: string
-  /** Called when an entry could not be renewed; the renewal is retried. Exceptions from it are ignored. */
+  /** Called when an entry could not be renewed; the renewal is retried. */
   readonly onTrouble?: (error: StackError) => void
 }
 
@@ -176,10 +177,6 @@ export class RpcRegistration {
 
   private reportError(error: unknown): void {
     const failure = error instanceof StackError ? error : new StackError('ERR_HOST', String(error))
-    try {
-      this.onTrouble(failure)
-    } catch {
-      // Ignore an exception from `onTrouble`; the entries are still renewed.
-    }
+    callGuarded(() => this.onTrouble(failure))
   }
 }

@@ -157,7 +157,13 @@ export class ServerAuth {
     if (principal.sys === null) return
     const request = readSessionRequest(principal.sys)
     if (request === null) return
-    const open = this.sessions.request(request, now, owner)
+    let open: OpenSession | null = null
+    try {
+      open = this.sessions.request(request, now, owner)
+    } catch (error) {
+      // The table calls the program's `secretWord`.
+      this.onError(error)
+    }
     if (open === null) {
       this.sessionsRefused++
       return

@@ -3,14 +3,14 @@
  * at all (at-most-once) and whether it may run now. Each rejection is answered as the RFC specifies, and counted.
  */
 
-import type { StackError } from '../../../stack/base/errors.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { allocb, dupmsg, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { Trust } from '../../../stack/transport/trust.ts'
+import type { Seal, Trust } from '../../../stack/transport/trust.ts'
 import {
   AUTH_SIGNATURE,
   argumentsOf,
@@ -137,7 +137,7 @@ export class CallIntake {
       this.answerProbe(trust, from, envelope, body)
       return false
     }
-    const refusal = this.access.refusalOf(trust, seal, from.port, header.program)
+    const refusal = this.refusalOf(trust, seal, from.port)
     if (header.credentials.flavor === AUTH_SIGNATURE && seal !== null) {
       // No reply, not even a refusal: the client would take it for that of the signed call.
       const text = refusal === null ? optionalText(this.runner.decoder, SIGNATURE_BYTES_MAX) : null
@@ -153,6 +153,16 @@ export class CallIntake {
     from.isUnadmitted = false
     if (seal !== null) from.credentials.identify(seal.peer)
     return true
+  }
+
+  /** Refuses the caller if the program's function `rule` throws. */
+  private refusalOf(trust: Trust, seal: Seal | null, port: number): StackError | null {
+    try {
+      return this.access.refusalOf(trust, seal, port, this.header.program)
+    } catch (error) {
+      this.runner.reportError(error, 'rule')
+      return new StackError('ERR_ACCESS', 'the server has failed to check its access rule')
+    }
   }
 
   /** RFC 9289 §4.1. A probe is valid only as a NULL call, on a connection in plain text that has nothing else to answer. */

@@ -1,6 +1,7 @@
 /** Runs a call: decodes the arguments, calls the handler, encodes the result, then caches and sends the reply. */
 
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded, followsFromAbort, rethrow } from '../../../stack/base/rethrow.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { NO_MEMORY } from '../../../stack/streams/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -238,18 +239,14 @@ export class CallRunner {
       return this.refuse(call, error.acceptStatus, 'refused')
     }
     // An exception caused by cancelling the call is not the handler's fault.
-    if (!call.isCancelled) this.reportError(error, call.entry!.procedure.name)
+    if (!call.isCancelled || !followsFromAbort(error)) this.reportError(error, call.entry!.procedure.name)
     this.counters['system-err']++
     this.refuse(call, SYSTEM_ERR, 'failed')
   }
 
   /** Reports an error to the program; peers never see it. */
   reportError(error: unknown, where: string): void {
-    try {
-      this.onError(error, where)
-    } catch {
-      // There is nowhere to report an exception from the error callback itself.
-    }
+    callGuarded(() => this.onError(error, where))
   }
 
   /** Rejects a queued call, or one about to be queued, with SYSTEM_ERR. */
@@ -362,8 +359,8 @@ export class CallRunner {
         transmissions: 1,
         result,
       })
-    } catch {
-      // Errors from the trace hook are ignored, as documented.
+    } catch (error) {
+      rethrow(error)
     }
   }
 }

@@ -1,5 +1,7 @@
 /** Appends bytes to a message's blocks. The base of the XDR encoder. */
+
 import { assert } from '../../../stack/base/assert.ts'
+import { rethrow } from '../../../stack/base/rethrow.ts'
 import { allocb, dupb, esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { copyBytes } from '../../../stack/streams/mblk/copy.ts'
@@ -109,7 +111,11 @@ export abstract class BlockWriter {
     const { bytes, onReleased } = lent
     if (bytes.length < LINK_BYTES) {
       this.copyIn(bytes, 0, bytes.length)
-      onReleased?.(bytes)
+      try {
+        onReleased?.(bytes)
+      } catch (error) {
+        rethrow(error)
+      }
       return
     }
     const block = esballoc(this.arena, bytes, onReleased ?? ignore)

@@ -42,7 +42,7 @@ export class XdrOpaque {
   /**
    * Wraps the caller's bytes without copying them.
    * @param bytes - lent to each message that the value is encoded into
-   * @param onReleased - called once per message, when that message no longer needs the bytes; must not throw
+   * @param onReleased - called once per message, when that message no longer needs the bytes
    */
   static of(bytes: Uint8Array, onReleased: ((bytes: Uint8Array) => void) | null = null): XdrOpaque {
     return new XdrOpaque(bytes.length, bytes, onReleased, null)

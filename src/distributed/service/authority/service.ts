@@ -10,6 +10,7 @@ import {
 } from '../../../node/services/http1/server.ts'
 import { KERNEL_ADDRESS } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { timeText } from '../../../stack/base/text/timestamp.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
@@ -99,7 +100,7 @@ export class AuthorityService implements CertificateSource {
         if (entry !== undefined) this.entries.push(entry)
         entry?.catch(() => {})
         if (action === 'issued') this.warnOfEnd(signer.chain[0]!.untilMs)
-        if (action === 'revoked') this.onRevoked?.()
+        if (action === 'revoked') callGuarded(() => this.onRevoked?.())
       },
     })
     const { signal } = this.closing

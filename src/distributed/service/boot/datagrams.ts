@@ -1,6 +1,8 @@
 /** A UDP port whose datagrams are plain bytes, with the link on which they come and go. IPv4 only. */
+
 import { formatV4Word, MAPPED_WORD } from '../../../stack/base/address/address.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
+import { dropAnswersAfterHangup } from '../../../stack/socket/hangup.ts'
 import { esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
@@ -45,6 +47,7 @@ export class DatagramPort {
             connect: { address: formatV4Word(place.remote), port: place.port },
           }
     this.endpoint = UdpEndpoint.open(runtime, { family: 4, service: 'boot', ...ends }, 'boot')
+    dropAnswersAfterHangup(this.endpoint)
     this.endpoint.onMessage = mp => {
       const { words } = runtime.arena
       const at = unitdataAt(mp)

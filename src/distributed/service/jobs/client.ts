@@ -1,5 +1,7 @@
 /** Jobs of a cluster, as a program submits and follows them. */
+
 import { randomBytes, randomInt } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
 import { basename } from 'node:path'
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { checkedClient } from '../../rpc/client/checked-client.ts'
@@ -312,7 +314,20 @@ export class Jobs {
     const { job } = await this.show(id)
     const tasks = options.task === undefined ? [...job.tasks.keys()] : [options.task]
     const streams = tasks.flatMap(task => [Stream.STDOUT, Stream.STDERR].map(stream => ({ task, stream })))
-    await Promise.all(streams.map(each => this.follow(id, each, onOutput, options)))
+    // After a failure the other streams stop too: the caller could not get further exceptions from `onOutput`.
+    const failure = new AbortController()
+    const signal = AbortSignal.any([
+      failure.signal,
+      ...(options.signal === undefined ? [] : [options.signal]),
+    ])
+    setMaxListeners(0, signal)
+    const print = (printed: Printed): unknown => failure.signal.aborted || onOutput(printed)
+    await Promise.all(streams.map(each => this.follow(id, each, print, { ...options, signal }))).catch(
+      error => {
+        failure.abort()
+        throw error
+      },
+    )
     if (options.signal?.aborted) return
     const ended = hasJobEnded(job) ? job : (await this.show(id)).job
     const cut = tasks.find(task => ended.tasks[task]!.trouble.includes(OUTPUT_LOST))

@@ -7,6 +7,7 @@
 import { Again, within } from '../../../stack/base/again.ts'
 import { untilAnswered } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded, warnOfException } from '../../../stack/base/rethrow.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Mirror } from '../../cluster/mirror.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged, unleased } from '../../cluster/steps.ts'
@@ -37,7 +38,7 @@ export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
    * starting.
    */
   readonly latest?: () => Awaitable<ServiceModule>
-  /** Called with events to log. */
+  /** Called with events to log, which include the module's exceptions. By default, those become process warnings. */
   readonly onEvent?: InstancePlace['onEvent']
 }
 
@@ -47,6 +48,13 @@ const RETRY_MS = 500
 const FAILED_MS = 10_000
 /** Timeout for closing when the node stops, in ms. Running calls get five seconds of it. */
 const CLOSE_MS = 10_000
+
+/** The events that can carry an exception of the service's module. */
+const FAILURES = ['service.failed', 'service.error', 'service.stays', 'service.unsaved']
+
+function warnOfFailure(_level: string, event: string, text: string): void {
+  if (FAILURES.includes(event)) warnOfException(event, text)
+}
 
 /**
  * Offers this node as a candidate to run a movable service. A lease in the store selects one candidate to run it. When
@@ -78,10 +86,10 @@ export class HostedService {
 
   /** @throws StackError `ERR_BAD_ARGUMENT` */
   constructor(options: HostOptions) {
-    const { store, ttlMs = TTL_MS, port = 0, onEvent = () => {}, latest, ...place } = options
+    const { store, ttlMs = TTL_MS, port = 0, onEvent = warnOfFailure, latest, ...place } = options
     checkServiceName(place.name)
     checkLabel(place.node, 'a node')
-    this.place = { ...place, port, onEvent }
+    this.place = { ...place, port, onEvent: (...event) => callGuarded(() => onEvent(...event)) }
     this.latest = latest ?? (() => place.module)
     this.store = store
     this.ttlMs = ttlMs

@@ -2,7 +2,9 @@
  * Caches all names from the store. Each reply from the store keeps the cache valid for a fixed time, counted from the
  * request. So a client that cannot reach the store knows by its own clock when the cache has become invalid.
  */
+
 import { delay } from '../../../stack/base/delay.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Keepalive } from '../../../stack/streams/runtime.ts'
@@ -111,15 +113,7 @@ export class NameCache implements Mirrored {
 
   private notifyWatchers(changed: ReadonlySet<string>): void {
     if (changed.size === 0) return
-    for (const listener of [...this.listeners])
-      try {
-        if (!this.isOver) listener(changed)
-      } catch (error) {
-        // A listener's error cannot be handled here. Rethrow it later, so that the other listeners still run.
-        queueMicrotask(() => {
-          throw error
-        })
-      }
+    for (const listener of [...this.listeners]) if (!this.isOver) callGuarded(() => listener(changed))
   }
 
   /** Waits up to `waitMs` for the cache to be valid and to include `revision`. @returns whether it does */

@@ -2,6 +2,7 @@
 
 import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { NameCache, type NamesTime } from './cache.ts'
@@ -165,7 +166,7 @@ export class Names {
     const stop = this.cache.listen(changed => {
       if (changed.has(service)) notify()
     })
-    void this.cache.known.then(notify)
+    void this.cache.known.then(() => callGuarded(notify))
     return () => {
       isOver = true
       stop()
@@ -196,7 +197,7 @@ export class Names {
   }
 
   private event(level: 'info' | 'warn', name: string, text: string): void {
-    this.options.onEvent?.(level, name, text)
+    callGuarded(() => this.options.onEvent?.(level, name, text))
   }
 
   /** Stops watching, and closes all of this program's registrations. */

@@ -2,8 +2,10 @@
  * Makes calls to a server that may be unreachable for a while, and reports which server is awaited and for how long at
  * most.
  */
+
 import { backoff, pause } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -77,7 +79,7 @@ export class PatientCaller implements RpcCaller {
   private report(reason: WaitReason, isSo: boolean): void {
     if ((this.reason === reason) === isSo) return
     this.reason = isSo ? reason : null
-    this.options.onWaiting?.(this.reason)
+    callGuarded(() => this.options.onWaiting?.(this.reason))
   }
 
   private arm(): void {

@@ -1,5 +1,7 @@
 /** The objects that a program has handed out references to: each lives as long as it has a holder. */
+
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import type { Instant } from '../../../stack/base/time.ts'
 import { RpcStatusError } from '../../rpc/server/status-error.ts'
 import { PROC_UNAVAIL, PROG_UNAVAIL } from '../../rpc/status.ts'
@@ -112,13 +114,13 @@ export class ExportedObjects {
   private endIfAlone(object: Exported, now: Instant): void {
     if (object.holders.size > 0 || object.fresh.until > now) return
     this.objects.delete(object.key.id)
-    object.onGone()
+    callGuarded(() => object.onGone())
   }
 
   close(): void {
     const all = [...this.objects.values()]
     this.objects.clear()
-    for (const { onGone } of all) onGone()
+    for (const { onGone } of all) callGuarded(onGone)
   }
 }
 

@@ -4,7 +4,9 @@
  *
  * The link knows its store by id, and each connection is checked against it.
  */
+
 import { delay } from '../../../stack/base/delay.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
@@ -300,7 +302,7 @@ export class LeaderLink implements LineOwner {
       'store.succeeded',
       `the store ${this.used[1]} was restored as ${this.cluster}`,
     )
-    for (const listener of [...this.onReplaced]) listener()
+    for (const listener of [...this.onReplaced]) callGuarded(listener)
   }
 
   /**

@@ -2,9 +2,11 @@
  * The holder's side of a lease: an exclusive right for a limited time. The holder counts the TTL from just before its
  * request, and shortens it for clock drift; the store counts it from the grant. So the lease ends for the holder first.
  */
+
 import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { MarkTarget } from '../../../stack/base/mark.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import {
   after,
   between,
@@ -213,7 +215,7 @@ export class KeptLease {
   private noteRenewal(dueAt: Instant): void {
     const { name, onRenewed } = this.renewals
     onRenewed?.(between(dueAt, this.time.clock.now()))
-    this.afterRenewal?.()
+    callGuarded(() => this.afterRenewal?.())
     const count = ++this.renewed
     // Renewals never end, so only the powers of 2 get a mark.
     if (name !== undefined && (count & (count - 1)) === 0)

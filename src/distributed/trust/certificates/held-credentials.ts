@@ -1,7 +1,9 @@
 /** {@link Credentials} in memory. Key, roots and revocation lists can be replaced while connections use them. */
+
 import { createHash } from 'node:crypto'
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import type { CertifiedKey, Credentials } from '../credentials.ts'
 import { type Certificate, certificatesPem, holderOf, identityOf, parseCertificates } from './certificate.ts'
@@ -68,7 +70,7 @@ export class HeldCredentials implements Credentials {
 
   set own(key: CertifiedKey | null) {
     this.ownKey = key
-    this.onChange?.()
+    callGuarded(() => this.onChange?.())
   }
 
   get state(): CredentialState {
@@ -88,7 +90,7 @@ export class HeldCredentials implements Credentials {
     this.roots = certificatesPem(roots)
     this.verified.clear()
     this.parsedOwn = null
-    this.onChange?.()
+    callGuarded(() => this.onChange?.())
   }
 
   /**
@@ -125,8 +127,8 @@ export class HeldCredentials implements Credentials {
     )
       return false
     this.lists.set(signer.keyHash, list)
-    this.onRevocations?.()
-    this.onChange?.()
+    callGuarded(() => this.onRevocations?.())
+    callGuarded(() => this.onChange?.())
     return true
   }
 

@@ -3,7 +3,7 @@
 import { isLocalhost } from '../../../stack/base/address/hosts.ts'
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { rethrow } from '../../../stack/base/rethrow.ts'
+import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import { esballoc } from '../../../stack/streams/mblk/alloc.ts'
@@ -141,7 +141,7 @@ export class TlsSession implements Seal {
   checkPeer(peer: PeerIdentity): void {
     const refusal = this.rule === null ? this.setup.credentials.lapseOf(peer) : this.rule.refusalOf(peer)
     if (refusal === null || this.failure !== null) return
-    this.rule?.onCut?.(refusal)
+    callGuarded(() => this.rule?.onCut?.(refusal))
     this.fail('peers-cut', refusal)
     this.connection.abort()
   }
@@ -254,11 +254,7 @@ export class TlsSession implements Seal {
   notify(error: StackError | null): void {
     const { onSealed } = this
     this.onSealed = null
-    try {
-      onSealed?.(error)
-    } catch (thrown) {
-      rethrow(thrown)
-    }
+    callGuarded(() => onSealed?.(error))
   }
 
   /** Records that the program gets the end of the connection now. */

@@ -8,6 +8,7 @@ import { DnsStreams } from '../../../../node/dns/streams.ts'
 import { u16 } from '../../../../stack/base/bytes.ts'
 import { type Counters, makeCounters } from '../../../../stack/base/counters.ts'
 import { UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
+import { dropAnswersAfterHangup } from '../../../../stack/socket/hangup.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { NO_MEMORY } from '../../../../stack/streams/drops.ts'
 import { allocb, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
@@ -51,6 +52,7 @@ export class DnsServer {
       if (tlsPort !== null) this.streams.push(new DnsStreams(runtime, { port: tlsPort }, answer))
       if (port === null) return
       this.endpoint = UdpEndpoint.open(runtime, { bind: { port } }, 'dns')
+      dropAnswersAfterHangup(this.endpoint)
       this.endpoint.onMessage = mp => this.take(mp)
       this.streams.push(new DnsStreams(runtime, { port, service: null }, answer))
     } catch (error) {
