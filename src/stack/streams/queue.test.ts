@@ -7,6 +7,7 @@ import type { AnyQueue, ModuleInfo } from './module.ts'
 import { putnext } from './putnext.ts'
 import {
   bcanput,
+  canputnext,
   enableok,
   FLUSHALL,
   FLUSHDATA,
@@ -136,6 +137,40 @@ describe('streams: queue', () => {
     freemsg(getq(q)!)
     rig.test.settle()
     expect(rig.top.backEnabled).toBe(before + 1)
+  })
+
+  it.each([0, 3])('with a low-water mark of 0, band %i back-enables when it is empty', band => {
+    q.lowat = 0
+    rig.test.settle()
+    // A message of a lower band stays on the queue.
+    if (band > 0) putq(q, message(M_DATA))
+    for (const empty of [() => freemsg(getq(q)!), () => flushq(q, FLUSHDATA, band)]) {
+      for (let i = 0; i < 10; i++) putq(q, message(M_DATA, band))
+      expect(rig.top.canSend(band)).toBe(false)
+      const before = rig.top.backEnabled
+      for (let i = 0; i < 9; i++) freemsg(getq(q)!)
+      rig.test.settle()
+      expect(rig.top.backEnabled).toBe(before)
+      empty()
+      rig.test.settle()
+      expect(rig.top.backEnabled).toBe(before + 1)
+    }
+  })
+
+  it('with a low-water mark of 0, the stream head back-enables when its last message is read', () => {
+    const { stream, top, test } = rig
+    // The top probe's read side stands for a module that writes to the stream head.
+    const below = top.arriving!
+    let wakes = 0
+    below.service = () => wakes++
+    stream.setReadLimits(200, 0)
+    for (let i = 0; i < 2; i++) putnext(below, message(M_DATA))
+    expect(canputnext(below)).toBe(false)
+    for (const expected of [0, 1]) {
+      freemsg(stream.getmsg()!)
+      test.settle()
+      expect(wakes).toBe(expected)
+    }
   })
 
   it('is full at QUEUE_MESSAGES_MAX messages, however small', () => {
