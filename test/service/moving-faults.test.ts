@@ -13,6 +13,7 @@ import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
+import { lateLink } from '../store/lease/late-link.ts'
 import { seedsOf } from '../support/run-size.ts'
 
 const NODES = ['a', 'b', 'c'] as const
@@ -204,6 +205,27 @@ describe('services that move, and faults', () => {
     await until(hosted.get('a')!.close())
     await lab.world.run(5_000)
     expect(order).toEqual(['start a', 'close a', 'start b'])
+  })
+
+  it('an instance whose lease was granted with a late answer stops before the next one starts', async () => {
+    const order: string[] = []
+    const module = (name: string): ServiceModule => ({
+      start: ({ signal }) => {
+        order.push(`start ${name}`)
+        signal.addEventListener('abort', () => order.push(`abort ${name}`))
+        return { services: [] }
+      },
+    })
+    const node = lab.lab.node('a')
+    const { client: late, cut } = lateLink(lab.world, store, 'grant')
+    const place = { name: 'tally', node: 'a', host: node, names: node.names! }
+    const first = new HostedService({ ...place, module: module('a'), store: late, ttlMs: 2_000 })
+    await lab.world.run(1_000)
+    await host('b', module('b'))
+    cut()
+    await lab.world.run(2_000)
+    first.abandon()
+    expect(order).toEqual(['start a', 'abort a', 'start b'])
   })
 
   it('a start that fails is told and fenced, and an instance that cannot be saved is neither', async () => {
