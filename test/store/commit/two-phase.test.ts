@@ -113,6 +113,47 @@ describe('store/commit: two-phase', () => {
     expect(await group.openTxns('a')).toEqual([])
   })
 
+  it('a vote that does not arrive counts as a no', async () => {
+    const group = await StoreGroup.open('a', 'b', 'c')
+    group.unreachable.add('c')
+    await expect(group.world.until(writeAll(group, 'x', 'a', 'b', 'c'))).rejects.toMatchObject({
+      mayHaveRun: false,
+    })
+    group.unreachable.clear()
+    await group.look()
+    for (const name of ['a', 'b', 'c']) expect(await valueOn(group, name)).toBeNull()
+  })
+
+  it('a participant that asks while another vote is due keeps its part', async () => {
+    const group = await StoreGroup.open('a', 'b', 'c')
+    group.between = (name, peer) => ({
+      ...wrapped(peer),
+      prepare: prepare => group.world.delay(name === 'c' ? 1_000 : 0).then(() => peer.prepare(prepare)),
+    })
+    const committed = writeAll(group, 'x', 'a', 'b', 'c')
+    await group.world.run(100)
+    await group.look()
+    await group.world.until(committed)
+    for (const name of ['a', 'b', 'c']) expect(await valueOn(group, name)).toBe('x')
+  })
+
+  it('two transactions that lock the same keys in opposite orders do not wait for each other', async () => {
+    const group = await StoreGroup.open('a', 'b', 'c', 'd')
+    // The transaction of a reaches c first, and that of b reaches d first.
+    group.between = (name, peer) => ({
+      ...wrapped(peer),
+      prepare: async prepare => {
+        if ((prepare.coordinator.name === 'a') === (name === 'd')) await group.world.delay(50)
+        return peer.prepare(prepare)
+      },
+    })
+    const both = Promise.allSettled(['a', 'b'].map(first => writeAll(group, first, first, 'c', 'd')))
+    const busy = { reason: { code: 'ERR_BUSY', mayHaveRun: false } }
+    expect(await group.world.until(both, 1_000)).toMatchObject([busy, busy])
+    await group.look()
+    await group.world.until(writeAll(group, 'again', 'a', 'c', 'd'))
+  })
+
   it('a change that meets a locked key is done at once if the decision comes with the same flush', async () => {
     const group = await inDoubt()
     const { client, store } = group.at('b')
