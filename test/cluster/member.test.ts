@@ -19,7 +19,8 @@ describe('cluster', () => {
   it('suspicion is not death: who is silent for a while keeps its work, and gets nothing new', async () => {
     const w = await running(['a', 'b', 'c'], 1, PIECES)
     const before = w.work
-    const { link } = w.processes.get('c')!
+    const { link, runs } = w.processes.get('c')!
+    const pieces = [...runs]
     link.isCut = [true, true]
     await w.run(3_000)
     expect(w.work).toEqual(before)
@@ -30,6 +31,7 @@ describe('cluster', () => {
     link.isCut = [false, false]
     await w.run(3_000)
     expect(counts(w)).toEqual({ a: 5, b: 5, c: 5 })
+    expect(pieces.map(({ signal }) => signal.aborted)).toEqual([false, false, false, false])
     expect([w.views.size, w.problems]).toEqual([w.member('a').view!.number, []])
   })
 
