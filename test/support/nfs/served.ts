@@ -23,10 +23,12 @@ export class Served {
   onChange: () => void = () => {}
   private readonly clients: Files[] = []
   private readonly leaseMs: number
-  private readonly machine: HostMachine
+  private skippedMs = 0
 
   private constructor(leaseMs: number, node: Node, machine: HostMachine) {
-    this.machine = machine
+    const { clock } = machine
+    const now = clock.now.bind(clock)
+    clock.now = () => instant(now() + this.skippedMs * 1_000)
     this.leaseMs = leaseMs
     this.node = node
   }
@@ -69,13 +71,14 @@ export class Served {
     return join(this.directory, name)
   }
 
+  /** Advances the clock of the server and its clients. */
+  skip(ms: number): void {
+    this.skippedMs += ms
+  }
+
   /** Until `waiting` ends, minutes pass at once while the server is away: a short patience would not bear load. */
   async hurry<T>(waiting: Promise<T>): Promise<T> {
-    const { clock } = this.machine
-    const now = clock.now.bind(clock)
-    let skippedUs = 0
-    clock.now = () => instant(now() + skippedUs)
-    const skipping = setInterval(() => (skippedUs += this.server === null ? 60_000_000 : 0), 10)
+    const skipping = setInterval(() => this.skip(this.server === null ? 60_000 : 0), 10)
     return waiting.finally(() => clearInterval(skipping))
   }
 

@@ -18,6 +18,8 @@ let unsent: string
 
 beforeEach(async () => {
   served = await Served.start()
+  // The client's patience thus ends only while the server is away.
+  void served.hurry(new Promise<void>(resolve => onTestFinished(() => resolve())))
   conflicts = []
   unsent = mkdtempSync(join(tmpdir(), 'putnext-unsent-'))
   files = await connect()
@@ -33,7 +35,7 @@ const connect = (options: Partial<CachedFilesOptions> = {}): Promise<CachedFiles
   CachedFiles.connect(served.node, 'nfs://127.0.0.1/data', {
     uid: 0,
     gid: 0,
-    patienceMs: 300,
+    patienceMs: HANG_MS,
     directory: unsent,
     onConflict: conflict => conflicts.push(conflict),
     ...options,
@@ -47,8 +49,6 @@ async function leave(...changes: readonly (readonly [path: string, text: string]
     await ended.close()
   }
 }
-/** A patience that a busy machine does not use up. */
-const PATIENT = { patienceMs: HANG_MS }
 const text = async (path: string, from: Pick<Files, 'read'> = files): Promise<string> =>
   Buffer.from(await from.read(path)).toString()
 /** Calls that the server had of NFS. */
@@ -214,7 +214,7 @@ describe('nfs-client/cached-files', () => {
       const allow = refuse(procedure, status)
       for (const programs of [1, 2]) {
         if (programs === 2) await files.close()
-        files = await connect(PATIENT)
+        files = await connect()
         for (let times = 0; times < 2; times++) await expect(files.synced()).rejects.toMatchObject({ status })
         expect([files.waiting, await text('a'), conflicts.length]).toEqual([['a'], 'mine', programs])
       }
@@ -226,7 +226,7 @@ describe('nfs-client/cached-files', () => {
 
   it('a refused change holds up no other file, and is sent again unasked', async () => {
     await leave(['d/a', 'one'], ['b', 'two'])
-    files = await connect(PATIENT)
+    files = await connect()
     await expect(files.synced()).rejects.toMatchObject({ status: 'NFS3ERR_NOENT' })
     expect([await files.write('c', 'three'), await files.write('d/a', 'newer'), files.waiting]).toEqual([
       true,
@@ -248,7 +248,7 @@ describe('nfs-client/cached-files', () => {
       conflicts.push(conflict)
       throw new Error('a bug')
     }
-    files = await connect({ ...PATIENT, onConflict })
+    files = await connect({ onConflict })
     await expect(files.synced()).rejects.toMatchObject({ status: 'NFS3ERR_NOENT' })
     const { copy } = conflicts.find(({ path }) => path === 'a')!
     expect([files.waiting, await text(copy!), await text('c', other)]).toEqual([['d/b'], 'mine', 'fine'])
@@ -257,14 +257,14 @@ describe('nfs-client/cached-files', () => {
 
   it('keeps the changes of two ended programs to one file', async () => {
     await leave(['a', 'one'], ['a', 'two'])
-    files = await connect(PATIENT)
+    files = await connect()
     await files.synced()
     expect([await text('a'), await text(conflicts[0]!.copy!)].sort()).toEqual(['one', 'two'])
   })
 
   it('a write that the local disk refuses leaves the queued one, and is never sent', async () => {
     await leave(['d/a', 'kept'])
-    files = await connect(PATIENT)
+    files = await connect()
     const full = vi
       .spyOn(ChangeFiles.prototype, 'put')
       .mockRejectedValue(new StackError('ERR_DISK_FULL', 'full'))
@@ -281,7 +281,7 @@ describe('nfs-client/cached-files', () => {
     const draft = (): string =>
       readdirSync(served.directory).find(name => /^\.putnext-[0-9a-f]{16}$/.test(name))!
     lose('rename', 'call', () => rmSync(served.path(draft())))
-    files = await connect(PATIENT)
+    files = await connect()
     await files.synced()
     expect([await text('a', other), conflicts]).toEqual(['mine', []])
   })
@@ -289,7 +289,7 @@ describe('nfs-client/cached-files', () => {
   it('keeps the mode of a file, and gives it to a conflicting version', async () => {
     await leave(['a', 'mine'])
     await other.write('a', 'one', 0o600)
-    files = await connect(PATIENT)
+    files = await connect()
     await files.synced()
     await files.write('a', 'two')
     for (const path of ['a', conflicts[0]!.copy!]) expect((await other.stat(path)).mode).toBe(0o600)

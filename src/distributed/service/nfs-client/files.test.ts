@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Served } from '../../../../test/support/nfs/served.ts'
-import { until } from '../../../../test/support/until.ts'
+import { HANG_MS, until } from '../../../../test/support/until.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Files } from './index.ts'
 
@@ -128,8 +128,11 @@ describe('nfs-client/files', () => {
   it('who waits for a lock of somebody else hears of it', async () => {
     const told: unknown[] = []
     served.isLocked = true
-    const hasty = await served.connect({ patienceMs: 100 })
+    const hasty = await served.connect({ patienceMs: HANG_MS })
+    // Two refusals use up the patience, but no single call times out.
+    served.onChange = () => served.skip(HANG_MS / 2)
     await expect(hasty.write('a', 'x')).rejects.toThrow('it is locked')
+    served.onChange = () => {}
     const patient = await served.connect({
       onWaiting: reason => {
         told.push(reason)
