@@ -1,9 +1,10 @@
+/** The client's side of cache leases, in virtual time. */
 import { expect, it } from 'vitest'
-import { World } from '../../../lab/sim/world.ts'
-import { timersOf } from '../../../stack/machine/timers.ts'
-import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { RpcCaller } from '../../rpc/stub-types.ts'
-import { HeldFiles } from './held-files.ts'
+import type { RpcCaller } from '../../src/distributed/rpc/stub-types.ts'
+import { HeldFiles } from '../../src/distributed/service/nfs-client/held-files.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { timersOf } from '../../src/stack/machine/timers.ts'
+import type { Runtime } from '../../src/stack/streams/runtime.ts'
 
 const TERM_MS = 6_000
 /** A server delays its answer to CACHE_LISTEN by up to a third of the term. */
