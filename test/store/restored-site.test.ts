@@ -107,6 +107,8 @@ it('clients wait for the operator if the backup names no store, and their fencin
   const etcd = await until(connectEtcd(core(), `etcd://${address}`, { timeoutMs: 3_000 }))
   await until(store.put('color', 'green'))
   const backup = await save()
+  // The restore loses more revisions than it writes.
+  for (let i = 0; i < 40; i++) await until(store.put('lost', `${i}`))
   const leases = [store, etcd].map(client => new Leases(client, core().runtime))
   const before = await until(Promise.all(leases.map((one, i) => one.acquire(`l${i}`))))
   await restore({ ...backup, stores: [] })
