@@ -1,5 +1,5 @@
 // Packets there and back over a wire, through eight modules. Prints what that allocated, as JSON. The modules are
-// built in and do nothing. With the argument "checked" they are a user's, and add and remove a header.
+// built in and do nothing. With the argument "checked" there are four of a user's, which add and remove a header.
 
 import { makeWire } from '../../src/stack/driver/wire.ts'
 import { builtIn } from '../../src/stack/streams/built-in.ts'
@@ -42,8 +42,8 @@ const { runtime, arena, settle, finish } = makeTestRuntime({ arenaOptions: { poi
 const [a, b] = makeWire()
 const near = Stream.open(runtime, a, { name: 'near' })
 const far = Stream.open(runtime, b, { name: 'far' })
-for (const stream of [near, far])
-  for (let i = 0; i < 4; i++) stream.push(process.argv[2] === 'checked' ? userModule : nullModule)
+const [module, count] = process.argv[2] === 'checked' ? [userModule, 2] : [nullModule, 4]
+for (const stream of [near, far]) for (let i = 0; i < count; i++) stream.push(module)
 let back = 0
 
 far.onReadable = () => {

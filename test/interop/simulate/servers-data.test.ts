@@ -61,10 +61,11 @@ function dumping(args: string): string {
 
 describe.skipIf(noPostgres)(titled('initial data of PostgreSQL', noPostgres), { timeout: 600_000 }, () => {
   it('loads what pg_dump writes, in each format', async () => {
-    // The table is large enough for a parallel index build.
-    const count = 100_000
+    // With either count, the table has enough pages for a parallel index build.
+    const [count, fillPercent] = [sized(25_000, 100_000), sized(25, 100)]
     const sql = `create table users (id int primary key, name text);
-      create table orders (id serial primary key, who int references users, note text);
+      create table orders (id serial primary key, who int references users, note text)
+        with (fillfactor = ${fillPercent});
       create index on orders (note);
       insert into users values (1, 'Müller');
       insert into orders (who, note) select 1, repeat(md5(n::text), 3) from generate_series(1, ${count}) n;
