@@ -310,7 +310,7 @@ const HOSTS: Case[] = [
         jobs: { directory: 'jobs', cpus: 1 },
       }
       const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', services }), {
-        directory: folder,
+        directory: mkdtempSync(join(folder, 'node-')),
       })
       const jobs = await connectJobs(node, { address: HERE.address })
       const command = ['sh', '-c', 'echo out; echo err >&2']
