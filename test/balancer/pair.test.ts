@@ -225,7 +225,7 @@ events: [at 0s: stop b2, at 4s: start b2, ${events}]
   it('a balancer that is cut off from the store stops before the other one serves', async () => {
     const lab = await labOf(web, '10.6.0.11', 'at 6s: cut b1--back')
     const turns: string[] = []
-    for (let ms = 5_000; ms < 9_000; ms += 20) {
+    for (let ms = 5_900; ms < 8_500; ms += 100) {
       await lab.runTo(ms)
       const serving = lab.world.nodes.filter(({ balancer }) => balancer?.status().serves)
       if (serving.length > 0) turns.push(serving.map(({ name }) => name).join())

@@ -52,6 +52,9 @@ it('it renews no lease that the next leader may give to another client', async (
   await world.run(200)
   expect(signal.aborted).toBe(false)
   cutOff()
+  // The leader's own lease lasts 50 ms. It steps down only after a second.
+  await world.run(200)
+  expect(signal.aborted).toBe(true)
   expect(await world.until(hasEndedBefore)).toBe(true)
 })
 
