@@ -11,7 +11,7 @@ Replaces dist/ with the compiled code, its source maps, the page of "putnext vie
 It also empties build/code-cache, from which the command starts faster.
 It does not check types: "npm run check" does.
 
-  --if-changed   keep dist/ if it was built from the same sources
+  --if-changed   keep what was built from the same sources
   --no-types     leave out the declarations, which take most of the time and which no running program needs
 `
 
@@ -37,19 +37,25 @@ function hashSources() {
 
 /** @param {{ ifChanged: boolean, withTypes: boolean }} options @returns {Promise<number>} the exit code */
 async function build({ ifChanged, withTypes }) {
-  const stamp = hashSources() + (withTypes ? ' with types' : '')
-  if (ifChanged && existsSync(STAMP) && readFileSync(STAMP, 'utf8').startsWith(stamp)) {
+  const hash = hashSources()
+  const stamp = hash + (withTypes ? ' with types' : '')
+  const built = ifChanged && existsSync(STAMP) ? readFileSync(STAMP, 'utf8') : ''
+  if (built.startsWith(stamp)) {
     mkdirSync(CODE_CACHE, { recursive: true })
     return 0
   }
-  console.error('build: compiling TypeScript to dist/')
-  for (const folder of [`${root}dist`, CODE_CACHE]) rmSync(folder, { recursive: true, force: true })
+  const withCode = built !== hash
+  console.error(
+    withCode ? 'build: compiling TypeScript to dist/' : 'build: adding the type declarations to dist/',
+  )
+  if (withCode)
+    for (const folder of [`${root}dist`, CODE_CACHE]) rmSync(folder, { recursive: true, force: true })
   const results = await Promise.allSettled([
     withTypes && import('./types.mjs').then(({ buildTypes }) => buildTypes(root)),
-    import('./code.mjs').then(({ buildCode }) => buildCode(root)),
-    import('./page.mjs').then(({ buildPage }) => buildPage(root)),
-    import('./standalone.mjs').then(({ buildStandalone }) => buildStandalone(root)),
-    import('./templates.mjs').then(({ buildTemplates }) => buildTemplates(root)),
+    withCode && import('./code.mjs').then(({ buildCode }) => buildCode(root)),
+    withCode && import('./page.mjs').then(({ buildPage }) => buildPage(root)),
+    withCode && import('./standalone.mjs').then(({ buildStandalone }) => buildStandalone(root)),
+    withCode && import('./templates.mjs').then(({ buildTemplates }) => buildTemplates(root)),
   ])
   const failures = results.filter(result => result.status === 'rejected')
   for (const { reason } of failures) console.error(`build: ${reason.message}`)

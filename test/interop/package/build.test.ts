@@ -15,11 +15,11 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 
-it('the build goes by the contents of the sources, leaves nothing stale, and needs only Node', () => {
+it('the build goes by the contents of the sources, adds missing types alone, leaves nothing stale, and needs only Node', () => {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-build-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const at = (path: string): string => join(folder, path)
-  for (const path of ['src', 'scripts', 'package.json', 'tsconfig.json'])
+  for (const path of ['src', 'scripts', 'package.json', 'tsconfig.json', 'tsconfig.build.json'])
     cpSync(PACKAGE_ROOT + path, at(path), { recursive: true })
   symlinkSync(`${PACKAGE_ROOT}node_modules`, at('node_modules'))
   const node = (...args: string[]) => spawnSync(process.execPath, args, { env: {}, encoding: 'utf8' })
@@ -28,6 +28,11 @@ it('the build goes by the contents of the sources, leaves nothing stale, and nee
   expect(build()).toMatchObject({ status: 0, stderr: 'build: compiling TypeScript to dist/\n' })
   writeFileSync(at('dist/chunks/old.part.js'), '')
   utimesSync(at('src/entry/main.ts'), new Date(2100, 0), new Date(2100, 0))
+  expect(build()).toMatchObject({ status: 0, stderr: '' })
+
+  expect(existsSync(at('dist/entry/index.d.ts'))).toBe(false)
+  expect(node(at('scripts/build'), '--if-changed').status).toBe(0)
+  expect(['dist/entry/index.d.ts', 'dist/chunks/old.part.js'].map(at).map(existsSync)).toEqual([true, true])
   expect(build()).toMatchObject({ status: 0, stderr: '' })
 
   appendFileSync(at('src/entry/main.ts'), `console.log('changed')\n`)
