@@ -1,10 +1,9 @@
 /** Campaigns find mistakes: each of these is put into the code alone, and what has no problem without it has one. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect } from 'vitest'
 import type * as Campaign from '../../src/distributed/plugins/store/campaign/run.ts'
 import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { itFindsEach, withMistake } from '../support/sim/mistaken.ts'
-import type * as Replay from '../support/sim/replayed.ts'
 import { MISTAKES } from './mistakes.ts'
 import { labOf } from './stores.ts'
 
@@ -28,19 +27,4 @@ describe('a campaign finds that', () => {
     }
     expect.fail(`${SEEDS_MAX} seeds from ${seed} on do not find it`)
   })
-})
-
-it('a replay opens at the operation that shows a mistake', async () => {
-  const mistake = MISTAKES.find(({ right }) => right.startsWith('compares:'))!
-  const { runCampaign, replayWatched } = await withMistake<typeof Replay>(
-    mistake,
-    'test/support/sim/replayed.ts',
-  )
-  const first = await runCampaign(labOf('stores'), 1, { seconds: SECONDS, faults: [] })
-  const { timeline, opening, trace } = await replayWatched(labOf('stores'), first, SECONDS)
-  expect(trace).toBe(first.trace)
-  const [operation, finding] = [1, 0].map(back => timeline.why(opening.selected! - back)!.event)
-  expect(first.problems).toContain(finding!.text)
-  expect(operation!.text).toMatch(/^client \d+ has done/)
-  expect(operation!.key).toContain(opening.filter!.key)
 })

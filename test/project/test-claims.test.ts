@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { judgeClaims } from '../../scripts/project/test/claims.mjs'
-import { BOOTS } from '../../scripts/project/test/files.mjs'
+import { BOOTS, TOOLING } from '../../scripts/project/test/files.mjs'
 
 const IN_CI = '[store](../../test/store/store.test.ts)'
 const BOOT = `[boot](../../${BOOTS[0]})`
@@ -11,6 +11,7 @@ it.each([
   ['', 1],
   ['[a script](../../scripts/measure/soak-store)', 1],
   [BOOT, 1],
+  [`${IN_CI}, [mistakes](../../${TOOLING[0]})`, 1],
   [`\`--release\`: ${BOOT}`, 1],
   [`${IN_CI}, ${BOOT}`, 1],
 ])('a guarantee shown by "%s" has %i problems', (shownBy, problems) => {

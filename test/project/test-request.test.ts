@@ -10,12 +10,15 @@ const LONG = 'test/net/long.test.ts'
 const WAITING = 'src/lab/waiting.test.ts'
 const NEW = 'src/lab/new.test.ts'
 const LAB = 'test/lab/quick.test.ts'
-const all = [SHORT, LONG, WAITING, NEW, LAB]
+const LOADER = 'src/node/modules/long.test.ts'
+const OF_RUNNER = 'test/project/test-verdict.test.ts'
+const all = [SHORT, LONG, WAITING, NEW, LAB, LOADER, OF_RUNNER]
 const times = new Map([
-  [SHORT, { cpu: 1, wall: 1 }],
+  [SHORT, { cpu: 0.1, wall: 1 }],
   [LONG, { cpu: 9, wall: 9 }],
-  [WAITING, { cpu: 1, wall: 60 }],
-  [LAB, { cpu: 1, wall: 1 }],
+  [LOADER, { cpu: 9, wall: 9 }],
+  [WAITING, { cpu: 0.1, wall: 60 }],
+  [LAB, { cpu: 0.1, wall: 1 }],
 ])
 
 /** @returns the files of each chosen stage; null for a stage without tests */
@@ -33,11 +36,21 @@ it('without a word: the checks, the demo, and the unit tests that are short or n
   expect(Object.values(chosen()).flatMap(files => files ?? [])).toEqual([SHORT, NEW])
 })
 
-it("--all has every file, and those of Node's internals on the other versions", () => {
+const onOtherNodes = (filesOn: (major: number) => string[]) =>
+  Object.fromEntries(OTHER_NODES.map(major => [`node-${major}`, filesOn(major)]))
+
+it("--all has every test of the product, and those of Node's internals on the other versions", () => {
   expect(chosen('--all')).toMatchObject({
-    unit: [SHORT, LONG, WAITING, NEW],
+    unit: [SHORT, LONG, WAITING, NEW, LOADER],
     interop: [LAB],
-    ...Object.fromEntries(OTHER_NODES.map(major => [`node-${major}`, [SHORT, LONG]])),
+    ...onOtherNodes(major => (major === 22 ? [LOADER] : [SHORT, LONG, LOADER])),
+  })
+})
+
+it('--release adds the tests of the tooling, and all internals on Node 22', () => {
+  expect(chosen('--release')).toMatchObject({
+    unit: [SHORT, LONG, WAITING, NEW, LOADER, OF_RUNNER],
+    ...onOtherNodes(() => [SHORT, LONG, LOADER]),
   })
 })
 
@@ -45,13 +58,15 @@ it('--rest has all that --all has and the plain run has not', () => {
   const [plain, rest] = [chosen(), chosen('--rest')]
   expect([...new Set(Object.keys({ ...plain, ...rest }))].sort()).toEqual(Object.keys(chosen('--all')).sort())
   expect(Object.keys(rest).filter(name => name in plain)).toEqual(['unit'])
-  expect(rest).toMatchObject({ unit: [LONG, WAITING], interop: [LAB] })
-  for (const major of OTHER_NODES)
-    expect(rest[`node-${major}`]).toEqual(major === OLDEST_NODE ? [LONG] : [SHORT, LONG])
+  expect(rest).toMatchObject({ unit: [LONG, WAITING, LOADER], interop: [LAB] })
+  expect(rest).toMatchObject(
+    onOtherNodes(major => [...(major === 22 ? [] : major === OLDEST_NODE ? [LONG] : [SHORT, LONG]), LOADER]),
+  )
 })
 
 it('named files and folders run once, whatever their size, beside named stages', () => {
   expect(chosen(`./${LONG}`)).toEqual({ unit: [LONG] })
+  expect(chosen(OF_RUNNER)).toEqual({ unit: [OF_RUNNER] })
   expect(chosen('src/lab/', LAB, 'lint')).toEqual({ interop: [LAB], unit: [WAITING, NEW], lint: null })
   expect(chosen('unit', LONG, SHORT)).toEqual({ unit: [SHORT, NEW, LONG] })
 })

@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { testFilesOf } from '../../scripts/project/test/files.mjs'
-import { findDoubled, keepTimes, keptTimes } from '../../scripts/project/test/times.mjs'
+import { CEILING, judgeTimes } from '../../scripts/project/check/check-times.mjs'
+import { TOOLING } from '../../scripts/project/test/files.mjs'
+import { findDoubled, keepTimes, shortFiles } from '../../scripts/project/test/times.mjs'
 import { sumOf } from '../../scripts/project/test/verdict.mjs'
-import { ROOT } from './tree.ts'
 
 const filesOf = (times: Record<string, number>) =>
   Object.entries(times).map(([name, cpu]) => ({ name, cpu, wall: 1, node: 24, passed: 1 }))
@@ -36,7 +36,35 @@ it('keeps new times only of the files that passed on the one Node, and drops the
   )
 })
 
-it('the table names no file that is gone, since its new name would count as short', () => {
-  const files = new Set(testFilesOf(ROOT))
-  expect([...keptTimes().keys()].filter(name => !files.has(name))).toEqual([])
+const judged = (files: string[], times: Record<string, number>): string[] =>
+  judgeTimes(files, new Map(filesOf(times).map(file => [file.name, file]))).problems
+
+it('the sum may reach the ceiling but not pass it, and tests that wait for a release do not count', () => {
+  const tooling = TOOLING[0]!
+  expect(judged(['a', 'b', tooling], { a: CEILING - 1, b: 1, [tooling]: 50 })).toEqual([])
+  expect(judged(['a', 'b'], { a: CEILING - 1, b: 2 })).toEqual([
+    expect.stringContaining(`take ${CEILING + 1} s`),
+  ])
+})
+
+it('a file without times and a row without a file are named', () => {
+  expect(judged(['a', 'new', 'typed'], { a: 1, old: 1, typed: Number.NaN })).toEqual([
+    expect.stringContaining('old is gone'),
+    expect.stringMatching(/scripts\/test --keep-times new typed$/),
+  ])
+})
+
+it('a part without a short file gets its cheapest one into the plain run, unless that is long', () => {
+  const times = {
+    'src/stack/inet/tcp/short.test.ts': 0.3,
+    'src/stack/inet/udp/longer.test.ts': 0.4,
+    'src/node/loop/dearer.test.ts': 2,
+    'src/node/loop/cheapest.test.ts': 1,
+    'test/campaigns/long.test.ts': 9,
+  }
+  const table = new Map(filesOf(times).map(file => [file.name, file]))
+  expect([...shortFiles(Object.keys(times), table)]).toEqual([
+    'src/stack/inet/tcp/short.test.ts',
+    'src/node/loop/cheapest.test.ts',
+  ])
 })

@@ -1,11 +1,11 @@
-// The end of .ci/run: sums up its steps, and checks that they ran every test file, and none twice.
+// The end of .ci/run: sums up its steps, and checks that they ran every test file of the product, and none twice.
 // Usage: node ci-verdict.mjs FOLDER [--keep-times]
 // For step N, FOLDER has N.step with the exit code and the command. A step that ran scripts/test also left N.json.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isMain } from '../check/source-text.mjs'
-import { testFilesOf } from './files.mjs'
+import { testFilesOf, withoutTooling } from './files.mjs'
 import { closingLines } from './summary.mjs'
 import { keepTimes } from './times.mjs'
 import { findLeftOut, findRunTwice, sumOf } from './verdict.mjs'
@@ -28,7 +28,7 @@ export function judgeSteps(steps, all) {
   // A step that broke off has left out its files, and is listed already.
   if (failures.length === 0) {
     const onMain = { ...counts, files: counts.files.filter(({ node }) => node === MAIN_NODE) }
-    for (const failure of [...findLeftOut(all, onMain), ...findRunTwice(counts.files)])
+    for (const failure of [...findLeftOut(withoutTooling(all), onMain), ...findRunTwice(counts.files)])
       failures.push({ ...failure, again: { command: '.ci/run' } })
   }
   return { ...counts, failures }

@@ -1,7 +1,7 @@
 // A document may say that a test shows something only if it links a test file that CI runs.
 
 import { posix } from 'node:path'
-import { BOOTS } from './files.mjs'
+import { BOOTS, TOOLING } from './files.mjs'
 
 const GUARANTEES = 'docs/reference/guarantees.md'
 const TEST_FILE = /^(src|test)\/.*\.test\.ts$/
@@ -23,7 +23,7 @@ function claimsIn(document, text) {
 }
 
 /**
- * `scripts/test --all` itself fails if it has left out a test file other than those of {@link BOOTS}.
+ * `scripts/test --all` itself fails if it has left out a test file other than those of {@link BOOTS} and {@link TOOLING}.
  * @param {string} document its path from the root
  * @param {string} text
  * @returns {string[]} problems
@@ -33,10 +33,10 @@ export function judgeClaims(document, text) {
     const tests = [...claim.matchAll(/\]\(([^)\s#]+)/g)]
       .map(([, link = '']) => posix.join(posix.dirname(document), link))
       .filter(path => TEST_FILE.test(path))
-    const boots = tests.filter(path => BOOTS.includes(path))
+    const later = tests.filter(path => BOOTS.includes(path) || TOOLING.includes(path))
     const where = `${document}: "${claim.slice(0, 60)}..."`
-    if (tests.length === boots.length) return [`${where} links no test file that CI runs`]
-    if (boots.length === 0 || claim.includes('--release')) return []
-    return [`${where} links ${boots[0]}; say that only --release runs it`]
+    if (tests.length === later.length) return [`${where} links no test file that CI runs`]
+    if (later.length === 0 || claim.includes('--release')) return []
+    return [`${where} links ${later[0]}; say that only --release runs it`]
   })
 }

@@ -1,4 +1,4 @@
-// The kinds of test files. `scripts/test --all` runs every file; these lists only say where.
+// The kinds of test files. `scripts/test --all` runs every test of the product; these lists say where.
 
 import { readdirSync } from 'node:fs'
 import { filesUnder } from '../check/source-text.mjs'
@@ -24,12 +24,25 @@ export const CORE = [
   'test/tcp',
 ]
 
-/** Starts of the paths of the tests that touch Node's internals. They run on every pinned version of Node. */
-export const INTERNALS = [
-  // Sockets, and programs on a node's stack
-  'src/stack/ipc/program/',
+/** Starts of the paths of the tests of code in which Node 22 takes a path that neither 20 nor 24 takes. */
+export const PECULIAR_TO_22 = [
+  // Loaders
+  'src/distributed/trust/signatures/memory-import.',
+  'src/node/modules/',
+  'test/project/compile-cache.',
+  // Node's versions truncate the times of files differently
+  'src/stack/host/file/times.',
+  // Code that asks for the version
+  'src/distributed/trust/tls/',
   'src/stack/kernel/',
   'src/stack/socket/',
+]
+
+/** Starts of the paths of the tests that touch Node's internals. They run on every pinned version of Node. */
+export const INTERNALS = [
+  ...PECULIAR_TO_22,
+  // Sockets, and programs on a node's stack
+  'src/stack/ipc/program/',
   'test/as-node/',
   'test/interop/program/event-order.',
   'test/interop/program/handles.',
@@ -39,7 +52,6 @@ export const INTERNALS = [
   // TLS
   'src/distributed/plugins/trust/lab-tls.',
   'src/distributed/trust/explain/',
-  'src/distributed/trust/tls/',
   'src/tools/distributed/cli/tls/',
   'test/rpc/tls',
   // putnext/simulate
@@ -47,12 +59,6 @@ export const INTERNALS = [
   'test/simulate/',
   // The profiler names Node's functions
   'test/copies/profiler.',
-  // Loaders
-  'src/distributed/trust/signatures/memory-import.',
-  'src/node/modules/',
-  'test/project/compile-cache.',
-  // Node's versions truncate the times of files differently
-  'src/stack/host/file/times.',
 ]
 
 /** A hundred nodes restart in one process, in real time. With a small share of a processor their connections time out. */
@@ -96,3 +102,19 @@ export const BOOTS = [
   'test/lab/size.test.ts',
   INSTALLERS,
 ]
+
+/** The costly tests of our tests, of their runner and of the site. They test no product, so they wait for `--release`. */
+export const TOOLING = [
+  'test/campaigns/clients-mistakes.test.ts',
+  'test/campaigns/member-mistakes.test.ts',
+  'test/campaigns/mistakes.test.ts',
+  'test/campaigns/planned-mistakes.test.ts',
+  'test/interop/package/count.test.ts',
+  'test/interop/site.test.ts',
+  'test/project/plain-vitest.test.ts',
+  'test/project/test-verdict.test.ts',
+  'test/store/raft/mistakes.test.ts',
+]
+
+/** @param {readonly string[]} files @returns {string[]} those that every run of CI has */
+export const withoutTooling = files => files.filter(file => !TOOLING.includes(file))

@@ -1,9 +1,9 @@
 // The command line of scripts/test, and the stages that it selects. No I/O.
 
 import { posix } from 'node:path'
-import { projectOf } from './files.mjs'
+import { projectOf, withoutTooling } from './files.mjs'
 import { ADDONS, SETUP, SIZES, stagesAt } from './stages.mjs'
-import { isShort, TIMES } from './times.mjs'
+import { shortFiles, TIMES } from './times.mjs'
 
 /**
  * @typedef {import('./stages.mjs').Size} Size
@@ -35,14 +35,16 @@ const stageList = STAGES.map(({ name, title, from, isByName }) => {
 
 export const HELP = `usage: scripts/test [--all | --rest | --release] [--keep-times] [STAGE | FILE | FOLDER]...
 
-Without an option: lint, types, the short tests and one real lab. That needs Node and npm, no root, and changes
-nothing outside the clone and temporary folders. With names, only those stages and test files run.
+Without an option, a quick check: lint, types, the demo and the short tests of every part. That needs Node and npm,
+no root, and changes nothing outside the clone and temporary folders.
+With names, only those stages and test files run.
 
-  --all          every test file and case, with a quarter of the seeds. Needs root and scripts/install-peers
+  --all          every test of the product, with a quarter of the seeds. Needs root and scripts/install-peers
   --rest         for CI: --all, without what plain scripts/test runs on this Node and on the oldest one
-  --release      the check before a release: all seeds and new ones, all mutation tests, boots in QEMU,
-                 200 nodes, speed. Takes hours, and needs scripts/install-peers --release
-  --keep-times   write the CPU time of each file that ran to ${TIMES}, which says which files are short
+  --release      the check before a release: all seeds and new ones, mutation tests, tests of the runner and the
+                 site, all of Node 22, boots in QEMU, 200 nodes, speed. Takes hours, and needs
+                 scripts/install-peers --release
+  --keep-times   write the times of the files that ran to ${TIMES}, in which each test file needs a row
   --help         this text
 
 --quick means no option, and --nightly means --release.
@@ -94,12 +96,13 @@ export function readRequest(args, all, fromRoot = posix.normalize) {
  * @returns {Stage[]}
  */
 export function chooseStages({ size, stages: named, files, isRest }, { all, times, seed }) {
-  /** @param {string} file */
-  const isPlain = file => projectOf(file) === 'unit' && isShort(times.get(file))
-  const ofSize = size === 'short' ? all.filter(isPlain) : all.filter(file => !(isRest && isPlain(file)))
+  const units = withoutTooling(all).filter(file => projectOf(file) === 'unit')
+  const plain = shortFiles(units, times)
+  const due = size === 'release' ? all : withoutTooling(all)
+  const ofSize = due.filter(file => (size === 'short' ? plain.has(file) : !(isRest && plain.has(file))))
   const ofFiles = stagesAt({ size, seed }, files)
   const isWhole = named.length + files.length === 0
-  return stagesAt({ size, seed }, ofSize, all)
+  return stagesAt({ size, seed }, ofSize, due)
     .flatMap((stage, at) => {
       const { name, from, isByName, node } = stage
       const isOfPlain = from === 'short' && stage.files === undefined

@@ -2,7 +2,7 @@
 // tests then end the run, since they keep the CPUs busy without help.
 
 import { COMPILER_ENVIRONMENT } from '../build/types.mjs'
-import { ALONE, CORE, INTERNALS, projectOf } from './files.mjs'
+import { ALONE, CORE, INTERNALS, PECULIAR_TO_22, projectOf } from './files.mjs'
 import { OLDEST_NODE, PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 
 /**
@@ -43,17 +43,21 @@ const VITEST = [
 const tests = (files, isWanted) => ({ command: [node, ...VITEST], files: files.filter(isWanted) })
 
 /**
- * A version that is not installed is a failure.
- * @param {number} major @param {readonly string[]} files @returns {Stage}
+ * A version that is not installed is a failure. Node 22 lies between two versions that get all these tests, so most of
+ * its own wait for a release.
+ * @param {number} major @param {Size} size @param {readonly string[]} files @returns {Stage}
  */
-const onNode = (major, files) => ({
-  name: `node-${major}`,
-  title: `sockets, TLS, simulations and loaders on Node ${major}`,
-  command: ['scripts/on-node', String(major), 'node', ...VITEST],
-  files: files.filter(file => INTERNALS.some(start => file.startsWith(start))),
-  from: 'all',
-  node: major,
-})
+function onNode(major, size, files) {
+  const starts = major === 22 && size !== 'release' ? PECULIAR_TO_22 : INTERNALS
+  return {
+    name: `node-${major}`,
+    title: `what depends on the version of Node, on Node ${major}`,
+    command: ['scripts/on-node', String(major), 'node', ...VITEST],
+    files: files.filter(file => starts.some(start => file.startsWith(start))),
+    from: 'all',
+    node: major,
+  }
+}
 
 /** @param {string} name @param {string} title @returns {Stage} */
 const check = (name, title) => ({
@@ -96,7 +100,7 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
   },
   ...[...PINNED_NODES.keys()]
     .filter(major => major !== THIS_NODE)
-    .map(major => onNode(major, major === OLDEST_NODE ? files : later)),
+    .map(major => onNode(major, size, major === OLDEST_NODE ? files : later)),
   {
     name: 'unit',
     title: 'unit tests and campaigns',
@@ -122,6 +126,7 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
   check('purity', 'cores touch no clock, timer or chance'),
   check('package', 'contents of the package'),
   check('docs', 'what the documents name is there, and CI runs the tests that they cite'),
+  check('times', 'each test file is measured, and together they fit into CI'),
   {
     name: 'install',
     title: 'the installed package',

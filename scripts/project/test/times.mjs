@@ -1,11 +1,16 @@
-// The table of how long each test file takes. It decides which files plain scripts/test runs, and their order.
+// The table of how long each test file takes. It decides which files plain scripts/test runs and in which order,
+// and its sum has a ceiling.
 
 import { readFileSync, writeFileSync } from 'node:fs'
+import { posix } from 'node:path'
 
 export const TIMES = 'test/times.tsv'
 
 /** Longest times of a file that plain scripts/test runs, in seconds. */
-const SHORT = { cpu: 2, wall: 10 }
+const SHORT = { cpu: 0.3, wall: 3 }
+
+/** The same for the cheapest file of a part, so that a part with only longer tests is not left out. */
+const FIRST_OF_PART = { cpu: 3, wall: 10 }
 
 /** Shortest CPU time that is worth a comparison, in seconds. Shorter times depend on the order of the files. */
 const COMPARED_MIN = 5
@@ -47,8 +52,34 @@ export function keepTimes({ files, failures }, node, existing, path = TIMES) {
   writeFileSync(path, `cpu\twall\tfile\n${rows.join('')}`)
 }
 
-/** A file that is not in the table is new, and counts as short. @param {Times | undefined} times */
-export const isShort = times => times === undefined || (times.cpu <= SHORT.cpu && times.wall <= SHORT.wall)
+/** A folder of a floor, or one of test/. @param {string} file */
+const partOf = file =>
+  posix
+    .dirname(file)
+    .split('/', file.startsWith('src/') ? 3 : 2)
+    .join('/')
+
+/**
+ * A file that is not in the table is new, and counts as short.
+ * @param {readonly string[]} files unit tests
+ * @param {Table} table
+ * @returns {Set<string>} those that plain scripts/test runs
+ */
+export function shortFiles(files, table) {
+  const timesOf = (/** @type {string} */ file) => table.get(file) ?? { cpu: 0, wall: 0 }
+  /** @type {Set<string>} */
+  const parts = new Set()
+  const cheapestFirst = files.toSorted((a, b) => timesOf(a).cpu - timesOf(b).cpu)
+  return new Set(
+    cheapestFirst.filter(file => {
+      const { cpu, wall } = timesOf(file)
+      const limits = parts.has(partOf(file)) ? SHORT : FIRST_OF_PART
+      if (cpu > limits.cpu || wall > limits.wall) return false
+      parts.add(partOf(file))
+      return true
+    }),
+  )
+}
 
 /**
  * A slower machine makes all files slower, so each is compared with the ratio of the whole run.
