@@ -7,16 +7,8 @@ import './with-plugins.ts'
 
 export { NodeLoop } from '../node/loop/loop.ts'
 export { Node } from '../node/node.ts'
-export { AssertionError, assert, unreachable } from '../stack/base/assert.ts'
-export {
-  addSum,
-  fold,
-  type ReadonlyBytes,
-  sumBytes,
-  swapSum,
-  updateChecksum,
-} from '../stack/base/checksum.ts'
-export { addCounter, type Counters, makeCounters, nonZero, sumCounters } from '../stack/base/counters.ts'
+export type { ReadonlyBytes } from '../stack/base/checksum.ts'
+export type { Counters } from '../stack/base/counters.ts'
 export { ERROR_CODES, type ErrorCode, StackError, type StackErrorOptions } from '../stack/base/errors.ts'
 export { HostRandom } from '../stack/base/host-random.ts'
 export type { Mark, MarkKind } from '../stack/base/mark.ts'
@@ -37,11 +29,7 @@ export {
 export { InetStack } from '../stack/inet/stack.ts'
 export {
   type AddressInfo,
-  argumentTypeError,
-  badPortError,
-  bufferSizeError,
   type CodedError,
-  coded,
   connectTls,
   createAgent,
   createSecureAgent,
@@ -52,17 +40,12 @@ export {
   type Dgram,
   destination,
   dgramOn,
-  type ErrorKind,
-  errnoNameOf,
   type Hosts,
   type Keepalive,
-  type keepaliveOf,
   type Lookup,
   localOf,
-  missingArgumentError,
   type Net,
   netOn,
-  outOfBoundsError,
   type RemoteInfo,
   readUdpError,
   received,
@@ -75,16 +58,36 @@ export {
   type SocketType,
   type SystemCallError,
   serve,
-  systemError,
   TcpConnection,
   type TcpConnectOptions,
   TcpListener,
   type TcpListenOptions,
   UdpEndpoint,
   type UdpError,
-  usageError,
 } from '../stack/socket/index.ts'
 export { Arena } from '../stack/streams/mblk/arena.ts'
 export type { DriverInfo, ModuleInfo } from '../stack/streams/module.ts'
 export { Runtime } from '../stack/streams/runtime.ts'
 export { Stream } from '../stack/streams/stream.ts'
+
+// @kept Helpers with which the sockets imitate the errors of Node.js.
+
+export {
+  argumentTypeError,
+  badPortError,
+  bufferSizeError,
+  coded,
+  type ErrorKind,
+  errnoNameOf,
+  type keepaliveOf,
+  missingArgumentError,
+  outOfBoundsError,
+  systemError,
+  usageError,
+} from '../stack/socket/index.ts'
+
+// @kept Helpers of the stack: assertions, counters and sums of bytes.
+
+export { AssertionError, assert, unreachable } from '../stack/base/assert.ts'
+export { addSum, fold, sumBytes, swapSum, updateChecksum } from '../stack/base/checksum.ts'
+export { addCounter, makeCounters, nonZero, sumCounters } from '../stack/base/counters.ts'

@@ -4,6 +4,27 @@ import './with-plugins.ts'
 
 export { type LabFileOptions, parseLab, readLab } from '../lab/file/lab-file.ts'
 export { InprocLab, type InprocOptions } from '../lab/inproc/inproc-lab.ts'
+export type {
+  Dependency,
+  LabAction,
+  LabEvent,
+  LabLink,
+  LabMode,
+  LabModule,
+  LabNode,
+  LabOutage,
+  LabRouting,
+  LinkEnd,
+  MachinesOfLab,
+  NodeKind,
+  PartActions,
+  PlannedRoute,
+  PortOnHost,
+  Topology,
+} from '../lab/topology/topology.ts'
+
+// @kept Parts of the command `putnext lab`, which runs labs in namespaces.
+
 export type { NodePlace } from '../lab/inproc/node-place.ts'
 export { type LabStatus, labStatus } from '../lab/inspect/status.ts'
 export { startHostAgain } from '../lab/netns/hosts/life.ts'
@@ -27,30 +48,14 @@ export {
 export { holderOf, knownLabs, LabDirectory, removeStaleClaims } from '../lab/state/lab-directory.ts'
 export {
   cableAlias,
-  type Dependency,
   FABRIC,
   findLink,
   isInOneProcess,
-  type LabAction,
-  type LabEvent,
-  type LabLink,
-  type LabMode,
-  type LabModule,
-  type LabNode,
-  type LabOutage,
-  type LabRouting,
-  type LinkEnd,
   linkChoice,
   linksOf,
-  type MachinesOfLab,
-  type NodeKind,
   namespaceName,
   nodeIndex,
   nodeOf,
-  type PartActions,
-  type PlannedRoute,
-  type PortOnHost,
-  type Topology,
   TUN_DEVICE,
   TUNNEL_LINK,
 } from '../lab/topology/topology.ts'

@@ -2,11 +2,18 @@
 
 import './with-plugins.ts'
 
+export { VirtualMachine } from '../lab/sim/machine.ts'
+export { COMMANDS } from '../lab/sim/script/commands.ts'
+export { Session } from '../lab/sim/script/session.ts'
+export { startLab } from '../lab/sim/start-lab.ts'
+export type { PacketListener } from '../lab/sim/trace.ts'
+export { World, type WorldOptions } from '../lab/sim/world.ts'
+
+// @kept Parts of `putnext tcp`, and of the campaigns that test Putnext itself.
+
 export { drawFaults } from '../distributed/plugins/store/campaign/faults.ts'
 export type { CampaignOptions, CampaignResult } from '../distributed/plugins/store/campaign/run.ts'
 export { runCampaign } from '../distributed/plugins/store/campaign/run.ts'
-export { VirtualMachine } from '../lab/sim/machine.ts'
-export { COMMANDS } from '../lab/sim/script/commands.ts'
 export { decodePacket } from '../lab/sim/script/packet-decode.ts'
 export { encodePacket } from '../lab/sim/script/packet-encode.ts'
 export {
@@ -21,9 +28,6 @@ export {
   type TcpFields,
   toHex,
 } from '../lab/sim/script/packet-fields.ts'
-export { LINE_MAX, Session } from '../lab/sim/script/session.ts'
+export { LINE_MAX } from '../lab/sim/script/session.ts'
 export { type SoakResult, soak } from '../lab/sim/soak/run.ts'
 export { drawScenario, type Scenario } from '../lab/sim/soak/scenario.ts'
-export { startLab } from '../lab/sim/start-lab.ts'
-export type { PacketListener } from '../lab/sim/trace.ts'
-export { World, type WorldOptions } from '../lab/sim/world.ts'

@@ -28,13 +28,7 @@ export { type LinkComplianceOptions, linkCompliance } from '../lab/sim/testing/l
 export { queueCompliance } from '../lab/sim/testing/queue-compliance.ts'
 export { transportCompliance } from '../lab/sim/testing/transport-compliance.ts'
 export { type ComplianceCase, moduleCompliance } from '../stack/streams/testing/compliance.ts'
-export {
-  type Bench,
-  type Check,
-  type ComplianceOptions,
-  DIRECTIONS,
-  type Direction,
-} from '../stack/streams/testing/compliance-bench.ts'
+export type { Bench, Check, ComplianceOptions, Direction } from '../stack/streams/testing/compliance-bench.ts'
 export {
   type DriverComplianceOptions,
   type DriverUnderTest,
@@ -57,3 +51,7 @@ export {
   type TestRuntimeOptions,
 } from '../stack/streams/testing/runtime.ts'
 export type { BenchArm } from '../tools/bench/copies/arm-format.ts'
+
+// @kept A part of the compliance suites.
+
+export { DIRECTIONS } from '../stack/streams/testing/compliance-bench.ts'

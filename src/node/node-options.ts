@@ -7,6 +7,7 @@ import type { EventLog } from './base/event-log.ts'
 import type { Wires } from './links/wires.ts'
 import type { NetworkFactory } from './network/network.ts'
 
+/** Options of `Node.start`: what a configuration file cannot express. */
 export interface NodeOptions {
   /** The machine the node runs on: time, randomness, devices. This host by default; a simulation has others. */
   readonly machine?: Machine

@@ -79,16 +79,19 @@ export class Node {
   readonly life: number
   /** Persistent storage for programs on this node. */
   readonly disk: Disk
+  /** The loop that drives the node. `node.loop.hold()` keeps the process running while no socket is open. */
   readonly loop: NodeLoop
+  /** The node's log, with its most recent events. */
   readonly events: EventLog
+  /** The protocols above the node's links. It can, for example, send a ping. */
   readonly network: Network
-  /** The node's threads. Null unless the node runs on several cores (`processors` in its configuration). */
+  /** The node's threads. Null unless the node runs on several cores (`processors` in its configuration). @kept */
   processors: Processors | null = null
-  /** Reads and changes all processors as one node. Null with one processor, and on all but the first. */
+  /** Reads and changes all processors as one node. Null with one processor, and on all but the first. @internal */
   whole: WholeNode | null = null
-  /** Not for programs: set by a gateway. */
+  /** Set by a gateway. @internal */
   gateway: { counters(): PartCounters } | null = null
-  /** Not for programs: the agent of a managed node. */
+  /** The agent of a managed node. @internal */
   readonly agent: NodeAgent | undefined
   /** The other processors; null on those. */
   private threads: ProcessorThreads | null = null
@@ -101,7 +104,7 @@ export class Node {
   private readonly startedAt: Instant
   /** The shared memory behind the arena, if clients may map it. */
   private readonly memory: SharedMemory | null
-  /** Not for programs: the other processors change their services through it. */
+  /** The other processors change their services through it. @internal */
   readonly services: RunningServices
   /** Queries the name servers from the configuration, or those that the links have learned. */
   private readonly resolver = new DnsResolver(this, () => nameServersOf(this.config, this.open.values()))
@@ -268,6 +271,7 @@ export class Node {
    * Opens the IPC port for programs in other processes, unless the configuration already did.
    * @param path - socket path, used only if the port is not open yet
    * @throws StackError as {@link Node.start}
+   * @kept
    */
   async openPrograms(path: string): Promise<IpcPort> {
     const options = { mapped: false, ...this.config.ipc, path }
@@ -276,7 +280,7 @@ export class Node {
     return this.port
   }
 
-  /** The IPC port for programs in other processes; null until it is opened. */
+  /** The IPC port for programs in other processes; null until it is opened. @kept */
   get ipc(): IpcPort | null {
     return this.port
   }
@@ -294,6 +298,7 @@ export class Node {
     return this.resolver.find(name, family)
   }
 
+  /** The name in the node's configuration. */
   get name(): string {
     return this.config.name
   }
@@ -355,6 +360,7 @@ export class Node {
     link.close()
   }
 
+  /** Adds a route, in the form of an entry of `routes` in a checked configuration. */
   addRoute(route: RouteConfig): void {
     try {
       this.network.addRoute(route)
@@ -373,6 +379,7 @@ export class Node {
     )
   }
 
+  /** Time since the node started. */
   get uptimeSeconds(): number {
     return Math.round((this.machine.clock.now() - this.startedAt) / 1_000) / 1_000
   }
@@ -442,7 +449,7 @@ export class Node {
     return this.closing
   }
 
-  /** Not for programs: ends the node as SIGKILL would end its process. Its guard resets its connections. */
+  /** Ends the node as SIGKILL would end its process. Its guard resets its connections. @kept */
   abandon(): Promise<CloseReport> {
     this.runtime.watcher = null
     this.guard?.abandon()
@@ -458,7 +465,7 @@ export class Node {
     return (this.port?.listenOn() ?? 0) + (this.network.unfinished ?? 0)
   }
 
-  /** Not for programs: the step of a close in which closed connections deliver their data. It happens once. */
+  /** The step of a close in which closed connections deliver their data. It happens once. @kept */
   *deliver(): Generator<Promise<void>> {
     if (this.hasDelivered) return
     this.hasDelivered = true

@@ -1,6 +1,6 @@
 /**
  * Today's declarations have every type, member, option and parameter that a release had, and none has narrowed.
- * If this fails, restore what is gone. types/accepted.ts lists the differences that earlier releases introduced.
+ * If this fails, restore what is gone; marking it `@internal` is a removal too. types/accepted.ts lists the differences that earlier releases introduced.
  *
  * No existing tool fits, by their documentation. API Extractor writes a report, but does not tell an addition from a
  * loss. tsdiff is a prototype that tests assignability, which misses a removed optional field. semver-checks leaves
@@ -15,9 +15,11 @@ import { promisify } from 'node:util'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { COMPILER_ENVIRONMENT } from '../../scripts/project/build/types.mjs'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
+import { isKept, readApi } from '../support/api.ts'
 import { HERE, VERSIONS } from './files.mjs'
 import { NOT_BUILT, ROOT } from './today.ts'
-import { ACCEPTED, MADE_BY_PUTNEXT } from './types/accepted.ts'
+import { ACCEPTED } from './types/accepted.ts'
+import { unobtainableArguments } from './types/arguments.mjs'
 import { type Loss, lossesSince } from './types/compare.mjs'
 import type { Declarations } from './types/shapes.mjs'
 
@@ -33,11 +35,12 @@ async function describeToday(): Promise<Declarations> {
 
 describe.skipIf(NOT_BUILT !== '')(titled('the types', NOT_BUILT), () => {
   const losses = new Map<string, Loss[]>()
+  let today: Declarations
   beforeAll(async () => {
-    const today = await describeToday()
+    today = await describeToday()
     for (const version of VERSIONS) {
       const released = JSON.parse(readFileSync(join(HERE, version, 'types.json'), 'utf8'))
-      losses.set(version, lossesSince(released, today, MADE_BY_PUTNEXT))
+      losses.set(version, lossesSince(released, today))
     }
   })
 
@@ -47,6 +50,25 @@ describe.skipIf(NOT_BUILT !== '')(titled('the types', NOT_BUILT), () => {
     ).flatMap(one => one.losses)
     const others = losses.get(version)!.filter(({ text }) => !accepted.some(start => text.startsWith(start)))
     expect(others.map(({ text, path }) => (path === '' ? text : `${text} (reached by ${path})`))).toEqual([])
+  })
+
+  it('ask a program for no argument that it cannot get, unless the name is kept', () => {
+    const api = readApi()
+    const supported = api.filter(({ notice }) => notice === '').map(({ entry, name }) => `${entry} ${name}`)
+    const keptMembers = new Set(
+      api.flatMap(({ declaredAs, members }) =>
+        members.filter(isKept).map(({ name }) => `${declaredAs}.${name}`),
+      ),
+    )
+    const find = (names: ReadonlySet<string>): string[] =>
+      unobtainableArguments(
+        today,
+        (entry, name) => names.has(`${entry} ${name}`),
+        // A program only hands the table of commands to a session, which calls them.
+        (owner, member) => owner === 'COMMANDS' || keptMembers.has(`${owner}.${member}`),
+      )
+    expect(find(new Set(supported))).toEqual([])
+    expect(find(new Set(['putnext/lab bringUp']))).toEqual([expect.stringMatching(/\.shim needs Shim$/)])
   })
 
   it('still differ in each way that is accepted', () => {

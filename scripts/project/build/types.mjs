@@ -1,10 +1,12 @@
-// Writes the type declarations into dist/, and keeps those that no entry point leads to out of the package.
+// Writes the type declarations into dist/, without what is private. Those that no entry point leads to stay out of the package.
 
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { promisify } from 'node:util'
+import { exportReader } from './exported-names.mjs'
 import { buildInputs } from './inputs.mjs'
+import { withNotices, withoutInternals } from './published-types.mjs'
 
 /** The compiler is written in Go. With rarer collections and one checker, it needs a third less processor time. */
 export const COMPILER_ENVIRONMENT = { GOGC: '300' }
@@ -38,6 +40,12 @@ export const typeEntries = manifest =>
       ? [posix.normalize(String(entry.types))]
       : [],
   )
+
+/** @param {string} path of declarations in dist/ */
+export const sourceOfTypes = path => path.replace(/^dist(.*)\.d\.ts$/, 'src$1.ts')
+
+/** @param {string} source */
+const typesOfSource = source => source.replace(/^src(.*)\.ts$/, 'dist$1.d.ts')
 
 /**
  * Writes one list for each folder: npm tries every rule on every file below it, which takes a minute with one long list.
@@ -74,9 +82,15 @@ export async function buildTypes(root) {
   })
   declareInputs(root)
   const read = (/** @type {string} */ path) => readFileSync(`${root}${path}`, 'utf8')
-  const built = Object.values(buildInputs(root)).map(source => source.replace(/^src(.*)ts$/, 'dist$1d.ts'))
+  const built = Object.values(buildInputs(root)).map(typesOfSource)
   const entries = typeEntries(JSON.parse(read('package.json'))).filter(path => built.includes(path))
-  const reached = typesReached(entries, read)
+  const names = entries.map(sourceOfTypes).flatMap(exportReader(read))
+  const reached = typesReached(entries, path => {
+    const kept = names.filter(name => name.notice !== '' && typesOfSource(name.path) === path)
+    const notices = new Map(kept.map(({ declaredAs, notice }) => [declaredAs, notice]))
+    const text = withTabs(withNotices(withoutInternals(read(path)), notices))
+    writeFileSync(`${root}${path}`, text)
+    return text
+  })
   leaveOut(root, 'dist', reached)
-  for (const path of reached) writeFileSync(`${root}${path}`, withTabs(read(path)))
 }

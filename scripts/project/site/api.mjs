@@ -8,9 +8,6 @@ import { API, importTool, ROOT, STAGE, toolPath } from './places.mjs'
  * @typedef {object} Reflection
  * @property {string} name
  * @property {number} kind
- * @property {unknown} [comment]
- * @property {Reflection[]} [signatures]
- * @property {Reflection[]} [children]
  */
 
 const COMPILER_OPTIONS = {
@@ -21,6 +18,9 @@ const COMPILER_OPTIONS = {
   typeRoots: [`${ROOT}node_modules/@types`],
   strict: true,
 }
+
+/** Heading of the names and members that were released, and that new programs do not need. */
+const KEPT = 'Kept for released programs'
 
 const TYPEDOC_OPTIONS = {
   name: 'API reference',
@@ -34,7 +34,7 @@ const TYPEDOC_OPTIONS = {
   excludeInternal: true,
   excludeExternals: true,
   sortEntryPoints: false,
-  groupOrder: ['Functions', 'Classes', 'Variables', 'Interfaces', 'Type Aliases', '*'],
+  groupOrder: ['Functions', 'Classes', 'Variables', 'Interfaces', 'Type Aliases', '*', KEPT],
   router: 'module',
   entryFileName: 'index',
   flattenOutputFiles: true,
@@ -68,8 +68,18 @@ export function entryPoints() {
 /** @param {string} name of an entry point */
 export const apiPageOf = name => `${API}/${name.replaceAll('/', '.')}.md`
 
-/** @param {Reflection} exported */
-const hasComment = exported => [exported, ...(exported.signatures ?? [])].some(part => part.comment)
+/** Moves each kept name and member into a group of its own. @param {any} project @param {any} CommentTag of TypeDoc */
+function groupKept(project, CommentTag) {
+  for (const reflection of Object.values(project.reflections)) {
+    const comments = [reflection, ...(reflection.getAllSignatures?.() ?? [])].flatMap(
+      part => part.comment ?? [],
+    )
+    const tagged = comments.find(comment => comment.getTag('@kept') ?? comment.getTag('@deprecated'))
+    if (tagged === undefined || !reflection.isDeclaration()) continue
+    tagged.blockTags.push(new CommentTag('@group', [{ kind: 'text', text: KEPT }]))
+    tagged.removeTags('@kept')
+  }
+}
 
 /**
  * Makes signatures show a named type by its name. TypeDoc would spell out an inferred type such as `NodeConfig`.
@@ -92,19 +102,24 @@ function keepTypeNames(converter, ts) {
   }
 }
 
-/**
- * Writes the pages into the stage.
- * @returns {Promise<string[]>} a message for each exported function or class that has no doc comment
- */
+/** Writes the pages into the stage. */
 export async function writeApi() {
-  const { Application, Converter, ReflectionKind, TSConfigReader, TypeScript } = await importTool('typedoc')
+  const { Application, CommentTag, Converter, OptionDefaults, ReflectionKind, TSConfigReader, TypeScript } =
+    await importTool('typedoc')
   // The first entry point that has an export describes it, and `putnext` only gathers those of the others.
   const entries = entryPoints().sort((a, b) => Number(a.name === 'putnext') - Number(b.name === 'putnext'))
   const files = entries.map(entry => entry.declarations)
   const tsconfig = `${STAGE}/typedoc-tsconfig.json`
   writeFileSync(tsconfig, JSON.stringify({ compilerOptions: COMPILER_OPTIONS, files }))
   const plugin = [toolPath('typedoc-plugin-markdown')]
-  const options = { ...TYPEDOC_OPTIONS, plugin, tsconfig, entryPoints: files, out: `${STAGE}/${API}` }
+  const options = {
+    ...TYPEDOC_OPTIONS,
+    blockTags: [...OptionDefaults.blockTags, '@kept'],
+    plugin,
+    tsconfig,
+    entryPoints: files,
+    out: `${STAGE}/${API}`,
+  }
   const app = await Application.bootstrapWithPlugins(options, [new TSConfigReader()])
   keepTypeNames(app.converter, TypeScript)
 
@@ -117,16 +132,11 @@ export async function writeApi() {
       reflection.name = entries[files.indexOf(file)]?.name ?? reflection.name
     },
   )
-  /** @type {Reflection | undefined} */
+  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, (/** @type {any} */ { project }) =>
+    groupKept(project, CommentTag),
+  )
   const project = await app.convert()
   if (project !== undefined) await app.generateOutputs(project)
   if (project === undefined || app.logger.hasErrors())
     throw new Error('TypeDoc failed: see its messages above')
-
-  const needsComment = ReflectionKind.Function | ReflectionKind.Class
-  return (project.children ?? []).flatMap(entry =>
-    (entry.children ?? [])
-      .filter(exported => (exported.kind & needsComment) !== 0 && !hasComment(exported))
-      .map(exported => `${entry.name}: ${exported.name} needs a doc comment that says what it does`),
-  )
 }

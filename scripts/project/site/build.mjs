@@ -51,7 +51,7 @@ function writeConfig(/** @type {object} */ config) {
 rmSync(STAGE, { recursive: true, force: true })
 const written = ['README.md', 'CHANGELOG.md', ...filesUnder(ROOT, 'docs', /\.md$/)]
 for (const page of written) cpSync(ROOT + page, `${STAGE}/${stagedPathOf(page)}`)
-const undocumented = await writeApi()
+await writeApi()
 const pages = [...written, ...filesUnder(STAGE, API, /\.md$/)]
 
 const links = new Links(ROOT, pages)
@@ -63,4 +63,4 @@ process.chdir(TOOLS)
 if (isCheck) process.env['BUNDLE_ONLY'] = '1'
 await build(STAGE, { minify: !isCheck })
 if (!isCheck) for (const [address, path] of links.files) cpSync(ROOT + path, SITE + address)
-report('site', [...links.dead(), ...undocumented], `${pages.length} pages${isCheck ? '' : ' in build/site'}`)
+report('site', links.dead(), `${pages.length} pages${isCheck ? '' : ' in build/site'}`)

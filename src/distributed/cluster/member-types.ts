@@ -33,6 +33,7 @@ export const presenceXdr: XdrCodec<Presence> = xdr.struct(() => ({
   serves: xdr.array(servedXdr, 64),
 }))
 
+/** A member in the view of a cluster. Its incarnation changes each time that it joins. */
 export interface Seat {
   readonly name: Name
   readonly address: string

@@ -70,6 +70,7 @@ interface Place {
  * runs the work that is assigned to this member. A member that drops out rejoins automatically.
  */
 export class Member {
+  /** This member's name in the cluster. */
   readonly name: string
   private readonly store: StoreClient
   private readonly time: LeaseTime

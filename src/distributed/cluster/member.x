@@ -20,6 +20,7 @@ struct presence {
   served serves<GROUPS>;
 };
 
+/** A member in the view of a cluster. Its incarnation changes each time that it joins. */
 struct seat { name name; string address<64>; hyper incarnation; };
 
 /** This member decides instead of the master who does the work of a group. */

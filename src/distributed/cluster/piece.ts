@@ -5,7 +5,9 @@ import type { MemberSeat } from './seat.ts'
 
 /** A unit of work that the cluster has assigned to this member. A member's `work` method passes it to your function. */
 export class Piece {
+  /** The group of work that the piece belongs to. */
   readonly group: string
+  /** The name under which the piece was added to its group. */
   readonly name: string
   /**
    * Fencing token that grows with each new owner. Pass it to resources outside the store; see `Fence` in
@@ -19,6 +21,7 @@ export class Piece {
   /** Whether the work is complete, not merely stopped. */
   isFinished = false
 
+  /** @kept */
   constructor(
     seat: MemberSeat,
     group: string,
@@ -64,6 +67,7 @@ export class Piece {
   /**
    * Aborts the piece's signal, so that its work stops.
    * @param reason - the member's abort reason; by default an error saying that the piece was reassigned
+   * @kept
    */
   stop(reason?: unknown): void {
     this.controller.abort(

@@ -27,6 +27,7 @@ export interface SeatPlace {
   readonly name: string
 }
 
+/** @internal */
 export class MemberSeat {
   /** Larger for members that join later. */
   readonly incarnation: bigint

@@ -13,12 +13,16 @@ const NO_BUCKETS = new Float64Array(0)
 
 /** A histogram of durations in µs, with a fixed number of buckets. Recording a duration is an addition. */
 export class LatencyHistogram {
+  /** Number of recorded durations. */
   count = 0
+  /** Sum of the recorded durations, in µs. */
   sumUs = 0
+  /** Longest recorded duration, in µs. */
   maxUs = 0
   /** Allocated on first use, since most procedures are never called. */
   private buckets = NO_BUCKETS
 
+  /** Records a duration, in µs. */
   record(us: number): void {
     if (this.buckets === NO_BUCKETS) this.buckets = new Float64Array(BUCKETS)
     this.count++
@@ -42,6 +46,7 @@ export class LatencyHistogram {
     return this.maxUs
   }
 
+  /** Returns a summary of the recorded durations. */
   describe(): LatencySummary {
     const { count, sumUs, maxUs } = this
     return {
@@ -82,6 +87,7 @@ function endOf(bucket: number): number {
 export class ProcedureMetrics<Name extends string> {
   /** Procedure name, as in the interface file. */
   readonly name: string
+  /** Counters of the procedure's calls and their outcomes. */
   readonly counters: Counters<Name>
   /**
    * Latency of answered calls. Client: from the start of the call to its end. Server: from the call's last byte to the

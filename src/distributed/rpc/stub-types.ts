@@ -54,6 +54,7 @@ export interface RpcCaller {
  *
  * Views in the argument (`XdrOpaque`) are valid for the same time: the server frees them when the reply is sent. To
  * keep one, take its message (`takeMessage`) or make another view (`dup`).
+ * @sealed
  */
 export interface RpcContext {
   /** Transaction ID, from 0 to 2^32-1. */
@@ -85,7 +86,7 @@ export interface RpcContext {
 /** A value, or a promise of it. */
 export type Awaitable<T> = T | Promise<T>
 
-/** A procedure and its handler, with types erased. The codecs keep the values correct. */
+/** A procedure and its handler, with types erased. The codecs keep the values correct. @sealed */
 export interface RpcHandler {
   readonly procedure: RpcProcedure<unknown, unknown>
   handle(argument: unknown, context: RpcContext): Awaitable<unknown>

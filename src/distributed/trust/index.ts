@@ -1,13 +1,7 @@
 /// <reference types="node" preserve="true" />
 export { HostRandom } from '../../stack/base/host-random.ts'
 export { connectTrusted } from '../../stack/socket/trusted.ts'
-export {
-  type PeerIdentity,
-  type Seal,
-  type SealOptions,
-  type Trust,
-  trustOf,
-} from '../../stack/transport/trust.ts'
+export type { PeerIdentity, Seal, SealOptions, Trust } from '../../stack/transport/trust.ts'
 export { type Certificate, certificatesPem, parseCertificates } from './certificates/certificate.ts'
 export { CertificateError, type CertificateFault } from './certificates/faults.ts'
 export { type CredentialFiles, readCredentials } from './certificates/files.ts'
@@ -17,3 +11,7 @@ export { certifiedKeyOf, issueKey, makeAuthority, makeRoot } from './certificate
 export type { CertifiedKey, Credentials } from './credentials.ts'
 export type { AllowRules } from './rules.ts'
 export { enableTrust, type TlsTrust, type TrustOptions } from './tls/enable.ts'
+
+// @kept The interface between the sockets and TLS.
+
+export { trustOf } from '../../stack/transport/trust.ts'

@@ -39,6 +39,7 @@ import { withPlace } from './start-error.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 import { WireRouter } from './wire-router.ts'
 
+/** Options of {@link InprocLab.start}. */
 export interface InprocOptions {
   /** Receives progress messages, one line each. */
   readonly say?: (text: string) => void
@@ -57,9 +58,11 @@ export interface InprocOptions {
  * run.
  */
 export class InprocLab implements LiveLab {
+  /** The lab's nodes, links and events. */
   topology: Topology
-  /** Not for programs. */
+  /** @internal */
   certifier: InprocCertifier | undefined
+  /** @kept */
   readonly watch: LabWatch
   /** The deviations of the lab as a whole. In a simulation they are the world's. */
   readonly deviations: Deviations
@@ -140,7 +143,7 @@ export class InprocLab implements LiveLab {
     }
   }
 
-  /** Not for programs: accepts a topology with fixed routes that has further nodes and links at its end. Starts no node. */
+  /** Accepts a topology with fixed routes that has further nodes and links at its end. Starts no node. @kept */
   async grow(topology: Topology): Promise<void> {
     this.topology = topology
     this.wires = wiresOf(topology)
@@ -222,7 +225,7 @@ export class InprocLab implements LiveLab {
     return found.node
   }
 
-  /** Not for programs: as `names.includes(name)`, without making the list. */
+  /** As `names.includes(name)`, without making the list. @kept */
   isRunning(name: string): boolean {
     return this.running.has(name)
   }
@@ -269,7 +272,7 @@ export class InprocLab implements LiveLab {
     return this.faults.link(link)
   }
 
-  /** Not for programs: see {@link WireFaults.noteSkew}. */
+  /** See {@link WireFaults.noteSkew}. @kept */
   noteSkew(node: string): void {
     this.faults.noteSkew(node)
   }
@@ -279,10 +282,12 @@ export class InprocLab implements LiveLab {
     return this.verdicts.read()
   }
 
+  /** @kept */
   linkStatus(): WireStatus {
     return this.faults.status()
   }
 
+  /** @kept */
   faultState(): FaultState {
     const ended = this.topology.nodes.flatMap(({ name }) => (this.running.has(name) ? [] : name))
     return { ...this.faults.state(), nodes: { ...this.watch.nodeFaults(), ended } }
@@ -318,6 +323,7 @@ export class InprocLab implements LiveLab {
   /**
    * Executes any event now, and shows it on the timeline.
    * @param play - executes each plain event that it stands for
+   * @kept
    */
   async perform(event: LabEvent, play = (plain: LabEvent): unknown => this.play(plain)): Promise<void> {
     for (const plain of plainEvents(event, this.topology, () => this.faultState()))

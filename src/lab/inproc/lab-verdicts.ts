@@ -6,6 +6,7 @@ import { Deviations } from '../../stack/streams/deviations.ts'
 
 const verdictOf = (node: Node): Verdict => verdictAt({ node: node.name }, node.verdict())
 
+/** @internal */
 export class LabVerdicts {
   /** The deviations of the lab as a whole. */
   readonly own: Deviations

@@ -15,6 +15,7 @@ const SEED_STRIDE = 0x9e37_79b1
 
 /**
  * The event loop of all machines of a world. Tasks due at the same time run in the order in which they were scheduled.
+ * @internal
  */
 export class VirtualTime implements Clock {
   private readonly clock = new ManualClock(START_US)
@@ -180,13 +181,17 @@ class MachineTime implements Clock {
 
 /** One machine of a world. It outlives its nodes; each start of a node is a new incarnation. */
 export class VirtualMachine implements Machine {
+  /** The machine's monotonic clock, which runs at {@link clockSpeed}. */
   readonly clock: Clock
+  /** @kept */
   readonly shim = null
+  /** @kept */
   readonly keepsProgram = false
+  /** @kept */
   readonly processorUsage = null
   /** Error of the machine's wall clock, in ms. May be changed at any time. */
   wallErrorMs = 0
-  /** Number of readings of the wall clock. Not for programs. */
+  /** Number of readings of the wall clock. @internal */
   wallReads = 0
   /** The machine's disk, which outlives its nodes. */
   readonly disk: VirtualDisk
@@ -201,6 +206,7 @@ export class VirtualMachine implements Machine {
   /** Number of starts. The world's count would make a node's ports depend on the other nodes. */
   private lives = 0
 
+  /** @kept */
   constructor(world: VirtualTime, seed: number) {
     this.world = world
     this.time = new MachineTime(world)
@@ -228,16 +234,18 @@ export class VirtualMachine implements Machine {
     this.time.isPaused = isPaused
   }
 
-  /** True if a task or an alarm waits for the end of a pause. Not for programs. */
+  /** True if a task or an alarm waits for the end of a pause. @internal */
   get hasHeldWork(): boolean {
     return this.time.hasHeldWork
   }
 
+  /** Returns the machine's wall-clock time, in ms since 1970. It includes {@link wallErrorMs}. */
   wallMs(): number {
     this.wallReads++
     return START_WALL_MS + Math.floor((this.time.now() - START_US) / 1_000) + this.wallErrorMs
   }
 
+  /** @kept */
   beginLife(): Incarnation {
     return {
       number: this.world.nextLife(),
@@ -247,23 +255,27 @@ export class VirtualMachine implements Machine {
     }
   }
 
+  /** @kept */
   soon<T>(callback: (of: T) => void, of: T): void {
     this.time.push(() => callback(of))
   }
 
-  /** Does nothing: the world runs as long as its creator wants. */
+  /** Does nothing: the world runs as long as its creator wants. @kept */
   hold(): () => void {
     return () => {}
   }
 
+  /** @kept */
   nextTurn<T>(callback: (of: T) => void, of: T): void {
     this.time.push(() => callback(of))
   }
 
+  /** @kept */
   atRest(): Promise<void> {
     return this.world.atRest()
   }
 
+  /** @kept */
   still<T>(work: () => Promise<T>): Promise<T> {
     const { world, disk } = this
     const run = async (): Promise<T> => {
@@ -288,7 +300,7 @@ export class VirtualMachine implements Machine {
     })
   }
 
-  /** Whether work of {@link still} is in progress. Work on a paused or dead machine may never end. */
+  /** Whether work of {@link still} is in progress. Work on a paused or dead machine may never end. @kept */
   isHolding(): boolean {
     if (this.holds.size > 0 && (this.isPaused || this.disk.deaths !== this.deaths)) {
       this.holds.clear()
@@ -297,10 +309,12 @@ export class VirtualMachine implements Machine {
     return this.holds.size > 0
   }
 
+  /** @kept */
   setAlarm(at: Instant, callback: () => void): Timer {
     return this.time.setAlarm(at, callback)
   }
 
+  /** @kept */
   cancelAlarm(alarm: Timer): void {
     this.time.cancelAlarm(alarm)
   }

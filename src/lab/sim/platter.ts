@@ -12,7 +12,7 @@ import { SparseBytes } from './sparse-bytes.ts'
 const SECTOR_BYTES = 512
 const ROOTS: readonly string[] = ['/', '.']
 
-/** The data that a sync has to make durable. */
+/** The data that a sync has to make durable. @sealed */
 export interface SyncRequest {
   readonly serial: number
   readonly size: number
@@ -22,6 +22,7 @@ export interface SyncRequest {
   readonly runs: ReadonlyMap<number, SparseBytes>
 }
 
+/** @internal */
 export class Inode {
   /** The content that reads show. */
   private bytes = new SparseBytes()

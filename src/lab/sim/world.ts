@@ -26,6 +26,7 @@ import { START_WALL_MS, VirtualMachine, VirtualTime } from './machine.ts'
 import type { VirtualProcessor } from './processor.ts'
 import { type PacketListener, Trace } from './trace.ts'
 
+/** Options of `new World()`. */
 export interface WorldOptions {
   /** Seed of everything random. */
   readonly seed?: number
@@ -35,7 +36,7 @@ export interface WorldOptions {
   readonly onEvent?: (node: string, event: NodeEvent) => void
 }
 
-/** A loop that steps a world in place of the world's own. */
+/** A loop that steps a world in place of the world's own. @internal */
 export interface WorldDriver {
   /** Waits for a promise, as the world's method of that name does. */
   follow<T>(call: 'still' | 'until', promise: Promise<T>): Promise<T>
@@ -52,16 +53,17 @@ const STEPS_MAX = 10_000_000
  * streams and files are not simulated here.
  */
 export class World {
+  /** The seed from which all chance in this world is derived. */
   readonly seed: number
   /** A hash over every packet and every event of a node, with their times. */
   readonly trace = new Trace(Number.POSITIVE_INFINITY)
-  /** Steps between yields to the host's event loop, which delivers signals. */
+  /** Steps between yields to the host's event loop, which delivers signals. @kept */
   stepsPerTurn = 4_096
-  /** Called whenever time has passed, and all due work has run. It must not change the world. */
+  /** Called whenever time has passed, and all due work has run. It must not change the world. @internal */
   onRest: (() => void) | null = null
-  /** The reasons for which users' queues have failed. */
+  /** The reasons for which users' queues have failed. @internal */
   readonly queueFaults = new Set<string>()
-  /** Not for programs. */
+  /** @internal */
   readonly verdicts = new LabVerdicts(() => START_WALL_MS + this.nowMs)
   /** The deviations of the lab as a whole. Each node has its own. */
   readonly deviations = this.verdicts.own
@@ -194,6 +196,7 @@ export class World {
     return node
   }
 
+  /** The running nodes. */
   get nodes(): readonly Node[] {
     return [
       ...this.running.values(),
@@ -279,7 +282,7 @@ export class World {
     this.time.setAlarm(this.in(Math.max(0, ms - this.nowMs)), callback)
   }
 
-  /** Leaves the steps to `driver`; null takes them back. For `putnext/simulate` only. */
+  /** Leaves the steps to `driver`; null takes them back. For `putnext/simulate` only. @kept */
   driveBy(driver: WorldDriver | null): VirtualTime {
     this.driver = driver
     return this.time

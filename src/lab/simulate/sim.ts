@@ -34,11 +34,12 @@ type StartOptions = v.InferInput<typeof programSchema>
 /**
  * The simulation that a test's function receives. The test uses it to add hosts, inject faults and wait in virtual
  * time.
+ * @sealed
  */
 export type Sim = Readonly<ReturnType<typeof simOf>>
-/** A simulated host, which runs a program and has its own network stack. */
+/** A simulated host, which runs a program and has its own network stack. @sealed */
 export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof hostOf<Exports>>>
-/** A host that runs a real server. The server's data is in `folder`, and clients connect to `url`. */
+/** A host that runs a real server. The server's data is in `folder`, and clients connect to `url`. @sealed */
 export type SimServer = Omit<SimHost, 'run' | 'restarts'> & { readonly url: string }
 
 /** The servers behind the hosts that `sim.server` has returned. */

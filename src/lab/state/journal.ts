@@ -6,7 +6,7 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { cableEnds, type LabPiece, pieceKey } from '../file/pieces.ts'
 import type { LabNode } from '../topology/topology.ts'
 
-/** One line of the journal. `us` is the time at which a fault began, on the host's monotonic clock. */
+/** One line of the journal. `us` is the time at which a fault began, on the host's monotonic clock. @sealed */
 export type JournalEntry =
   /** The first entry. `pid` and `startTime` identify the command that brings the lab up. */
   | {
@@ -91,7 +91,7 @@ export type JournalEntry =
 export type LifeOrder = 'start' | 'pause' | 'continue' | 'stop' | 'kill' | 'power-off'
 export type LifeState = 'running' | 'paused' | 'ended'
 
-/** The settings that take effect only when a node starts. Other changes are applied to the running node. */
+/** The settings that take effect only when a node starts. Other changes are applied to the running node. @sealed */
 export type NodeStart = Omit<LabNode, 'dependsOn'>
 
 /** Called after each entry is written, so that a test can kill the command there. */

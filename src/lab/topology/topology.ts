@@ -31,7 +31,7 @@ export interface PortOnHost {
   readonly to: number
 }
 
-/** A node of a lab, with all derived settings filled in. Plug-ins may add fields. */
+/** A node of a lab, with all derived settings filled in. Plug-ins may add fields. @sealed */
 export interface LabNode {
   readonly name: string
   readonly kind: NodeKind
@@ -114,7 +114,7 @@ export interface LinkDriver {
   readonly mtu?: number
 }
 
-/** A link of a lab. It also has a field for each key of `LINK_KEYS`, such as `mtu`. */
+/** A link of a lab. It also has a field for each key of `LINK_KEYS`, such as `mtu`. @sealed */
 export interface LabLink extends LinkValues {
   /** The name in the file, or else `n1--n2`. */
   readonly name: string
@@ -223,7 +223,7 @@ export interface MachinesOfLab {
   readonly here: number | null
 }
 
-/** A lab as plain data: the settings of its file, with all defaults and derived addresses filled in. */
+/** A lab as plain data: the settings of its file, with all defaults and derived addresses filled in. @sealed */
 export interface Topology {
   readonly name: string
   readonly seed: number

@@ -512,17 +512,24 @@ export const nodeSchema = fromPlugins(() => {
   )
 })
 
-/** A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null. */
+/**
+ * A checked configuration: defaults filled in, sizes in bytes, durations in milliseconds, services as ports or null.
+ * @sealed
+ */
 export type NodeConfig = v.InferOutput<ReturnType<typeof nodeSchema>>
 /** The input form of {@link NodeConfig}, as a program writes it. */
 export type NodeConfigInput = v.InferInput<ReturnType<typeof nodeSchema>>
-/** An entry of `links` in a node's validated configuration. */
+/** An entry of `links` in a node's validated configuration. @sealed */
 export type LinkConfig = NodeConfig['links'][number]
+/** A checked link with `driver: tun`. */
 export type TunLinkConfig = Extract<LinkConfig, { driver: 'tun' }>
+/** A checked link with `driver: tap`. */
 export type TapLinkConfig = Extract<LinkConfig, { driver: 'tap' }>
 /** A link with a device of its own. */
 export type DeviceLinkConfig = TunLinkConfig | TapLinkConfig
+/** A checked link with `driver: ethernet`. */
 export type EthernetLinkConfig = Extract<LinkConfig, { driver: 'ethernet' }>
+/** A checked link with `driver: wire`. */
 export type WireLinkConfig = Extract<LinkConfig, { driver: 'wire' }>
 export type WireguardLinkConfig = Extract<LinkConfig, { driver: 'wireguard' }>
 /** A link with a user's driver, whose name or file is in `module`. */

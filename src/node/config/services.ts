@@ -55,7 +55,7 @@ export const servicesSchema = fromPlugins(() => {
   )
 })
 
-/** The validated `services` section: each service's port or options, or null if it is off. */
+/** The validated `services` section: each service's port or options, or null if it is off. @sealed */
 export type ServicesConfig = v.InferOutput<ReturnType<typeof servicesSchema>>
 
 /** The services that a configuration enables, in start order. */

@@ -38,6 +38,7 @@ export function problemText(file: string, problem: ConfigProblem): string {
 
 /** Bad configuration with every problem found; the message has one line for each. */
 export class ConfigError extends StackError {
+  /** The problems, in the order of their positions in the file. */
   readonly problems: readonly ConfigProblem[]
 
   /** @param more - number of further problems that were found but are not listed */
@@ -50,7 +51,7 @@ export class ConfigError extends StackError {
   }
 }
 
-/** A parsed file that keeps the source position of every value. */
+/** A parsed file that keeps the source position of every value. @internal */
 export class ConfigFile {
   readonly name: string
   /** The content as plain values, as {@link check} has read it. */

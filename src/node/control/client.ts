@@ -78,7 +78,7 @@ export interface ProgramPort {
   readonly processors?: number
 }
 
-/** A request that may change something. */
+/** A request that may change something. @sealed */
 export interface ControlCall {
   readonly method: string
   /** Path and query. */
@@ -121,6 +121,7 @@ export class ControlClient {
     this.answerMs = answerMs
   }
 
+  /** Returns the node's current state, as `putnext node status` shows it. */
   status(): Promise<NodeStatus> {
     return this.json('GET', '/status')
   }
@@ -174,6 +175,7 @@ export class ControlClient {
     return this.json('GET', '/plumbing')
   }
 
+  /** Returns the counters of the node's protocols and services. */
   counters(): Promise<PartCounters> {
     return this.json('GET', '/counters')
   }
@@ -288,6 +290,7 @@ export class ControlClient {
     return this.json('POST', '/capture/start', options)
   }
 
+  /** Ends a capture that {@link startCapture} began, and returns its totals. */
   stopCapture(id: string): Promise<CaptureTotals> {
     return this.json('POST', '/capture/stop', { id })
   }
@@ -297,7 +300,7 @@ export class ControlClient {
     return this.json('POST', '/shutdown')
   }
 
-  /** A UDP endpoint of the node's stack; the socket carries frames, see `datagram-frames.ts`. */
+  /** A UDP endpoint of the node's stack; the socket carries frames, see `datagram-frames.ts`. @kept */
   async datagrams(
     query: Readonly<Record<string, string | number>>,
   ): Promise<{ socket: Duplex; port: number }> {
@@ -310,6 +313,7 @@ export class ControlClient {
    * A TCP connection of the node's stack: `{to, toPort}` connects, `{accept}` accepts one that {@link listenStreams}
    * announced.
    * @throws StackError `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, … as reported by the node
+   * @kept
    */
   async openStream(
     query: Readonly<Record<string, string | number>>,
@@ -325,6 +329,7 @@ export class ControlClient {
     }
   }
 
+  /** @kept */
   listenStreams(options: TcpListenInput, signal?: AbortSignal): AsyncGenerator<ListenLine> {
     return this.follow('POST', '/tcp/listen', options, signal)
   }
@@ -352,7 +357,7 @@ export class ControlClient {
     return headers
   }
 
-  /** Turns a request into a channel of another protocol. @internal */
+  /** Turns a request into a channel of another protocol. @kept */
   async upgrade(
     path: string,
     query: Readonly<Record<string, string | number>>,

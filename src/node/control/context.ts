@@ -3,7 +3,7 @@ import type { NodeConfig } from '../config/schema.ts'
 import type { Node } from '../node.ts'
 import type { Captures } from '../plumbing/captures.ts'
 
-/** Not for programs: stands in front of the control port of a node that shares its process. */
+/** Stands in front of the control port of a node that shares its process. @internal */
 export interface ControlGate {
   /** Called before the server listens. */
   attach(server: Server): void
@@ -13,7 +13,7 @@ export interface ControlGate {
   checkConfig(file: unknown): Promise<NodeConfig>
 }
 
-/** The context passed to a route of the control port. */
+/** The context passed to a route of the control port. @sealed */
 export interface ControlContext {
   readonly node: Node
   readonly captures: Captures

@@ -50,6 +50,7 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
   ERR_TIMED_OUT: 504,
 }
 
+/** Options of {@link ControlPort.open}. */
 export interface ControlOptions {
   /** Where to listen. */
   readonly path: string
@@ -64,6 +65,7 @@ export interface ControlOptions {
  * listed in docs/reference/control-port.md.
  */
 export class ControlPort {
+  /** The path of the socket file. */
   readonly path: string
   private readonly node: Node
   private readonly captures: Captures

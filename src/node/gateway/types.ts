@@ -75,6 +75,7 @@ export type ConnectAnswer =
 /** Decides what the gateway does with a new flow. */
 export type ConnectFunction = (flow: NamedFlow) => ConnectAnswer | PromiseLike<ConnectAnswer>
 
+/** Bounds on the connections, flows and names that a gateway keeps. */
 export interface GatewayLimits {
   /** Maximum number of concurrent TCP connections. */
   readonly connections: number

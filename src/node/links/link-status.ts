@@ -8,6 +8,7 @@ import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
 import type { NodeLink } from './link.ts'
 
+/** The state of one link in the status of a node. */
 export interface LinkStatus {
   readonly name: string
   readonly driver: string

@@ -41,6 +41,7 @@ import { Runtime, type StackEvent } from '../../stack/streams/runtime.ts'
 import { BusyPoll } from './busy-poll.ts'
 import { PaceWatch } from './pace-watch.ts'
 
+/** Options of `new NodeLoop()`. */
 export interface NodeLoopOptions {
   /** The machine whose time and event loop drive the stack; this host by default. */
   readonly machine?: Machine
@@ -81,22 +82,28 @@ const TURN_BUDGET = 16
  * writes packets, and delivers events to programs. A node's loop is `node.loop`.
  */
 export class NodeLoop {
+  /** The runtime whose turns this loop runs. */
   readonly runtime: Runtime
-  /** The native addon; null if the loop runs without it. */
+  /** The native addon; null if the loop runs without it. @kept */
   readonly shim: Shim | null
-  /** The shim's number of the runtime's arena; -1 without a shim. */
+  /** The shim's number of the runtime's arena; -1 without a shim. @internal */
   readonly arenaId: number
-  /** References that keep the program running; the device and deadlines never do. */
+  /** References that keep the program running; the device and deadlines never do. @internal */
   readonly holds: ProgramHold
   /**
    * Extra pollers, called while the loop polls for the next packet. Each returns true if it found input and has enabled
    * its queue.
+   * @internal
    */
   readonly pollers: Set<() => boolean>
+  /** @kept */
   readonly machine: Machine
-  /** Whether an alarm reads every device first. A stack whose timers wait for no packet can save these calls. */
+  /**
+   * Whether an alarm reads every device first. A stack whose timers wait for no packet can save these calls.
+   * @internal
+   */
   readsBeforeTimers = true
-  /** Null in virtual time. */
+  /** Null in virtual time. @internal */
   readonly paceWatch: PaceWatch | null
   private readonly deadline: Deadline
   private readonly busyPoll: BusyPoll
@@ -184,7 +191,10 @@ export class NodeLoop {
     })
   }
 
-  /** When the event loop last called {@link run}, in µs. Negative while work is left over from that turn. */
+  /**
+   * When the event loop last called {@link run}, in µs. Negative while work is left over from that turn.
+   * @internal
+   */
   get wokeAt(): number {
     return this.tickUntil - HOLD_US
   }
@@ -228,7 +238,10 @@ export class NodeLoop {
     this.deadline.set()
   }
 
-  /** Runs a turn now. For callbacks of the event loop. @param hasInput - a device is ready */
+  /**
+   * Runs a turn now. For callbacks of the event loop. @param hasInput - a device is ready
+   * @kept
+   */
   run(hasInput = false): void {
     if (this.machine.isPaused === true) return this.schedule()
     const { recent } = this.runtime
@@ -257,7 +270,10 @@ export class NodeLoop {
     }
   }
 
-  /** Takes input that is no device's, and runs a turn for it without a tick or an immediate. For the event loop. */
+  /**
+   * Takes input that is no device's, and runs a turn for it without a tick or an immediate. For the event loop.
+   * @kept
+   */
   runAfter(takeInput: () => void): void {
     if (this.state === 'asleep') this.state = 'due'
     this.runtime.refresh()
@@ -265,7 +281,7 @@ export class NodeLoop {
     this.run(true)
   }
 
-  /** Starts a turn soon: there is something to do. Safe to call at any time, often. */
+  /** Starts a turn soon: there is something to do. Safe to call at any time, often. @kept */
   wake(): void {
     const { scheduler, recent } = this.runtime
     if (this.state !== 'asleep') return
@@ -282,7 +298,7 @@ export class NodeLoop {
     this.machine.soon(tickOf, this)
   }
 
-  /** Runs a turn after the pending microtasks. For the event loop only. */
+  /** Runs a turn after the pending microtasks. For the event loop only. @kept */
   tick(): void {
     this.runtime.refresh()
     this.turn()
@@ -295,7 +311,7 @@ export class NodeLoop {
     this.machine.nextTurn(turnCameOf, this)
   }
 
-  /** Called by the immediate that {@link schedule} sets. For the event loop only. */
+  /** Called by the immediate that {@link schedule} sets. For the event loop only. @kept */
   turnCame(): void {
     this.scheduled = false
     if (this.lingers > 0 && --this.lingers > 0) return this.schedule()

@@ -7,6 +7,7 @@ import type { StreamNetwork, StreamSocket } from '../../stack/socket/stream-list
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
+import type { ServicesConfig } from '../config/services.ts'
 import type { PacketBalancer } from './packet-balancer.ts'
 
 /** Counters of the parts of the network, by part and name. */
@@ -125,9 +126,9 @@ export interface Network extends StreamNetwork {
   /** Takes over a floating address (one that moves between nodes) until {@link releaseAddress}. @throws StackError */
   holdAddress?(address: string): void
   releaseAddress?(address: string): void
-  /** For the node's guard: see `InetStack.mirrorTo`. */
+  /** For the node's guard: see `InetStack.mirrorTo`. @kept */
   mirrorTo?: InetStack['mirrorTo']
-  /** For a node with several processors: see `InetStack.share`. */
+  /** For a node with several processors: see `InetStack.share`. @kept */
   share?: InetStack['share']
   /** For simulated tests: see `InetStack.makeLan`. */
   makeLan?: InetStack['makeLan']
@@ -139,7 +140,7 @@ export interface Network extends StreamNetwork {
    * Starts echo, discard, chargen, files, iperf and rpcbind. Without this method the node starts them itself.
    * @param directory - base directory for relative paths in `services`
    */
-  startServices?(services: NodeConfig['services'], directory: string): Promise<void> | void
+  startServices?(services: ServicesConfig, directory: string): Promise<void> | void
   /** Whether gracefully closed connections still have data that the peer has not received. */
   isDelivering?(): boolean
   /** Bytes that programs have written but peers have not acknowledged, including on open connections. */

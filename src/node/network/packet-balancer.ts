@@ -60,6 +60,7 @@ export interface PacketLink {
   readonly stream: Stream
 }
 
+/** @sealed */
 export interface PacketBalancer {
   readonly counters: Readonly<Record<string, number>>
   add(options: PacketServiceOptions): PacketService

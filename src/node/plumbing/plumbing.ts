@@ -25,13 +25,13 @@ import type { Stream } from '../../stack/streams/stream.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
 import { isOwnDriver } from '../modules/own-driver.ts'
 
-/** The queue of one direction of an instance. */
+/** The queue of one direction of an instance. @sealed */
 export interface QueueView {
   readonly bytes: number
   readonly full: boolean
 }
 
-/** A head, a module or a driver. */
+/** A head, a module or a driver. @sealed */
 export interface InstanceView {
   /** Name that commands use for the instance: `capture`, `capture#2`. */
   readonly label: string
@@ -49,7 +49,7 @@ export interface InstanceView {
   readonly onlyOn?: readonly number[]
 }
 
-/** A description of one stream and the modules on it. */
+/** A description of one stream and the modules on it. @sealed */
 export interface StreamView {
   readonly name: string
   /** The multiplexor that the stream is linked under; null if none. */

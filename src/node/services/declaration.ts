@@ -66,7 +66,7 @@ export interface ObservedNode {
   modules(): readonly string[]
 }
 
-/** The context that a node passes to a service at its start. Plug-ins add members. */
+/** The context that a node passes to a service at its start. Plug-ins add members. @sealed */
 export interface ServiceContext {
   /**
    * Opens sockets: `createServer(host)` of `putnext/net`, `new RpcServer(host)`. On a node with `trust` they use TLS,

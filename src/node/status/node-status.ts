@@ -29,6 +29,7 @@ export interface ProcessorStatus {
   readonly answers: boolean
 }
 
+/** The state of a node, as `node.status()` returns it and `putnext node status` shows it. */
 export interface NodeStatus {
   /** The user's transport that carries the node's RPC; left out for TCP. */
   readonly transport?: string

@@ -49,6 +49,7 @@ export const ERROR_CODES = {
 /** The possible values of {@link StackError.code}. */
 export type ErrorCode = keyof typeof ERROR_CODES
 
+/** Optional details of a {@link StackError}. */
 export interface StackErrorOptions extends ErrorOptions {
   /** The remedy, as one sentence. */
   readonly hint?: string

@@ -15,6 +15,7 @@ export const MARK_KINDS = [
   'log',
 ] as const
 
+/** The subject of a mark on the timeline of `putnext view`. */
 export type MarkKind = (typeof MARK_KINDS)[number]
 
 /** First word of the name of a mark with which a link holds back the packet that its node has just sent. */

@@ -34,6 +34,7 @@ export class Prng implements Random {
     for (let i = 0; i < 12; i++) this.int32()
   }
 
+  /** Returns a uniform signed 32-bit integer. */
   int32(): number {
     const t = (((this.a + this.b) | 0) + this.counter) | 0
     this.counter = (this.counter + 1) | 0
@@ -44,10 +45,12 @@ export class Prng implements Random {
     return t
   }
 
+  /** Returns a uniform integer from 0 to `bound - 1`. */
   below(bound: number): number {
     return Math.floor(this.unit() * bound)
   }
 
+  /** Returns a uniform number from 0 up to, but not including, 1. */
   unit(): number {
     return (this.int32() >>> 0) / 4_294_967_296
   }

@@ -40,10 +40,12 @@ export class ManualClock implements Clock {
     this.at = start as Instant
   }
 
+  /** Returns the clock's time, in µs. */
   now(): Instant {
     return this.at
   }
 
+  /** Moves the clock forward, and returns the new time. */
   advance(delay: Duration): Instant {
     this.at = after(this.at, delay)
     return this.at

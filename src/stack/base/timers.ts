@@ -8,16 +8,18 @@ import type { Instant } from './time.ts'
 export class Timer {
   /** Deadline. Valid only while the timer is armed. */
   at = 0 as Instant
-  /** Position in the heap, -1 while not armed. */
+  /** Position in the heap, -1 while not armed. @internal */
   index = -1
-  /** Arming order. Among timers with the same deadline, the one armed first fires first. */
+  /** Arming order. Among timers with the same deadline, the one armed first fires first. @internal */
   sequence = 0
+  /** The function that is called at the deadline. */
   readonly callback: (now: Instant) => void
 
   constructor(callback: (now: Instant) => void) {
     this.callback = callback
   }
 
+  /** True while the timer has a deadline. */
   get armed(): boolean {
     return this.index >= 0
   }
@@ -28,9 +30,9 @@ export class Timer {
  * next deadline, and {@link Timers.expire} to run the timers that are due.
  */
 export class Timers {
-  /** Number of owners whose timers must not be rounded to milliseconds. */
+  /** Number of owners whose timers must not be rounded to milliseconds. @internal */
   precise = 0
-  /** Median time that the process takes to wake, in µs, as precise alarms have measured it. */
+  /** Median time that the process takes to wake, in µs, as precise alarms have measured it. @internal */
   wakeUs = 0
   private readonly heap: Timer[] = []
   private size = 0
@@ -48,7 +50,10 @@ export class Timers {
     return this.size === 0
   }
 
-  /** Whether any timer is due. @param now - microseconds */
+  /**
+   * Whether any timer is due. @param now - microseconds
+   * @kept
+   */
   isDue(now: number): boolean {
     return this.size !== 0 && this.heap[0]!.at <= now
   }
@@ -92,7 +97,10 @@ export class Timers {
     this.down(last)
   }
 
-  /** Calls every timer that is due at `now`, earliest first; one that re-arms for `now` waits for the next call. */
+  /**
+   * Calls every timer that is due at `now`, earliest first; one that re-arms for `now` waits for the next call.
+   * @kept
+   */
   expire(now: Instant): void {
     const before = this.armed
     while (this.size > 0) {

@@ -13,7 +13,7 @@
  */
 export type DeviationKind = 'memory' | 'overrun' | 'late' | 'cpu' | 'code' | 'network' | 'cap' | 'skipped'
 
-/** Something that Putnext dropped, delayed, replaced or skipped, although no setting asked for it. */
+/** Something that Putnext dropped, delayed, replaced or skipped, although no setting asked for it. @sealed */
 export interface Deviation {
   readonly kind: DeviationKind
   /** The node; absent in a node's own verdict, and for the lab as a whole. */
@@ -33,7 +33,7 @@ export interface Deviation {
   readonly lastMs: number
 }
 
-/** The measured error of one direction of a link in real time, even if it is harmless. */
+/** The measured error of one direction of a link in real time, even if it is harmless. @sealed */
 export interface LinkLateness {
   readonly node?: string
   readonly machine?: string

@@ -5,8 +5,11 @@
 
 // Ethernet (RFC 894, RFC 2464) and ARP (RFC 826).
 export const ETHERNET_HEADER_SIZE = 14
+/** EtherType of a frame that carries IPv4. */
 export const ETHERTYPE_IPV4 = 0x0800
+/** EtherType of a frame that carries ARP. */
 export const ETHERTYPE_ARP = 0x0806
+/** EtherType of a frame that carries IPv6. */
 export const ETHERTYPE_IPV6 = 0x86dd
 export const ARP_REQUEST = 1
 export const ARP_REPLY = 2
@@ -21,11 +24,16 @@ export const MTU_DEFAULT = 1_500
 export const MTU_MAX = PACKET_BYTES_MAX
 
 // Protocol numbers, and those of IPv6 extension headers.
+/** IP protocol number of ICMP for IPv4. */
 export const IPPROTO_ICMP = 1
 export const IPPROTO_IGMP = 2
+/** IP protocol number of TCP. */
 export const IPPROTO_TCP = 6
+/** IP protocol number of UDP. */
 export const IPPROTO_UDP = 17
+/** IP protocol number of GRE. */
 export const IPPROTO_GRE = 47
+/** IP protocol number of ICMP for IPv6. */
 export const IPPROTO_ICMPV6 = 58
 export const IPPROTO_SCTP = 132
 export const NH_HOP_BY_HOP = 0
@@ -76,13 +84,21 @@ export const TCP_SEQUENCE = 4
 export const TCP_DATA_OFFSET = 12
 export const TCP_FLAGS = 13
 export const TCP_CSUM_OFFSET = 16
+/** TCP flag: the sender has no more data. */
 export const FIN = 0x01
+/** TCP flag: opens a connection. */
 export const SYN = 0x02
+/** TCP flag: resets the connection. */
 export const RST = 0x04
+/** TCP flag: the data should reach the program without waiting for more. */
 export const PSH = 0x08
+/** TCP flag: the acknowledgment number is valid. */
 export const ACK = 0x10
+/** TCP flag: the urgent pointer is valid. */
 export const URG = 0x20
+/** TCP flag: echoes an ECN mark, or negotiates ECN in a SYN (RFC 3168). */
 export const ECE = 0x40
+/** TCP flag: the sender has reduced its congestion window (RFC 3168). */
 export const CWR = 0x80
 
 // UDP (RFC 768).

@@ -21,6 +21,7 @@ import { putnext } from '../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue, qenable } from '../streams/queue.ts'
 import { driverControl } from './driver-control.ts'
 
+/** Options of {@link makeDuplexDriver}. */
 export interface DuplexOptions {
   /** Largest packet in bytes, 68 to 65,535; 1,500 by default. */
   readonly mtu?: number
@@ -45,7 +46,7 @@ const COUNTERS = [
   'tx-too-long',
 ] as const
 
-/** State of an open duplex link. */
+/** State of an open duplex link. @sealed */
 export interface DuplexLink {
   readonly duplex: Duplex
   readonly info: LinkInfo

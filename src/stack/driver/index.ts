@@ -1,15 +1,29 @@
 /// <reference types="node" preserve="true" />
 
-export { type Capture, makeCaptureModule, type OpenCaptureFile } from '../module/capture/capture.ts'
-export { captureModule, openCaptureFile } from '../module/capture/capture-file.ts'
+export type { Capture } from '../module/capture/capture.ts'
+export { captureModule } from '../module/capture/capture-file.ts'
 export { type PacketFilter, parseCaptureFilter } from '../module/capture/capture-filter.ts'
+export type { CaptureTotals } from '../module/capture/capture-recording.ts'
+export { defineDriver } from '../module/driver/define.ts'
+export type { DriverDefinition, DriverLink, LowerLink } from '../module/driver/definition.ts'
+export { impairModule } from '../module/impair/impair.ts'
+export { packTrace } from '../module/impair/impair-options.ts'
+export { driverControl } from './driver-control.ts'
+export { type DuplexOptions, makeDuplexDriver } from './duplex.ts'
+export { type Discard, discardDriver, nullModule } from './null.ts'
+export { makeWire, type WireOptions } from './wire.ts'
+
+// @kept Parts of the modules `impair` and `capture`, and of the pcapng format.
+
+export { makeCaptureModule, type OpenCaptureFile } from '../module/capture/capture.ts'
+export { openCaptureFile } from '../module/capture/capture-file.ts'
 export {
   type CaptureOptions,
   type CaptureSink,
   type MergedCapture,
   parseCaptureOptions,
 } from '../module/capture/capture-options.ts'
-export { CaptureRecording, type CaptureTotals, noteFailure } from '../module/capture/capture-recording.ts'
+export { CaptureRecording, noteFailure } from '../module/capture/capture-recording.ts'
 export {
   APPLICATION,
   FLAG_INBOUND,
@@ -39,9 +53,7 @@ export {
   type PcapngStatistics,
   readPcapng,
 } from '../module/capture/pcapng-reader.ts'
-export { defineDriver } from '../module/driver/define.ts'
-export type { DriverDefinition, DriverLink, LowerLink } from '../module/driver/definition.ts'
-export { Impair, ImpairLine, impairModule, mustBeLink } from '../module/impair/impair.ts'
+export { Impair, ImpairLine, mustBeLink } from '../module/impair/impair.ts'
 export {
   actsByChance,
   actsPerPacket,
@@ -54,18 +66,15 @@ export {
   isBuiltinQueue,
   isHarmless,
   NO_IMPAIRMENT,
-  packTrace,
   parseImpairOptions,
   TRACE_STEPS_MAX,
   withUnits,
 } from '../module/impair/impair-options.ts'
-export { driverControl } from './driver-control.ts'
-export { type DuplexLink, type DuplexOptions, makeDuplexDriver } from './duplex.ts'
+export type { DuplexLink } from './duplex.ts'
 export {
   type CapSocket,
   type KernelCapture,
   type KernelCaptureOptions,
   startKernelCapture,
 } from './kernel-capture.ts'
-export { type Discard, discardDriver, nullModule } from './null.ts'
-export { makeWire, WIRE_CAPABILITIES, WIRE_MTU_DEFAULT, type WireEnd, type WireOptions } from './wire.ts'
+export { WIRE_CAPABILITIES, WIRE_MTU_DEFAULT, type WireEnd } from './wire.ts'

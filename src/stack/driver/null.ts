@@ -24,7 +24,7 @@ export const nullModule: ModuleInfo<null> = builtIn({
 
 const COUNTERS = ['messages', 'bytes'] as const
 
-/** Counters of a `discard` driver. */
+/** Counters of a `discard` driver. @sealed */
 export interface Discard {
   readonly counters: Counters<(typeof COUNTERS)[number]>
 }

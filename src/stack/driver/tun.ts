@@ -107,7 +107,7 @@ export interface InterfaceState {
   readonly deviceMtu: number
 }
 
-/** State of one open TUN or TAP stream. */
+/** State of one open TUN or TAP stream. @internal */
 export class Tun {
   readonly host: TunHost
   readonly kind: DeviceKind

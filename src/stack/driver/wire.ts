@@ -51,6 +51,7 @@ export const WIRE_CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | 
 const HIWAT = 1024 * 1024
 const LOWAT = 256 * 1024
 
+/** Options of {@link makeWire}. */
 export interface WireOptions {
   /**
    * Largest packet in bytes, 68 (RFC 791) to 65,535; 1,500 by default. Longer ones are dropped, except super-packets.
@@ -81,7 +82,7 @@ const COUNTERS = [
   'dropped-no-buffers',
 ] as const
 
-/** One end of a wire. It exists as long as the wire does, whether or not it is open. */
+/** One end of a wire. It exists as long as the wire does, whether or not it is open. @sealed */
 export interface WireEnd extends PacedDriver {
   /** The read queue while this end is open. */
   q: Queue<WireEnd> | null

@@ -253,6 +253,7 @@ export interface ShimPace {
   awakeUs?(): number
 }
 
+/** @internal */
 export interface Shim
   extends ShimProcesses,
     ShimPace,

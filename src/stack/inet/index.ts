@@ -2,16 +2,31 @@
 
 export {
   type AddressWords,
-  addressBits,
-  destinationOf,
   type Family,
   formatAddress,
+  type IpAddress,
+  parseAddress,
+} from '../base/address/address.ts'
+export { IPPROTO_UDP } from '../base/wire.ts'
+export type { EndpointNames } from '../transport/datagram-end.ts'
+export type { SocketName } from '../transport/names.ts'
+export type { EndpointOptions, EndpointSettings } from '../transport/udp-options.ts'
+export type { RateLimitOptions } from './icmp/rate-limit.ts'
+export type { RouteOptions } from './ip/control.ts'
+export type { ReassemblyLimits } from './ip/fragments/reassembly.ts'
+export type { IpOptions } from './ip/ip.ts'
+export { InetStack, type InetStackOptions, type LinkOptions, type StackCounters } from './stack.ts'
+
+// @kept Parts of IP, the control messages between its modules, and helpers for addresses.
+
+export {
+  addressBits,
+  destinationOf,
   formatPrefix,
   formatV4Word,
   formatV6Words,
   fromV4Word,
   fromWords,
-  type IpAddress,
   isLinkLocal,
   isLinkLocalV4,
   isLinkLocalV6,
@@ -34,7 +49,6 @@ export {
   maskWord,
   network,
   type Prefix,
-  parseAddress,
   parsePrefix,
   prefixContains,
   rezoned,
@@ -42,9 +56,7 @@ export {
   UNSPECIFIED_V4,
   UNSPECIFIED_V6,
 } from '../base/address/address.ts'
-export { IPPROTO_UDP } from '../base/wire.ts'
-export type { DatagramEnd, EndpointNames } from '../transport/datagram-end.ts'
-export type { SocketName } from '../transport/names.ts'
+export type { DatagramEnd } from '../transport/datagram-end.ts'
 export {
   ERROR_BROADCAST,
   ERROR_FILTERED,
@@ -68,8 +80,6 @@ export {
   ERROR_ZONE,
   errorMeaning,
 } from '../transport/path-errors.ts'
-export type { EndpointOptions, EndpointSettings } from '../transport/udp-options.ts'
-// Two word indexes keep the names under which they were released.
 export {
   allocUnitdata,
   ERROR_CODE,
@@ -109,8 +119,36 @@ export {
   unitdataAt,
 } from '../transport/unitdata.ts'
 export { errorOfIcmp4, errorOfIcmp6, icmpOfError } from './icmp/errors.ts'
-export { ECHO_ENDPOINTS_MAX, makeIcmpDriver } from './icmp/module.ts'
-export { BUCKETS, RATE_LIMIT_DEFAULTS, RateLimit, type RateLimitOptions } from './icmp/rate-limit.ts'
+export { ECHO_ENDPOINTS_MAX } from './icmp/module.ts'
+export { BUCKETS, RATE_LIMIT_DEFAULTS, RateLimit } from './icmp/rate-limit.ts'
+export {
+  doubtPath,
+  findInterface,
+  hasRoute,
+  isBroadcast,
+  linkAddresses,
+  linkChanged,
+  linkMtu,
+  withZone,
+} from './ip/control.ts'
+export {
+  REASSEMBLY_COUNTERS,
+  REASSEMBLY_LIMITS,
+  Reassembly,
+  type ReassemblyCounter,
+  type ReassemblyOptions,
+} from './ip/fragments/reassembly.ts'
+export { HOP_LIMIT_DEFAULT, type SegmentTaker } from './ip/ip.ts'
+export { packetInput } from './ip/module.ts'
+export { LOOPBACK_ADDRESSES, type PlumbedIp } from './ip/plumb.ts'
+export type { StackView } from './stack.ts'
+export type { UdpCounter, UdpCounters } from './udp/counters.ts'
+export type { UdpLinkOptions } from './udp/module.ts'
+export type { SourceChoice } from './udp/state.ts'
+
+// @deprecated A part of `InetStack`. Use the methods of that class.
+
+export { makeIcmpDriver } from './icmp/module.ts'
 export {
   addAddress,
   addRoute,
@@ -120,42 +158,16 @@ export {
   describeIp,
   describeRoutes,
   detachInterface,
-  doubtPath,
-  findInterface,
-  hasRoute,
-  isBroadcast,
   isOwnAddress,
-  linkAddresses,
-  linkChanged,
-  linkMtu,
   pathMtu,
-  type RouteOptions,
   removeAddress,
   removeRoute,
   setErrorLimit,
   setForwarding,
   setHopLimit,
   sourceFor,
-  withZone,
 } from './ip/control.ts'
-export {
-  REASSEMBLY_COUNTERS,
-  REASSEMBLY_LIMITS,
-  Reassembly,
-  type ReassemblyCounter,
-  type ReassemblyLimits,
-  type ReassemblyOptions,
-} from './ip/fragments/reassembly.ts'
-export { HOP_LIMIT_DEFAULT, Ip, type IpOptions, type SegmentTaker } from './ip/ip.ts'
-export { makeIpDriver, packetInput } from './ip/module.ts'
-export { LOOPBACK_ADDRESSES, type PlumbedIp, plumbIp } from './ip/plumb.ts'
-export {
-  InetStack,
-  type InetStackOptions,
-  type LinkOptions,
-  type StackCounters,
-  type StackView,
-} from './stack.ts'
-export type { UdpCounter, UdpCounters } from './udp/counters.ts'
-export { type UdpLinkOptions, udpDriver } from './udp/module.ts'
-export type { SourceChoice } from './udp/state.ts'
+export { Ip } from './ip/ip.ts'
+export { makeIpDriver } from './ip/module.ts'
+export { plumbIp } from './ip/plumb.ts'
+export { udpDriver } from './udp/module.ts'

@@ -20,7 +20,7 @@ import { makeEtherModule } from './ether/module.ts'
 import type { RuleFilter } from './filter/filter.ts'
 import { makeIcmpDriver } from './icmp/module.ts'
 import { RATE_LIMIT_DEFAULTS, type RateLimitOptions } from './icmp/rate-limit.ts'
-import type { AddressRole } from './ip/addresses/addresses.ts'
+import type { AddressRole, OwnAddress } from './ip/addresses/addresses.ts'
 import { groupsOf } from './ip/addresses/group-choice.ts'
 import { makeLan } from './ip/addresses/lan.ts'
 import { holdAddress, releaseAddress } from './ip/addresses/virtual-address.ts'
@@ -49,6 +49,7 @@ import {
 import { HOP_LIMIT_DEFAULT, type Ip, type IpOptions } from './ip/ip.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { lowerPathMtu } from './ip/routing/lower-path-mtu.ts'
+import type { PlacedRoute } from './ip/routing/routes.ts'
 import { StraightPath } from './ip/straight-path.ts'
 import type { MailMemory } from './share/mail.ts'
 import type { StackShare } from './share/share.ts'
@@ -69,6 +70,7 @@ export interface LinkOptions {
   readonly mtu?: number
 }
 
+/** Options of `new InetStack()`. */
 export interface InetStackOptions {
   readonly ip?: IpOptions
   readonly tcp?: Partial<TcpSettings>
@@ -77,11 +79,11 @@ export interface InetStackOptions {
 /** Every counter, by part and name. */
 export type StackCounters = Readonly<Record<string, Readonly<Counters>>>
 
-/** A stack's addresses, routes and MAC addresses. */
+/** A stack's addresses, routes and MAC addresses. @sealed */
 export interface StackView {
-  readonly addresses: Ip['addresses']['all']
+  readonly addresses: readonly OwnAddress[]
   /** Routes through links that are up, best first. */
-  readonly routes: Ip['routes']['all']
+  readonly routes: readonly PlacedRoute[]
   /** Hardware addresses by the name of the link; null for a link without frames. */
   readonly macs: ReadonlyMap<string, string | null>
 }
@@ -91,6 +93,7 @@ export interface StackView {
  * links and configure addresses, routes and limits. A runtime can have only one such stack.
  */
 export class InetStack {
+  /** The runtime on which the protocols run. */
   readonly runtime: Runtime
   private readonly ip: Ip
   private readonly ipControl: Stream
@@ -178,7 +181,7 @@ export class InetStack {
     this.ipControl.unlink(id)
   }
 
-  /** Not for programs: see {@link makeLan}. */
+  /** See {@link makeLan}. @kept */
   makeLan(link: string, length: number): void {
     makeLan(this.ip, link, length)
   }
@@ -188,6 +191,7 @@ export class InetStack {
     addAddress(this.ip, link, prefix, role)
   }
 
+  /** Removes an address, given as for {@link addAddress}. */
   removeAddress(link: string, prefix: string): void {
     removeAddress(this.ip, link, prefix)
   }
@@ -205,6 +209,7 @@ export class InetStack {
     releaseAddress(this.ip, address)
   }
 
+  /** Adds a route to the routing table. */
   addRoute(route: RouteOptions): void {
     addRoute(this.ip, route)
   }
@@ -214,6 +219,7 @@ export class InetStack {
     return describeRoutes(this.ip, to)
   }
 
+  /** Removes a route, given as for {@link addRoute}. */
   removeRoute(route: RouteOptions): void {
     removeRoute(this.ip, route)
   }
@@ -227,6 +233,7 @@ export class InetStack {
    * Makes this stack a load balancer for several backends.
    * @param flows - capacity of the connection table, a power of two
    * @throws StackError `ERR_ALREADY`
+   * @kept
    */
   async balance(flows?: number): Promise<Balancer> {
     const { Balancer } = await import('./balancer/balancer.ts')
@@ -250,7 +257,7 @@ export class InetStack {
     return hooks.filter
   }
 
-  /** Makes this the stack of one of a node's processors. Call it before it has links or sockets. */
+  /** Makes this the stack of one of a node's processors. Call it before it has links or sockets. @kept */
   async share(memory: MailMemory, index: number): Promise<StackShare> {
     const { StackShare } = await import('./share/share.ts')
     const { tcp } = (this.tcpControl.bottom.state as TcpControl).transport
@@ -318,7 +325,7 @@ export class InetStack {
     return sourceFor(this.ip, remote)
   }
 
-  /** The current path MTU to an address given as four int32 words. */
+  /** The current path MTU to an address given as four int32 words. @kept */
   pathMtu(family: number, w0: number, w1: number, w2: number, w3: number): number {
     return pathMtu(this.ip, family, w0, w1, w2, w3)
   }
@@ -326,19 +333,20 @@ export class InetStack {
   /**
    * Amount of data not yet acknowledged on connections that their programs closed gracefully. See
    * `tcp/close/unfinished.ts`.
+   * @kept
    */
   get unfinished(): number {
     const { state } = this.tcpControl.bottom
     return this.owedByCustom('shut') + (state instanceof TcpControl ? unfinished(state.transport.tcp) : 0)
   }
 
-  /** Bytes written by programs and not yet acknowledged, including on open connections. */
+  /** Bytes written by programs and not yet acknowledged, including on open connections. @kept */
   get unacknowledged(): number {
     const { state } = this.tcpControl.bottom
     return this.owedByCustom('all') + (state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0)
   }
 
-  /** Bytes that users' transports have yet to deliver. */
+  /** Bytes that users' transports have yet to deliver. @kept */
   owedByCustom(by: OwingConnections): number {
     return [...this.custom.values()].reduce((sum, each) => sum + (each.owed?.(by) ?? 0), 0)
   }
@@ -347,6 +355,7 @@ export class InetStack {
    * Starts mirroring the TCP connection table.
    * @param onChange - called when addresses or routes may have changed
    * @returns a function that returns the current addresses and routes
+   * @kept
    */
   mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
     const { ip } = this

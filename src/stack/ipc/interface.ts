@@ -3,6 +3,7 @@ import type { StackError } from '../base/errors.ts'
 import type { Shim } from '../host/shim.ts'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 
+/** Options of `attach`. */
 export interface AttachOptions {
   /**
    * Share the node's memory, so that only descriptors are exchanged. The node must allow it (`--ipc-mapped`) and run as

@@ -43,6 +43,7 @@ export interface MappedText {
   readonly grants: readonly (readonly [offset: number, bytes: number])[]
 }
 
+/** @internal */
 export class MappedNodeSide implements BlockSide {
   private readonly arena: Arena
   private readonly rings: UniqueMblk[] = []

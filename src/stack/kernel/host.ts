@@ -14,6 +14,7 @@ const ARENA_BYTES = 32 * 1024 * 1024
 /** Turns of the event loop allowed for programs to receive the hangup. */
 const HANGUP_TURNS = 16
 
+/** Options of `kernelHost`. */
 export interface KernelHostOptions {
   /** Bytes of memory for outgoing data, 32 MiB by default. Incoming data is in Node's memory. */
   readonly arenaBytes?: number

@@ -18,6 +18,10 @@ export interface SocketHandle {
   destroy?(): unknown
 }
 
+/**
+ * Counters of the connections and datagrams of a `kernelHost`.
+ * @sealed
+ */
 export type KernelCounters = Counters<
   | 'in-connections'
   | 'out-connections'

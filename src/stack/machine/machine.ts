@@ -10,7 +10,7 @@ import type { ProcessorUsage } from '../streams/runtime.ts'
 import type { Disk } from './disk.ts'
 import type { PreciseAlarm } from './precise-alarm.ts'
 
-/** One run of a node. A restarted node gets a new identity. */
+/** One run of a node. A restarted node gets a new identity. @sealed */
 export interface Incarnation {
   /** Unique for each start on any machine. Part of every identity that must not outlive the node. */
   readonly number: number

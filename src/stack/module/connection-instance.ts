@@ -88,6 +88,7 @@ const wayOf = (q: AnyQueue): 'up' | 'down' => (q.isRead ? 'up' : 'down')
 const isEnd = (q: AnyQueue, mp: Mblk | null): boolean =>
   mp !== null && primitiveOf(mp) === (q.isRead ? ORDREL_IND : ORDREL_REQ)
 
+/** @internal */
 export class ConnectionInstance<S> {
   readonly state: S
   readonly counters: Record<`${'up' | 'down'}-${'in' | 'out'}`, number>

@@ -4,6 +4,7 @@ import { StackError } from '../base/errors.ts'
 /**
  * A host's IPv4 address, its IPv6 address, or both, as int32 words. {@link packetAddress} creates one. A packet is
  * compared with, or set to, the address of the packet's family.
+ * @sealed
  */
 export interface PacketAddress {
   readonly v4: Int32Array | null

@@ -40,7 +40,8 @@ export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'onFault' | '
    * Reads the options and returns the module's state. It runs again after `putnext plumb set` and after a reload, and
    * then receives the previous state as `former`.
    */
-  open?(options: PacketModuleOptions, former: unknown): S
+  // biome-ignore lint/suspicious/noExplicitAny: another version made that state, and `S` here would defeat inference
+  open?(options: PacketModuleOptions, former: any): S
   /** Called for each incoming packet. It is passed on unless you drop or hold it. The return value is ignored. */
   readonly up?: (packet: Packet, state: S) => unknown
   /** Called for each outgoing packet. It is passed on unless you drop or hold it. The return value is ignored. */
@@ -56,7 +57,10 @@ export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'onFault' | '
   readonly holdLimits?: HoldLimits
 }
 
-/** One instance of a packet module on a link: your state, together with the instance's options and counters. */
+/**
+ * One instance of a packet module on a link: your state, together with the instance's options and counters.
+ * @sealed
+ */
 export interface PacketModuleInstance<S> {
   state: S
   options: PacketModuleOptions

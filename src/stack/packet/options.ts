@@ -7,8 +7,12 @@ import { type PacketAddress, packetAddress } from './address.ts'
  * `ERR_BAD_CONFIG` for an invalid value.
  */
 export class PacketModuleOptions {
+  /** All options, as they were given. */
   readonly given: Readonly<Record<string, unknown>>
-  /** The addresses and integers that were read, for display. Other values are omitted because they may be secrets. */
+  /**
+   * The addresses and integers that were read, for display. Other values are omitted because they may be secrets.
+   * @kept
+   */
   readonly shown: Record<string, unknown> = {}
   private readonly known: string[] = []
   private readonly module: string
@@ -67,7 +71,7 @@ export class PacketModuleOptions {
     throw new StackError('ERR_BAD_CONFIG', `${this.module}: ${text}`)
   }
 
-  /** Throws `ERR_BAD_CONFIG` if an option was given that the module has not read. */
+  /** Throws `ERR_BAD_CONFIG` if an option was given that the module has not read. @kept */
   refuseUnknown(): void {
     for (const key of Object.keys(this.given))
       if (!this.known.includes(key)) this.refuse(`unknown option "${key}"; ${didYouMean(key, this.known)}`)

@@ -38,7 +38,7 @@ import { listenDriver } from './listen-driver.ts'
 /** Maximum messages delivered to the program before other streams get their turn. */
 const TURN_MESSAGES = 256
 
-/** A datagram's destination. Create it once and reuse it. */
+/** A datagram's destination. Create it once and reuse it. @sealed */
 export interface Destination {
   readonly address: IpAddress
   readonly port: number
@@ -65,7 +65,7 @@ export interface SendOptions {
   readonly from?: IpAddress
 }
 
-/** An error about a datagram that did not reach its destination. */
+/** An error about a datagram that did not reach its destination. @sealed */
 export interface UdpError {
   readonly error: StackError
   /** Destination of the datagram. */
@@ -173,6 +173,7 @@ export class UdpEndpoint {
     return this.stream.ioctl('udp.disconnect') as Promise<EndpointNames>
   }
 
+  /** Changes the given settings, and resolves to the endpoint's settings. */
   set(settings: EndpointSettings): Promise<EndpointSettings> {
     return this.stream.ioctl('udp.set', settings) as Promise<EndpointSettings>
   }

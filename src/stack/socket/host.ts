@@ -15,7 +15,7 @@ export interface ProgramHandle {
   close(): void
 }
 
-/** A program that can pause and die apart from this process. */
+/** A program that can pause and die apart from this process. @sealed */
 export interface HostedProgram {
   readonly handles: { add(handle: ProgramHandle): void; delete(handle: ProgramHandle): void }
   run<T>(work: () => T): T

@@ -24,22 +24,8 @@ export {
   UdpEndpoint,
   type UdpError,
 } from './endpoint.ts'
-export {
-  argumentTypeError,
-  badPortError,
-  bufferSizeError,
-  type CodedError,
-  coded,
-  type ErrorKind,
-  errnoNameOf,
-  missingArgumentError,
-  outOfBoundsError,
-  received,
-  type SystemCallError,
-  systemError,
-  usageError,
-} from './errors.ts'
-export type { Hosts, Keepalive, keepaliveOf, SocketHost } from './host.ts'
+export { type CodedError, received, type SystemCallError } from './errors.ts'
+export type { Hosts, Keepalive, SocketHost } from './host.ts'
 export type { Net } from './net/net.ts'
 export {
   connectTls,
@@ -51,3 +37,19 @@ export {
 } from './net/net.ts'
 export { TcpConnection } from './tcp/connection.ts'
 export { TcpListener } from './tcp/listener.ts'
+
+// @kept Helpers with which the sockets imitate the errors of Node.js.
+
+export {
+  argumentTypeError,
+  badPortError,
+  bufferSizeError,
+  coded,
+  type ErrorKind,
+  errnoNameOf,
+  missingArgumentError,
+  outOfBoundsError,
+  systemError,
+  usageError,
+} from './errors.ts'
+export type { keepaliveOf } from './host.ts'

@@ -12,6 +12,7 @@ export interface StreamSocket extends Duplex {
   resetAndDestroy(): unknown
 }
 
+/** Options of `listenStreams` of a node's network. */
 export interface ListenOptions {
   readonly port: number
   /** Local address to listen on. Default: all of the node's addresses, in both families. */

@@ -4,6 +4,8 @@
  * modules import the unchecked calls from their own files.
  */
 
+import { Stream } from './stream.ts'
+
 export { ERROR_CODES, type ErrorCode, StackError, type StackErrorOptions } from '../base/errors.ts'
 export {
   after,
@@ -18,15 +20,12 @@ export { Timer, Timers } from '../base/timers.ts'
 export {
   ackIoctl,
   answerIoctl,
-  carryError,
   controlCode,
   driverFlush,
   flushAsAsked,
-  headFlush,
   makeError,
   makeFlush,
   makeHangup,
-  makeIoctl,
   makeLinkInfo,
   makeLinkQuery,
   maskLinkCapabilities,
@@ -45,7 +44,6 @@ export {
   copyb,
   copyHead,
   copymsg,
-  dropEmptyHead,
   dupb,
   dupmsg,
   esballoc,
@@ -73,7 +71,6 @@ export {
   bcanputnext,
   canput,
   canputnext,
-  deliver,
   enableok,
   flushq,
   getq,
@@ -90,10 +87,8 @@ export {
   rmvq,
   WR,
 } from './checked/queues.ts'
-export { readError } from './condition.ts'
 export type { ModuleFailure } from './failures.ts'
-export { retire } from './instance.ts'
-export { IOC_ARGUMENT_BYTES_MAX, type Ioctl } from './ioctl.ts'
+export type { Ioctl } from './ioctl.ts'
 export {
   CTL_LINK_INFO,
   CTL_LINK_QUERY,
@@ -113,29 +108,22 @@ export {
   FRAME_BLOCK_BYTES,
   HEADER_BLOCK_BYTES,
   HEADROOM_BYTES,
-  SizeClass,
   SUPER_BLOCK_BYTES,
 } from './mblk/arena.ts'
-export {
-  type CopyContext,
-  type CopyCount,
-  type CopyCounts,
-  type CopyPlace,
-  type LinkCopyPlace,
-  type Memory,
-  makeCopyCounts,
-  type PortCopyPlace,
-  portableMemory,
-  type TextBytes,
-  writeText,
+export type {
+  CopyContext,
+  CopyCount,
+  CopyCounts,
+  CopyPlace,
+  LinkCopyPlace,
+  Memory,
+  PortCopyPlace,
 } from './mblk/copy.ts'
 export {
   type BorrowedMblk,
   Dblk,
   type FreeRoutine,
-  type Holder,
   Mblk,
-  MSG_MARK,
   NEXT_HOP_ALL,
   OFFLOAD_CSUM_NEEDED,
   OFFLOAD_CSUM_VALID,
@@ -160,57 +148,57 @@ export {
   M_IOCTL,
   M_PCPROTO,
   M_PROTO,
-  M_SETOPTS,
-  QPCTL,
-  typeName,
 } from './mblk/types.ts'
-export {
-  type AnyDriver,
-  type AnyModule,
-  type AnyQueue,
-  type DriverInfo,
-  type DriverLinkSettings,
-  type FaultPolicy,
-  isDriver,
-  type LowerInfo,
-  type ModuleInfo,
-  type PutProcedure,
-  type ServiceProcedure,
-  type Side,
+export type {
+  AnyDriver,
+  AnyModule,
+  AnyQueue,
+  DriverInfo,
+  DriverLinkSettings,
+  FaultPolicy,
+  LowerInfo,
+  ModuleInfo,
+  PutProcedure,
+  ServiceProcedure,
+  Side,
 } from './module.ts'
-export { DEPTH_MAX, fault } from './putnext.ts'
-export {
-  BAND_MAX,
-  type Band,
-  bandOf,
-  dropDeferred,
-  FLUSHALL,
-  FLUSHDATA,
-  makePair,
-  QUEUE_MESSAGES_MAX,
-  Queue,
-} from './queue.ts'
+export { DEPTH_MAX } from './putnext.ts'
+export { BAND_MAX, FLUSHALL, FLUSHDATA, QUEUE_MESSAGES_MAX, Queue } from './queue.ts'
 export { type PushSpec, Registry } from './registry.ts'
 export {
   type Keepalive,
   type ProcessorUsage,
   Runtime,
   type RuntimeOptions,
-  type SiblingStacks,
   type StackEvent,
   type StackWatcher,
-  type StreamVerifier,
 } from './runtime.ts'
-export { type ProgramEvent, RUN_BUDGET, RunLevel, Scheduler } from './scheduler.ts'
-// `Plumbing` was released as the base class of `Stream`.
 export {
   type IoctlAnswer,
   MODULES_MAX,
   type OpenOptions,
   type PollState,
   Stream,
-  Stream as Plumbing,
 } from './stream.ts'
+export type { Program } from './stream-head.ts'
+
+// @kept Parts from which the stream head, the scheduler and the arena are built.
+
+export { carryError, headFlush, makeIoctl } from './checked/control.ts'
+export { dropEmptyHead } from './checked/messages.ts'
+export { deliver } from './checked/queues.ts'
+export { readError } from './condition.ts'
+export { retire } from './instance.ts'
+export { IOC_ARGUMENT_BYTES_MAX } from './ioctl.ts'
+export { SizeClass } from './mblk/arena.ts'
+export { makeCopyCounts, portableMemory, type TextBytes, writeText } from './mblk/copy.ts'
+export { type Holder, MSG_MARK } from './mblk/mblk.ts'
+export { M_SETOPTS, QPCTL, typeName } from './mblk/types.ts'
+export { isDriver } from './module.ts'
+export { fault } from './putnext.ts'
+export { type Band, bandOf, dropDeferred, makePair } from './queue.ts'
+export type { SiblingStacks, StreamVerifier } from './runtime.ts'
+export { type ProgramEvent, RUN_BUDGET, RunLevel, Scheduler } from './scheduler.ts'
 export {
   Callbacks,
   failIoctls,
@@ -220,5 +208,9 @@ export {
   headInfo,
   IOCTLS_MAX,
   NOBODY,
-  type Program,
 } from './stream-head.ts'
+
+// @deprecated Use `Stream`, which is the same class.
+
+export const Plumbing: typeof Stream = Stream
+export type Plumbing = Stream

@@ -19,6 +19,7 @@ const PROCEDURES = ['put', 'service', 'timer', 'callback']
 /** Number of an instance's latest timers that are remembered. */
 const TIMERS_MAX = 8
 
+/** @internal */
 export class ModuleKeeper implements BlockKeeper {
   /** The instance's read queue. */
   readonly queue: AnyQueue

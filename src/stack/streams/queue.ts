@@ -37,13 +37,21 @@ export interface Band {
  * @see queue(9S)
  */
 export class Queue<S = unknown> implements Holder, Band {
+  /** The stream that the queue is part of. `q.stream.runtime` has the arena, the clock and the timers. */
   stream: Stream
+  /** @kept */
   readonly scheduler: Scheduler
+  /** True for the queue of messages that travel up. */
   readonly isRead: boolean
+  /** The declaration of the queue's module or driver. */
   info: AnyModule
   private putProcedure: PutProcedure<S>
-  /** The function that `deliver` calls: the put procedure, or for a user's module one that runs it under its keeper. */
+  /**
+   * The function that `deliver` calls: the put procedure, or for a user's module one that runs it under its keeper.
+   * @internal
+   */
   entry: PutProcedure<S>
+  /** The service procedure of this direction; null if there is none. */
   service: ServiceProcedure<S> | null
   /** The module instance's state, shared by both queues of the pair. */
   state: S
@@ -51,43 +59,57 @@ export class Queue<S = unknown> implements Holder, Band {
   next: AnyQueue | null = null
   /** The queue of the other direction of the same instance. */
   other: Queue<S>
+  /** The message that `getq` would return; null if the queue is empty. */
   first: Mblk | null = null
+  /** The last queued message; null if the queue is empty. */
   last: Mblk | null = null
-  /** Bands 1 and up, by number; null until one is used. */
+  /** Bands 1 and up, by number; null until one is used. @internal */
   bands: (Band | undefined)[] | null = null
   /** Bytes queued in band 0. */
   count = 0
+  /** Number of messages queued in band 0. */
   messages = 0
+  /** High-water mark of band 0, in bytes. From here on the queue is full. */
   hiwat: number
+  /** Low-water mark of band 0, in bytes. A full queue accepts messages again when it has drained to here. */
   lowat: number
+  /** True while flow control holds back the writers of band 0. */
   full = false
+  /** @internal */
   wantsWriter = false
-  /** The level of the run queue at which its service procedure runs. */
+  /** The level of the run queue at which its service procedure runs. @kept */
   level: RunLevel
-  /** Whether the queue is on the run queue. */
+  /** Whether the queue is on the run queue. @internal */
   enabled = false
+  /** @internal */
   runNext: AnyQueue | null = null
-  /** `getq` found nothing: the next `putq` enables the service procedure. */
+  /** `getq` found nothing: the next `putq` enables the service procedure. @internal */
   wantsReader = true
-  /** Set by `noenable(9F)`: only high-priority messages enable the service procedure. */
+  /** Set by `noenable(9F)`: only high-priority messages enable the service procedure. @internal */
   quiet = false
   /**
    * First of the messages deferred because `putnext` calls were nested too deeply. The run queue delivers them in
    * order.
+   * @internal
    */
   deferredFirst: Mblk | null = null
+  /** @internal */
   deferredLast: Mblk | null = null
-  /** Whether super-datagrams can arrive here, and must be split for the module. */
+  /** Whether super-datagrams can arrive here, and must be split for the module. @internal */
   splits = false
-  /** Whether the queue has been removed from its stream. */
+  /** Whether the queue has been removed from its stream. @internal */
   removed = false
-  /** The nearest queue, from here on downstream, that has a service procedure or ends the stream. */
+  /** The nearest queue, from here on downstream, that has a service procedure or ends the stream. @internal */
   forward: AnyQueue
-  /** The nearest queue before this one that has a service procedure, to be back-enabled; null if none. */
+  /** The nearest queue before this one that has a service procedure, to be back-enabled; null if none. @internal */
   back: AnyQueue | null = null
-  /** The record of what the instance holds, if it belongs to a user's module. Both queues of the pair share it. */
+  /**
+   * The record of what the instance holds, if it belongs to a user's module. Both queues of the pair share it.
+   * @internal
+   */
   keeper: ModuleKeeper | null = null
 
+  /** @kept */
   constructor(stream: Stream, info: AnyModule, isRead: boolean, state: S) {
     this.stream = stream
     this.scheduler = stream.runtime.scheduler
@@ -104,6 +126,7 @@ export class Queue<S = unknown> implements Holder, Band {
     this.forward = this
   }
 
+  /** The put procedure of this direction. */
   get put(): PutProcedure<S> {
     return this.putProcedure
   }
@@ -113,6 +136,7 @@ export class Queue<S = unknown> implements Holder, Band {
     this.entry = this.keeper === null ? procedure : putUnderKeeper
   }
 
+  /** @kept */
   get holderName(): string {
     const name = lowerSideNames.get(this.isRead ? this : this.other) ?? this.info.name
     return `${this.stream.name}/${name}.${this.isRead ? 'read' : 'write'}`
@@ -123,7 +147,7 @@ export class Queue<S = unknown> implements Holder, Band {
     return `Queue ${this.holderName} { ${this.messages} messages, ${this.bytes} of ${this.hiwat} bytes${state} }`
   }
 
-  /** The record of band 0. */
+  /** The record of band 0. @internal */
   get zero(): Band {
     return this
   }

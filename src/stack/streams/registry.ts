@@ -49,10 +49,12 @@ export class Registry {
     this.modules.set(info.name, info)
   }
 
+  /** Removes a name. Instances that are already open keep running. */
   unregister(name: string): void {
     this.modules.delete(name)
   }
 
+  /** Whether a module or driver has this name. */
   has(name: string): boolean {
     return this.modules.has(name)
   }
@@ -69,6 +71,7 @@ export class Registry {
     })
   }
 
+  /** Returns the names of all modules and drivers. */
   names(): string[] {
     return [...this.modules.keys()].sort()
   }

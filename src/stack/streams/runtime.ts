@@ -56,6 +56,7 @@ export interface Keepalive {
 /**
  * The state shared by the stacks of a node that runs on several cores. Each stack has a separate instance of every
  * module.
+ * @sealed
  */
 export interface SiblingStacks {
   /** Number of this stack's processor, from 0. */
@@ -87,13 +88,14 @@ export interface StackWatcher {
   mark(mark: Mark): void
 }
 
-/** Checks the packets that modules pass on, for `verify: true`. */
+/** Checks the packets that modules pass on, for `verify: true`. @sealed */
 export interface StreamVerifier {
   /** Called when an instance has got new procedures. @param read - its read queue */
   cover(read: AnyQueue): void
   counters(read: AnyQueue): Readonly<Counters>
 }
 
+/** Options of `new Runtime()`. */
 export interface RuntimeOptions {
   readonly arena: Arena
   readonly clock: Clock
@@ -118,6 +120,7 @@ export interface RuntimeOptions {
  * registry. A module gets it as `q.stream.runtime`, and a program as `node.runtime`.
  */
 export class Runtime {
+  /** The memory from which this stack's messages are allocated. */
   readonly arena: Arena
   /** The stack's monotonic clock. In a simulation it shows virtual time. */
   readonly clock: Clock
@@ -134,51 +137,65 @@ export class Runtime {
   /**
    * Returns CPU usage. Null in simulations: computing takes no time there, so a loop that runs until a deadline must
    * sleep for time to pass.
+   * @internal
    */
   readonly processorUsage: (() => ProcessorUsage) | null
+  /** @kept */
   readonly scheduler: Scheduler
+  /** Arms and cancels timers. A module creates its timers with {@link timer}. */
   readonly timers: Timers
   /**
    * Timers for the expiry of leases. They are checked first in a turn, so that a stalled stack notices an expiry before
    * it handles the input that arrived meanwhile. They do not wake the stack: arm one of {@link timers} for the same
    * deadline.
+   * @kept
    */
   readonly rights = new Timers(() => {})
   /**
    * `recent[0]` is this turn's time: the clock at the turn's start, or the time that a device driver set at its last
    * exchange. Meant for the data path, since reading it makes no call and allocates no number. It is stale between
    * turns: call {@link refresh} first.
+   * @internal
    */
   readonly recent = new Float64Array(1)
+  /** The modules and drivers that can be pushed or opened by name. */
   readonly registry = new Registry()
-  /** Open streams, in the order of opening. */
+  /** Open streams, in the order of opening. @internal */
   readonly streams: LinkedSet<Stream> = new LinkedSet(stream => stream.runtime.streams === this.streams)
+  /** Counters of the STREAMS framework itself, such as `module-faults`. */
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
   /** The modules that have failed, and were neither replaced nor dismissed. */
   readonly failures = new ModuleFailures()
   /** The drops, delays and failures that no setting asked for. */
   readonly deviations = new Deviations(() => this.wallMs())
-  /** Counts drops for {@link deviations}. Not for modules. */
+  /** Counts drops for {@link deviations}. Not for modules. @internal */
   readonly drops = new UnaskedDrops(() => this.wallMs())
+  /** @internal */
   readonly leaks = new LeakWatch()
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
    * timers no longer fire.
+   * @internal
+   * @kept
    */
   readonly ends = new Set<() => void>()
-  /** The permanent error for opening anything, once this stack's node is gone; otherwise null. */
+  /** The permanent error for opening anything, once this stack's node is gone; otherwise null. @kept */
   gone: StackError | null = null
   /** Keeps the program running while it has an open stream; null if the stack does not do that, as in simulations. */
   keepalive: Keepalive | null = null
-  /** The state shared with the node's other threads. Null unless the node runs on several cores (`processors`). */
+  /**
+   * The state shared with the node's other threads. Null unless the node runs on several cores (`processors`).
+   * @internal
+   */
   siblings: SiblingStacks | null = null
   /** Null unless the stack is watched. `watcher?.mark({ … })` costs nothing then. */
   watcher: StackWatcher | null = null
+  /** @internal */
   verifier: StreamVerifier | null = null
-  /** Null unless a node's loop runs the stack in real time. */
+  /** Null unless a node's loop runs the stack in real time. @internal */
   pace: Pace | null = null
-  /** The mark that gave the node its present role, by part. A watcher begins with these. */
+  /** The mark that gave the node its present role, by part. A watcher begins with these. @internal */
   readonly roles = new Map<string, Mark>()
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */
   private readonly failed: Holder[] = []
@@ -216,6 +233,7 @@ export class Runtime {
   /**
    * Runs a turn right after another, or after a device exchange. Uses the time in {@link recent} instead of reading the
    * clock.
+   * @kept
    */
   nextTurn(budget?: number): boolean {
     if (this.failed.length > 0) this.reclaim()
@@ -234,7 +252,7 @@ export class Runtime {
     return `Runtime { ${this.clock.now()} µs, ${this.arena.blocksInUse} blocks in use }`
   }
 
-  /** Updates {@link recent} to the current time. */
+  /** Updates {@link recent} to the current time. @kept */
   refresh(): void {
     this.recent[0] = this.clock.now()
   }
@@ -257,7 +275,7 @@ export class Runtime {
     return timer
   }
 
-  /** Schedules freeing the messages of a failed module's queues, once its callers have returned. */
+  /** Schedules freeing the messages of a failed module's queues, once its callers have returned. @kept */
   reclaimLater(q: AnyQueue): void {
     this.failed.push(q, q.other)
     if (q.keeper !== null) this.failed.push(q.keeper)

@@ -84,9 +84,15 @@ export class Scheduler {
    * the run queue and its driver yield to the event loop soon.
    */
   programEvents = 0
-  /** Number of those events for which datagrams wait in a socket. Meanwhile a device is read once for each poll. */
+  /**
+   * Number of those events for which datagrams wait in a socket. Meanwhile a device is read once for each poll.
+   * @internal
+   */
   waitingReaders = 0
-  /** Drivers that have put off a read for such a socket. The value is true once the driver may read again. */
+  /**
+   * Drivers that have put off a read for such a socket. The value is true once the driver may read again.
+   * @internal
+   */
   readonly heldReads = new Map<AnyQueue, boolean>()
   /**
    * Whether the loop is about to call {@link deliverEvent}. If so, the first pending event may be stored in
@@ -109,7 +115,10 @@ export class Scheduler {
     this.wake = wake
   }
 
-  /** Whether more events follow the one being delivered, so that its reply can be sent together with theirs. */
+  /**
+   * Whether more events follow the one being delivered, so that its reply can be sent together with theirs.
+   * @internal
+   */
   get gathersAnswers(): boolean {
     return this.reporting && this.programEvents > 0
   }

@@ -93,8 +93,9 @@ export class Head {
   /** Set by an M_HANGUP: writes fail; reads go on until the queue is empty. */
   hangup = false
   program: Program = NOBODY
-  /** Requests that wait for their answers, by number; null until there is one. */
+  /** Requests that wait for their answers, by number; null until there is one. @internal */
   pending: Map<number, PendingIoctl> | null = null
+  /** @internal */
   nextIoctl = 1
 }
 

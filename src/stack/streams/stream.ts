@@ -83,7 +83,7 @@ interface Link {
   readonly queue: AnyQueue
 }
 
-/** The part of a `QueuePool` that its streams use. */
+/** The part of a `QueuePool` that its streams use. @internal */
 export interface QueueLender {
   /** High-water and low-water mark of the heads' read queues, in bytes. */
   readonly headBytes: number
@@ -94,6 +94,7 @@ export interface QueueLender {
   takeSpare(): Queue<Head> | undefined
 }
 
+/** Options of `Stream.open`. */
 export interface OpenOptions {
   /**
    * Name for display and plumbing commands. Default: the driver's name, or the stream name that the driver supplies.
@@ -123,7 +124,9 @@ export interface IoctlAnswer {
  * messages flow.
  */
 export class Stream {
+  /** The runtime that the stream belongs to. */
   readonly runtime: Runtime
+  /** The declaration of the driver at the bottom. */
   readonly driver: AnyDriver
   protected readonly head = new Head()
   /** The read queues of both ends; null while the stream rests. */
@@ -133,7 +136,7 @@ export class Stream {
   private restingState: unknown = undefined
   /** The pool that may take the queues; null if the stream keeps them. */
   private pool: QueueLender | null = null
-  /** Index in the pool's list of streams that have queues. Managed by the pool. */
+  /** Index in the pool's list of streams that have queues. Managed by the pool. @internal */
   poolIndex = 0
   private readonly givenName: string | null
   /** The multiplexor's lower side that took the head's place, if any. */
@@ -142,8 +145,9 @@ export class Stream {
   protected links: Map<number, Link> | null = null
   private nextLink = 1
   protected closed = false
-  /** The neighbours in `runtime.streams`, which manages them. */
+  /** The neighbours in `runtime.streams`, which manages them. @internal */
   older: Stream | null = null
+  /** @internal */
   newer: Stream | null = null
   private holdsProgram = false
 
@@ -413,6 +417,7 @@ export class Stream {
     this.runtime.streams.delete(this)
   }
 
+  /** True after {@link close}. */
   get isClosed(): boolean {
     return this.closed
   }
@@ -504,6 +509,7 @@ export class Stream {
    * {@link takeOver}.
    * @param old - the instance's read queue; an instance that threw has no state to hand over
    * @throws StackError if `open` throws
+   * @kept
    */
   openSuccessor(old: AnyQueue, info: AnyModule): AnyQueue {
     drain(old, false)
@@ -527,6 +533,7 @@ export class Stream {
 
   /**
    * Replaces the instance `old` with its successor, and closes `old`. Messages on the old queues go to the successor.
+   * @kept
    */
   takeOver(old: AnyQueue, read: AnyQueue): void {
     const hasFallen = fallenOn(this).includes(old)
@@ -609,14 +616,15 @@ export class Stream {
   }
 
   /**
-   * Not for programs: opens another driver at the bottom, and closes the old one. No stream may be linked below.
+   * Opens another driver at the bottom, and closes the old one. No stream may be linked below.
    * @throws if `open` throws; the stream is unchanged then
+   * @kept
    */
   setDriver(
     info: AnyDriver,
     options?: unknown,
     link?: DriverLinkSettings,
-    onFault?: ModuleKeeper['onFault'],
+    onFault?: ((q: AnyQueue, error: unknown) => void) | null,
   ): void {
     const old = this.bottom
     const read = makePair<unknown>(this, info, undefined)
@@ -644,6 +652,7 @@ export class Stream {
   /**
    * Handles an exception from a procedure on this stream. A module is removed, and a driver stays. A fault in a head
    * or in a multiplexor's lower side goes only to the runtime's listener.
+   * @kept
    */
   moduleFault(q: AnyQueue, error: unknown): void {
     const read = q.isRead ? q : q.other
@@ -667,6 +676,7 @@ export class Stream {
    * Removes a module that has failed, and remembers it until it is replaced or dismissed. If it asked for that, a
    * stopper takes its place.
    * @param place - the file and line of the failure, if they are known
+   * @kept
    */
   takeOff(read: AnyQueue, reason: string, place: string | null = null): void {
     const isStopped = policyOf(read) === 'stop'
@@ -805,36 +815,39 @@ export class Stream {
     return this.driverQueue!
   }
 
-  /** As {@link top}, but the stream may still rest. Never store the result: in a later turn it may be another stream's. */
+  /**
+   * As {@link top}, but the stream may still rest. Never store the result: in a later turn it may be another stream's.
+   * @internal
+   */
   get topNow(): Queue<Head> {
     if (this.headQueue === null) this.wake()
     return this.headQueue!
   }
 
-  /** As {@link topNow}, for the driver. */
+  /** As {@link topNow}, for the driver. @internal */
   get bottomNow(): AnyQueue {
     if (this.driverQueue === null) this.wake()
     return this.driverQueue!
   }
 
-  /** The result of the driver's `open`. Reading it wakes no stream. */
+  /** The result of the driver's `open`. Reading it wakes no stream. @internal */
   get driverState(): unknown {
     return this.driverQueue === null ? this.restingState : this.driverQueue.state
   }
 
-  /** True while the stream has no queues, and so no message and no module. */
+  /** True while the stream has no queues, and so no message and no module. @internal */
   get isResting(): boolean {
     return this.headQueue === null
   }
 
-  /** Lets the stream rest when it is idle. For the `open` of a driver that stores no queue. */
+  /** Lets the stream rest when it is idle. For the `open` of a driver that stores no queue. @kept */
   shareQueues(pool: QueueLender): void {
     this.pool = pool
     this.headQueue!.hiwat = this.headQueue!.lowat = pool.headBytes
     pool.add(this)
   }
 
-  /** Ends {@link shareQueues}, so that the queues may be stored. */
+  /** Ends {@link shareQueues}, so that the queues may be stored. @kept */
   keepQueues(): void {
     if (this.headQueue === null) this.wake()
     this.pool?.remove(this)
@@ -844,6 +857,7 @@ export class Stream {
   /**
    * Gives up the queues if they are idle. Only for the pool, and only while no procedure runs.
    * @returns the head's read queue, which leads to the other three; null if the stream needs them
+   * @kept
    */
   rest(): Queue<Head> | null {
     const top = this.headQueue!

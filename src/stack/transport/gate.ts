@@ -16,7 +16,7 @@ export interface GateOptions {
   readonly service?: string | null | undefined
 }
 
-/** The verified client of a sealed connection. */
+/** The verified client of a sealed connection. @sealed */
 export interface Admission {
   /** Null for a client without a certificate, which only the rule `anyone` admits. */
   readonly peer: PeerIdentity | null

@@ -115,6 +115,7 @@ export const TCP_SETTINGS: Readonly<TcpSettings> = {
 /**
  * Settings of one connection. Immutable: a change makes a new object, so that connections with equal settings share
  * one.
+ * @sealed
  */
 export interface ConnectionSettings {
   readonly noDelay: boolean

@@ -1,6 +1,7 @@
 /** The `connect` and `listen` options of a `tcp` stream, with which a program opens a connection or a listener. */
 import type { ConnectionSettings } from './settings.ts'
 
+/** Options of `TcpConnection.connect`. */
 export interface TcpConnectOptions {
   /**
    * An IP address; names are not resolved here. A v4-mapped address is treated as IPv4. 0.0.0.0 and :: mean this host.
@@ -18,6 +19,7 @@ export interface TcpConnectOptions {
   readonly transport?: string | undefined
 }
 
+/** Options of `TcpListener.open`. */
 export interface TcpListenOptions {
   /** Local address. Default: `::`, which also accepts IPv4 unless `ipv6Only`; `0.0.0.0` accepts only IPv4. */
   readonly address?: string

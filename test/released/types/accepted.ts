@@ -1,20 +1,5 @@
 /** The differences from released types that we accept, each with its reason. */
 
-/**
- * Types that programs get from Putnext and pass back, like the instances of a class. They may gain required members,
- * although functions accept them. They may lose none. The names are those in the releases' `types.json`.
- */
-export const MADE_BY_PUTNEXT = [
-  // Results of the functions that check a file or options. Programs write the input of those functions.
-  ...['NodeConfig', 'WireLinkConfig', 'ImpairOptions', 'ImpairSettings', 'CaptureOptions', 'RevocationList'],
-  // Arguments of a program's callbacks.
-  ...['BorrowedMblk', 'UniqueMblk', 'ControlContext', 'RpcContext', 'Sim', 'SimHost', 'SimServer'],
-  // The result of `begin` of a simulated disk's file, which goes to its `keep`.
-  'SyncRequest',
-  // The native addon, the state of a driver, and counters.
-  ...['Shim', 'WireEnd', 'UdpCounters', 'CopyCounts'],
-]
-
 export interface AcceptedLosses {
   readonly reason: string
   /** The last release with the old types. Later releases are compared without this exception. */
@@ -33,18 +18,7 @@ export const ACCEPTED: readonly AcceptedLosses[] = [
   {
     until: '0.4.0',
     reason: INTERNAL_STATE,
-    losses: [
-      ...[
-        'Backends.unanswered',
-        'Flight.',
-        'Segment.',
-        'UdpState.isInGroup',
-        'ImpairSide.emptyFair',
-        'Instance.',
-      ],
-      ...['Gateway.drain', 'GatewayNames.namesOf', 'Guest.', 'GuestNode.player', 'HostedProgram.outside'],
-      ...['RateQueue.marked', 'TcpLimit.rate'],
-    ],
+    losses: ['Backends.unanswered'],
   },
   {
     until: '0.4.0',
@@ -76,42 +50,32 @@ export const ACCEPTED: readonly AcceptedLosses[] = [
     until: '0.4.0',
     reason: "Users can write queues and congestion controls, so a name is no longer one of Putnext's own.",
     losses: [
-      ...['ImpairSettings.queue may now be string', 'ConnectionSettings.congestion may now be string'],
-      ...['TcpInfo.congestion may now be string', 'ScriptSocket.info().congestion may now be string'],
+      'ImpairSettings.queue may now be string',
+      'ConnectionSettings.congestion may now be string',
+      'TcpInfo.congestion may now be string',
     ],
   },
   {
     until: '0.3.0',
     reason: INTERNAL_STATE,
     losses: [
-      ...[
-        'DynamicSet.',
-        'FilterTally.sets',
-        'FilteredLink.isLoopback',
-        'NamedSet.timeoutMs',
-        'RangeTable.find',
-      ],
-      ...['MailMemory.tracked', 'ProbeReading.queues', 'ScriptSocket.effective', 'SyncRequest.runs'],
-      ...['LinkControl.', 'RunningServices.guard', 'SignedCode.prepare(allowsOlder)'],
-      ...['ServiceInfo.withoutSecrets', 'ServiceInfo~2.withoutSecrets'],
+      'FilterTally.sets',
+      'FilteredLink.isLoopback',
+      'LinkControl.',
+      'SignedCode.prepare(allowsOlder)',
+      'ServiceInfo.withoutSecrets',
     ],
   },
   {
     until: '0.3.0',
     reason:
       "The argument is the checked `services` of a node's configuration, which has a key for each new service.",
-    losses: ['Network.startServices(services).', 'RunningServices.start(services).'],
+    losses: ['Network.startServices(services).'],
   },
   {
     until: '0.2.0',
     reason: INTERNAL_STATE,
-    losses: [
-      'Asked.',
-      'Captures.start()',
-      'Endpoint~2.isInGroup',
-      'Seat~2.tell',
-      'VirtualService.tellSilent',
-    ],
+    losses: ['VirtualService.tellSilent'],
   },
   {
     until: '0.2.0',
@@ -124,6 +88,11 @@ export const ACCEPTED: readonly AcceptedLosses[] = [
     reason:
       "They accept Node's own BindOptions, which has all fields of ours. The records lack the fields of Node's types.",
     losses: ['DatagramSocket.bind(options)', 'DatagramSocket.bindSync(options)'],
+  },
+  {
+    until: '0.4.0',
+    reason: "A lab's journal and topology describe more kinds of links and services.",
+    losses: ['LabPiece~3.bridge', 'Piece~4.bridge', 'LabNode.services.[string] may now be string'],
   },
   { until: '0.1.0', reason: INTERNAL_CALL, losses: ['typeof Ip.(new)(options)'] },
   {

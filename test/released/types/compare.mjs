@@ -2,7 +2,8 @@
 //
 // The rules depend on the direction in which a value passes. Nothing may go in either direction. An input (an argument,
 // or the result of a callback) must accept all that it accepted, and require nothing new. An output may gain members
-// and further cases of a union, but must not become optional or another kind of value.
+// and further cases of a union, but must not become optional or another kind of value. An instance of
+// a class or of a sealed type is always an output: only Putnext makes it, and a program just passes it back.
 
 /** @import { Declarations, Members, Shape, SignatureShape, Variant } from './shapes.mjs' */
 /** @typedef {'input' | 'output'} Direction */
@@ -33,11 +34,10 @@ const TRIAL_DEPTH = 2
 /**
  * @param {Declarations} released
  * @param {Declarations} today
- * @param {readonly string[]} madeByPutnext types that programs only pass on, like the instances of a class
  * @returns {Loss[]}
  */
-export function lossesSince(released, today, madeByPutnext = []) {
-  const comparison = new Comparison(released, today, madeByPutnext, Number.POSITIVE_INFINITY)
+export function lossesSince(released, today) {
+  const comparison = new Comparison(released, today, Number.POSITIVE_INFINITY)
   /** @type {{ old: Shape, now: Shape, place: string }[]} */
   const types = []
   for (const [entry, exports] of Object.entries(released.exports))
@@ -109,7 +109,7 @@ function slotsOf(members) {
   const slots =
     knownSlots.get(members) ??
     Object.entries(members)
-      .filter(([key]) => key !== '(inherited)')
+      .filter(([key]) => key !== '(inherited)' && key !== '(sealed)')
       .map(([key, shape]) => ({
         name: key.replace(/^\.\.\.|\?$/g, ''),
         shape: key.endsWith('?') ? [...variantsOf(shape), 'undefined'] : shape,
@@ -141,17 +141,12 @@ class Comparison {
   #current = ROOT
   #released
   #today
-  #madeByPutnext
   #depth
 
-  /**
-   * @param {Declarations} released @param {Declarations} today @param {readonly string[]} madeByPutnext
-   * @param {number} depth levels of objects to compare
-   */
-  constructor(released, today, madeByPutnext, depth) {
+  /** @param {Declarations} released @param {Declarations} today @param {number} depth levels of objects to compare */
+  constructor(released, today, depth) {
     this.#released = released
     this.#today = today
-    this.#madeByPutnext = madeByPutnext
     this.#depth = depth
   }
 
@@ -228,7 +223,7 @@ class Comparison {
     const depth = Math.min(TRIAL_DEPTH, this.#depth - this.#current.level)
     let [closest, least] = [/** @type {T} */ (candidates[0]), Number.POSITIVE_INFINITY]
     for (const candidate of new Set([...same, ...candidates])) {
-      const trial = new Comparison(this.#released, this.#today, this.#madeByPutnext, depth)
+      const trial = new Comparison(this.#released, this.#today, depth)
       compare(trial, candidate)
       trial.finish()
       if (trial.cost < least) [closest, least] = [candidate, trial.cost]
@@ -259,7 +254,7 @@ class Comparison {
   #schedule(old, now, given, place) {
     const name = old.slice(1)
     const [before = {}, after = {}] = [this.#released.types[name], this.#today.types[now.slice(1)]]
-    const isPassedOn = '(class)' in before || this.#madeByPutnext.includes(name)
+    const isPassedOn = '(class)' in before || '(sealed)' in before
     const { level, path } = this.#current
     const pair = `${given} ${old} ${now}`
     if (level >= this.#depth || this.#pairs.has(pair)) return
@@ -271,7 +266,7 @@ class Comparison {
         owner: `${isPassedOn ? 'output' : given} ${old}`,
       }
       if (!isPassedOn) this.#members(before, after, given, name)
-      else if (given === 'output' || '(class)' in after || old === now)
+      else if (given === 'output' || '(class)' in after || '(sealed)' in after || old === now)
         this.#members(before, after, 'output', name)
       else this.#stillFits(this.#today.types[name] ?? before, after, place)
     })

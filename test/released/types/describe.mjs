@@ -1,5 +1,6 @@
 // Describes the declarations of a build as plain data: each export, and every type that can be reached from one. The
 // compiler resolves aliases, inheritance, generics and augmentations, so only the shapes that a program sees are left.
+// The build has removed what is marked `@internal`, so the description stops there.
 //
 // TypeScript 7 calls its API unstable. Only this file uses it, and the records do not depend on it.
 
@@ -27,6 +28,8 @@ const OPTIONS = {
   types: ['node'],
   typeRoots: [fileURLToPath(new URL('../../../node_modules/@types', import.meta.url))],
 }
+
+const SEALED = /@sealed\b(?:(?!\*\/)[\s\S])*\*\/\s*export (?:interface|type) (\w+)/g
 
 /**
  * @param {string} folder of a package whose declarations are built
@@ -91,6 +94,8 @@ class Describer {
   #shapes = new Map()
   /** Exported names. The compiler forgets the name of an inferred type. @type {Map<Type, string>} */
   #exportedAs = new Map()
+  /** The types that are marked `@sealed`, and their symbols, which the instances of a generic type share. */
+  #sealed = new Set()
   #program
   #checker
   #root
@@ -100,6 +105,18 @@ class Describer {
     this.#program = project.program
     this.#checker = project.checker
     this.#root = root
+    for (const path of this.#program.getSourceFileNames())
+      if (path.startsWith(`${root}/dist/`)) this.#findSealed(path)
+  }
+
+  /** @param {string} path */
+  #findSealed(path) {
+    const names = [...readFileSync(path, 'utf8').matchAll(SEALED)].map(([, name]) => name)
+    if (names.length === 0) return
+    for (const { symbol } of this.exportsOf(path).filter(({ name }) => names.includes(name))) {
+      const type = this.#checker.getDeclaredTypeOfSymbol(symbol)
+      for (const one of [symbol, ...(type.isUnionType() ? type.getTypes() : [type])]) this.#sealed.add(one)
+    }
   }
 
   /** @param {string} path @returns {{ name: string, symbol: TypeSymbol }[]} */
@@ -290,6 +307,8 @@ class Describer {
     const stem = name.replace(/^typeof |~\d+$/g, '')
     const isClass = ((type.getSymbol()?.flags ?? 0) & SymbolFlags.Class) !== 0
     if (isClass) members['(class)'] = 'true'
+    if ([type, type.getSymbol(), type.getAliasSymbol()].some(one => this.#sealed.has(one)))
+      members['(sealed)'] = 'true'
     const bases = this.#foreignBases(type)
     for (const base of bases) members[`(extends ${base.getSymbol()?.name})`] = this.#shapeOf(base, stem)
     const calls = this.#signaturesOf(type, SignatureKind.Call, stem)

@@ -43,8 +43,9 @@ export interface RpcbindServerOptions {
  * An rpcbind server: gives callers the addresses of programs. A node runs one with `services: [rpcbind]` in its file.
  */
 export class RpcbindServer {
+  /** @internal */
   readonly table: Registrations
-  /** The services for versions 2, 3 and 4. */
+  /** The services for versions 2, 3 and 4. @kept */
   readonly services: RpcbindServices
   /** The underlying RPC server, with its counters. */
   readonly server: RpcServer

@@ -15,6 +15,7 @@ export interface SavedCall {
   readonly reply: Uint8Array | null
 }
 
+/** @sealed */
 export interface SavedSession {
   /** The client's request for this session: the body of its AUTH_SYS. */
   readonly request: Uint8Array

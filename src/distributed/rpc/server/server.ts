@@ -226,6 +226,7 @@ export class RpcServer {
    * channel is reset if there is no such connection, or if the server is stopping.
    * @param channel - owned by the server from now on
    * @param port - the listener's port, which selects the rule under `trust`
+   * @kept
    */
   accept(channel: RpcChannel, port = -1): void {
     if (this.stopping !== null || (channel.isStream && !this.channels.makeRoom())) {

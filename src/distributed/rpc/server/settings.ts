@@ -222,6 +222,7 @@ export const SERVER_COUNTERS = [
   'trouble',
 ] as const
 
+/** The name of a counter that a server keeps across all procedures. */
 export type ServerCounter = (typeof SERVER_COUNTERS)[number]
 export type { CallFault }
 
@@ -242,6 +243,7 @@ export const PROCEDURE_COUNTERS = [
   'cancelled',
 ] as const
 
+/** The name of a counter that a server keeps for each procedure. */
 export type ProcedureCounter = (typeof PROCEDURE_COUNTERS)[number]
 
 /** One procedure of {@link RpcServer.describe}. */

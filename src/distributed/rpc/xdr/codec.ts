@@ -22,6 +22,7 @@ export const xdrUint: XdrCodec<number> = builtIn(
   (xdr, name) => xdr.uint(name),
 )
 
+/** XDR's `bool`. */
 export const xdrBool: XdrCodec<boolean> = builtIn(
   (xdr, name, value) => xdr.putBool(name, value),
   (xdr, name) => xdr.bool(name),

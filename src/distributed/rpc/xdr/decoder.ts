@@ -25,6 +25,7 @@ interface Decodes<T> {
   encode?: unknown
 }
 
+/** Options of `new XdrDecoder()`. */
 export interface XdrDecoderOptions {
   /** Maximum nesting depth of a value. Default: 100. Linked lists do not count as nesting. */
   readonly maxDepth?: number
@@ -39,7 +40,7 @@ export interface XdrDecoderOptions {
  * caller keeps ownership of the message.
  */
 export class XdrDecoder extends BlockReader {
-  /** The position within the value. For the code of unroll.ts. */
+  /** The position within the value. For the code of unroll.ts. @kept */
   readonly path: XdrPath
   private readonly maxElements: number
   private readonly strict: boolean
@@ -100,13 +101,14 @@ export class XdrDecoder extends BlockReader {
     this.block = null
   }
 
-  /** The `XdrOpaque` values decoded from this message, so that a server can free them all after replying. */
+  /** The `XdrOpaque` values decoded from this message, so that a server can free them all after replying. @kept */
   get madeViews(): readonly XdrOpaque[] {
     return this.views
   }
 
   // ---- numbers
 
+  /** Reads a signed 32-bit integer. In all these methods, `name` is the field's name in error messages. */
   int(name: string): number {
     const at = this.at
     if (at + 4 > this.end) return this.slowInt(name)
@@ -115,10 +117,12 @@ export class XdrDecoder extends BlockReader {
     return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
   }
 
+  /** Reads an unsigned 32-bit integer. */
   uint(name: string): number {
     return this.int(name) >>> 0
   }
 
+  /** Reads a boolean. */
   bool(name: string): boolean {
     const value = this.int(name)
     if (value >>> 1 !== 0) this.fail('xdr-bool', name, `${value} is not a boolean`)
@@ -135,10 +139,12 @@ export class XdrDecoder extends BlockReader {
     return value
   }
 
+  /** Reads a signed 64-bit integer. */
   hyper(name: string): bigint {
     return this.loadScratch(name, 8) ? this.scratch.getBigInt64(0) : 0n
   }
 
+  /** Reads an unsigned 64-bit integer. */
   uhyper(name: string): bigint {
     return this.loadScratch(name, 8) ? this.scratch.getBigUint64(0) : 0n
   }
@@ -148,15 +154,18 @@ export class XdrDecoder extends BlockReader {
     return this.safe(name, this.int(name) * 0x1_0000_0000 + this.uint(name))
   }
 
+  /** As {@link hyperNumber}, for an unsigned hyper. */
   uhyperNumber(name: string): number {
     return this.safe(name, this.uint(name) * 0x1_0000_0000 + this.uint(name))
   }
 
+  /** Reads a floating-point number of 32 bits. */
   float(name: string): number {
     this.loadScratch(name, 4)
     return this.scratch.getFloat32(0)
   }
 
+  /** Reads a floating-point number of 64 bits. */
   double(name: string): number {
     this.loadScratch(name, 8)
     return this.scratch.getFloat64(0)
@@ -200,6 +209,7 @@ export class XdrDecoder extends BlockReader {
     return this.viewOut(name, this.length(name, max))
   }
 
+  /** As {@link opaqueView}, for opaque data of exactly `size` bytes. */
   opaqueViewFixed(name: string, size: number): XdrOpaque {
     if (size > this.left) this.failBeyond(name, size)
     return this.viewOut(name, size)
@@ -226,6 +236,7 @@ export class XdrDecoder extends BlockReader {
 
   // ---- values of other types
 
+  /** Reads a field whose type is a struct, a union or a typedef. */
   nested<T>(name: string, of: Decodes<T>): T {
     this.enter(name)
     const value = of.decode(this)
@@ -233,14 +244,17 @@ export class XdrDecoder extends BlockReader {
     return value
   }
 
+  /** Reads optional data; null if it is absent. */
   optional<T>(name: string, of: Decodes<T>): T | null {
     return this.bool(name) ? this.nested(name, of) : null
   }
 
+  /** Reads an array of at most `max` elements. */
   array<T>(name: string, of: Decodes<T>, max = XDR_MAX): T[] {
     return this.elements(of, this.enterArray(name, max))
   }
 
+  /** Reads an array of exactly `size` elements. */
   arrayFixed<T>(name: string, of: Decodes<T>, size: number): T[] {
     this.enterElements(name, size)
     return this.elements(of, size)
@@ -275,13 +289,16 @@ export class XdrDecoder extends BlockReader {
 
   // ---- for the code of unroll.ts
 
-  /** Begins a level of nesting, which `path.leave()` ends. */
+  /** Begins a level of nesting, which `path.leave()` ends. @kept */
   enter(name: string): void {
     if (this.path.enter(name)) return
     this.fail('xdr-depth', name, `nested deeper than ${this.path.maxDepth}`)
   }
 
-  /** Like {@link enter}, for an array. @returns the number of its elements */
+  /**
+   * Like {@link enter}, for an array. @returns the number of its elements
+   * @kept
+   */
   enterArray(name: string, max = XDR_MAX): number {
     const count = this.uint(name)
     if (count > max) this.fail('xdr-length', name, `${count} elements, at most ${max}`)

@@ -24,6 +24,7 @@ interface Encodes<T> {
   decode?: unknown
 }
 
+/** Options of `new XdrEncoder()`. */
 export interface XdrEncoderOptions {
   /** Maximum nesting depth of a value. Default: 100. Also stops cyclic values. */
   readonly maxDepth?: number
@@ -31,7 +32,7 @@ export interface XdrEncoderOptions {
 
 /** Reusable encoder, one per stack. For each message: call {@link start}, `put…`, then {@link finish}. */
 export class XdrEncoder extends BlockWriter {
-  /** The position within the value. For the code of unroll.ts. */
+  /** The position within the value. For the code of unroll.ts. @kept */
   readonly path: XdrPath
   private readonly utf8 = new TextEncoder()
 
@@ -54,16 +55,19 @@ export class XdrEncoder extends BlockWriter {
 
   // ---- numbers
 
+  /** Writes a signed 32-bit integer. In all these methods, `name` is the field's name in error messages. */
   putInt(name: string, value: number): void {
     if ((value | 0) !== value) this.refuseValue(name, value, 'an int (-2^31 to 2^31-1)')
     this.view.setInt32(this.claim(4), value)
   }
 
+  /** Writes an unsigned 32-bit integer. */
   putUint(name: string, value: number): void {
     if (value >>> 0 !== value) this.refuseValue(name, value, 'an unsigned int (0 to 2^32-1)')
     this.view.setInt32(this.claim(4), value)
   }
 
+  /** Writes a boolean. */
   putBool(name: string, value: boolean): void {
     if (typeof value !== 'boolean') this.refuseValue(name, value, 'a boolean')
     this.view.setInt32(this.claim(4), value ? 1 : 0)
@@ -78,6 +82,7 @@ export class XdrEncoder extends BlockWriter {
     this.view.setInt32(this.claim(4), value)
   }
 
+  /** Writes a signed 64-bit integer. */
   putHyper(name: string, value: bigint): void {
     if (typeof value !== 'bigint' || BigInt.asIntN(64, value) !== value) {
       this.refuseValue(name, value, 'a hyper (a bigint from -2^63 to 2^63-1)')
@@ -85,6 +90,7 @@ export class XdrEncoder extends BlockWriter {
     this.view.setBigInt64(this.claim(8), value)
   }
 
+  /** Writes an unsigned 64-bit integer. */
   putUhyper(name: string, value: bigint): void {
     if (typeof value !== 'bigint' || BigInt.asUintN(64, value) !== value) {
       this.refuseValue(name, value, 'an unsigned hyper (a bigint from 0 to 2^64-1)')
@@ -100,6 +106,7 @@ export class XdrEncoder extends BlockWriter {
     this.view.setInt32(at + 4, value % 0x1_0000_0000)
   }
 
+  /** As {@link putHyperNumber}, for an unsigned hyper. */
   putUhyperNumber(name: string, value: number): void {
     if (!Number.isSafeInteger(value) || value < 0) {
       this.refuseValue(name, value, 'a whole number from 0 to 2^53-1')
@@ -107,11 +114,13 @@ export class XdrEncoder extends BlockWriter {
     this.putHyperNumber(name, value)
   }
 
+  /** Writes a floating-point number of 32 bits. */
   putFloat(name: string, value: number): void {
     if (typeof value !== 'number') this.refuseValue(name, value, 'a number')
     this.view.setFloat32(this.claim(4), value)
   }
 
+  /** Writes a floating-point number of 64 bits. */
   putDouble(name: string, value: number): void {
     if (typeof value !== 'number') this.refuseValue(name, value, 'a number')
     this.view.setFloat64(this.claim(8), value)
@@ -139,6 +148,7 @@ export class XdrEncoder extends BlockWriter {
     this.putBody(value)
   }
 
+  /** Writes opaque data of exactly `size` bytes, without a length. */
   putOpaqueFixed(name: string, value: OpaqueSource, size: number): void {
     const length = this.opaqueLength(name, value)
     if (length !== size) this.refuse('xdr-length', name, `${length} bytes, must be ${size}`)
@@ -197,17 +207,20 @@ export class XdrEncoder extends BlockWriter {
     this.path.leave()
   }
 
+  /** Writes optional data, which is absent if the value is null or undefined. */
   putOptional<T>(name: string, value: T | null | undefined, of: Encodes<T>): void {
     if (value === null || value === undefined) return this.putBool(name, false)
     this.putBool(name, true)
     this.putNested(name, value, of)
   }
 
+  /** Writes an array of at most `max` elements, with its length. */
   putArray<T>(name: string, values: readonly T[], of: Encodes<T>, max = XDR_MAX): void {
     this.enterArray(name, values, max)
     this.putElements(values, of)
   }
 
+  /** Writes an array of exactly `size` elements, without a length. */
   putArrayFixed<T>(name: string, values: readonly T[], of: Encodes<T>, size: number): void {
     if (!Array.isArray(values)) this.refuseValue(name, values, 'an array')
     if (values.length !== size) this.refuse('xdr-length', name, `${values.length} elements, must be ${size}`)
@@ -236,13 +249,13 @@ export class XdrEncoder extends BlockWriter {
 
   // ---- for the code of unroll.ts
 
-  /** Begins a level of nesting, which `path.leave()` ends. */
+  /** Begins a level of nesting, which `path.leave()` ends. @kept */
   enter(name: string): void {
     if (this.path.enter(name)) return
     this.refuse('xdr-depth', name, `nested deeper than ${this.path.maxDepth}`)
   }
 
-  /** Like {@link enter}, for an array. Writes the number of its elements. */
+  /** Like {@link enter}, for an array. Writes the number of its elements. @kept */
   enterArray(name: string, values: readonly unknown[], max = XDR_MAX): void {
     if (!Array.isArray(values)) this.refuseValue(name, values, 'an array')
     if (values.length > max) this.refuseLength(name, values.length, max)
@@ -250,6 +263,7 @@ export class XdrEncoder extends BlockWriter {
     this.enter(name)
   }
 
+  /** @kept */
   putElement<T>(value: T | undefined, of: Encodes<T>): void {
     if (value === undefined) this.refuseValue('', value, 'a value')
     if (value === null) this.putNothing(value, of)

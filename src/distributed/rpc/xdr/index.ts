@@ -1,5 +1,4 @@
 /// <reference types="node" preserve="true" />
-export { LINK_BYTES } from './block-writer.ts'
 export {
   type XdrCodec,
   xdrArray,
@@ -32,3 +31,7 @@ export { decodeMessage, encodeMessage } from './message.ts'
 export { type OpaqueSource, XdrOpaque } from './opaque.ts'
 export type { XdrFieldTable, XdrUnionTable } from './table.ts'
 export { xdr } from './vocabulary.ts'
+
+// @kept A limit of the encoder.
+
+export { LINK_BYTES } from './block-writer.ts'

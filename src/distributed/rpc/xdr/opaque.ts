@@ -61,7 +61,7 @@ export class XdrOpaque {
     return this.spent
   }
 
-  /** For the encoder: the lent memory and its release callback; null for a view of a message. */
+  /** For the encoder: the lent memory and its release callback; null for a view of a message. @internal */
   get lent(): {
     readonly bytes: Uint8Array
     readonly onReleased: ((bytes: Uint8Array) => void) | null

@@ -26,7 +26,10 @@ import type { NamedInstance, NameWatcher } from './named.ts'
 export type BalancedProtocol = 'tcp' | 'udp' | 'http' | 'rpc'
 export type BalancedMode = 'direct' | 'nat' | 'requests'
 
-/** The complete configuration of a backend pool behind one virtual address. `makeFarm` fills in the defaults. */
+/**
+ * The complete configuration of a backend pool behind one virtual address. `makeFarm` fills in the defaults.
+ * @sealed
+ */
 export interface FarmConfig {
   readonly address: string
   readonly ports: readonly number[]

@@ -6,6 +6,7 @@ import type { CheckResult } from './checks.ts'
 /** A backend's health: `checking` until the first check result, then `well` (healthy) or `ill` (unhealthy). */
 export type Condition = 'checking' | 'well' | 'ill'
 
+/** One backend of a pool, with its defaults filled in. */
 export interface BackendConfig {
   readonly address: string
   /** Backend port; 0 for the port that the client asked for. */

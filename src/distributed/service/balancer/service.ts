@@ -27,6 +27,7 @@ export interface BalancerConfig {
   } | null
 }
 
+/** The state of a load balancer, as {@link BalancerService.status} returns it. */
 export interface BalancerStatus {
   /** Whether this node currently holds the virtual addresses. */
   readonly serves: boolean
@@ -164,6 +165,7 @@ export class BalancerService {
     }
   }
 
+  /** Returns the state of each pool and of its backends. */
   status(): BalancerStatus {
     const down = this.turn === null ? null : downLink(this.packets, this.addresses)
     const warnings = [...(down === null ? [] : [down]), ...this.routeWarnings]

@@ -29,6 +29,7 @@ import { accepted } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
 import { type JobReport, JobSurveys, type JobsOverview, waiting } from './surveys.ts'
 
+/** Options of {@link Jobs.submit}. */
 export interface JobOptions {
   /** Display name. Default: the program's name. */
   readonly name?: string
@@ -96,6 +97,7 @@ export interface OutputOptions {
   readonly signal?: AbortSignal
 }
 
+/** Options of {@link connectJobs}. */
 export interface JobsConnectOptions {
   /** Address of any node of the cluster that accepts jobs. */
   readonly address: string
@@ -155,6 +157,7 @@ export class Jobs {
    * @param caller - connection to a node that accepts jobs; see {@link connectJobs}
    * @param isHere - the node is on this machine, so it can read files directly, which is faster
    * @param connections - counts the connections of `caller`, which sends a call again on each new one
+   * @kept
    */
   constructor(caller: RpcCaller, end: () => void = () => {}, isHere = false, connections = (): number => 0) {
     this.api = new JobsV1Client(caller)
@@ -164,6 +167,7 @@ export class Jobs {
     this.isHere = isHere
   }
 
+  /** Closes the connection. Submitted jobs keep running. */
   close(): void {
     this.end()
   }

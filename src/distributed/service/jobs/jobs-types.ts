@@ -35,6 +35,7 @@ export const addressXdr: XdrCodec<Address> = xdr.string(64)
 export type Hash = Uint8Array
 export const hashXdr: XdrCodec<Hash> = xdr.opaqueFixed(32)
 
+/** A file that is sent with a job. */
 export interface File {
   readonly name: string
   readonly hash: Hash
@@ -49,6 +50,7 @@ export const fileXdr: XdrCodec<File> = xdr.struct(() => ({
   isProgram: xdr.bool,
 }))
 
+/** An environment variable of a job's programs. */
 export interface Variable {
   readonly name: string
   readonly value: Word
@@ -134,6 +136,7 @@ export const taskXdr: XdrCodec<Task> = xdr.struct(() => ({
   trouble: textXdr,
 }))
 
+/** A job with its order and the state of its tasks. @sealed */
 export interface Job {
   readonly order: Order
   /** address; empty for somebody of the cluster itself */
@@ -227,6 +230,7 @@ export const refusalXdr: XdrCodec<Refusal> = xdr.struct(() => ({
   hint: textXdr,
 }))
 
+/** A job with its number, and the reason why it waits. */
 export interface KnownJob {
   readonly id: number
   readonly job: Job

@@ -20,7 +20,9 @@ typedef string text<1024>;
 typedef string address<64>;
 typedef opaque hash[32];                      /* SHA-256 */
 
+/** A file that is sent with a job. */
 struct file { string name<255>; hash hash; unsigned hyper size; /* @number */ bool is_program; /* may be run */ };
+/** An environment variable of a job's programs. */
 struct variable { string name<255>; word value; };
 
 /** What somebody wants to be run. */
@@ -54,6 +56,7 @@ struct task {
   text trouble;                               /* why it did not end by itself */
 };
 
+/** A job with its order and the state of its tasks. @sealed */
 struct job {
   order order;
   address submitter;                       /* address; empty for somebody of the cluster itself */
@@ -89,6 +92,7 @@ struct offer {
 
 /** The hint begins with "it may have been done" if the call may have had its effect. */
 struct refusal { string code<32>; text message; text hint; };
+/** A job with its number, and the reason why it waits. */
 struct known_job {
   unsigned hyper id;                          /* @number */
   job job;

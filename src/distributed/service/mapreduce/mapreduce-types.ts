@@ -26,6 +26,7 @@ export const attemptNameXdr: XdrCodec<AttemptName> = xdr.string(63)
 export type Secret = Uint8Array
 export const secretXdr: XdrCodec<Secret> = xdr.opaqueFixed(16)
 
+/** The forms of a step: none, a JavaScript module, a program, or a built-in fold such as `sum`. */
 export const StepKind = {
   NOTHING: 0,
   MODULE: 1,
@@ -35,12 +36,14 @@ export const StepKind = {
 export type StepKind = (typeof StepKind)[keyof typeof StepKind]
 export const stepKindXdr: XdrCodec<StepKind> = xdr.enum(StepKind)
 
+/** The map, combine or reduce function of a job. */
 export interface Step {
   readonly kind: StepKind
   readonly what: Text
 }
 export const stepXdr: XdrCodec<Step> = xdr.struct(() => ({ kind: stepKindXdr, what: textXdr }))
 
+/** A file that a job reads, with its size in bytes. */
 export interface InputFile {
   readonly path: Text
   readonly size: number
@@ -53,7 +56,7 @@ export const inputFileXdr: XdrCodec<InputFile> = xdr.struct(() => ({
   input: xdr.uint,
 }))
 
-/** spec: written with the job, and never changed. */
+/** spec: written with the job, and never changed. @sealed */
 export interface JobSpec {
   readonly secret: Secret
   readonly map: Step
@@ -164,6 +167,7 @@ export const outputSizesXdr: XdrCodec<OutputSizes> = xdr.union('format', xdr.uin
   1: { parts: xdr.array(outputSizeXdr, 4096) },
 }))
 
+/** The phases of a job, in their order. A job ends as DONE or FAILED. */
 export const JobPhase = {
   WAITING: 0,
   MAPPING: 1,

@@ -18,16 +18,19 @@ typedef string attempt_name<63>;
 /** Whoever knows it may ask workers for the job. Only the store tells it. */
 typedef opaque secret[16];
 
+/** The forms of a step: none, a JavaScript module, a program, or a built-in fold such as `sum`. */
 enum step_kind { NOTHING = 0, MODULE = 1, PROGRAM = 2, FOLD = 3 };
+/** The map, combine or reduce function of a job. */
 struct step { step_kind kind; text what; };
 
+/** A file that a job reads, with its size in bytes. */
 struct input_file {
   text path;
   unsigned hyper size;                        /* @number */
   unsigned input;                             /* which --input it belongs to */
 };
 
-/** spec: written with the job, and never changed. */
+/** spec: written with the job, and never changed. @sealed */
 struct job_spec {
   secret secret;
   step map;
@@ -64,6 +67,7 @@ struct output_size { attempt_name attempt; unsigned hyper size; /* @number */ };
 /** sizes: written with the state, so that the next master can tell a complete part from one that is cut off. */
 union output_sizes switch (unsigned format) { case 1: output_size parts<TASKS>; };
 
+/** The phases of a job, in their order. A job ends as DONE or FAILED. */
 enum job_phase { WAITING = 0, MAPPING = 1, REDUCING = 2, ENDING = 3, DONE = 4, FAILED = 5 };
 
 /** A task that is done, and who has what it made. No attempt: it is not done. */

@@ -10,6 +10,7 @@ import { checkDescribed, checkLabel, type Instance, type InstanceFields } from '
 import { TTL_MS, TTL_MS_MAX, TTL_MS_MIN } from './limits.ts'
 import { KeptRegistration, type Registration } from './registration.ts'
 
+/** Options of `new Names()`. */
 export interface NamesOptions {
   /** Default name for instances. */
   readonly name?: string

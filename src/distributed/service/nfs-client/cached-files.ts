@@ -39,6 +39,7 @@ export interface Conflict {
   readonly error: StackError | null
 }
 
+/** Options of {@link CachedFiles.connect}. */
 export interface CachedFilesOptions extends FilesOptions {
   /**
    * Folder for changes not yet sent to the server. If the program exits first, the next one that uses this folder sends

@@ -11,6 +11,7 @@ import type { Item, SourceTree, TargetTree } from './tree.ts'
 /** A path of this host, or one of a server. */
 export type CopyPlace = string | { readonly files: Files; readonly path: string }
 
+/** Options of {@link copyFiles}. */
 export interface CopyOptions {
   /** Whether to copy directories and their contents. */
   readonly recursive?: boolean

@@ -91,7 +91,9 @@ const MEANINGS: Readonly<Record<number, readonly [code: ErrorCode, text: string,
 /** An error reply from an NFS server: `status` is the server's status name, `path` the file concerned. */
 export class FilesError extends StackError {
   override readonly name = 'FilesError'
+  /** The server's status, such as `NFS3ERR_NOENT`; null for a number that NFS does not define. */
   readonly status: StatusName | null
+  /** The path that the failed call named. */
   readonly path: string
 
   /** @param other - a more specific message and hint than the status's default */

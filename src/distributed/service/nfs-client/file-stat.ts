@@ -1,6 +1,7 @@
 /** The attributes of a file, as programs see them. */
 import { type Fattr3, Ftype3, type Nfstime3 } from '../nfs/protocol/nfs3-types.ts'
 
+/** The kind of a file. `link` is a symbolic link. */
 export type FileType = 'file' | 'directory' | 'link' | 'device' | 'socket' | 'pipe'
 
 /** The attributes of a file on an NFS server. */

@@ -76,6 +76,7 @@ export class Files {
     return new Files(await ServerLink.open(host, addresses, port, { serverName: name, ...options }), path)
   }
 
+  /** The runtime of the host that the client uses. */
   get runtime(): Runtime {
     return this.link.host.runtime
   }
@@ -85,10 +86,12 @@ export class Files {
     return this.link.name
   }
 
+  /** Lists the directories that the server exports. */
   exports(): Promise<readonly ExportInfo[]> {
     return this.exported.list()
   }
 
+  /** Returns the attributes of a file or directory. It follows symbolic links. */
   async stat(path: string): Promise<FileStat> {
     return statOf((await this.find(path)).attributes)
   }
@@ -170,16 +173,19 @@ export class Files {
     await writeInPlace(volume, handle, path, offset, bytes)
   }
 
+  /** Sets the size of a file, in bytes. */
   async truncate(path: string, size: number): Promise<void> {
     const { volume, handle } = await this.find(path)
     await volume.setSize(handle, size, path)
   }
 
+  /** Sets the permission bits, as `chmod` does. */
   async setMode(path: string, mode: number): Promise<void> {
     const { volume, handle } = await this.find(path)
     await volume.setMode(handle, mode, path)
   }
 
+  /** Creates a directory. Its parent must exist, and it must not. */
   async mkdir(path: string, mode = 0o755): Promise<void> {
     const { volume, dir, name, attributes } = await this.seat(path, false)
     if (attributes !== null) throw new FilesError(Nfsstat3.NFS3ERR_EXIST, path)
@@ -195,6 +201,7 @@ export class Files {
     await volume.symlink(dir, name, toWireName(target), path)
   }
 
+  /** Returns the path that a symbolic link points to. */
   async readlink(path: string): Promise<string> {
     const { volume, handle } = await this.find(path, false)
     return fromWireName(await volume.readlink(handle, path))
@@ -228,12 +235,14 @@ export class Files {
     return removeDirectory(volume, dir, name, handle, path)
   }
 
+  /** Returns the size and the free space of the file system that holds `path`. */
   async space(path: string): Promise<Space> {
     const { volume } = await this.exported.find(this.full(path))
     const { tbytes, fbytes, abytes } = await volume.space(path)
     return { total: tbytes, free: fbytes, available: abytes }
   }
 
+  /** Closes the connections to the server. */
   close(): void {
     this.link.close()
   }
@@ -244,12 +253,15 @@ export class Files {
 
   // ---- for code that copies directories, or caches files
 
-  /** Returns the NFS connection, for calling other RPC programs on the same server. */
+  /** Returns the NFS connection, for calling other RPC programs on the same server. @kept */
   async caller(): Promise<RpcCaller> {
     return (await this.link.caller()).caller
   }
 
-  /** As {@link write}. @returns the file's new version; null if another client has already changed it */
+  /**
+   * As {@link write}. @returns the file's new version; null if another client has already changed it
+   * @kept
+   */
   async writeVersion(path: string, bytes: Uint8Array): Promise<string | null> {
     const written = await this.replace(path, bytes, 0o644, true)
     try {
@@ -264,6 +276,7 @@ export class Files {
   /**
    * Looks up a path on the server. `follows` selects whether a final symbolic link is followed.
    * @throws FilesError
+   * @kept
    */
   find(path: string, follows = true): Promise<FileLocation> {
     return this.within(path, async (volume, names) => {
@@ -274,7 +287,7 @@ export class Files {
     })
   }
 
-  /** Finds the directory and name of a file, which need not exist yet. */
+  /** Finds the directory and name of a file, which need not exist yet. @kept */
   seat(path: string, follows: boolean): Promise<FileSlot> {
     return this.within(path, (volume, names) => seatOf(volume, names, path, follows))
   }

@@ -18,6 +18,7 @@ const GRANT_MS = 30_000
 /** Longest wait for the release of a lock that was not granted, in ms. The release goes on afterwards. */
 const LEAVE_MS = 2_000
 
+/** Options of {@link lockFile}. */
 export interface FileLockOptions extends LeaseOptions {
   /** Address from which the holder's NFS client calls; any by default. */
   readonly address?: string

@@ -30,6 +30,7 @@ const SECURE_PORTS_TRIED = 8
 const PATIENCE_MS = 120_000
 const NOBODY = 65_534
 
+/** Options of `Files.connect`. */
 export interface FilesOptions {
   /** User and group IDs sent to the server. Default: those of this process. */
   readonly uid?: number

@@ -20,6 +20,7 @@ import {
 import { ObjectPeer } from './peer.ts'
 import type { RemoteObject } from './remote-object.ts'
 
+/** Options of {@link Objects.open}. */
 export interface ObjectsOptions {
   /** Address at which other nodes reach this one. */
   readonly address: string

@@ -94,6 +94,7 @@ export interface StoreApi {
   close?(): Awaitable<void>
 }
 
+/** Options of {@link StoreClient.put}. */
 export interface PutOptions {
   /** Lease to attach the key to. The key is deleted when the lease ends. */
   readonly lease?: bigint
@@ -101,6 +102,7 @@ export interface PutOptions {
   readonly holder?: Holder
 }
 
+/** Options of {@link StoreClient.watch}. */
 export interface WatchOptions {
   /**
    * After this long without a change, 60 seconds at most, the watch yields a revision without changes: all changes up
@@ -129,12 +131,14 @@ const changeOf = (success: readonly Operation[], holder: Holder | null): Change 
  * for a store in a local folder. It accepts keys as text or bytes, and returns them as text.
  */
 export class StoreClient {
+  /** @kept */
   readonly api: StoreApi
   private readonly firstPlace: StorePlace | null
   /** The lease on which this client's changes are conditional: the store refuses them once the lease has ended. */
   private readonly holder: Holder | null
   private fence: WriteFence | null = null
 
+  /** @kept */
   constructor(api: StoreApi, place: StorePlace | null = null, holder: Holder | null = null) {
     this.api = api
     this.firstPlace = place
@@ -160,7 +164,7 @@ export class StoreClient {
 
   /**
    * Like {@link under}, but changes are also refused once the right behind `fence` has ended.
-   * @internal
+   * @kept
    */
   static fenced(store: StoreClient, holder: Holder, fence: WriteFence): StoreClient {
     const client = store.under(holder)
@@ -168,6 +172,7 @@ export class StoreClient {
     return client
   }
 
+  /** Closes the client. A store from `openStore` closes with it. */
   async close(): Promise<void> {
     await this.api.close?.()
   }

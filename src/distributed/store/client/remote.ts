@@ -26,6 +26,7 @@ import { SentChanges } from './sent-changes.ts'
 import { ETCD_STORE, storeStatus } from './status.ts'
 import type { AskedFor } from './unanswered.ts'
 
+/** Options of {@link connectStore}. */
 export interface StoreConnectOptions {
   /** Address of any member of the store. The client learns the other members from it. */
   readonly address: string

@@ -55,6 +55,7 @@ export class Transaction {
   private readonly writes = new Map<string, Uint8Array | null>()
   private isOver = false
 
+  /** @kept */
   constructor(execute: Execute, holder: Holder | null, fence: WriteFence | null = null) {
     this.execute = execute
     this.fence = fence
@@ -109,7 +110,10 @@ export class Transaction {
     throw new StoreRefusal('conflict')
   }
 
-  /** Ends the transaction, for `commitTogether`. @returns the change to commit */
+  /**
+   * Ends the transaction, for `commitTogether`. @returns the change to commit
+   * @kept
+   */
   finish(): Change {
     const { fence } = this
     const change = this.asChange(fence?.compares ?? [])
@@ -127,12 +131,15 @@ export class Transaction {
     }
   }
 
-  /** Whether the transaction has read from its store. */
+  /** Whether the transaction has read from its store. @kept */
   get hasRead(): boolean {
     return this.reads.size > 0
   }
 
-  /** Whether all that it has read is unchanged. Waits for undecided transactions over several stores on these keys. */
+  /**
+   * Whether all that it has read is unchanged. Waits for undecided transactions over several stores on these keys.
+   * @kept
+   */
   async isCurrent(): Promise<boolean> {
     const compares = [...this.reads.values()]
     return (await this.execute({ compares, success: [], failure: [] }, null)).result.succeeded

@@ -1,5 +1,8 @@
-/** A condition that may be found when a journal is opened. Its ID appears in events, tests and docs/reference/guarantees.md. */
-
+/**
+ * A condition that may be found when a journal is opened. Its ID appears in events, tests and
+ * docs/reference/guarantees.md.
+ * @sealed
+ */
 export interface RecoveryCase {
   readonly found: string
   /** Whether the journal goes on, or stays closed and untouched until an operator inspects it. */

@@ -24,6 +24,7 @@ import { type Recovered, recover, recoveryError } from './recover.ts'
 import { Segments } from './segments.ts'
 import { readSnapshot, type SnapshotInfo, type SnapshotParts, saveSnapshot } from './snapshot.ts'
 
+/** Options of {@link Journal.open}. */
 export interface JournalOptions {
   readonly disk: Disk
   readonly folder: string
@@ -161,10 +162,12 @@ export class Journal {
     return this.index.baseIndex
   }
 
+  /** The latest vote that {@link keepVote} has recorded. */
   get vote(): Vote {
     return this.index.vote
   }
 
+  /** The description of the stored snapshot; null if there is none. */
   get snapshot(): SnapshotInfo | null {
     return this.latest
   }
@@ -229,6 +232,7 @@ export class Journal {
     this.putWords(KIND_TRUNCATE, index, 0)
   }
 
+  /** Records a Raft vote. It is durable when the next {@link flush} resolves. */
   keepVote(vote: Vote): void {
     const start = this.begin(VOTE_BYTES)
     putVote(this.batch.bytes, start, vote)

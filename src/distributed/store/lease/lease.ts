@@ -55,6 +55,7 @@ export function keptRunning<T>({ keepalive }: LeaseTime, work: Promise<T>): Prom
  * from the grant. The lease therefore expires for the holder before it expires in the store.
  */
 export class Lease {
+  /** The name under which the lease was acquired. */
   readonly name: string
   /** Fencing token, larger for each holder of this name. Pass it to resources outside the store; see `Fence`. */
   readonly number: bigint
@@ -65,6 +66,7 @@ export class Lease {
   private readonly kept: KeptLease
   private ending: Promise<void> | null = null
 
+  /** @kept */
   constructor(store: StoreClient, name: string, number: bigint, kept: KeptLease) {
     this.store = store.under(kept.grant)
     this.name = name
@@ -135,7 +137,7 @@ export interface Renewals {
   readonly onRenewed?: (took: Duration) => void
 }
 
-/** Renews a grant until it is released, or the store cannot be reached in time. */
+/** Renews a grant until it is released, or the store cannot be reached in time. @internal */
 export class KeptLease {
   readonly grant: Grant
   /** Called after each renewal. */

@@ -15,6 +15,7 @@ import { KeptLease, keptRunning, Lease, type LeaseTime } from './lease.ts'
 import { holdsMark, waitsMark } from './marks.ts'
 import { silenceMsOf, WaitLimits } from './wait-limits.ts'
 
+/** Options of {@link Leases.acquire} and {@link Leases.hold}. */
 export interface LeaseOptions {
   /** Lifetime without renewal, in ms. Default: 10 seconds. The lease is renewed as long as the program runs. */
   readonly ttlMs?: number

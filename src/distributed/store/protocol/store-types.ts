@@ -3,6 +3,7 @@ import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../../rp
 import { rpcClientClass, rpcProcedures, rpcService } from '../../rpc/stubs.ts'
 import { type XdrCodec, xdr } from '../../rpc/xdr/index.ts'
 
+/** Largest size of a key, in bytes. */
 export const KEY_BYTES = 65536
 /** With what it was before, a value fits into one message. */
 export const VALUE_BYTES = 1572864
@@ -22,9 +23,11 @@ export const KEYS_TOLD = 16
 export const KEY_TOLD_BYTES = 200
 export const LEASES_TOLD = 1000
 
+/** A key, as text. */
 export type Key = string
-export const keyXdr: XdrCodec<Key> = xdr.latin1(65536)
+export const keyXdr: XdrCodec<Key> = xdr.string(65536)
 
+/** A key with its value and its revisions. */
 export interface KeyValue {
   readonly key: Key
   readonly value: Uint8Array
@@ -46,6 +49,7 @@ export const keyValueXdr: XdrCodec<KeyValue> = xdr.struct(() => ({
   lease: xdr.hyper,
 }))
 
+/** The direction in which a read sorts its keys. */
 export const SortOrder = {
   SORT_NONE: 0,
   SORT_ASCENDING: 1,
@@ -54,6 +58,7 @@ export const SortOrder = {
 export type SortOrder = (typeof SortOrder)[keyof typeof SortOrder]
 export const sortOrderXdr: XdrCodec<SortOrder> = xdr.enum(SortOrder)
 
+/** The property by which a read sorts its keys. */
 export const SortTarget = {
   SORT_KEY: 0,
   SORT_CHANGES: 1,
@@ -64,6 +69,7 @@ export const SortTarget = {
 export type SortTarget = (typeof SortTarget)[keyof typeof SortTarget]
 export const sortTargetXdr: XdrCodec<SortTarget> = xdr.enum(SortTarget)
 
+/** A read of one key, or of a range of keys. */
 export interface Range {
   readonly key: Key
   /** empty: this key alone; "\0": all from it on; else all before `end` */
@@ -100,6 +106,7 @@ export const rangeXdr: XdrCodec<Range> = xdr.struct(() => ({
   maxCreateRevision: xdr.hyper,
 }))
 
+/** A step that sets the value of a key. */
 export interface Put {
   readonly key: Key
   readonly value: Uint8Array
@@ -120,6 +127,7 @@ export const putXdr: XdrCodec<Put> = xdr.struct(() => ({
   keepLease: xdr.bool,
 }))
 
+/** A step that removes one key, or a range of keys. */
 export interface Remove {
   readonly key: Key
   /** as in a range */
@@ -132,6 +140,7 @@ export const removeXdr: XdrCodec<Remove> = xdr.struct(() => ({
   previous: xdr.bool,
 }))
 
+/** The relation that a condition of a transaction tests. */
 export const Comparison = {
   EQUAL: 0,
   GREATER: 1,
@@ -141,6 +150,7 @@ export const Comparison = {
 export type Comparison = (typeof Comparison)[keyof typeof Comparison]
 export const comparisonXdr: XdrCodec<Comparison> = xdr.enum(Comparison)
 
+/** The property of a key that a condition of a transaction examines. */
 export const CompareTarget = {
   COMPARE_CHANGES: 0,
   COMPARE_CREATE: 1,
@@ -172,6 +182,7 @@ export const compareXdr: XdrCodec<Compare> = xdr.struct(() => ({
   value: xdr.opaque(1572864),
 }))
 
+/** The kinds of steps of a transaction. */
 export const OperationKind = {
   RANGE: 0,
   PUT: 1,
@@ -181,6 +192,7 @@ export const OperationKind = {
 export type OperationKind = (typeof OperationKind)[keyof typeof OperationKind]
 export const operationKindXdr: XdrCodec<OperationKind> = xdr.enum(OperationKind)
 
+/** One step of a transaction. */
 export type Operation =
   | { readonly kind: typeof OperationKind.RANGE; readonly range: Range }
   | { readonly kind: typeof OperationKind.PUT; readonly put: Put }
@@ -205,6 +217,7 @@ export const txnXdr: XdrCodec<Txn> = xdr.struct(() => ({
   failure: xdr.array(operationXdr, 65536),
 }))
 
+/** The keys that a read has found. */
 export interface RangeResult {
   readonly values: readonly KeyValue[]
   /** `limit` or `bytes` left some out */
@@ -218,11 +231,13 @@ export const rangeResultXdr: XdrCodec<RangeResult> = xdr.struct(() => ({
   count: xdr.hyper,
 }))
 
+/** The result of setting a key. */
 export interface PutResult {
   readonly previous: KeyValue | null
 }
 export const putResultXdr: XdrCodec<PutResult> = xdr.struct(() => ({ previous: xdr.optional(keyValueXdr) }))
 
+/** The number of removed keys, and their last values if the step asked for them. */
 export interface RemoveResult {
   readonly removed: bigint
   readonly previous: readonly KeyValue[]
@@ -232,6 +247,7 @@ export const removeResultXdr: XdrCodec<RemoveResult> = xdr.struct(() => ({
   previous: xdr.array(keyValueXdr),
 }))
 
+/** The result of one step of a transaction. */
 export type OperationResult =
   | { readonly kind: typeof OperationKind.RANGE; readonly range: RangeResult }
   | { readonly kind: typeof OperationKind.PUT; readonly put: PutResult }
@@ -244,6 +260,7 @@ export const operationResultXdr: XdrCodec<OperationResult> = xdr.union('kind', o
   [OperationKind.TXN]: { txn: txnResultXdr },
 }))
 
+/** Whether the conditions of a transaction held, and the results of the steps that ran. */
 export interface TxnResult {
   readonly succeeded: boolean
   readonly results: readonly OperationResult[]
@@ -607,6 +624,7 @@ export const decidedXdr: XdrCodec<Decided> = xdr.struct(() => ({
   byHand: xdr.optional(byHandXdr),
 }))
 
+/** The protocol of a commit among several stores that tolerates a dead store. */
 export const CommitProtocol = {
   E3PC: 0,
   THREE_PHASE: 1,
@@ -694,6 +712,7 @@ export interface Undo {
 }
 export const undoXdr: XdrCodec<Undo> = xdr.struct(() => ({ key: keyXdr, before: xdr.optional(keyValueXdr) }))
 
+/** The result of a transaction, with the store's revision after it. */
 export interface TxnDone {
   readonly revision: bigint
   readonly result: TxnResult
@@ -818,6 +837,7 @@ export const changesAtOnceXdr: XdrCodec<ChangesAtOnce> = xdr.opaque()
 export type RepliesAtOnce = readonly TxnReply[]
 export const repliesAtOnceXdr: XdrCodec<RepliesAtOnce> = xdr.array(txnReplyXdr, 1024)
 
+/** A request for an unnamed lease. */
 export interface GrantRequest {
   readonly ttlMs: number
   readonly savepoint: boolean
@@ -861,6 +881,7 @@ export const leaseSeenXdr: XdrCodec<LeaseSeen> = xdr.struct(() => ({
   revision: xdr.hyper,
 }))
 
+/** A key after a change and before it. After a removal, `now.createRevision` is 0. */
 export interface ChangeOfKey {
   readonly now: KeyValue
   readonly before: KeyValue | null
@@ -870,6 +891,7 @@ export const changeOfKeyXdr: XdrCodec<ChangeOfKey> = xdr.struct(() => ({
   before: xdr.optional(keyValueXdr),
 }))
 
+/** The changes that one revision made to the watched keys. */
 export interface ChangesOfRevision {
   readonly revision: bigint
   readonly changes: readonly ChangeOfKey[]
@@ -882,6 +904,7 @@ export const changesOfRevisionXdr: XdrCodec<ChangesOfRevision> = xdr.struct(() =
   more: xdr.bool,
 }))
 
+/** One request of a watch: the keys, and the revision at which to begin. */
 export interface ChangesRequest {
   readonly key: Key
   readonly end: Key
@@ -900,6 +923,7 @@ export const changesRequestXdr: XdrCodec<ChangesRequest> = xdr.struct(() => ({
   waitMs: xdr.uint,
 }))
 
+/** The answer to one request of a watch. */
 export interface ChangesTold {
   /** where to go on: the next question's `since` and `skip` */
   readonly next: bigint

@@ -3,14 +3,17 @@
  * A key is bytes, each a character of a string. Revisions and ids have 64 bits.
  */
 
+/** Largest size of a key, in bytes. */
 const KEY_BYTES = 65536;
 /** With what it was before, a value fits into one message. */
 const VALUE_BYTES = 1572864;
 /** Of one transaction. */
 const OPERATIONS = 65536;
 
+/** A key, as text. */
 typedef string key<KEY_BYTES>;                /* @latin1 */
 
+/** A key with its value and its revisions. */
 struct key_value {
   key key;
   opaque value<VALUE_BYTES>;
@@ -20,9 +23,12 @@ struct key_value {
   hyper lease;                                /* the lease that it ends with; 0 for none */
 };
 
+/** The direction in which a read sorts its keys. */
 enum sort_order { SORT_NONE = 0, SORT_ASCENDING = 1, SORT_DESCENDING = 2 };
+/** The property by which a read sorts its keys. */
 enum sort_target { SORT_KEY = 0, SORT_CHANGES = 1, SORT_CREATE = 2, SORT_MOD = 3, SORT_VALUE = 4 };
 
+/** A read of one key, or of a range of keys. */
 struct range {
   key key;
   key end;                                    /* empty: this key alone; "\0": all from it on; else all before `end` */
@@ -39,6 +45,7 @@ struct range {
   hyper max_create_revision;
 };
 
+/** A step that sets the value of a key. */
 struct put {
   key key;
   opaque value<VALUE_BYTES>;
@@ -48,13 +55,16 @@ struct put {
   bool keep_lease;                            /* change the value alone; the key must exist */
 };
 
+/** A step that removes one key, or a range of keys. */
 struct remove {
   key key;
   key end;                                    /* as in a range */
   bool previous;
 };
 
+/** The relation that a condition of a transaction tests. */
 enum comparison { EQUAL = 0, GREATER = 1, LESS = 2, NOT_EQUAL = 3 };
+/** The property of a key that a condition of a transaction examines. */
 enum compare_target {
   COMPARE_CHANGES = 0, COMPARE_CREATE = 1, COMPARE_MOD = 2, COMPARE_VALUE = 3, COMPARE_LEASE = 4,
   COMPARE_CHANGED = 5                         /* the last change or deletion of any key in the range */
@@ -70,8 +80,10 @@ struct compare {
   opaque value<VALUE_BYTES>;
 };
 
+/** The kinds of steps of a transaction. */
 enum operation_kind { RANGE = 0, PUT = 1, REMOVE = 2, TXN = 3 };
 
+/** One step of a transaction. */
 union operation switch (operation_kind kind) {
 case RANGE: range range;
 case PUT: put put;
@@ -86,15 +98,19 @@ struct txn {
   operation failure<OPERATIONS>;
 };
 
+/** The keys that a read has found. */
 struct range_result {
   key_value values<>;
   bool more;                                  /* `limit` or `bytes` left some out */
   hyper count;                                /* in the range, without limit and filters; up to where `bytes` ended it */
 };
 
+/** The result of setting a key. */
 struct put_result { key_value *previous; };
+/** The number of removed keys, and their last values if the step asked for them. */
 struct remove_result { hyper removed; key_value previous<>; };
 
+/** The result of one step of a transaction. */
 union operation_result switch (operation_kind kind) {
 case RANGE: range_result range;
 case PUT: put_result put;
@@ -102,6 +118,7 @@ case REMOVE: remove_result remove;
 case TXN: txn_result txn;
 };
 
+/** Whether the conditions of a transaction held, and the results of the steps that ran. */
 struct txn_result { bool succeeded; operation_result results<>; };
 
 const COOKIE_BYTES = 16;
@@ -241,6 +258,7 @@ struct decided { txn_id id; bool is_committed; by_hand *by_hand; };
 /* Transactions that the stores decide among themselves: see e3pc.ts and three-phase.ts. */
 
 const SITES = 30;
+/** The protocol of a commit among several stores that tolerates a dead store. */
 enum commit_protocol { E3PC = 0, THREE_PHASE = 1 };
 typedef store_place store_places<SITES>;
 
@@ -271,6 +289,7 @@ struct saved_head { hyper cluster; hyper revision; hyper compacted; };
 
 /** What a key was when a lease with a savepoint first changed it. */
 struct undo { key key; key_value *before; };
+/** The result of a transaction, with the store's revision after it. */
 struct txn_done { hyper revision; txn_result result; };
 struct answer {
   unsigned hyper number;                      /* @number */
@@ -324,6 +343,7 @@ case FALSE: refusal refusal;
 typedef opaque changes_at_once<>;
 typedef txn_reply replies_at_once<AT_ONCE>;
 
+/** A request for an unnamed lease. */
 struct grant_request {
   unsigned hyper ttl_ms;                      /* @number */
   bool savepoint;
@@ -342,13 +362,16 @@ struct lease_seen {
   hyper revision;                             /* of the store then */
 };
 
+/** A key after a change and before it. After a removal, `now.createRevision` is 0. */
 struct change_of_key { key_value now; key_value *before; };
+/** The changes that one revision made to the watched keys. */
 struct changes_of_revision {
   hyper revision;
   change_of_key changes<>;
   bool more;                                  /* the rest of this revision follows */
 };
 
+/** One request of a watch: the keys, and the revision at which to begin. */
 struct changes_request {
   key key;
   key end;
@@ -356,6 +379,7 @@ struct changes_request {
   unsigned skip;                              /* changes of it that were told before */
   unsigned wait_ms;                           /* how long to wait for something to tell */
 };
+/** The answer to one request of a watch. */
 struct changes_told {
   hyper next;                                 /* where to go on: the next question's `since` and `skip` */
   unsigned skip;

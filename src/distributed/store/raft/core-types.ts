@@ -65,6 +65,7 @@ export interface MembersAt {
   readonly members: Members
 }
 
+/** Options of `new Raft()`. */
 export interface RaftOptions {
   /** Member ID. Never reused, even after this member is removed. */
   readonly id: bigint
@@ -86,6 +87,7 @@ export interface RaftOptions {
   readonly mayHaveForgotten?: boolean
 }
 
+/** The role of a member in its current term. */
 export type Role = 'follower' | 'candidate' | 'leader'
 
 /** A voter's answer, or the reason of its refusal. `taken`: it has voted, or stands itself. */
@@ -131,7 +133,7 @@ export interface RaftOutput {
   readonly toDevice: readonly Question[]
 }
 
-/** The conditions that a read has to wait for. All reads of one turn share the same read point. */
+/** The conditions that a read has to wait for. All reads of one turn share the same read point. @sealed */
 export interface ReadPoint {
   readonly term: number
   /** Heartbeat round. Once a majority confirms it, no other member was leader when the read was requested. */

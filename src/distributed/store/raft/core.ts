@@ -40,6 +40,7 @@ export class Raft {
   /**
    * Number of messages refused from a second leader in one term. Only a faulty member, or two members with the same ID,
    * can cause them.
+   * @kept
    */
   rivalMessages = 0
   private readonly self: Standing
@@ -63,18 +64,22 @@ export class Raft {
     if (membership.isAlone(id)) this.ask(now)
   }
 
+  /** @kept */
   observe(observer: ElectionObserver): void {
     this.self.observer = observer
   }
 
+  /** This member's ID. */
   get id(): bigint {
     return this.self.id
   }
 
+  /** This member's role in the current term. */
   get role(): Role {
     return this.part.role
   }
 
+  /** The latest term that this member has seen. */
   get term(): number {
     return this.self.term
   }
@@ -114,11 +119,12 @@ export class Raft {
     return this.part.role === 'leader' && this.part.isSilent(member, now)
   }
 
+  /** @kept */
   get isDeviceSilent(): boolean {
     return this.part.role === 'leader' && this.part.isDeviceSilent
   }
 
-  /** True while this member leads, and its quorum device cannot vote yet. */
+  /** True while this member leads, and its quorum device cannot vote yet. @kept */
   get awaitsDevice(): boolean {
     return this.part.role === 'leader' && !this.part.isDeviceReady
   }
@@ -314,6 +320,7 @@ export class Raft {
   /**
    * Handles the quorum device's answer to a request from `toDevice`. Must be called for every request.
    * @param answer - null on timeout
+   * @kept
    */
   deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
     const { part } = this
@@ -449,6 +456,7 @@ export class Raft {
     return this.part.role === 'leader' ? this.part.confirm(now) : null
   }
 
+  /** @kept */
   announceCommit(): void {
     if (this.part.role === 'leader') this.part.announceCommit()
   }

@@ -9,6 +9,7 @@ export const ENTRY_BYTES = 8388608
 /** Of a snapshot, in one message. */
 export const PIECE_BYTES = 1048576
 
+/** An entry of the log, with the term in which a leader appended it. */
 export interface Entry {
   readonly term: number
   readonly data: Uint8Array
@@ -18,6 +19,7 @@ export const entryXdr: XdrCodec<Entry> = xdr.struct(() => ({
   data: xdr.opaque(8388608),
 }))
 
+/** A member of a group, and the address at which the others reach it. */
 export interface Member {
   readonly id: bigint
   readonly name: string
@@ -157,6 +159,7 @@ export const raftBodyXdr: XdrCodec<RaftBody> = xdr.union('kind', raftKindXdr, ()
   [RaftKind.RAFT_WHOLE]: { forgot: xdr.uint },
 }))
 
+/** A message from one member to another. */
 export interface RaftMessage {
   readonly from: bigint
   readonly to: bigint

@@ -9,11 +9,13 @@ const ENTRY_BYTES = 8388608;
 /** Of a snapshot, in one message. */
 const PIECE_BYTES = 1048576;
 
+/** An entry of the log, with the term in which a leader appended it. */
 struct entry {
   unsigned hyper term;                        /* @number */
   opaque data<ENTRY_BYTES>;
 };
 
+/** A member of a group, and the address at which the others reach it. */
 struct member { hyper id; string name<63>; string address<64>; unsigned port; };
 
 /** A quorum device, which has a vote and no data: see witness.ts. */
@@ -73,6 +75,7 @@ case RAFT_TIMEOUT_NOW: void;
 case RAFT_WHOLE: unsigned forgot;             /* as the member said */
 };
 
+/** A message from one member to another. */
 struct raft_message {
   hyper from;
   hyper to;

@@ -11,6 +11,7 @@ import { StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
 import { StoreService } from './service.ts'
 import { Store } from './store.ts'
 
+/** Options of {@link openStore}. */
 export interface OpenStoreOptions {
   /** Name of the store's owner. The store cannot be opened under another name. Default: `store`. */
   readonly name?: string

@@ -13,7 +13,7 @@ import { isSignedBy, type SignedBytes, signedBytes } from './signature.ts'
 
 export const CERTIFICATE_BYTES_MAX = 32 * 1024
 
-/** A parsed X.509 certificate. */
+/** A parsed X.509 certificate. @sealed */
 export interface Certificate extends AlternativeNames {
   readonly der: Uint8Array
   /** SHA-256 of {@link der}, in lower-case hexadecimal. */
@@ -38,6 +38,7 @@ export interface Certificate extends AlternativeNames {
   readonly keyUsages: readonly string[] | null
   /** Extended key usages: `server`, `client`, or an object identifier; null if the certificate sets no limit. */
   readonly purposes: readonly string[] | null
+  /** @internal */
   readonly nameConstraints: x509.NameConstraints | null
   /** Critical extensions that are not implemented here. */
   readonly unknownCritical: readonly string[]

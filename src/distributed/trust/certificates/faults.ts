@@ -131,8 +131,10 @@ export type CertificateFault = keyof typeof WORDINGS
 
 /** The `ERR_ACCESS` error for a rejected certificate. `fault` gives the reason. */
 export class CertificateError extends StackError {
+  /** A stable name of what is wrong with the certificate. */
   readonly fault: CertificateFault
 
+  /** @kept */
   constructor(fault: CertificateFault, [message, hint]: Wording) {
     super('ERR_ACCESS', message, { hint })
     this.fault = fault

@@ -15,6 +15,7 @@ import { isListOf, type RevocationList, revocationOfHolder } from './revocation-
 /** Number of verified chains that are remembered. The least recently used one is forgotten first. */
 export const VERIFIED_CHAINS_MAX = 1_024
 
+/** Options of `new HeldCredentials()`. */
 export interface HeldCredentialsOptions {
   /** The trusted roots, parsed or as PEM. */
   readonly roots: string | readonly Certificate[]
@@ -23,7 +24,7 @@ export interface HeldCredentialsOptions {
   readonly wallMs: () => number
 }
 
-/** All that may change in credentials. It can be sent to another thread. */
+/** All that may change in credentials. It can be sent to another thread. @sealed */
 export interface CredentialState {
   readonly own: CertifiedKey | null
   readonly roots: string
@@ -40,9 +41,11 @@ interface VerifiedChain {
  * while connections use them.
  */
 export class HeldCredentials implements Credentials {
+  /** The trusted roots, as PEM. */
   roots = ''
+  /** The trusted roots, parsed. */
   rootCertificates: readonly Certificate[] = []
-  /** Called after a revocation list was applied. */
+  /** Called after a revocation list was applied. @kept */
   onRevocations: (() => void) | null = null
   /** Called after the key, the roots or a revocation list was replaced. */
   onChange: (() => void) | null = null
@@ -73,11 +76,12 @@ export class HeldCredentials implements Credentials {
     callGuarded(() => this.onChange?.())
   }
 
+  /** @kept */
   get state(): CredentialState {
     return { own: this.own, roots: this.roots, lists: this.lists }
   }
 
-  /** Takes over the state of other credentials, which have verified its lists. */
+  /** Takes over the state of other credentials, which have verified its lists. @kept */
   follow({ own, roots, lists }: CredentialState): void {
     if (roots !== this.roots) this.replaceRoots(parseCertificates(roots, 'the root'))
     if (own?.chain !== this.own?.chain) this.own = own
@@ -98,6 +102,7 @@ export class HeldCredentials implements Credentials {
    * @param authorities - certificates of the list's issuer and above, unless they are roots or in the own chain
    * @returns false if a newer list is in force already
    * @throws StackError `ERR_ACCESS` if no trusted authority signed it, or it has another scope
+   * @kept
    */
   replaceRevocations(list: RevocationList, authorities: readonly Certificate[] = []): boolean {
     const known = [...authorities, ...(this.own === null ? [] : parseCertificates(this.own.chain).slice(1))]
@@ -132,13 +137,16 @@ export class HeldCredentials implements Credentials {
     return true
   }
 
-  /** True if a verified peer is the holder of the own certificate. Only a node's name is unique across certificates. */
+  /**
+   * True if a verified peer is the holder of the own certificate. Only a node's name is unique across certificates.
+   * @kept
+   */
   isSelf({ kind, name, serial }: PeerIdentity): boolean {
     const own = this.ownChain()?.identity
     return own?.kind === kind && own.name === name && (kind === 'node' || own.serial === serial)
   }
 
-  /** The reason why peers with the same roots and lists refuse the own certificate now. */
+  /** The reason why peers with the same roots and lists refuse the own certificate now. @kept */
   ownLapse(): StackError | null {
     const path = this.ownChain()?.path
     return path === undefined ? null : (this.withdrawalOf(path) ?? validityError(path, this.wallMs()))
@@ -160,6 +168,7 @@ export class HeldCredentials implements Credentials {
     return this.parsedOwn
   }
 
+  /** Verifies a peer's chain, whose first certificate is the peer's own, and returns the peer's identity. */
   verify(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
     const { path, identity } = this.verifiedChain(chain)
     const error = this.withdrawalOf(path) ?? validityError(path, this.wallMs())
@@ -168,7 +177,7 @@ export class HeldCredentials implements Credentials {
     return identity
   }
 
-  /** A copy of an identity may have a later `untilMs`, to exempt an open connection from expiry. */
+  /** A copy of an identity may have a later `untilMs`, to exempt an open connection from expiry. @kept */
   lapseOf(peer: PeerIdentity): StackError | null {
     const path = this.paths.get((peer.node ?? peer).groups)
     const withdrawal = path === undefined ? this.revocationBySerial(peer) : this.withdrawalOf(path)

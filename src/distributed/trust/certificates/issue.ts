@@ -30,6 +30,7 @@ export interface KeyHolder {
   readonly chain: readonly Certificate[]
 }
 
+/** Options of {@link makeRoot}, {@link makeAuthority} and {@link issueKey}. */
 export interface IssueOptions {
   /** Time of day, in ms since 1970. */
   readonly nowMs: number
@@ -122,7 +123,7 @@ const authorityExtensions = (pathLenConstraint: number): x509.Extension[] => [
   ),
 ]
 
-/** The extension that names the signer's key; none if the signer's own certificate has no such name. */
+/** The extension that names the signer's key; none if the signer's own certificate has no such name. @internal */
 export function issuerKeyExtensions(signer: Certificate | undefined): x509.Extension[] {
   if (!signer?.keyId) return []
   const keyIdentifier = new x509.KeyIdentifier(Buffer.from(signer.keyId, 'hex'))
@@ -135,13 +136,17 @@ function newSerial(random: Random): string {
   return words.map(word => (word >>> 0).toString(16).padStart(8, '0')).join('')
 }
 
+/** @internal */
 export interface CertificateContent {
   readonly subject: x509.Name
   readonly key: KeyObject
   readonly extensions: readonly x509.Extension[]
 }
 
-/** @param issuer - with an empty chain for a certificate that signs itself */
+/**
+ * @param issuer - with an empty chain for a certificate that signs itself
+ * @internal
+ */
 export function signCertificate(
   issuer: KeyHolder,
   { subject, key, extensions }: CertificateContent,

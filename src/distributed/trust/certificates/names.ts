@@ -31,7 +31,7 @@ export interface DistinguishedName {
   readonly units: readonly string[]
   /** One string per component, equal for components that match (RFC 5280 §7.1). */
   readonly parts: readonly string[]
-  /** The name as it was encoded, for the certificates that its holder signs. */
+  /** The name as it was encoded, for the certificates that its holder signs. @internal */
   readonly encoded: Name
 }
 
@@ -47,6 +47,7 @@ export interface AlternativeNames {
 /** Replaces control characters: a stranger's names end up in logs and on terminals. */
 export const printable = (text: string): string => text.replace(/[\p{Cc}\p{Cf}]/gu, '\uFFFD')
 
+/** @internal */
 export function readName(encoded: Name): DistinguishedName {
   const components = Array.from(encoded, component =>
     Array.from(component, ({ type, value }) => ({ type, value: printable(value.toString()) })),
@@ -68,6 +69,7 @@ export const isNameBelow = (name: DistinguishedName, base: DistinguishedName): b
 export const isSameName = (a: DistinguishedName, b: DistinguishedName): boolean =>
   a.parts.length === b.parts.length && isNameBelow(a, b)
 
+/** @internal */
 export function makeName(commonName: string | null, units: readonly string[] = []): Name {
   const component = (type: string, utf8String: string) =>
     new RelativeDistinguishedName([
@@ -77,10 +79,11 @@ export function makeName(commonName: string | null, units: readonly string[] = [
   return new Name([...units.map(unit => component(UNIT, unit)), ...last])
 }
 
-/** The field that is set in a name of any form, as `dNSName`. */
+/** The field that is set in a name of any form, as `dNSName`. @internal */
 export const formOf = (name: GeneralName): string =>
   Object.entries(name).find(([, value]) => value !== undefined)?.[0] ?? 'unknown'
 
+/** @internal */
 export function readAlternativeNames(encoded: readonly GeneralName[] | null): AlternativeNames {
   const names = Array.from(encoded ?? [])
   const known = ['dNSName', 'iPAddress', 'uniformResourceIdentifier']
@@ -105,7 +108,10 @@ const DNS_NAME = /^(?=.{1,253}$)(?:\*\.)?(?:[a-z0-9_-]{1,63}\.)*(?!\d+$)[a-z0-9_
 /** True if a certificate can be issued for this DNS name or address. */
 export const isCertifiable = (name: string): boolean => plainAddress(name) !== null || DNS_NAME.test(name)
 
-/** @param names - DNS names and addresses @throws StackError `ERR_BAD_ARGUMENT` */
+/**
+ * @param names - DNS names and addresses @throws StackError `ERR_BAD_ARGUMENT`
+ * @internal
+ */
 export function makeAlternativeNames(
   names: readonly string[],
   uris: readonly string[] = [],

@@ -34,6 +34,7 @@ export interface Revocation {
   readonly holder?: string | undefined
 }
 
+/** @sealed */
 export interface RevocationList {
   readonly issuer: DistinguishedName
   /** The certificates that it covers (RFC 5280 §5.2.5), in hexadecimal; '' for all of its issuer. */

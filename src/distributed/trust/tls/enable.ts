@@ -31,6 +31,7 @@ import { shimEngine } from './shim-engine.ts'
 /** Shortest time between two log lines about the same kind of fault, in µs. The counters have all of them. */
 const LOG_PAUSE_US = 1_000_000
 
+/** Options of {@link enableTrust}. */
 export interface TrustOptions {
   /** The callers that each service admits. A service without an entry admits all nodes, people and balancers. */
   readonly allow?: AllowRules | undefined
@@ -62,7 +63,9 @@ export function enableTrust(
 export class TlsTrust implements Trust {
   /** Counters of all TLS connections of the stack. */
   readonly counters: TlsCounters = makeTlsCounters()
+  /** The implementation of TLS in use: the native addon's, or that of `node:tls`. */
   readonly engine: 'shim' | 'node'
+  /** The stack's own certificate and its trusted roots. */
   readonly credentials: Credentials
   private readonly runtime: Runtime
   private readonly makeEngine: EngineMaker
@@ -74,6 +77,7 @@ export class TlsTrust implements Trust {
   private openEngine: SessionSetup['openEngine']
   private readonly loggedAt = new Map<TlsFault, number>()
 
+  /** @kept */
   constructor(runtime: Runtime, credentials: Credentials, { allow = {}, isSelf, engine }: TrustOptions) {
     const shim = engine === 'node' ? null : tryTlsShim()
     if (shim === null && engine === 'shim')
@@ -97,6 +101,7 @@ export class TlsTrust implements Trust {
     this.rules = new ServiceRules(allow)
   }
 
+  /** Pushes the module `tls` on a TCP connection's stream, which may still be connecting. */
   seal(stream: Stream, options: SealOptions): Seal {
     const { credentials, counters, onFault, pacer } = this
     const { own } = credentials
@@ -129,6 +134,7 @@ export class TlsTrust implements Trust {
     return q.state as TlsSession
   }
 
+  /** Checks a peer against the access rule of a service. @returns null if it may call, or else the error for it */
   refusalOf(service: string, peer: PeerIdentity | null, needsName = false): StackError | null {
     if (peer === null) return this.rules.refusalOf(service, null, needsName)
     const lapse = this.credentials.lapseOf(peer)

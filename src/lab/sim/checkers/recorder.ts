@@ -11,6 +11,7 @@ export interface Intent {
 
 /** Records the operations of clients as a history, which a consistency checker can then verify. */
 export class Recorder {
+  /** The history so far, in the order of time. */
   readonly events: HistoryEvent[] = []
   private readonly now: () => number
   private processes = 0
@@ -48,6 +49,7 @@ export class RecordedClient {
   private readonly onEvent: ((event: HistoryEvent) => void) | undefined
   private process: number
 
+  /** @kept */
   constructor(recorder: Recorder, onEvent?: (event: HistoryEvent) => void) {
     this.onEvent = onEvent
     this.recorder = recorder

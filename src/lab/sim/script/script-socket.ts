@@ -42,6 +42,7 @@ export interface ScriptAddress {
   readonly port: number
 }
 
+/** @internal */
 export class ScriptSocket {
   readonly family: 4 | 6
   nonblock: boolean

@@ -38,6 +38,7 @@ export class Session {
   readonly controls: CongestionControl[] = []
   /** The options with which the stack is created when it is first needed. */
   options: ScriptWorldOptions = WORLD_DEFAULTS
+  /** @kept */
   readonly sockets = new Map<number, ScriptSocket>()
   private readonly commands: Readonly<Record<string, Command>>
   private readonly write: (line: string) => void
@@ -52,25 +53,28 @@ export class Session {
     this.write = line => callGuarded(() => write(line))
   }
 
-  /** Whether the stack has started, after which its options are fixed. */
+  /** Whether the stack has started, after which its options are fixed. @kept */
   get begun(): boolean {
     return this.world !== null
   }
 
-  /** The stack, created on first use. */
+  /** The stack, created on first use. @kept */
   get stack(): ScriptWorld {
     this.world ??= new ScriptWorld(this.options, this.controls)
     return this.world
   }
 
+  /** @kept */
   get controlNames(): string[] {
     return [...this.knownControls.keys()]
   }
 
+  /** @kept */
   get knownControls(): KnownControls {
     return controlTable(this.controls)
   }
 
+  /** Time since the script began, in µs. */
   get now(): number {
     return this.world?.now ?? 0
   }
@@ -92,7 +96,7 @@ export class Session {
     }
   }
 
-  /** Reports a line that was longer than {@link LINE_MAX}. */
+  /** Reports a line that was longer than {@link LINE_MAX}. @kept */
   tooLong(): void {
     this.lines++
     const error = new Misuse('line-too-long', `a line has more than ${LINE_MAX} bytes`)
@@ -155,7 +159,7 @@ export class Session {
 
   // ---- time
 
-  /** Runs the stack until it is idle, and answers the calls that completed. */
+  /** Runs the stack until it is idle, and answers the calls that completed. @kept */
   rest(): void {
     if (!this.begun) return
     this.stack.settle()
@@ -182,7 +186,7 @@ export class Session {
     return left.length < before.length
   }
 
-  /** Advances time until `end`, in µs since the script began, or until `enough` returns true. */
+  /** Advances time until `end`, in µs since the script began, or until `enough` returns true. @kept */
   advance(end: number, enough: () => boolean = () => false): void {
     const nextOwn = (): number | null =>
       this.pending.reduce<number | null>(
@@ -199,7 +203,7 @@ export class Session {
 
   // ---- descriptors
 
-  /** Assigns a socket the lowest free descriptor, as POSIX requires. */
+  /** Assigns a socket the lowest free descriptor, as POSIX requires. @kept */
   add(socket: ScriptSocket): number {
     if (this.sockets.size >= SOCKETS_MAX) throw new Errno('EMFILE', `${SOCKETS_MAX} sockets are open`)
     let fd = FIRST_FD
@@ -208,13 +212,14 @@ export class Session {
     return fd
   }
 
+  /** @kept */
   find(fd: number): ScriptSocket {
     const socket = this.sockets.get(fd)
     if (socket === undefined) throw new Errno('EBADF', `there is no socket ${fd}`)
     return socket
   }
 
-  /** Removes a descriptor. Calls blocked on it fail. */
+  /** Removes a descriptor. Calls blocked on it fail. @kept */
   remove(fd: number): ScriptSocket {
     const socket = this.find(fd)
     this.sockets.delete(fd)

@@ -49,6 +49,7 @@ export class WorldFault extends Error {
   override readonly name = 'WorldFault'
 }
 
+/** @internal */
 export class ScriptWorld {
   readonly runtime: Runtime
   readonly stack: InetStack

@@ -45,6 +45,7 @@ export interface ControlComparison {
   readonly links: readonly LinkComparison[]
 }
 
+/** Options of {@link compareCongestionControls}. */
 export interface ControlComparisonOptions extends Pick<FlowsOptions, 'seconds' | 'seed'> {
   readonly links?: readonly string[]
 }

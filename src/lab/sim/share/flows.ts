@@ -6,6 +6,7 @@ import { checkImpairValues, parseImpairOptions } from '../../../stack/module/imp
 import { withoutPreset } from '../../../stack/module/impair/impair-presets.ts'
 import { type ControlChoice, controlName, SharedRun } from './run.ts'
 
+/** Options of {@link runFlows}. */
 export interface FlowsOptions {
   /** The congestion control algorithm of each flow. All flows start together. */
   readonly controls: readonly ControlChoice[]

@@ -10,6 +10,7 @@ import { makeTraceModule, type PacketListener, Trace } from '../trace.ts'
 import { Party } from './party.ts'
 import { type ConnectionPlan, drawScenario, type Scenario } from './scenario.ts'
 
+/** The result of one run of {@link soak}. */
 export interface SoakResult {
   readonly seed: number
   /** Problems found; empty if the run passed. */

@@ -29,6 +29,7 @@ import { numberedPacket } from '../../../stack/streams/testing/packets.ts'
 import { type Probe, pushProbe } from '../../../stack/streams/testing/probe.ts'
 import { makeTestRuntime, type TestRuntime } from '../../../stack/streams/testing/runtime.ts'
 
+/** Options of {@link linkCompliance}. */
 export interface LinkComplianceOptions {
   /** The driver's options in every rule. */
   readonly open?: unknown

@@ -7,7 +7,7 @@ import { linuxHint } from '../../../stack/host/other-system.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { refuse } from '../options.ts'
 
-/** The paths that the simulation has chosen for a server. */
+/** The paths that the simulation has chosen for a server. @sealed */
 export interface ServerPlace {
   /** Working directory of the server. It outlasts restarts. */
   readonly data: string

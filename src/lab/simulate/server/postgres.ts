@@ -22,6 +22,7 @@ const optionsSchema = v.strictObject({
   settings: v.optional(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])), {}),
 })
 
+/** Options of {@link postgres}. */
 export type PostgresOptions = v.InferInput<typeof optionsSchema>
 
 /** Settings that spare the simulation work which no client sees. */

@@ -12,6 +12,7 @@ const optionsSchema = v.strictObject({
   ),
 })
 
+/** Options of {@link redis}. */
 export type RedisOptions = v.InferInput<typeof optionsSchema>
 
 /** Acknowledged writes outlast a crash. */

@@ -7,6 +7,7 @@ import type { GuestProgram } from '../../../stack/host/guest/guest.ts'
 
 const OUTPUT_BYTES = 16 * 1024 * 1024
 
+/** Options of `network.run`, which runs a program until it exits. */
 export interface NetworkRunOptions {
   readonly cwd?: string
   /** The program's complete environment. Default: the environment of this process. */

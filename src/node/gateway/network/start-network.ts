@@ -74,12 +74,13 @@ export class GuestNetwork {
   readonly certificate: string | null
   /** The published ports, in the order of the option `publish`. A requested port 0 is replaced by the actual port. */
   readonly published: readonly PublishedPort[]
-  /** Not for programs. */
+  /** @internal */
   rules: VerdictRules = {}
   private readonly network: OpenNetwork
   private readonly running: GuestNode
   private isClosing = false
 
+  /** @kept */
   constructor(network: OpenNetwork, running: GuestNode) {
     this.node = running.node
     this.calls = running.gateway.decider.calls

@@ -1,5 +1,4 @@
-/** An Ethernet address, split into 16 and 32 bits because storing a 48-bit number would allocate. */
-
+/** An Ethernet address, split into 16 and 32 bits because storing a 48-bit number would allocate. @sealed */
 export interface MacAddress {
   /** The first two bytes, 0 to 65,535. */
   readonly high: number

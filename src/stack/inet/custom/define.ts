@@ -19,7 +19,8 @@ const EXTENSION_HEADERS = [NH_ROUTING, NH_FRAGMENT, NH_NONE, NH_DESTINATION]
 
 type Definition = ProtocolDefinition | TransportDefinition
 
-interface Installable<Kind, D> extends DriverInfo {
+/** @sealed */
+export interface Installable<Kind, D> extends DriverInfo {
   readonly kind: Kind
   readonly definition: D
   /** Claims the number or port until the stack closes, or replaces an earlier version. @throws StackError */

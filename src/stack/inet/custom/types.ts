@@ -9,21 +9,21 @@ import type { ConnectionSettings } from '../../transport/settings.ts'
 /** An IP protocol number or a UDP port, for both families. */
 export type ProtocolClaim = { readonly ip: number } | { readonly udp: number }
 
-/** A timer of a user-defined protocol. It runs on the stack's clock, so it also works in virtual time. */
+/** A timer of a user-defined protocol. It runs on the stack's clock, so it also works in virtual time. @sealed */
 export interface ProtocolTimer {
   readonly armed: boolean
   set(delayMs: number): void
   cancel(): void
 }
 
-/** The two ends of a datagram. A path never changes, so a protocol may keep it. */
+/** The two ends of a datagram. A path never changes, so a protocol may keep it. @sealed */
 export interface ProtocolPath {
   readonly local: SocketName
   readonly remote: SocketName
   copy(): ProtocolPath
 }
 
-/** The stack's half of a protocol without connections. */
+/** The stack's half of a protocol without connections. @sealed */
 export interface ProtocolPort {
   readonly runtime: Runtime
   /**
@@ -54,7 +54,7 @@ export interface ProtocolDefinition {
   start(port: ProtocolPort): ProtocolHandlers
 }
 
-/** The stack's half of a connection. Every call borrows its message, so a protocol cannot leak one. */
+/** The stack's half of a connection. Every call borrows its message, so a protocol cannot leak one. @sealed */
 export interface TransportConnection {
   readonly runtime: Runtime
   readonly local: SocketName

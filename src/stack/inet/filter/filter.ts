@@ -93,7 +93,7 @@ export interface FilterListing {
   readonly counters: Readonly<FilterCounters>
 }
 
-/** The part of a listing that packets have changed. */
+/** The part of a listing that packets have changed. @sealed */
 export type FilterTally = RuleTally & Pick<FilterListing, 'connections' | 'counters'>
 
 export class RuleFilter {

@@ -75,7 +75,7 @@ class IcmpState {
   }
 }
 
-/** State of one upper stream: its identifier, or -1 for the control stream. */
+/** State of one upper stream: its identifier, or -1 for the control stream. @internal */
 interface Endpoint {
   readonly identifier: number
 }

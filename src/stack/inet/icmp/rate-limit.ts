@@ -5,6 +5,7 @@
 import type { Random } from '../../base/prng.ts'
 import type { Instant } from '../../base/time.ts'
 
+/** Limits on the rate at which a stack sends ICMP errors. */
 export interface RateLimitOptions {
   /** Errors per second for the whole stack. 0 disables errors. */
   readonly perSecond: number

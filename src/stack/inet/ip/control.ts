@@ -143,6 +143,7 @@ export function removeAddress(ip: Ip, interfaceName: string, text: string): void
   ip.destinations.invalidate()
 }
 
+/** A route, as `InetStack.addRoute` accepts it. */
 export interface RouteOptions {
   /** `10.0.0.0/8`, an address, or `default` for both families (`0.0.0.0/0` or `::/0` for one). */
   readonly prefix: string

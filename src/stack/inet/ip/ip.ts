@@ -33,6 +33,7 @@ const MICROSECONDS = 1_000_000
 /** RFC 8200 §4.5: an incomplete header chain in the first fragment. */
 const CODE_INCOMPLETE_CHAIN = 3
 
+/** The settings of IP in the options of an `InetStack`. */
 export interface IpOptions {
   readonly reassembly?: Partial<ReassemblyLimits>
 }
@@ -55,49 +56,58 @@ export interface SegmentTaker {
 export class Ip implements RoutingTables {
   readonly runtime: Runtime
   readonly arena: Arena
-  /** The arena viewed as int32 words, for access to control blocks. */
+  /** The arena viewed as int32 words, for access to control blocks. @internal */
   readonly words: Int32Array
   readonly random: Random
   readonly counters: IpCounters = makeIpCounters()
+  /** @internal */
   readonly addresses = new AddressTable()
+  /** @internal */
   readonly routes = new RouteTable()
+  /** @internal */
   readonly groups = new GroupTable()
+  /** @internal */
   readonly pathMtu: PathMtuCache
+  /** @internal */
   readonly destinations: Destinations
-  /** Interfaces by number, starting at 1. */
+  /** Interfaces by number, starting at 1. @internal */
   readonly interfaces: (IpInterface | null)[] = [null]
+  /** @internal */
   loopback: IpInterface | null = null
-  /** Null unless this node is a host of a simulated test; see `addresses/lan.ts`. */
+  /** Null unless this node is a host of a simulated test; see `addresses/lan.ts`. @internal */
   lan: IpInterface | null = null
-  /** Read queue of the stream bound to each protocol number. */
+  /** Read queue of the stream bound to each protocol number. @internal */
   readonly bound: (AnyQueue | null)[] = new Array<AnyQueue | null>(256).fill(null)
-  /** Read queues of all streams above. */
+  /** Read queues of all streams above. @internal */
   readonly uppers = new Set<AnyQueue>()
   readonly errorLimit: RateLimit
   readonly reassembly: Reassembly
+  /** @internal */
   segmentTaker: SegmentTaker | null = null
   forwarding = false
-  /** Null unless this node balances load. */
+  /** Null unless this node balances load. @internal */
   frontEnd: FrontEnd | null = null
-  /** Null unless this node filters packets. */
+  /** Null unless this node filters packets. @internal */
   filter: FilterHooks | null = null
-  /** Null unless this node has several processors. */
+  /** Null unless this node has several processors. @internal */
   sharing: Sharing | null = null
-  /** Null unless this node is a gateway. Consumes an echo request if it returns true. */
+  /** Null unless this node is a gateway. Consumes an echo request if it returns true. @internal */
   takeEcho: ((from: IpInterface, mp: Mblk, headerBytes: number, size: number) => boolean) | null = null
-  /** Whether indications carry `UD_MAY_FRAGMENT`. */
+  /** Whether indications carry `UD_MAY_FRAGMENT`. @internal */
   reportsMayFragment = false
-  /** True while a reassembled packet of IPv6 is delivered. */
+  /** True while a reassembled packet of IPv6 is delivered. @internal */
   isReassembled6 = false
   hopLimit = HOP_LIMIT_DEFAULT
-  /** Scratch records of the data path; nothing in them outlives a call. */
+  /** Scratch records of the data path; nothing in them outlives a call. @internal */
   readonly walk = new HeaderWalk()
+  /** @internal */
   readonly request = new OutputRequest()
+  /** @internal */
   readonly packet = new PacketAddresses()
-  /** Where {@link emitPiece} sends fragments and segments. */
+  /** Where {@link emitPiece} sends fragments and segments. @internal */
   pieceOut: IpInterface | null = null
   readonly emitPiece: (mp: Mblk, size?: number) => void
-  /** Fires when a datagram's reassembly times out. */
+  /** Fires when a datagram's reassembly times out. @internal */
   reassemblyTimer: Timer | null = null
 
   /**

@@ -35,7 +35,7 @@ import { reject } from './input/reject.ts'
 import type { Ip } from './ip.ts'
 import { output } from './output/output.ts'
 
-/** One stream above IP. */
+/** One stream above IP. @internal */
 interface Upper {
   readonly protocols: readonly number[]
 }

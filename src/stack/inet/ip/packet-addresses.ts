@@ -3,6 +3,7 @@
  */
 import { MAPPED_WORD } from '../../base/address/address.ts'
 
+/** @internal */
 export class PacketAddresses {
   source0 = 0
   source1 = 0

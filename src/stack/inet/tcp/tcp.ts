@@ -35,6 +35,7 @@ const PORT_COUNTERS = 1_024
 /** Number of int32 key words that a stack needs from the host's CSPRNG. */
 export const SECRET_WORDS = 8
 
+/** @internal */
 export class Tcp {
   readonly arena: Arena
   readonly random: Random

@@ -40,6 +40,7 @@ export const UDP_COUNTERS = [
 ] as const
 
 export type UdpCounter = (typeof UDP_COUNTERS)[number]
+/** @sealed */
 export type UdpCounters = Counters<UdpCounter>
 
 export function makeUdpCounters(): UdpCounters {

@@ -27,7 +27,7 @@ const ENDPOINT_COUNTERS = [
 
 export type EndpointCounters = Counters<(typeof ENDPOINT_COUNTERS)[number]>
 
-/** One endpoint stream's state. */
+/** One endpoint stream's state. @internal */
 export class UdpState implements DatagramEnd {
   /** Read queue of the driver's end of its stream: `putnext(q, mp)` goes to the program. */
   readonly q: AnyQueue

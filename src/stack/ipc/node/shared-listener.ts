@@ -76,6 +76,7 @@ export class SharedListener {
   }
 }
 
+/** @internal */
 export class SharedListeners {
   private readonly byName = new Map<string, SharedListener>()
 

@@ -4,6 +4,7 @@ import { StackError } from '../../base/errors.ts'
 import { checkKnownKeys } from '../../base/known-keys.ts'
 import { type PacketFilter, parseCaptureFilter } from './capture-filter.ts'
 
+/** @sealed */
 export interface CaptureOptions {
   /** Path of the file to write, opened by the `openFile` that was passed to `makeCaptureModule`. */
   readonly file: string | null
@@ -99,7 +100,7 @@ export function parseCaptureOptions(value: unknown): CaptureOptions {
   }
 }
 
-/** A running capture, as a sink that merges it with others sees it. */
+/** A running capture, as a sink that merges it with others sees it. @sealed */
 export interface MergedCapture {
   readonly options: Pick<CaptureOptions, 'packets' | 'bytes' | 'ring'>
   readonly totals: { readonly seen: number; readonly notRecorded: number }

@@ -25,7 +25,7 @@ import {
   statisticsBlock,
 } from './pcapng.ts'
 
-/** The counters of a capture. */
+/** The counters of a capture. @sealed */
 export interface CaptureTotals {
   /** Packets that matched the filter. */
   seen: number

@@ -20,7 +20,7 @@ import { CaptureRecording, type CaptureTotals } from './capture-recording.ts'
 const IOC_START = 'capture-start'
 const IOC_STOP = 'capture-stop'
 
-/** State of one instance; it records while `recording` is set. */
+/** State of one instance; it records while `recording` is set. @sealed */
 export interface Capture {
   recording: CaptureRecording | null
   /** Totals of the running capture, or of the last one. */

@@ -2,8 +2,10 @@
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 
 /**
- * A packet in a link's queue. The object is valid from `enqueue` until the packet is dropped or dequeued. The link later
+ * A packet in a link's queue. The object is valid from `enqueue` until the packet is dropped or dequeued. The link
+ * later
  * reuses it for another packet.
+ * @sealed
  */
 export interface QueuedPacket {
   /** Size on the link, with the Ethernet header if there is one. */
@@ -21,7 +23,10 @@ export interface QueuedPacket {
   next: QueuedPacket | null
 }
 
-/** The queue of one direction of a link, as a queue discipline sees it. The link owns the packets and counts them. */
+/**
+ * The queue of one direction of a link, as a queue discipline sees it. The link owns the packets and counts them.
+ * @sealed
+ */
 export interface LinkQueue<State = unknown, Options = QueueOptions> {
   /** The result of `init`. */
   readonly state: State
@@ -40,6 +45,7 @@ export interface LinkQueue<State = unknown, Options = QueueOptions> {
   random(): number
 }
 
+/** The options of a queue discipline, by name. */
 export type QueueOptions = Readonly<Record<string, number | boolean | string>>
 
 /** A queue discipline (qdisc) for a rate-limited link. It decides which packet is sent next and which are dropped. */
@@ -68,11 +74,15 @@ export type AnyDiscipline = QueueDiscipline<any, any>
 
 /** Packets in the order of their arrival, without allocation. A packet can be in only one such list at a time. */
 export class PacketFifo {
+  /** The oldest packet; null if the queue is empty. */
   first: QueuedPacket | null = null
+  /** Number of queued packets. */
   packets = 0
+  /** Sum of the sizes of the queued packets. */
   bytes = 0
   private last: QueuedPacket | null = null
 
+  /** Appends a packet. */
   push(packet: QueuedPacket): void {
     packet.next = null
     if (this.first === null) this.first = packet
@@ -82,6 +92,7 @@ export class PacketFifo {
     this.bytes += packet.bytes
   }
 
+  /** Removes and returns the oldest packet; null if the queue is empty. */
   shift(): QueuedPacket | null {
     const packet = this.first
     if (packet === null) return null

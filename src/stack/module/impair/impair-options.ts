@@ -12,7 +12,7 @@ import { type RateTrace, unpackTrace } from './rate-trace.ts'
 
 export { packTrace, TRACE_STEPS_MAX } from './rate-trace.ts'
 
-/** Impairments of one direction. Probabilities are from 0 to 1, times in microseconds. */
+/** Impairments of one direction. Probabilities are from 0 to 1, times in microseconds. @sealed */
 export interface ImpairSettings {
   readonly delay: number
   /** Each packet's delay varies uniformly by up to this much in either direction. */
@@ -56,7 +56,7 @@ export interface ImpairSettings {
   readonly partition: boolean
 }
 
-/** The parsed options of the `impair` module, with separate settings for each direction. */
+/** The parsed options of the `impair` module, with separate settings for each direction. @sealed */
 export interface ImpairOptions {
   readonly out: ImpairSettings
   readonly in: ImpairSettings

@@ -54,6 +54,7 @@ export interface QueueObserver {
   drop(mp: BorrowedMblk): void
 }
 
+/** @internal */
 export class ImpairSide {
   readonly line: ImpairLine
   readonly rate: Bottleneck

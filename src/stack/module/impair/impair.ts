@@ -77,21 +77,32 @@ export const impairListeners = new WeakMap<Runtime, (impair: Impair) => void>()
 /** The state of one instance of the `impair` module, including the delayed packets of both directions. */
 export class Impair {
   options: ImpairOptions
+  /** @internal */
   readonly out: ImpairSide
+  /** @internal */
   readonly in: ImpairSide
+  /** @internal */
   readonly timer: Timer
   /** The link's last reported properties, before any capability was masked. */
   link: LinkInfo | null = null
   readonly runtime: Runtime
+  /** @internal */
   readonly q: Queue<Impair>
+  /** @internal */
   closed = false
-  /** Called whenever the next deadline may have changed. A lab sets it while the node is paused. */
+  /** Called whenever the next deadline may have changed. A lab sets it while the node is paused. @internal */
   onArm: (() => void) | null = null
-  /** The process is itself a part of the link, so an outgoing packet's way through it counts towards the delay. */
+  /**
+   * The process is itself a part of the link, so an outgoing packet's way through it counts towards the delay.
+   * @internal
+   */
   isInCable = false
   /** Median time from a deadline until its packets are passed on, in µs. */
   private lateUs = 0
-  /** Median time from the process's waking until a packet gets here, in µs; 0 unless the cable measures it. */
+  /**
+   * Median time from the process's waking until a packet gets here, in µs; 0 unless the cable measures it.
+   * @internal
+   */
   readUs = 0
   private isPrecise = false
   private readonly outward: Queue<Impair>
@@ -208,7 +219,7 @@ export class Impair {
     this.arm()
   }
 
-  /** Link capability bits to hide while the current impairments are active. */
+  /** Link capability bits to hide while the current impairments are active. @internal */
   get masked(): number {
     const { out, in: into } = this.options
     const single = actsPerPacket(this.outward.isRead ? into : out) ? LINK_TSO4 | LINK_TSO6 | LINK_USO : 0

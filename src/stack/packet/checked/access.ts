@@ -24,6 +24,7 @@ export interface PacketOwner {
   fail(error: unknown): void
 }
 
+/** @internal */
 export class PacketAccess {
   readonly cursor = new PacketWriter()
   /** Null for a `Packet` that the user made. */

@@ -158,18 +158,22 @@ export class Packet extends PacketReader {
     return this.edit(this.computeChecksum).computeChecksum()
   }
 
+  /** Sets the source address. */
   setSource(address: AnyPacketAddress): boolean {
     return this.edit(this.setSource).setSource(addressOf(this.setSource, address, this.cursor))
   }
 
+  /** Sets the destination address. */
   setDestination(address: AnyPacketAddress): boolean {
     return this.edit(this.setDestination).setDestination(addressOf(this.setDestination, address, this.cursor))
   }
 
+  /** Sets the hop limit, or IPv4's time to live. */
   setHopLimit(hops: number): boolean {
     return this.edit(this.setHopLimit).setHopLimit(numberOf(this.setHopLimit, hops))
   }
 
+  /** Sets the byte that holds DSCP and ECN. */
   setTrafficClass(value: number): boolean {
     return this.edit(this.setTrafficClass).setTrafficClass(numberOf(this.setTrafficClass, value))
   }
@@ -184,18 +188,22 @@ export class Packet extends PacketReader {
     return this.edit(this.setDestinationPort).setDestinationPort(numberOf(this.setDestinationPort, port))
   }
 
+  /** Sets TCP's sequence number. */
   setSequence(value: number): boolean {
     return this.edit(this.setSequence).setSequence(numberOf(this.setSequence, value))
   }
 
+  /** Sets TCP's acknowledgment number. */
   setAcknowledgment(value: number): boolean {
     return this.edit(this.setAcknowledgment).setAcknowledgment(numberOf(this.setAcknowledgment, value))
   }
 
+  /** Replaces TCP's flags, as in `SYN | ACK`. */
   setTcpFlags(flags: number): boolean {
     return this.edit(this.setTcpFlags).setTcpFlags(numberOf(this.setTcpFlags, flags))
   }
 
+  /** Sets TCP's window field, without regard to window scaling. */
   setWindow(value: number): boolean {
     return this.edit(this.setWindow).setWindow(numberOf(this.setWindow, value))
   }
@@ -210,6 +218,7 @@ export class Packet extends PacketReader {
     return this.edit(this.removeTcpOption).removeTcpOption(wholeNumber(this.removeTcpOption, 'kind', kind))
   }
 
+  /** Sets the identifier of an ICMP echo request or reply. */
   setIcmpIdentifier(value: number): boolean {
     return this.edit(this.setIcmpIdentifier).setIcmpIdentifier(numberOf(this.setIcmpIdentifier, value))
   }
@@ -219,18 +228,22 @@ export class Packet extends PacketReader {
     return this.edit(this.setVlan).setVlan(numberOf(this.setVlan, id))
   }
 
+  /** Sets the source address in the Ethernet header. */
   setSourceMac(mac: MacAddress | string): boolean {
     return this.edit(this.setSourceMac).setSourceMac(macOf(this.setSourceMac, mac))
   }
 
+  /** Sets the destination address in the Ethernet header. */
   setDestinationMac(mac: MacAddress | string): boolean {
     return this.edit(this.setDestinationMac).setDestinationMac(macOf(this.setDestinationMac, mac))
   }
 
+  /** Sets the sender's hardware address in an ARP packet. */
   setArpSenderMac(mac: MacAddress | string): boolean {
     return this.edit(this.setArpSenderMac).setArpSenderMac(macOf(this.setArpSenderMac, mac))
   }
 
+  /** Sets the target's hardware address in an ARP packet. */
   setArpTargetMac(mac: MacAddress | string): boolean {
     return this.edit(this.setArpTargetMac).setArpTargetMac(macOf(this.setArpTargetMac, mac))
   }
@@ -241,11 +254,13 @@ export class Packet extends PacketReader {
     return this.edit(call).set8(wholeNumber(call, 'the offset', at), numberOf(call, value))
   }
 
+  /** As {@link set8}, for two bytes in network order. */
   set16(at: number, value: number): boolean {
     const call = this.set16
     return this.edit(call).set16(wholeNumber(call, 'the offset', at), numberOf(call, value))
   }
 
+  /** As {@link set8}, for four bytes in network order. */
   set32(at: number, value: number): boolean {
     const call = this.set32
     return this.edit(call).set32(wholeNumber(call, 'the offset', at), numberOf(call, value))

@@ -78,10 +78,12 @@ export class PacketReader {
     return this.use('networkAt').networkAt
   }
 
+  /** Offset of the source address. */
   get sourceAt(): number {
     return this.use('sourceAt').sourceAt
   }
 
+  /** Offset of the destination address. */
   get destinationAt(): number {
     return this.use('destinationAt').destinationAt
   }
@@ -121,6 +123,7 @@ export class PacketReader {
     return this.use('vlan').vlan
   }
 
+  /** The operation of an ARP packet: 1 for a request, 2 for a reply. */
   get arpOperation(): number {
     return this.use('arpOperation').arpOperation
   }
@@ -135,10 +138,12 @@ export class PacketReader {
     return this.use('trafficClass').trafficClass
   }
 
+  /** The number that the fragments of one datagram share. */
   get identification(): number {
     return this.use('identification').identification
   }
 
+  /** True for any fragment of a datagram, also the first. */
   get isFragment(): boolean {
     return this.use('isFragment').isFragment
   }
@@ -148,14 +153,17 @@ export class PacketReader {
     return this.use('fragmentOffset').fragmentOffset
   }
 
+  /** True for a fragment that is not the last one. */
   get moreFragments(): boolean {
     return this.use('moreFragments').moreFragments
   }
 
+  /** The source port of the transport protocol. */
   get sourcePort(): number {
     return this.use('sourcePort').sourcePort
   }
 
+  /** The destination port of the transport protocol. */
   get destinationPort(): number {
     return this.use('destinationPort').destinationPort
   }
@@ -165,14 +173,17 @@ export class PacketReader {
     return this.use('tcpFlags').tcpFlags
   }
 
+  /** TCP's sequence number, as a signed integer. */
   get sequence(): number {
     return this.use('sequence').sequence
   }
 
+  /** TCP's acknowledgment number, as a signed integer. */
   get acknowledgment(): number {
     return this.use('acknowledgment').acknowledgment
   }
 
+  /** TCP's window field, without window scaling. */
   get window(): number {
     return this.use('window').window
   }
@@ -182,22 +193,27 @@ export class PacketReader {
     return this.use('mss').mss
   }
 
+  /** True for ICMP over IPv4 and for ICMPv6. */
   get isIcmp(): boolean {
     return this.use('isIcmp').isIcmp
   }
 
+  /** The type of an ICMP message. IPv4 and IPv6 use different numbers. */
   get icmpType(): number {
     return this.use('icmpType').icmpType
   }
 
+  /** The code of an ICMP message. */
   get icmpCode(): number {
     return this.use('icmpCode').icmpCode
   }
 
+  /** The identifier of an ICMP echo request or reply. */
   get icmpIdentifier(): number {
     return this.use('icmpIdentifier').icmpIdentifier
   }
 
+  /** The sequence number of an ICMP echo request or reply. */
   get icmpSequence(): number {
     return this.use('icmpSequence').icmpSequence
   }
@@ -235,26 +251,32 @@ export class PacketReader {
     return this.use(this.tcpOptionAt).tcpOptionAt(wholeNumber(this.tcpOptionAt, 'kind', kind))
   }
 
+  /** Whether the source is this address. */
   sourceIs(address: AnyPacketAddress): boolean {
     return this.use(this.sourceIs).sourceIs(addressOf(this.sourceIs, address, this.cursor))
   }
 
+  /** Whether the destination is this address. */
   destinationIs(address: AnyPacketAddress): boolean {
     return this.use(this.destinationIs).destinationIs(addressOf(this.destinationIs, address, this.cursor))
   }
 
+  /** Whether the source in the Ethernet header is this address. */
   sourceMacIs(mac: MacAddress | string): boolean {
     return this.use(this.sourceMacIs).sourceMacIs(macOf(this.sourceMacIs, mac))
   }
 
+  /** Whether the destination in the Ethernet header is this address. */
   destinationMacIs(mac: MacAddress | string): boolean {
     return this.use(this.destinationMacIs).destinationMacIs(macOf(this.destinationMacIs, mac))
   }
 
+  /** Whether the sender of an ARP packet has this hardware address. */
   arpSenderMacIs(mac: MacAddress | string): boolean {
     return this.use(this.arpSenderMacIs).arpSenderMacIs(macOf(this.arpSenderMacIs, mac))
   }
 
+  /** Whether the target of an ARP packet has this hardware address. */
   arpTargetMacIs(mac: MacAddress | string): boolean {
     return this.use(this.arpTargetMacIs).arpTargetMacIs(macOf(this.arpTargetMacIs, mac))
   }

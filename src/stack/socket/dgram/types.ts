@@ -1,6 +1,7 @@
 /** The types that a datagram socket and its program exchange, as in node:dgram. */
 import type { BlockList } from 'node:net'
 
+/** The address family of a datagram socket, as in `node:dgram`. */
 export type SocketType = 'udp4' | 'udp6'
 
 /** Finds the address of a name, as `dns.lookup` does. */
@@ -13,6 +14,7 @@ export type Lookup = (
 /** Called when a datagram was handed to the network, or could not be. */
 export type SendCallback = (error: Error | null, bytes: number) => void
 
+/** Options of `createSocket`, as in `node:dgram`. */
 export interface SocketOptions {
   readonly type: SocketType
   readonly reuseAddr?: boolean
@@ -46,6 +48,7 @@ export interface RemoteInfo extends AddressInfo {
   readonly size: number
 }
 
+/** The events of a datagram socket, with their arguments, as in `node:dgram`. */
 export interface SocketEvents {
   close: []
   connect: []

@@ -16,7 +16,7 @@ export type {
   TcpListenOptions,
 } from '../../transport/tcp-options.ts'
 export type { CodedError, SystemCallError } from '../errors.ts'
-export type { Hosts, Keepalive, keepaliveOf, SocketHost } from '../host.ts'
+export type { Hosts, Keepalive, SocketHost } from '../host.ts'
 export { TcpConnection } from '../tcp/connection.ts'
 export { TcpListener } from '../tcp/listener.ts'
 export { connectTrusted } from '../trusted.ts'
@@ -88,3 +88,7 @@ export function netOn(host: SocketHost): Net {
     createServer: (options, listener) => new Server(host, options, listener),
   }
 }
+
+// @kept Helpers with which the sockets imitate the errors of Node.js.
+
+export type { keepaliveOf } from '../host.ts'

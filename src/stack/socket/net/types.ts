@@ -42,6 +42,7 @@ export function checkBlockList(value: unknown, name = 'blockList'): BlockList {
   throw argumentTypeError(`options.${name}`, 'an net.BlockList', value)
 }
 
+/** Options of `createServer`, as in `node:net`. */
 export interface ServerOptions extends ServerOpts {
   /** As in later versions of node:net: peers whose connections are dropped. */
   readonly blockList?: BlockList | undefined

@@ -20,10 +20,12 @@ export interface UndiciConnectOptions {
   readonly httpSocket?: net.Socket
 }
 
+/** The callback to which a connector of undici passes its socket or its error. */
 export type UndiciCallback = (
   ...args: [error: null, socket: net.Socket] | [error: Error, socket: null]
 ) => void
 
+/** Options of {@link createUndiciConnector}. */
 export interface UndiciConnectorOptions extends tls.SecureContextOptions {
   /** Connect timeout in ms, including the TLS handshake. Default: 10,000; 0 for none. */
   readonly timeout?: number

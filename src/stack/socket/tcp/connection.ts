@@ -108,7 +108,7 @@ export class TcpConnection implements Program {
     return new TcpConnection(openTcp(runtime, 'connect', options), null)
   }
 
-  /** For `TcpListener`. */
+  /** For `TcpListener`. @kept */
   static accepted(stream: Stream, admission: Admission | null): TcpConnection {
     return new TcpConnection(stream, admission)
   }
@@ -126,6 +126,7 @@ export class TcpConnection implements Program {
     return this.connection.local
   }
 
+  /** The peer's address and port. */
   get remote(): SocketName {
     return this.connection.remote
   }
@@ -334,6 +335,7 @@ export class TcpConnection implements Program {
     this.connection.change(settings)
   }
 
+  /** The connection's current settings. {@link set} changes them. */
   get settings(): ConnectionSettings {
     return this.connection.settings
   }
@@ -352,7 +354,7 @@ export class TcpConnection implements Program {
 
   // ---- what the stream head calls; not for programs
 
-  /** Hands data to the program, and delivers the events queued between the data. */
+  /** Hands data to the program, and delivers the events queued between the data. @kept */
   readable(): void {
     const { stream } = this
     const top = stream.topNow
@@ -395,11 +397,12 @@ export class TcpConnection implements Program {
     if (this.onTrouble !== null) this.onTrouble(closeError('timed-out', code)!, code)
   }
 
+  /** @kept */
   writable(): void {
     this.onWritable?.()
   }
 
-  /** A module on the stream failed, or the stack is gone. */
+  /** A module on the stream failed, or the stack is gone. @kept */
   down(): void {
     const { error } = this.stream.poll()
     this.connection.silent = true
@@ -407,10 +410,12 @@ export class TcpConnection implements Program {
     this.onClosed?.('aborted', error ?? new StackError('ERR_HANGUP', 'the stack was closed'))
   }
 
+  /** @kept */
   control(mp: Mblk): void {
     freemsg(mp)
   }
 
+  /** @kept */
   uncaught(error: unknown): void {
     rethrow(error)
   }

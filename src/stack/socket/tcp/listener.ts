@@ -29,6 +29,7 @@ import { openTcp } from './open.ts'
  * {@link TcpListener.open}.
  */
 export class TcpListener {
+  /** The underlying stream. */
   readonly stream: Stream
   private readonly listening: ListeningEnd
   /** Options shared by all accepted connections, so that accepting allocates none. */

@@ -53,10 +53,11 @@ export class SizeClass {
   readonly blockBytes: number
   readonly base: number
   readonly limit: number
-  /** Number of blocks that are {@link ROOMY_PERCENT} of all. */
+  /** Number of blocks that are {@link ROOMY_PERCENT} of all. @internal */
   readonly roomy: number
-  /** Number of blocks ever handed out. Blocks below this index are on the free list or in use. */
+  /** Number of blocks ever handed out. Blocks below this index are on the free list or in use. @internal */
   fresh = 0
+  /** @internal */
   free: Dblk | null = null
   inUse = 0
   /** Peak number of blocks in use. */
@@ -73,6 +74,7 @@ export class SizeClass {
   }
 }
 
+/** Options of `new Arena()`. */
 export interface ArenaOptions {
   /** Size of the slab in bytes, 64 MiB by default, at least 1 MiB. */
   readonly sizeBytes?: number
@@ -112,12 +114,13 @@ export class Arena {
   readonly words: Int32Array
   /** The same memory, for headers. */
   readonly view: DataView
-  /** The three regions of the slab. A super block that is split counts as one block in use. */
+  /** The three regions of the slab. A super block that is split counts as one block in use. @internal */
   readonly classes: readonly SizeClass[]
   /** Bytes and calls of all bulk copies, by the place where they happen. */
   readonly copies: CopyCounts = makeCopyCounts()
-  /** The routines that move and checksum bytes: portable ones, or the native shim's. */
+  /** The routines that move and checksum bytes: portable ones, or the native shim's. @kept */
   memory: Memory = portableMemory
+  /** @kept */
   readonly poison: boolean
   private readonly viewLimit: number
   /** One list for each medium size, smallest first. None over given blocks, which their owner knows only whole. */
@@ -131,10 +134,12 @@ export class Arena {
   private readonly dblks: Dblk[] = []
   /** Every `Mblk` (view of a block) ever made, for {@link reclaim}. */
   private readonly views: Mblk[] = []
+  /** @kept */
   viewsInUse = 0
   private viewsMade = 0
+  /** @kept */
   foreignInUse = 0
-  /** The user's module whose own code is running; it holds the blocks that are allocated meanwhile. */
+  /** The user's module whose own code is running; it holds the blocks that are allocated meanwhile. @internal */
   running: BlockKeeper | null = null
   /** A ring of the last freed `Mblk`s that users' modules have seen. */
   private readonly retired: Mblk[] = []
@@ -191,6 +196,7 @@ export class Arena {
   /**
    * Allocates a block of at least `size` bytes. Uses a larger size class if the best one has run out.
    * @returns null if `size` is too large or no block is left
+   * @deprecated Use `allocb`, which also leaves room for headers.
    */
   take(size: number): UniqueMblk | null {
     // V8 inlines only so much code, so all but the most common case stays out of this method.
@@ -267,7 +273,7 @@ export class Arena {
     return ((offset - this.classes[2]!.base) / SUPER_BLOCK_BYTES) | 0
   }
 
-  /** Size in bytes of the medium blocks around an offset in the slab; 0 if no block is split there. */
+  /** Size in bytes of the medium blocks around an offset in the slab; 0 if no block is split there. @kept */
   partBytesAt(offset: number): number {
     return offset < this.classes[2]!.base ? 0 : (this.partBytes[this.superIndex(offset)] ?? 0)
   }
@@ -293,7 +299,7 @@ export class Arena {
     return most | 0
   }
 
-  /** True while {@link fullness} is below {@link ROOMY_PERCENT}. Cheap enough to ask for each packet. */
+  /** True while {@link fullness} is below {@link ROOMY_PERCENT}. Cheap enough to ask for each packet. @kept */
   get isRoomy(): boolean {
     const { classes } = this
     return (
@@ -311,6 +317,7 @@ export class Arena {
   /**
    * Whether a program may have a block of `size` bytes, like BPRI_LO of allocb(9F). The last eighth of each size is
    * reserved for devices and protocols; otherwise not even the packets that would free blocks could be received.
+   * @kept
    */
   spares(size: number): boolean {
     for (let i = 0; i < this.classes.length; i++) {
@@ -323,6 +330,7 @@ export class Arena {
   /**
    * Wraps the caller's memory, from byte `base` to `lim`, in a block; null if too many such blocks are in use.
    * @param cookie - a number that `freeRoutine` is called with
+   * @deprecated Use `esballoc`.
    */
   wrap(
     bytes: Uint8Array,
@@ -350,6 +358,7 @@ export class Arena {
 
   /**
    * Returns another `Mblk` for a data block; null if too many are in use. The caller increments the reference count.
+   * @kept
    */
   takeView(dblk: Dblk): Mblk | null {
     let mp = this.freeView
@@ -373,7 +382,7 @@ export class Arena {
     return mp
   }
 
-  /** Frees an `Mblk`, and its data block too if that was the last reference. Only `freeb` calls this. */
+  /** Frees an `Mblk`, and its data block too if that was the last reference. Only `freeb` calls this. @kept */
   giveBack(mp: Mblk): void {
     const dblk = mp.dblk
     if (mp.live === false || mp.queued) throw cannotFree(mp)
@@ -424,6 +433,7 @@ export class Arena {
     return `Arena { ${this.bytes.length} bytes, ${this.blocksInUse} blocks in use }`
   }
 
+  /** Number of the arena's blocks that are allocated now. */
   get blocksInUse(): number {
     return this.classes.reduce((sum, { inUse }) => sum + inUse, this.extraParts)
   }
@@ -440,19 +450,19 @@ export class Arena {
     return { blocksInUse, viewsInUse: this.viewsInUse, foreignInUse: this.foreignInUse, holders }
   }
 
-  /** A freed message still refers to its last holder, which would keep that holder's whole node alive. */
+  /** A freed message still refers to its last holder, which would keep that holder's whole node alive. @kept */
   forgetHolders(): void {
     for (const mp of this.views) if (!mp.live) mp.at = mp.keeper = mp.giver = null
   }
 
-  /** The first blocks of the messages that a user's module holds, queued or not. Scans all views. */
+  /** The first blocks of the messages that a user's module holds, queued or not. Scans all views. @kept */
   keptMessages(): Mblk[] {
     const blocks = this.views.filter(mp => mp.live && isKeeper(mp.keeper) && mp.at !== null)
     const later = new Set(blocks.map(({ cont }) => cont))
     return blocks.filter(mp => !later.has(mp))
   }
 
-  /** Number of messages that these holders have, queued or not. Scans all views. */
+  /** Number of messages that these holders have, queued or not. Scans all views. @kept */
   countHeldBy(holders: ReadonlySet<Holder | null>): number {
     return holders.size === 0 ? 0 : this.views.filter(mp => mp.live && holders.has(mp.at)).length
   }
@@ -469,6 +479,7 @@ export class Arena {
   /**
    * The holder with the most blocks of the scarcest size, and its share of the blocks in use. Scans all views, so it is
    * for rare reports only.
+   * @kept
    */
   mainHolder(): { readonly name: string; readonly percent: number } {
     const share = ({ inUse, blockBytes, limit, base }: SizeClass): number =>
@@ -505,6 +516,7 @@ export class Arena {
    * Frees the messages that a removed holder was processing: those whose `at` is `holder`, unless they are queued or
    * part of another message. Scans every `Mblk`, so it is only for the rare case of a failed module.
    * @returns the number of messages freed
+   * @kept
    */
   reclaim(holder: Holder): number {
     for (const mp of this.views) if (mp.live && mp.cont !== mp && mp.cont?.at === holder) mp.cont.at = null
@@ -517,7 +529,10 @@ export class Arena {
     return count
   }
 
-  /** Frees a message of a module that failed. Its chain may lead to a block that is free, or no longer the module's. */
+  /**
+   * Frees a message of a module that failed. Its chain may lead to a block that is free, or no longer the module's.
+   * @kept
+   */
   salvage(mp: Mblk): void {
     const { keeper } = mp
     for (let bp: Mblk | null = mp; bp?.live === true && !bp.queued; ) {

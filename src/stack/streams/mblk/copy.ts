@@ -23,7 +23,7 @@ export interface CopyCount {
   calls: number
 }
 
-/** The copy counters of a stack, by the place where the copy happened. */
+/** The copy counters of a stack, by the place where the copy happened. @sealed */
 export type CopyCounts = Readonly<Record<CopyPlace | LinkCopyPlace | PortCopyPlace, CopyCount>>
 
 /** Creates a set of copy counters that are all zero. */

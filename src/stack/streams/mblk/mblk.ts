@@ -11,7 +11,7 @@ import type { SplitBlock } from './split-block.ts'
 
 declare const unique: unique symbol
 
-/** A message that may be read, but not kept, changed or freed. */
+/** A message that may be read, but not kept, changed or freed. @sealed */
 export interface BorrowedMblk {
   readonly type: number
   readonly band: number
@@ -28,7 +28,7 @@ export interface BorrowedMblk {
   readonly nextHop: number
 }
 
-/** A block with no other reference: its bytes may be written, through `bytes()`. */
+/** A block with no other reference: its bytes may be written, through `bytes()`. @sealed */
 export type UniqueMblk = Mblk & { readonly [unique]: true }
 
 /** The holder of a message: a queue. Only its identity matters here. */
@@ -41,7 +41,7 @@ export interface Holder {
 const READER: Holder = { holderName: 'a program that took it with getmsg', isProgram: true }
 const MAKER: Holder = { holderName: 'the program that made it', isProgram: true }
 
-/** The instance of a user's module, as the holder of blocks. See `keeper.ts`. */
+/** The instance of a user's module, as the holder of blocks. See `keeper.ts`. @internal */
 export interface BlockKeeper extends Holder {
   /** The first misuse of a call. It fails the module even if the module catches the error. */
   violation: Error | null
@@ -49,6 +49,7 @@ export interface BlockKeeper extends Holder {
   readonly isClosed?: boolean
 }
 
+/** @internal */
 export const isKeeper = (keeper: Mblk['keeper']): keeper is BlockKeeper =>
   typeof keeper === 'object' && keeper !== null
 
@@ -59,6 +60,7 @@ export const isKeeper = (keeper: Mblk['keeper']): keeper is BlockKeeper =>
 export class Mblk implements BorrowedMblk {
   /** The memory that `rptr` and `wptr` index; for the arena's blocks, the whole arena. */
   bytes: ReadonlyBytes
+  /** The data block of which this is a view. */
   dblk: Dblk
   /** First byte of data. */
   rptr = 0
@@ -66,8 +68,9 @@ export class Mblk implements BorrowedMblk {
   wptr = 0
   /** The next block of the same message. */
   cont: Mblk | null = null
-  /** The next and previous message on a queue; `next` also links the pool. */
+  /** The next and previous message on a queue; `next` also links the pool. @kept */
   next: Mblk | null = null
+  /** @kept */
   prev: Mblk | null = null
   /** Message type, `M_DATA` and so on. In a chain, the first block's type counts. */
   type = 0
@@ -88,27 +91,29 @@ export class Mblk implements BorrowedMblk {
    * gateway's number.
    */
   nextHop = 0
-  /** The queue whose procedure is processing the message, or on which it is queued. */
+  /** The queue whose procedure is processing the message, or on which it is queued. @kept */
   at: Holder | null = null
-  /** Whether it is linked on a queue. */
+  /** Whether it is linked on a queue. @internal */
   queued = false
-  /** Bytes that the message adds to its queue's count. */
+  /** Bytes that the message adds to its queue's count. @internal */
   queuedBytes = 0
-  /** False while the block is in the free pool. */
+  /** False while the block is in the free pool. @internal */
   live = false
   /**
    * The user's module that holds the block. It is `passed` after such a module has handed the block on, and `taken` if
    * a program has received it since. It is null until a user's module sees the block. Built-in code ignores it.
    * It is `lent` while a user's protocol or queue may read the block (`lend.ts`).
+   * @internal
    */
   keeper: BlockKeeper | 'passed' | 'taken' | 'lent' | null = null
-  /** The user's module that last handed the block on. */
+  /** The user's module that last handed the block on. @internal */
   giver: BlockKeeper | null = null
-  /** Number of checks for leaks at which the same module has held the message. */
+  /** Number of checks for leaks at which the same module has held the message. @internal */
   heldChecks = 0
-  /** Number of times in a row that a user's put procedure has given the message to itself. */
+  /** Number of times in a row that a user's put procedure has given the message to itself. @internal */
   selfPuts = 0
 
+  /** @kept */
   constructor(dblk: Dblk, bytes: ReadonlyBytes) {
     this.dblk = dblk
     this.bytes = bytes
@@ -142,28 +147,39 @@ export type FreeRoutine = (bytes: Uint8Array, cookie: number) => void
 
 /** A region of memory with a reference count. */
 export class Dblk {
+  /** The arena that the block belongs to, even if it wraps other memory. */
   readonly arena: Arena
-  /** The block's size class; null for memory outside the arena. */
+  /** The block's size class; null for memory outside the arena. @internal */
   readonly sizeClass: SizeClass | null
-  /** The view created with this block (like `db_mblk` in illumos), so that both are allocated in one step. */
+  /**
+   * The view created with this block (like `db_mblk` in illumos), so that both are allocated in one step.
+   * @internal
+   */
   own: Mblk
+  /** The memory that `base` and `lim` index. To write to it, use `bytes(mp)`, which checks that it is not shared. */
   bytes: Uint8Array
+  /** Offset of the block's first byte. A header can be put between here and `rptr`. */
   base: number
+  /** Offset just past the block's last byte. Data can be appended between `wptr` and here. */
   lim: number
+  /** Number of references to the block. It may be written only while this is 1. */
   ref = 0
-  /** References in `ref` that stand for readers outside the stack. They do not keep the block in use. */
+  /** References in `ref` that stand for readers outside the stack. They do not keep the block in use. @internal */
   outsideRefs = 0
-  /** True while no program can read the block, however many views it has. See `only-sent.ts`. */
+  /** True while no program can read the block, however many views it has. See `only-sent.ts`. @internal */
   onlySent = false
+  /** @kept */
   freeRoutine: FreeRoutine | null = null
-  /** The user's module whose `freeRoutine` it is. */
+  /** The user's module whose `freeRoutine` it is. @internal */
   lender: BlockKeeper | null = null
-  /** A number for use by the provider of the memory. */
+  /** A number for use by the provider of the memory. @kept */
   cookie = 0
+  /** @internal */
   link: Dblk | null = null
-  /** The super block of which this medium block is a part; null for any other block. */
+  /** The super block of which this medium block is a part; null for any other block. @internal */
   split: SplitBlock<Dblk> | null = null
 
+  /** @kept */
   constructor(arena: Arena, sizeClass: SizeClass | null, bytes: Uint8Array, base: number, lim: number) {
     this.arena = arena
     this.sizeClass = sizeClass

@@ -33,7 +33,7 @@ export interface ComplianceOptions {
   readonly source?: string
 }
 
-/** The fixture of a case: the rig with the module in it, plus helpers. */
+/** The fixture of a case: the rig with the module in it, plus helpers. @sealed */
 export interface Bench extends Rig {
   readonly info: AnyModule
   /** The read queue of the module under test. */
@@ -49,6 +49,7 @@ export interface Bench extends Rig {
 /** Both directions, as a case sees them. */
 export const DIRECTIONS = ['down', 'up'] as const
 
+/** The direction in which a test sends messages through a module. */
 export type Direction = (typeof DIRECTIONS)[number]
 
 /** The check of one rule. */

@@ -39,6 +39,7 @@ export interface DriverUnderTest {
   dispose?(): void
 }
 
+/** Options of {@link driverCompliance}. */
 export interface DriverComplianceOptions {
   /** Options passed to the driver's `open` in every case. */
   readonly open?: unknown

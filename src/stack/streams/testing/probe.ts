@@ -29,7 +29,9 @@ export class Probe {
   backEnabled = 0
   /** Called for each message that arrives, instead of keeping it; consumes it. */
   answer: ((mp: Mblk) => void) | null = null
+  /** The probe's queue that receives messages from the module under test; null until it is open. */
   arriving: Queue<Probe> | null = null
+  /** The probe's queue that sends towards the module under test; null until it is open. */
   sending: Queue<Probe> | null = null
 
   /** Sends towards the module under test. @param mp - consumed */
@@ -122,7 +124,7 @@ function bottomDriver(probe: Probe): DriverInfo<Probe> {
   return builtIn({ driver: true, name: 'probe-end', ...limits, open, close, read: sending, write: arriving })
 }
 
-/** A module between two probes, on a stream of its own. */
+/** A module between two probes, on a stream of its own. @sealed */
 export interface Rig {
   readonly test: TestRuntime
   readonly stream: Stream
@@ -140,7 +142,7 @@ export function makeRig(test: TestRuntime): Rig {
 }
 
 /** Puts a module between the probes, below whatever is there already. */
-export function insertBetween(rig: Rig, info: AnyModule, options: unknown): Queue<unknown> {
+export function insertBetween(rig: Rig, info: AnyModule, options?: unknown): Queue<unknown> {
   const above = rig.stream.instances().at(-1)!.queue
   rig.stream.insert(info, options, above)
   const queue = rig.stream.instances().at(-1)!.queue

@@ -5,7 +5,7 @@ import { Lockstep } from '../lockstep.ts'
 import { Arena, type ArenaOptions } from '../mblk/arena.ts'
 import type { Runtime, StackEvent } from '../runtime.ts'
 
-/** A runtime with a manual clock, and the functions that drive it. {@link makeTestRuntime} returns one. */
+/** A runtime with a manual clock, and the functions that drive it. {@link makeTestRuntime} returns one. @sealed */
 export interface TestRuntime {
   readonly runtime: Runtime
   readonly arena: Arena
@@ -20,6 +20,7 @@ export interface TestRuntime {
   finish(): void
 }
 
+/** Options of {@link makeTestRuntime}. */
 export interface TestRuntimeOptions {
   /** Seed of the runtime's random numbers. Default: 1. */
   readonly seed?: number

@@ -1,6 +1,9 @@
 /** The interface of a congestion control (docs/reference/congestion.md). Amounts are in bytes, times in µs. */
 
-/** A control's view of one connection. TCP fills it in before each call, and checks and applies it afterwards. */
+/**
+ * A control's view of one connection. TCP fills it in before each call, and checks and applies it afterwards.
+ * @sealed
+ */
 export interface CongestionFlow<State = unknown> {
   /** The result of `init`. */
   state: State
@@ -37,7 +40,7 @@ export interface CongestionFlow<State = unknown> {
   random(): number
 }
 
-/** A piece of data that was lost. */
+/** A piece of data that was lost. @sealed */
 export interface LossSample {
   readonly newlyLost: number
   /** In flight when the piece was sent, itself included. */
@@ -50,7 +53,7 @@ export interface LossSample {
   readonly isAppLimited: boolean
 }
 
-/** The measurements of one ACK. "The piece" is the last sent of those that it delivers. */
+/** The measurements of one ACK. "The piece" is the last sent of those that it delivers. @sealed */
 export interface AckSample extends LossSample {
   /** Acknowledged or SACKed by this ACK. */
   readonly newlyAcked: number
@@ -69,6 +72,7 @@ export interface AckSample extends LossSample {
   readonly isRoundStart: boolean
 }
 
+/** A change in a connection's state that TCP reports to its congestion control. */
 export type CongestionEvent =
   /** Fast recovery begins. */
   | 'recovery'
@@ -90,7 +94,10 @@ export type CongestionEvent =
 /** The reason for a reduction: an echoed ECN mark, a loss that ACKs revealed, or the retransmission timer. */
 export type CongestionCause = 'ecn' | 'loss' | 'timeout'
 
-/** The flow of a control with these options. For a control without any, a flow that a test has made needs none. */
+/**
+ * The flow of a control with these options. For a control without any, a flow that a test has made needs none.
+ * @sealed
+ */
 export type FlowWithOptions<State, Options> = CongestionFlow<State> &
   (object extends Options ? unknown : { readonly options: Readonly<Options> })
 

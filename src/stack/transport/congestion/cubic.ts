@@ -29,6 +29,7 @@ export const tunableCubic: CongestionControl<CubicState, CubicOptions> = Object.
 /** A control that borrows these functions may have none of the options. */
 const optionsIn = (flow: CongestionFlow<CubicState>): Partial<CubicOptions> => flow.options ?? DEFAULTS
 
+/** @sealed */
 export interface CubicState {
   /** Whether an epoch of congestion avoidance is running; it began at `epochUs`. */
   inEpoch: boolean

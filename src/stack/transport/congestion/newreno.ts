@@ -2,6 +2,7 @@
 
 import type { CongestionFlow } from './control.ts'
 
+/** @sealed */
 export interface NewRenoState {
   /** Bytes acknowledged since the window last grew. */
   acked: number

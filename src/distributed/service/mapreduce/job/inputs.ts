@@ -17,6 +17,7 @@ export interface LeftOut {
   readonly reason: 'folder' | 'name' | 'special'
 }
 
+/** Options of `jobSpec` that say how it finds the files of its inputs. */
 export interface InputOptions {
   /** Whether folders within an input's directory are read, too. */
   readonly recursive?: boolean | undefined

@@ -10,7 +10,7 @@ export interface Emit {
   bytes(bytes: Uint8Array, from: number, to: number, value?: Value): void
 }
 
-/** Where a record comes from. */
+/** Where a record comes from. @sealed */
 export interface Origin {
   /** Path of the record's file. */
   readonly file: string

@@ -51,6 +51,7 @@ export interface AddressKeeper {
   detached(): void
 }
 
+/** @internal */
 export class IpInterface {
   /** Interface number used in control blocks, starting at 1. */
   readonly index: number

@@ -80,6 +80,7 @@ export const REASSEMBLY_COUNTERS = [
 
 export type ReassemblyCounter = (typeof REASSEMBLY_COUNTERS)[number]
 
+/** Bounds on the fragments that wait for the rest of their datagram. */
 export interface ReassemblyLimits {
   /** Memory that all fragments may pin, in bytes. Above it, the oldest datagrams are evicted down to `bytesLow`. */
   readonly bytesHigh: number
