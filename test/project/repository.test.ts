@@ -93,14 +93,7 @@ describe('the repository', () => {
       ...manifest.peerDependencies,
     })
     expect(versions.filter(([, version]) => !/^(npm:.+@)?\d+\.\d+\.\d+$/.test(String(version)))).toEqual([])
-    expect(Object.keys(manifest.dependencies).sort()).toEqual([
-      '@peculiar/asn1-csr',
-      '@peculiar/asn1-schema',
-      '@peculiar/asn1-x509',
-      'asn1js',
-      'modern-tar',
-      'valibot',
-    ])
+    expect(Object.keys(manifest.dependencies).sort()).toEqual(['modern-tar', 'valibot'])
   })
 
   it('can be published, and has no workspaces: Yarn 1 refuses them in a package that is not private', () => {

@@ -214,7 +214,7 @@ function readOptions(options) {
     throw new StackError('ERR_BAD_CONFIG', 'cipher: "peers" must be a list of addresses')
   return {
     key: createHash('sha256').update(secret).digest().subarray(0, 16),
-    peers: peers === null ? null : peers.map(addressOf),
+    peers: Array.isArray(peers) ? peers.map(addressOf) : null,
   }
 }
 

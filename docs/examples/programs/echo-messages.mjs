@@ -19,7 +19,7 @@ const server = createServer(node, { allowHalfOpen: true }, socket => {
   }
   socket.takeMessages(echo).on('drain', echo).on('end', echo)
 })
-await new Promise(resolve => server.listen(7, '127.0.0.1', resolve))
+await once(server.listen(7, '127.0.0.1'), 'listening')
 
 const memory = Buffer.alloc(1_000_000, 'echo ')
 const { copies } = node.runtime.arena

@@ -1,5 +1,6 @@
 // A web server of node:http on one node, its client on another, over a wire that loses one packet in fifty: no root, no device.
 // Neither node:http nor the handlers know whose TCP it is.
+import { once } from 'node:events'
 import http from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { createAgent, createServer, serve } from 'putnext/net'
@@ -23,7 +24,7 @@ const client = await start('client', '10.0.0.2/24', [])
 const page = Buffer.alloc(2_000_000, 'all work and no play ')
 const web = http.createServer((_request, response) => response.end(page))
 serve(web, createServer(server)) // from here on `web` listens on the stack
-await new Promise(resolve => web.listen(80, resolve))
+await once(web.listen(80), 'listening')
 
 const agent = createAgent(client)
 const response = await new Promise((resolve, reject) => {

@@ -84,16 +84,21 @@ function replaceStaleAddon(clone, root) {
   cpSync(join(clone, addon), join(root, addon))
 }
 
-/** @param {string} clone a built one @returns {Installed} */
-export function install(clone = CHECKOUT) {
-  const node = run(CHECKOUT, 'scripts/on-node', REFERENCE_NODE, 'node', '-p', 'process.execPath')
-  const project = temporaryProject()
-  const root = join(project, 'node_modules/putnext')
+/** Packs a built clone, and installs the tarball. @param {string} clone @param {string} project has a package.json */
+export function installTarball(clone, project) {
   const options = [...NPM_OPTIONS, '--cache', join(project, 'npm')]
   run(clone, 'npm', 'pack', '--pack-destination', project, ...options)
   copyDependencies(clone, clone, project)
   const tarball = readdirSync(project).find(name => name.endsWith('.tgz'))
   run(project, 'npm', 'install', `./${tarball}`, ...options)
+}
+
+/** @param {string} clone a built one @returns {Installed} */
+export function install(clone = CHECKOUT) {
+  const node = run(CHECKOUT, 'scripts/on-node', REFERENCE_NODE, 'node', '-p', 'process.execPath')
+  const project = temporaryProject()
+  const root = join(project, 'node_modules/putnext')
+  installTarball(clone, project)
   replaceStaleAddon(clone, root)
   for (const name of BENCH_PACKAGES)
     symlinkSync(join(CHECKOUT, 'node_modules', name), join(project, 'node_modules', name))

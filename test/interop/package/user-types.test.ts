@@ -1,6 +1,7 @@
-/** The declarations as a user's compiler reads them: all of them, strictly, beside the types of each version of Node. */
+/** The declarations as a user's compiler reads them, in a project that has only the tarball and `@types/node`. */
 import { spawnSync } from 'node:child_process'
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -13,12 +14,15 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { installTarball } from '../../../scripts/project/build/installed.mjs'
+import { filesUnder, readSource } from '../../../scripts/project/check/source-text.mjs'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-const ENTRY_POINTS = Object.keys(JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).exports)
+const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+const ENTRY_POINTS = Object.keys(MANIFEST.exports)
   .filter(path => path !== './package.json')
   .map(path => `putnext${path.slice(1)}`)
 const OPTIONS = ['--strict', '--noEmit', '--module', 'nodenext', '--target', 'es2022', '--types', 'node']
@@ -43,9 +47,6 @@ export const ofOptions: (keyof NodeOptions)[] = ['keeper']
 export const ofStatus: (keyof NodeStatus)[] = ['certificateProblem', 'fullDisks', 'storeHasNoLeader', 'centre']
 `
 
-const typesOf = (version: number): string =>
-  join(ROOT, version === 20 ? 'node_modules/@types/node' : `build/peers/node_modules/types-node-${version}`)
-
 const OF_PARTS_IN_LABS = `
 import type { InprocLab, LabNode } from 'putnext/lab'
 
@@ -53,35 +54,132 @@ export const ofLabNode: (keyof LabNode)[] = ['cluster', 'centre', 'trust', 'allo
 export const ofLab: (keyof InprocLab)[] = ['authority']
 `
 
-function makeProject(types: string): string {
-  const project = mkdtempSync(join(tmpdir(), 'putnext-types-'))
-  onTestFinished(() => rmSync(project, { recursive: true, force: true }))
-  mkdirSync(join(project, 'node_modules/@types'), { recursive: true })
-  symlinkSync(ROOT, join(project, 'node_modules/putnext'))
-  symlinkSync(types, join(project, 'node_modules/@types/node'))
-  const imports = ENTRY_POINTS.map((name, index) => `export * as entry${index} from '${name}'\n`)
-  writeFileSync(join(project, 'program.mts'), imports.join('') + USES + OF_PARTS + OF_PARTS_IN_LABS)
-  return project
+/** Private members are left out, and an opaque type cannot be written by hand. */
+const PRIVATE = `
+import type { UpOptions } from 'putnext/lab'
+import type { Mblk } from 'putnext/streams'
+
+// @ts-expect-error
+export type SelfPuts = Mblk['selfPuts']
+// @ts-expect-error
+export const shim: UpOptions['shim'] = {}
+`
+
+/** The names that the manual's fragments take from the text around them. Packages of others are not installed. */
+const SURROUNDINGS = `
+declare module '*'
+declare const node: import('putnext/node').Node
+declare const socket: import('putnext/net').Socket
+declare const mockServer: import('node:http').Server
+declare function use(bytes: import('putnext').ReadonlyBytes, start: number, end: number): void
+`
+
+const typesOf = (version: number): string =>
+  join(ROOT, version === 20 ? 'node_modules/@types/node' : `build/peers/node_modules/types-node-${version}`)
+
+let project = ''
+
+beforeAll(() => {
+  project = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-types-')))
+  writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
+  installTarball(ROOT, project)
+  mkdirSync(join(project, 'node_modules/@types'))
+})
+afterAll(() => rmSync(project, { recursive: true, force: true }))
+
+/** @returns the compiler's complaints, and the files that it has read */
+function compile(version: number, ...args: string[]): { errors: string[]; files: string[] } {
+  const link = join(project, 'node_modules/@types/node')
+  rmSync(link, { force: true })
+  symlinkSync(typesOf(version), link)
+  const { status, stdout } = spawnSync(
+    join(ROOT, 'node_modules/.bin/tsc'),
+    // Only the files that come with the compiler itself go unchecked.
+    [...OPTIONS, '--skipDefaultLibCheck', '--singleThreaded', '--listFiles', ...args],
+    { cwd: project, env: { ...process.env, ...THRIFTY_COMPILER }, encoding: 'utf8' },
+  )
+  const lines = stdout.trimEnd().split('\n')
+  const errors = lines.filter(line => !line.startsWith('/'))
+  expect(status === 0, stdout).toBe(errors.length === 0)
+  return { errors, files: lines.filter(line => line.startsWith('/')) }
 }
 
 for (const version of [20, 22, 24, 25, 26]) {
-  const types = typesOf(version)
-  const reason = existsSync(types) ? '' : 'not installed (scripts/install-peers)'
+  const reason = existsSync(typesOf(version)) ? '' : 'not installed (scripts/install-peers)'
   describe.skipIf(reason !== '')(titled(`a project with @types/node ${version}`, reason), () => {
     it('imports every entry point, and passes tsc --strict without skipLibCheck', () => {
-      const { status, stdout } = spawnSync(
-        join(ROOT, 'node_modules/.bin/tsc'),
-        // Only the files that come with the compiler itself go unchecked.
-        [...OPTIONS, '--skipDefaultLibCheck', '--singleThreaded', '--listFiles', 'program.mts'],
-        { cwd: makeProject(types), env: { ...process.env, ...THRIFTY_COMPILER }, encoding: 'utf8' },
-      )
-      const lines = stdout.trimEnd().split('\n')
-      expect(lines.filter(line => !line.startsWith('/'))).toEqual([])
-      expect(status).toBe(0)
+      const imports = ENTRY_POINTS.map((name, index) => `export * as entry${index} from '${name}'\n`)
+      const program = imports.join('') + USES + OF_PARTS + OF_PARTS_IN_LABS + PRIVATE
+      writeFileSync(join(project, 'program.mts'), program)
+      const { errors, files } = compile(version, 'program.mts')
+      expect(errors).toEqual([])
       // These types were read, and not those of the clone.
-      expect(lines.filter(line => line.endsWith('/worker_threads.d.ts'))).toEqual([
-        join(realpathSync(types), 'worker_threads.d.ts'),
+      expect(files).toContain(join(project, 'node_modules/putnext/dist/entry/index.d.ts'))
+      expect(files.filter(path => path.endsWith('/worker_threads.d.ts'))).toEqual([
+        join(realpathSync(typesOf(version)), 'worker_threads.d.ts'),
       ])
     })
   })
 }
+
+it('the installed declarations mark the kept names, and point to a better way', () => {
+  const declarations = (path: string): string => readSource(project, `node_modules/putnext/dist/${path}.d.ts`)
+  const store = declarations('distributed/store/protocol/store-types')
+  expect(store).toMatch(/@deprecated .*`StoreClient`.*\n \*\/\nexport declare const putXdr\b/)
+  expect(store).toMatch(/\/\*\* [^@\n]* \*\/\nexport interface KeyValue\b/)
+  expect(declarations('lab/netns/up')).toMatch(/@kept .*\n \*\/\nexport declare function bringUp\b/)
+})
+
+it('the package imports each of its dependencies', () => {
+  const dist = join(project, 'node_modules/putnext/dist')
+  const texts = filesUnder(dist, '.', /\.(js|d\.ts)$/).map(path => readSource(dist, path))
+  const isImported = (name: string): boolean =>
+    texts.some(text => new RegExp(`(?:from |import\\()["']${name}["'/]`).test(text))
+  expect(Object.keys(MANIFEST.dependencies).filter(name => !isImported(name))).toEqual([])
+})
+
+describe("the manual's examples that import Putnext", () => {
+  const usesPutnext = (code: string): boolean => /from 'putnext['/]/.test(code)
+  let examples: string[] = []
+
+  beforeAll(() => {
+    cpSync(join(ROOT, 'docs'), join(project, 'docs'), { recursive: true })
+    cpSync(join(ROOT, 'README.md'), join(project, 'docs/front.md'))
+    for (const page of filesUnder(project, 'docs', /\.md$/)) {
+      const text = readSource(project, page)
+      for (const { index, 1: language, 2: code = '' } of text.matchAll(/^```([jt]s)\n([\s\S]*?)^```/gm)) {
+        // Blank lines in front, so that an error names the line of the page.
+        const before = text.slice(0, index).split('\n').length
+        writeFileSync(join(project, `${page}.${before}.m${language}`), '\n'.repeat(before) + code)
+      }
+    }
+    // The course's exercises are incomplete on purpose, and the programs that check them are no examples.
+    examples = filesUnder(project, 'docs', /(?<!\bcheck|\bexercise)\.m?[jt]s$/).filter(path =>
+      usesPutnext(readSource(project, path)),
+    )
+    writeFileSync(join(project, 'surroundings.d.ts'), SURROUNDINGS)
+  })
+
+  it.each([
+    { language: 'ts', least: 10, options: [] },
+    // JavaScript has no annotations for parameters, and no way to assert that a value is not null.
+    {
+      language: 'js',
+      least: 100,
+      options: [
+        '--checkJs',
+        '--noImplicitAny',
+        'false',
+        '--strictNullChecks',
+        'false',
+        '--useUnknownInCatchVariables',
+        'false',
+      ],
+    },
+  ])('pass the type check: $language', ({ language, least, options }) => {
+    const files = examples.filter(path => path.endsWith(language))
+    expect(files.length).toBeGreaterThan(least)
+    const common = ['--allowImportingTsExtensions', '--lib', 'es2023,esnext.disposable', '--skipLibCheck']
+    expect(compile(20, ...common, ...options, 'surroundings.d.ts', ...files).errors).toEqual([])
+  })
+})
