@@ -26,24 +26,28 @@ const set = names => sorted(names.map(name => [name, 'there']))
 /** @typedef {{ name: string, members: Set<string>, hidden: Set<string> }} DeclaredClass */
 
 /**
- * The members of each class, and those that a program may not use: the types say so, the running code does not.
+ * The members of each class, and those that a program may not use: the source says so, the running code does not.
  * @param {string} root
  * @returns {readonly DeclaredClass[]}
  */
 function declaredClasses(root) {
   /** @type {DeclaredClass[]} */
   const found = []
-  for (const path of filesUnder(root, 'dist', /\.d\.ts$/))
+  for (const path of filesUnder(root, 'src', /(?<!\.test)\.ts$/))
     for (const [, name = '', body = ''] of readFileSync(join(root, path), 'utf8').matchAll(CLASS)) {
-      const all = [...body.matchAll(MEMBER)].map(([, access, member = '']) => ({ access, member }))
+      const all = [...body.matchAll(MEMBER)].map(([, tag, access, member = '']) => ({
+        isHidden: Boolean(tag ?? access),
+        member,
+      }))
       const namesOf = (/** @type {typeof all} */ some) => new Set(some.map(({ member }) => member))
-      found.push({ name, members: namesOf(all), hidden: namesOf(all.filter(({ access }) => access)) })
+      found.push({ name, members: namesOf(all), hidden: namesOf(all.filter(({ isHidden }) => isHidden)) })
     }
   return found.sort((a, b) => a.members.size - b.members.size)
 }
 
-const CLASS = /^export declare (?:abstract )?class (\w+)([\s\S]*?)^\}$/gm
-const MEMBER = /^ {4}(private |protected )?(?:static |readonly |get |set |accessor |abstract )*(\w+)/gm
+const CLASS = /^export (?:abstract )?class (\w+)([\s\S]*?)^\}$/gm
+const MEMBER =
+  /(@internal\s*\*\/\n)?^ {2}(private |protected )?(?:(?:static|readonly|get|set|async|override) )*\*?(\w+)/gm
 
 /** @param {object} owner @returns {string[]} */
 const members = owner =>
