@@ -4,6 +4,8 @@ import { expect, it } from 'vitest'
 import { Recorder } from '../../src/lab/sim/checkers/recorder.ts'
 import { COMMANDS } from '../../src/lab/sim/script/commands.ts'
 import { Session } from '../../src/lab/sim/script/session.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
 import { SmallServices } from '../../src/node/services/small/small-services.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
@@ -401,4 +403,22 @@ it("the failure of a stream is not an exception of its program's callback", asyn
   await scene.world.end()
   await seen.flush()
   expect(seen.uncaught).toEqual([])
+})
+
+it('an endpoint whose callback flushes its queue gets later datagrams', async () => {
+  const world = new World()
+  const endpoint = open(await world.start(checkNodeConfig({ version: 1, name: 'n1' })))
+  let received = 0
+  endpoint.onMessage = mp => {
+    freemsg(mp)
+    received++
+    streams.flushq(endpoint.stream.top, streams.FLUSHALL)
+  }
+  for (const count of [3, 1]) {
+    send(endpoint, count)
+    await world.run(1)
+  }
+  expect(received).toBe(2)
+  endpoint.close()
+  await world.end()
 })

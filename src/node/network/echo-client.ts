@@ -10,6 +10,7 @@ import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import { messageFrom } from '../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { Stream } from '../../stack/streams/stream.ts'
+import { takeQueued } from '../../stack/streams/stream-head.ts'
 import { errorMeaning } from '../../stack/transport/path-errors.ts'
 import {
   allocUnitdata,
@@ -118,7 +119,8 @@ export class EchoClient {
   }
 
   private receive(): void {
-    for (let mp = this.stream.getmsg(); mp !== null; mp = this.stream.getmsg()) {
+    const { stream } = this
+    for (let mp = takeQueued(stream.topNow); mp !== null; mp = takeQueued(stream.topNow)) {
       this.take(mp)
       freemsg(mp)
     }

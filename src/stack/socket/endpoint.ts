@@ -11,6 +11,7 @@ import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { canputnext, qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
+import { takeQueued } from '../streams/stream-head.ts'
 import { type DatagramEnd, type EndpointNames, isDatagramEnd } from '../transport/datagram-end.ts'
 import { checkDatagramPort, type GateOptions } from '../transport/gate.ts'
 import { errorMeaning } from '../transport/path-errors.ts'
@@ -38,7 +39,7 @@ import { listenDriver } from './listen-driver.ts'
 /** Maximum messages delivered to the program before other streams get their turn. */
 const TURN_MESSAGES = 256
 
-/** A datagram's destination. Create it once and reuse it. @sealed */
+/** A datagram's destination. Create it once and reuse it. */
 export interface Destination {
   readonly address: IpAddress
   readonly port: number
@@ -127,7 +128,10 @@ export class UdpEndpoint {
   readonly stream: Stream
   private readonly end: DatagramEnd
   private receiver: ((mp: Mblk) => void) | null = null
-  /** Called for errors. If null, errors are dropped. */
+  /**
+   * Called for errors, such as a refused datagram. If null, errors are dropped. Errors arrive in one queue with the
+   * datagrams, so set {@link onMessage} too, even on an endpoint that only sends.
+   */
   onError: ((error: UdpError) => void) | null = null
 
   private constructor(stream: Stream, end: DatagramEnd) {
@@ -184,9 +188,9 @@ export class UdpEndpoint {
   }
 
   /**
-   * Called for every datagram, with the control block (`transport/unitdata.ts`) followed by the data. The program then
-   * owns the message: free it, keep it, or send it. An exception from the callback is an uncaught exception, unless
-   * `stream.onUncaught` is set.
+   * Called for every datagram, with a control block whose `cont` is the data. {@link remoteOf} reads the sender from it.
+   * The program owns the message: free it, keep it, or send it. An exception from the callback is an uncaught
+   * exception, unless `stream.onUncaught` is set.
    */
   set onMessage(receiver: ((mp: Mblk) => void) | null) {
     this.receiver = receiver
@@ -203,9 +207,8 @@ export class UdpEndpoint {
     let left = TURN_MESSAGES
     try {
       for (; left > 0 && this.receiver !== null && !stream.isClosed; left--) {
-        // `getmsg` would throw the error of a stream that has failed meanwhile, which is for `onDown` to report.
-        if (stream.top.first === null) return
-        const mp = stream.getmsg()!
+        const mp = takeQueued(stream.topNow)
+        if (mp === null) return
         if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.reportError(mp)
         else this.receiver(mp)
       }

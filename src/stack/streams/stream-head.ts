@@ -23,7 +23,7 @@ import {
   M_SETOPTS,
 } from './mblk/types.ts'
 import type { ModuleInfo } from './module.ts'
-import { FLUSHALL, flushq, putq, type Queue, qenable } from './queue.ts'
+import { FLUSHALL, flushq, getq, putq, type Queue, qenable } from './queue.ts'
 
 /** Maximum pending ioctl requests per stream. */
 export const IOCTLS_MAX = 64
@@ -180,6 +180,17 @@ function settleIoctl(head: Head, mp: Mblk): void {
       options,
     ),
   )
+}
+
+/**
+ * Takes the head's next message for the program. Unlike `getmsg`, it does not throw the error of a failed stream, so it
+ * suits a reader that leaves that error to `onDown`.
+ */
+export function takeQueued(q: Queue<Head>): Mblk | null {
+  const mp = getq(q)
+  // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
+  if (q.first === null) q.wantsReader = true
+  return mp === null ? null : toProgram(mp)
 }
 
 function readService(q: Queue<Head>): void {

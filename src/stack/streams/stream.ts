@@ -42,7 +42,7 @@ import {
 import { makeIoctl } from './ioctl.ts'
 import { asModule, ModuleKeeper } from './keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
-import { type Mblk, toProgram } from './mblk/mblk.ts'
+import type { Mblk } from './mblk/mblk.ts'
 import { INSPECT } from './mblk/print.ts'
 import { messageFrom } from './mblk/pullup.ts'
 import { isHighPriority } from './mblk/types.ts'
@@ -70,7 +70,16 @@ import {
   setKeeper,
 } from './queue.ts'
 import type { Runtime } from './runtime.ts'
-import { Callbacks, failIoctls, Head, headInfo, IOCTLS_MAX, NOBODY, type Program } from './stream-head.ts'
+import {
+  Callbacks,
+  failIoctls,
+  Head,
+  headInfo,
+  IOCTLS_MAX,
+  NOBODY,
+  type Program,
+  takeQueued,
+} from './stream-head.ts'
 
 /** Maximum modules per stream. */
 export const MODULES_MAX = 24
@@ -83,7 +92,7 @@ interface Link {
   readonly queue: AnyQueue
 }
 
-/** The part of a `QueuePool` that its streams use. @internal */
+/** The part of a `QueuePool` that its streams use. */
 export interface QueueLender {
   /** High-water and low-water mark of the heads' read queues, in bytes. */
   readonly headBytes: number
@@ -268,11 +277,9 @@ export class Stream {
    * @see getmsg(2)
    */
   getmsg(): Mblk | null {
-    const mp = getq(this.topNow)
-    // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
-    if (this.topNow.first === null) this.topNow.wantsReader = true
+    const mp = takeQueued(this.topNow)
     if (mp === null && this.head.error !== null) throw this.head.error
-    return mp === null ? null : toProgram(mp)
+    return mp
   }
 
   /** Puts back a message that `getmsg` returned, in front. @param mp - consumed */

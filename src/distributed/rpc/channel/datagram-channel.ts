@@ -8,6 +8,7 @@ import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { takeQueued } from '../../../stack/streams/stream-head.ts'
 import { ERROR_IND, KIND, REMOTE_PORT } from '../../../stack/transport/unitdata.ts'
 import { type RpcChannel, takeEnvelope } from './channel.ts'
 
@@ -65,9 +66,7 @@ export class DatagramChannel implements RpcChannel {
 
   receive(): Mblk | null {
     const { stream } = this.endpoint
-    // `getmsg` would throw the error of a stream that has failed meanwhile, which `onClosed` reports.
-    while (stream.top.first !== null) {
-      const mp = stream.getmsg()!
+    for (let mp = takeQueued(stream.topNow); mp !== null; mp = takeQueued(stream.topNow)) {
       if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.onControl(mp)
       // An empty datagram is not a message.
       else if (mp.cont === null || messageBytes(mp.cont) === 0) freemsg(mp)

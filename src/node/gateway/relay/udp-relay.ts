@@ -1,4 +1,5 @@
 /** The table of UDP and ping flows: it finds each datagram's flow, begins new ones and ends idle ones. */
+
 import { formatAddress } from '../../../stack/base/address/address.ts'
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
@@ -11,6 +12,7 @@ import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { unlinkb } from '../../../stack/streams/mblk/message.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
+import { takeQueued } from '../../../stack/streams/stream-head.ts'
 import * as unit from '../../../stack/transport/unitdata.ts'
 import type { InetNetwork } from '../../network/inet-network.ts'
 import type { GatewayContext, GatewayFlow, GatewayPart } from '../types.ts'
@@ -81,7 +83,7 @@ export class UdpRelay implements GatewayPart, DatagramContext {
     this.ip = Stream.open(runtime, 'ip', { name: 'ip-gateway' })
     // IP returns the requests that it refuses, and counts them.
     this.ip.onReadable = () => {
-      for (let mp = this.ip.getmsg(); mp !== null; mp = this.ip.getmsg()) freemsg(mp)
+      for (let mp = takeQueued(this.ip.topNow); mp !== null; mp = takeQueued(this.ip.topNow)) freemsg(mp)
     }
     const options = { family: 6, bind: { port: 0 }, receiveBytes: 4 << 20, service: null } as const
     this.endpoint = UdpEndpoint.open(runtime, options, 'udp-gateway')

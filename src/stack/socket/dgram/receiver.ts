@@ -1,4 +1,5 @@
 /** The receiving half of a datagram socket: messages out of the stream, copied once, as `message` events. */
+
 import { formatV4Word, formatV6Words } from '../../base/address/address.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -7,6 +8,7 @@ import { readMessage } from '../../streams/mblk/pullup.ts'
 import { qenable } from '../../streams/queue.ts'
 import { releaseReads } from '../../streams/read-bound.ts'
 import type { Stream } from '../../streams/stream.ts'
+import { takeQueued } from '../../streams/stream-head.ts'
 import { ERROR_IND, KIND, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import { readUdpError, type UdpError } from '../endpoint.ts'
 import { systemError } from '../errors.ts'
@@ -49,9 +51,8 @@ export class DgramReceiver {
     if (this.to.mustWait?.() === true) return this.wait()
     try {
       for (let left = TURN_MESSAGES; left > 0 && !stream.isClosed; left--) {
-        // `getmsg` would throw the error of a stream that has failed meanwhile, which is for `onDown` to report.
-        if (stream.top.first === null) return
-        const mp = stream.getmsg()!
+        const mp = takeQueued(stream.topNow)
+        if (mp === null) return
         if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.receiveError(mp)
         else this.receiveData(mp)
       }
