@@ -89,8 +89,9 @@ export interface RpcServerOptions {
   readonly trace?: RpcTrace
   /**
    * Called with a handler's exception (other than an `RpcStatusError`) and the procedure's name. Peers never see the
-   * exception. By default, each procedure's first exception becomes a process warning. It also gets the exceptions of
-   * `authenticate`, `rule` and `secretWord`. An exception from `onError` itself is an uncaught exception.
+   * exception. By default, the first exception from each place in the code becomes a process warning. It also gets the
+   * exceptions of `authenticate`, `rule` and `secretWord`. An exception from `onError` itself is an uncaught
+   * exception.
    */
   readonly onError?: (error: unknown, where: string) => void
   /** Returns 32 unpredictable bits, as an int32, for session handles. From the runtime's `identity` by default. */
