@@ -35,6 +35,7 @@ export class Threads {
   private readonly idle = new Map<Worker, string>()
   /** Busy threads, each with the process ids of its programs. */
   private readonly busy = new Map<Worker, Set<number>>()
+  private readonly warmed = new WeakSet<Worker>()
   /** Bytes that the tasks of each running job were given. */
   private readonly inputBytes = new Map<string, number>()
   /** Whether a large job has ended since fresh threads were last started. */
@@ -49,10 +50,11 @@ export class Threads {
 
   /** Starts the fresh threads that are missing. After a large job, they also compile their code for the next one. */
   prepare(): void {
-    while (this.fresh.size < this.slots) {
-      const worker = this.start()
-      if (this.expectsLarge) worker.postMessage({ kind: 'warm' } satisfies ThreadTask)
-      this.fresh.add(worker)
+    while (this.fresh.size < this.slots) this.fresh.add(this.start())
+    const cold = this.expectsLarge ? [...this.fresh].filter(worker => !this.warmed.has(worker)) : []
+    for (const worker of cold) {
+      worker.postMessage({ kind: 'warm' } satisfies ThreadTask)
+      this.warmed.add(worker)
     }
     this.expectsLarge = false
   }
