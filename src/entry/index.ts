@@ -48,7 +48,6 @@ export {
   netOn,
   type RemoteInfo,
   readUdpError,
-  received,
   remoteOf,
   type SendCallback,
   type SendOptions,
@@ -70,7 +69,7 @@ export type { DriverInfo, ModuleInfo } from '../stack/streams/module.ts'
 export { Runtime } from '../stack/streams/runtime.ts'
 export { Stream } from '../stack/streams/stream.ts'
 
-// @kept Helpers with which the sockets imitate the errors of Node.js.
+// @kept A helper with which the sockets imitate those of Node.js.
 
 export {
   argumentTypeError,
@@ -82,11 +81,12 @@ export {
   type keepaliveOf,
   missingArgumentError,
   outOfBoundsError,
+  received,
   systemError,
   usageError,
 } from '../stack/socket/index.ts'
 
-// @kept Helpers of the stack: assertions, counters and sums of bytes.
+// @kept A helper of the stack for assertions, counters or checksums.
 
 export { AssertionError, assert, unreachable } from '../stack/base/assert.ts'
 export { addSum, fold, sumBytes, swapSum, updateChecksum } from '../stack/base/checksum.ts'

@@ -23,7 +23,7 @@ export type {
   Topology,
 } from '../lab/topology/topology.ts'
 
-// @kept Parts of the command `putnext lab`, which runs labs in namespaces.
+// @kept A part of the command `putnext lab`. To run a lab in namespaces, call that command.
 
 export type { NodePlace } from '../lab/inproc/node-place.ts'
 export { type LabStatus, labStatus } from '../lab/inspect/status.ts'

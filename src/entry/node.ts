@@ -61,7 +61,7 @@ export type { OwnService } from '../node/services/own/start.ts'
 export type { Deviation, DeviationKind, LinkLateness, Verdict } from '../stack/base/verdict.ts'
 export { makeStateDirectory } from '../stack/host/socket-file.ts'
 
-// @kept Parts of the control port and of the commands.
+// @kept A part of the control port or of the commands.
 
 export {
   defaultPortPath,

@@ -9,7 +9,7 @@ export { startLab } from '../lab/sim/start-lab.ts'
 export type { PacketListener } from '../lab/sim/trace.ts'
 export { World, type WorldOptions } from '../lab/sim/world.ts'
 
-// @kept Parts of `putnext tcp`, and of the campaigns that test Putnext itself.
+// @kept A part of `putnext tcp`, or of the campaigns that test Putnext itself.
 
 export { drawFaults } from '../distributed/plugins/store/campaign/faults.ts'
 export type { CampaignOptions, CampaignResult } from '../distributed/plugins/store/campaign/run.ts'

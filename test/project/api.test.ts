@@ -27,9 +27,9 @@ it('each member of a supported class has a doc comment, or is marked as kept or 
   expect(distinct(bare)).toEqual([])
 })
 
-it('no export and no method of an exported class is private', () => {
-  const hidden = API.flatMap(one => [one, ...one.members.filter(({ isMethod }) => isMethod)])
-  expect(hidden.filter(({ comment }) => comment.includes('@internal')).map(({ name }) => name)).toEqual([])
+it('no export is private, and no member is both private and kept', () => {
+  const offered = API.flatMap(one => [one, ...one.members.filter(isKept)])
+  expect(offered.filter(({ comment }) => comment.includes('@internal')).map(({ name }) => name)).toEqual([])
 })
 
 it('a name has one status in all entry points, since its declaration carries the notice', () => {

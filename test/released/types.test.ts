@@ -1,6 +1,7 @@
 /**
  * Today's declarations have every type, member, option and parameter that a release had, and none has narrowed.
- * If this fails, restore what is gone; marking it `@internal` is a removal too. types/accepted.ts lists the differences that earlier releases introduced.
+ * If this fails, restore what is gone; marking it `@internal` is a removal too.
+ * types/accepted.ts lists the differences that earlier releases introduced.
  *
  * No existing tool fits, by their documentation. API Extractor writes a report, but does not tell an addition from a
  * loss. tsdiff is a prototype that tests assignability, which misses a removed optional field. semver-checks leaves

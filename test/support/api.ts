@@ -15,7 +15,6 @@ import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 export interface ApiMember {
   readonly name: string
   readonly comment: string
-  readonly isMethod: boolean
   /** It replaces a member of the base class, whose doc comment the editor shows. */
   readonly isOverride: boolean
 }
@@ -40,8 +39,7 @@ function membersOf(text: string, statement: SyntaxNode): ApiMember[] {
     const name: string = node.key?.type === 'Identifier' && !node.computed ? node.key.name : '_'
     if (name.startsWith('_') || /^(private|protected)$/.test(node.accessibility)) continue
     const comment = (members.get(name)?.comment ?? '') + commentBefore(text, node.start)
-    const isMethod = /^(method|constructor)$/.test(node.kind)
-    members.set(name, { name, comment, isMethod, isOverride: node.override === true })
+    members.set(name, { name, comment, isOverride: node.override === true })
   }
   return [...members.values()]
 }

@@ -12,7 +12,8 @@ import { parseAst } from 'rolldown/parseAst'
  * @typedef {Record<string, any>} SyntaxNode
  * @typedef {(path: string) => string} Read
  * @typedef {{ path: string, declaredAs: string }} Origin the source file that declares a name, and the name there
- * @typedef {Origin & { name: string, notice: string }} ExportedName `notice` is its group's tag; empty if it is supported
+ * @typedef {Origin & { name: string, notice: string }} ExportedName
+ *   `notice` is the tag of its group, and empty if it is supported
  */
 
 const GROUP = /^\/\/ (@(?:kept|deprecated) .*(?:\n\/\/ .*)*)/gm

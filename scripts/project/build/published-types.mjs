@@ -115,12 +115,15 @@ export function withoutInternals(declarations) {
   return withoutUnusedImports(edited(text, edits))
 }
 
+const KEPT = 'New programs do not need it, but it was released and keeps working.'
+
 /**
- * Adds a tag to the doc comments of kept exports, since an editor shows no comment of a re-export.
- * @param {string} text declarations
- * @param {ReadonlyMap<string, string>} notices the tags with their text, by declared name
+ * Says in the doc comments what is kept. Exports get their tag here, since an editor shows no comment of a re-export.
+ * @param {string} declarations
+ * @param {ReadonlyMap<string, string>} notices the tags of the exports with their text, by declared name
  */
-export function withNotices(text, notices) {
+export function withNotices(declarations, notices) {
+  const text = declarations.replace(/@kept(?=\s+\*\/)/g, `@kept ${KEPT}`)
   if (notices.size === 0) return text
   const edits = statementsOf(FILE, text).flatMap(statement => {
     const notice = namesDeclaredBy(statement)
@@ -130,7 +133,7 @@ export function withNotices(text, notices) {
     const { start } = statement
     const comment = commentBefore(text, start)
     const opening = comment.slice(0, -2).trimEnd() || '/**'
-    const tagged = `${opening}\n * ${notice} It was released, and so keeps working.\n */\n`
+    const tagged = `${opening}\n * ${notice} ${KEPT}\n */\n`
     return [{ start: text.lastIndexOf(comment, start), end: start, text: tagged }]
   })
   return edited(text, edits)

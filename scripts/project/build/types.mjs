@@ -1,4 +1,5 @@
-// Writes the type declarations into dist/, without what is private. Those that no entry point leads to stay out of the package.
+// Writes the type declarations into dist/, without what is private. Those that no entry point leads to
+// stay out of the package.
 
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -23,7 +23,8 @@ function claimsIn(document, text) {
 }
 
 /**
- * `scripts/test --all` itself fails if it has left out a test file other than those of {@link BOOTS} and {@link TOOLING}.
+ * `scripts/test --all` itself fails if it has left out a test file other than those of {@link BOOTS} and
+ * {@link TOOLING}.
  * @param {string} document its path from the root
  * @param {string} text
  * @returns {string[]} problems

@@ -103,7 +103,7 @@ export const BOOTS = [
   INSTALLERS,
 ]
 
-/** The costly tests of our tests, of their runner and of the site. They test no product, so they wait for `--release`. */
+/** The costly tests of our tests, of their runner and of the site. They wait for `--release`. */
 export const TOOLING = [
   'test/campaigns/clients-mistakes.test.ts',
   'test/campaigns/member-mistakes.test.ts',

@@ -59,7 +59,7 @@ export class Piece {
     this.signal.throwIfAborted()
   }
 
-  /** Marks the work as complete. The piece is removed when its program returns. */
+  /** Marks the work as complete. The piece is removed when its program returns, and runs again if that throws. */
   finish(): void {
     this.isFinished = true
   }

@@ -41,7 +41,7 @@ export {
 } from './protocol/store-types.ts'
 export { type OpenStoreOptions, openStore } from './server/open.ts'
 
-// @kept Records and constants of the store's wire protocol.
+// @kept A record or constant of the store's wire protocol.
 
 export type { StoreApi } from './client/client.ts'
 export {

@@ -19,6 +19,7 @@ import type { WireStatus } from './wire-faults.ts'
 /** The interface of a single-process lab for other commands. */
 export interface LiveLab {
   readonly topology: Topology
+  /** @internal */
   readonly certifier: InprocCertifier | undefined
   readonly watch: LabWatch
   /** Virtual seconds per real second, which may be changed. Absent or null in real time. */

@@ -98,7 +98,7 @@ export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
   return env[INSIDE_VARIABLE] === '1'
 }
 
-/** @param state - the folder of running labs @returns the environment of a command that enters a lab's user namespace */
+/** The environment of a command that enters a lab's user namespace. @param state - the folder of running labs */
 export function environmentInside(state: string): NodeJS.ProcessEnv {
   return { ...process.env, ...compileCache()?.passOn(), [INSIDE_VARIABLE]: '1', PUTNEXT_STATE_DIR: state }
 }

@@ -36,7 +36,7 @@ export interface WorldOptions {
   readonly onEvent?: (node: string, event: NodeEvent) => void
 }
 
-/** A loop that steps a world in place of the world's own. @internal */
+/** A loop that steps a world in place of the world's own. */
 export interface WorldDriver {
   /** Waits for a promise, as the world's method of that name does. */
   follow<T>(call: 'still' | 'until', promise: Promise<T>): Promise<T>
@@ -59,7 +59,7 @@ export class World {
   readonly trace = new Trace(Number.POSITIVE_INFINITY)
   /** Steps between yields to the host's event loop, which delivers signals. @kept */
   stepsPerTurn = 4_096
-  /** Called whenever time has passed, and all due work has run. It must not change the world. @internal */
+  /** Called whenever time has passed, and all due work has run. It must not change the world. @kept */
   onRest: (() => void) | null = null
   /** The reasons for which users' queues have failed. @internal */
   readonly queueFaults = new Set<string>()

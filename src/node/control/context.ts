@@ -3,7 +3,7 @@ import type { NodeConfig } from '../config/schema.ts'
 import type { Node } from '../node.ts'
 import type { Captures } from '../plumbing/captures.ts'
 
-/** Stands in front of the control port of a node that shares its process. @internal */
+/** Stands in front of the control port of a node that shares its process. */
 export interface ControlGate {
   /** Called before the server listens. */
   attach(server: Server): void

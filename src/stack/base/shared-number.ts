@@ -5,7 +5,6 @@ export const SHARED_NUMBER_BYTES = 24
 /** Attempts to get the lock. If its holder is not running, going on without it loses at most that thread's change. */
 const ATTEMPTS = 1_000
 
-/** @internal */
 export class SharedNumber {
   /** Two numbers. Change them between {@link lock} and {@link unlock}. */
   readonly value: Float64Array

@@ -13,7 +13,7 @@ export { type DuplexOptions, makeDuplexDriver } from './duplex.ts'
 export { type Discard, discardDriver, nullModule } from './null.ts'
 export { makeWire, type WireOptions } from './wire.ts'
 
-// @kept Parts of the modules `impair` and `capture`, and of the pcapng format.
+// @kept A part of the module `impair` or `capture`, or of the pcapng format.
 
 export { makeCaptureModule, type OpenCaptureFile } from '../module/capture/capture.ts'
 export { openCaptureFile } from '../module/capture/capture-file.ts'

@@ -17,7 +17,7 @@ export type { ReassemblyLimits } from './ip/fragments/reassembly.ts'
 export type { IpOptions } from './ip/ip.ts'
 export { InetStack, type InetStackOptions, type LinkOptions, type StackCounters } from './stack.ts'
 
-// @kept Parts of IP, the control messages between its modules, and helpers for addresses.
+// @kept A part of IP, of the control messages between its modules, or of its handling of addresses.
 
 export {
   addressBits,
@@ -129,6 +129,7 @@ export {
   linkAddresses,
   linkChanged,
   linkMtu,
+  pathMtu,
   withZone,
 } from './ip/control.ts'
 export {
@@ -146,7 +147,7 @@ export type { UdpCounter, UdpCounters } from './udp/counters.ts'
 export type { UdpLinkOptions } from './udp/module.ts'
 export type { SourceChoice } from './udp/state.ts'
 
-// @deprecated A part of `InetStack`. Use the methods of that class.
+// @deprecated A part of IP. Use `InetStack`, as in `stack.addRoute(route)` for `addRoute(ip, route)`.
 
 export { makeIcmpDriver } from './icmp/module.ts'
 export {
@@ -159,7 +160,6 @@ export {
   describeRoutes,
   detachInterface,
   isOwnAddress,
-  pathMtu,
   removeAddress,
   removeRoute,
   setErrorLimit,

@@ -38,7 +38,7 @@ export {
 export { TcpConnection } from './tcp/connection.ts'
 export { TcpListener } from './tcp/listener.ts'
 
-// @kept Helpers with which the sockets imitate the errors of Node.js.
+// @kept A helper with which the sockets imitate those of Node.js.
 
 export {
   argumentTypeError,
@@ -49,6 +49,7 @@ export {
   errnoNameOf,
   missingArgumentError,
   outOfBoundsError,
+  received,
   systemError,
   usageError,
 } from './errors.ts'

@@ -4,8 +4,6 @@
  * modules import the unchecked calls from their own files.
  */
 
-import { Stream } from './stream.ts'
-
 export { ERROR_CODES, type ErrorCode, StackError, type StackErrorOptions } from '../base/errors.ts'
 export {
   after,
@@ -182,7 +180,7 @@ export {
 } from './stream.ts'
 export type { Program } from './stream-head.ts'
 
-// @kept Parts from which the stream head, the scheduler and the arena are built.
+// @kept A part of the stream head, the scheduler or the arena.
 
 export { carryError, headFlush, makeIoctl } from './checked/control.ts'
 export { dropEmptyHead } from './checked/messages.ts'
@@ -212,5 +210,4 @@ export {
 
 // @deprecated Use `Stream`, which is the same class.
 
-export const Plumbing: typeof Stream = Stream
-export type Plumbing = Stream
+export { Plumbing } from './former-names.ts'

@@ -71,11 +71,11 @@ export class Queue<S = unknown> implements Holder, Band {
   messages = 0
   /** High-water mark of band 0, in bytes. From here on the queue is full. */
   hiwat: number
-  /** Low-water mark of band 0, in bytes. A full queue accepts messages again when it has drained to here. */
+  /** Low-water mark of band 0, in bytes. A waiting writer is woken below it, or when the band is empty. */
   lowat: number
   /** True while flow control holds back the writers of band 0. */
   full = false
-  /** @internal */
+  /** @kept */
   wantsWriter = false
   /** The level of the run queue at which its service procedure runs. @kept */
   level: RunLevel

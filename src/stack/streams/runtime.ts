@@ -176,7 +176,6 @@ export class Runtime {
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
    * timers no longer fire.
-   * @internal
    * @kept
    */
   readonly ends = new Set<() => void>()
@@ -186,7 +185,7 @@ export class Runtime {
   keepalive: Keepalive | null = null
   /**
    * The state shared with the node's other threads. Null unless the node runs on several cores (`processors`).
-   * @internal
+   * @kept
    */
   siblings: SiblingStacks | null = null
   /** Null unless the stack is watched. `watcher?.mark({ … })` costs nothing then. */

@@ -62,6 +62,7 @@ export const ACCEPTED: readonly AcceptedLosses[] = [
       'FilterTally.sets',
       'FilteredLink.isLoopback',
       'LinkControl.',
+      'MailMemory.tracked',
       'SignedCode.prepare(allowsOlder)',
       'ServiceInfo.withoutSecrets',
     ],

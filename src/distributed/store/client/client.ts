@@ -131,7 +131,7 @@ const changeOf = (success: readonly Operation[], holder: Holder | null): Change 
  * for a store in a local folder. It accepts keys as text or bytes, and returns them as text.
  */
 export class StoreClient {
-  /** @kept */
+  /** The store's raw RPC interface, for calls such as `revoke` and `compact` that have no method here. */
   readonly api: StoreApi
   private readonly firstPlace: StorePlace | null
   /** The lease on which this client's changes are conditional: the store refuses them once the lease has ended. */

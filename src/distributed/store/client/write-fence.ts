@@ -5,7 +5,6 @@
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { type Compare, OperationKind, type Txn, type TxnDone } from '../protocol/store-types.ts'
 
-/** @internal */
 export interface WriteFence {
   /** Comparisons that hold for as long as the right lasts. */
   readonly compares: readonly Compare[]

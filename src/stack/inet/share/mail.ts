@@ -11,7 +11,7 @@ const TRACKED_WORDS = 2 ** 20
 const AWAKE = 0
 const ASLEEP = 1
 
-/** The memory of all rings and bells. It stays shared when it is sent to a thread. @internal */
+/** The memory of all rings and bells. It stays shared when it is sent to a thread. */
 export interface MailMemory {
   /** By writer, then by reader. */
   readonly rings: readonly (readonly (SharedArrayBuffer | null)[])[]

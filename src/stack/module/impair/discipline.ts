@@ -3,8 +3,7 @@ import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 
 /**
  * A packet in a link's queue. The object is valid from `enqueue` until the packet is dropped or dequeued. The link
- * later
- * reuses it for another packet.
+ * later reuses it for another packet.
  * @sealed
  */
 export interface QueuedPacket {

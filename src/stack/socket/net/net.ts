@@ -89,6 +89,6 @@ export function netOn(host: SocketHost): Net {
   }
 }
 
-// @kept Helpers with which the sockets imitate the errors of Node.js.
+// @kept A helper with which the sockets imitate those of Node.js.
 
 export type { keepaliveOf } from '../host.ts'

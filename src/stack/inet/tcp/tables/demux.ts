@@ -14,7 +14,7 @@ const BUCKETS_MIN = 64
 /** A chain this long does not arise by chance; the table then switches to another hash. */
 const CHAIN_MAX = 12
 
-/** A copy of the table's tuples that is kept elsewhere. @internal */
+/** A copy of the table's tuples that is kept elsewhere. */
 export interface ConnectionMirror {
   add(tcb: Tcb): void
   remove(tcb: Tcb): void
