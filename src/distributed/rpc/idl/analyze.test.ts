@@ -28,6 +28,24 @@ const constantsOf = (text: string, defines: Record<string, string> = {}) =>
   )
 
 describe('rpc/idl: what is accepted', () => {
+  it.each([
+    ['@latin1', 'ABOVE typedef string t<>; TAG'],
+    ['@number', 'struct s {\nABOVE hyper h; TAG\n};'],
+    ['@number', 'union u switch (int k) {\nABOVE case 1: hyper h; TAG\n};'],
+    ['@number', 'union u switch (int k) {\nABOVE case 1:\nTAG\nhyper h;\n};'],
+    ['@idempotent', 'program P { version V {\nABOVE int F(int) = 1; TAG\n} = 1; } = 0x20000001;'],
+  ])('%s counts beside a second comment: %j', (tag, text) => {
+    const meaningOf = (above: string, comment: string): string => {
+      const { types, programs } = found(text.replace('ABOVE', above).replace('TAG', comment))
+      return JSON.stringify([types, programs], (key, value) =>
+        /^(doc|place)$/.test(key) ? undefined : typeof value === 'bigint' ? String(value) : value,
+      )
+    }
+    const annotated = meaningOf('', `/* ${tag} */`)
+    expect(annotated).not.toBe(meaningOf('', ''))
+    expect(meaningOf('/** Text. */\n', `/* ${tag} */`)).toBe(annotated)
+  })
+
   it('RFC 4506 §6.2: constants are decimal, hexadecimal or octal, and may be made of others', () => {
     const text =
       'const A = -10; const B = 0x1F; const C = 017; const D = B; const E = (A + 2*B) << 1; const S = "s";'

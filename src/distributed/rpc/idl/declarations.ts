@@ -1,4 +1,5 @@
 /** Declarations, and the bodies of enums, structs and unions. */
+
 import type {
   BodySyntax,
   Declaration,
@@ -9,9 +10,10 @@ import type {
   TypeSyntax,
   UnionArm,
 } from './ast.ts'
+import { readTags } from './doc-tags.ts'
 import { parseExpression } from './expressions.ts'
 import { ParseFailure, shown, type TokenReader } from './token-reader.ts'
-import { docBefore, docBehind } from './tokens.ts'
+import { docBefore, withDocBehind } from './tokens.ts'
 import { parsePrimitive } from './type-syntax.ts'
 
 /** Maximum nesting depth of types. Deeper types would be unreadable anyway. */
@@ -129,7 +131,7 @@ function enumBody(reader: TokenReader): BodySyntax {
     const value = reader.accept('=') ? parseExpression(reader) : null
     const isLast = !reader.accept(',')
     if (isLast && !reader.is('}')) reader.expect(',', 'between the members')
-    members.push({ name, value, doc: doc ?? docBehind(reader.peek()) })
+    members.push({ name, value, doc: withDocBehind(doc, reader.peek()) })
   }
   reader.expect('}', 'behind the members')
   if (members.length === 0) reader.fail(open.place, 'this enum has no members')
@@ -150,7 +152,7 @@ function structBody(reader: TokenReader, nesting: number): BodySyntax {
 function field(reader: TokenReader, nesting: number): Declaration {
   const declaration = parseDeclaration(reader, 'a field', nesting)
   reader.expect(';', 'behind the field')
-  return { ...declaration, doc: declaration.doc ?? docBehind(reader.peek()) }
+  return { ...declaration, doc: withDocBehind(declaration.doc, reader.peek()) }
 }
 
 function unionBody(reader: TokenReader, nesting: number): BodySyntax {
@@ -183,7 +185,11 @@ function arm(reader: TokenReader, nesting: number): UnionArm {
     reader.expect(':', 'behind default')
   }
   const isVoid = reader.accept('void')
-  const declaration = isVoid ? null : parseDeclaration(reader, 'an arm', nesting)
+  const parsed = isVoid ? null : parseDeclaration(reader, 'an arm', nesting)
   reader.expect(';', 'behind the arm')
-  return { cases, isDefault, declaration, place, doc: doc ?? declaration?.doc ?? docBehind(reader.peek()) }
+  const all = withDocBehind([doc, parsed?.doc].filter(Boolean).join('\n'), reader.peek())
+  // The text of the arm's comments describes the arm, but their annotations are for its field.
+  const tags = [...readTags(all).tags].map(tag => ` @${tag}`).join('')
+  const declaration = parsed && { ...parsed, doc: (parsed.doc ?? '') + tags || null }
+  return { cases, isDefault, declaration, place, doc: all }
 }

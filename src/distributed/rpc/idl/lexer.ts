@@ -8,7 +8,7 @@
 import { Directives, type LexerOptions } from './directives.ts'
 import { Scanner } from './scanner.ts'
 import type { Problems, SourceFile } from './source.ts'
-import type { MacroConstant, Token } from './tokens.ts'
+import type { Comment, MacroConstant, Token } from './tokens.ts'
 
 /** Limits on the size of the input after includes and macro expansion. */
 const MAX_TOKENS = 500_000
@@ -24,6 +24,8 @@ class Lexing {
   readonly tokens: Token[] = []
   readonly directives: Directives
   readonly problems: Problems
+  /** The comments behind the last token of a file that has ended. The next token carries them. */
+  trailing: readonly Comment[] = []
 
   constructor(problems: Problems, options: LexerOptions) {
     this.problems = problems
@@ -41,7 +43,8 @@ class Lexing {
     }
     const body = token.kind === 'identifier' ? this.directives.replacement(token.text) : undefined
     if (body === undefined || depth >= MAX_MACRO_DEPTH) {
-      this.tokens.push(token)
+      this.tokens.push({ ...token, comments: [...this.trailing, ...token.comments] })
+      this.trailing = []
       return
     }
     // The tokens of a macro's expansion get the position of the macro's name.
@@ -58,7 +61,7 @@ export function tokenize(files: readonly SourceFile[], problems: Problems, optio
   for (const file of files) lexFile(lexing, file)
   const last = files.at(-1)!
   const place = { file: last, offset: last.text.length, length: 1 }
-  lexing.tokens.push({ kind: 'end', text: '', place, line: 0, comments: [] })
+  lexing.tokens.push({ kind: 'end', text: '', place, line: 0, comments: lexing.trailing })
   return { tokens: lexing.tokens, constants: lexing.directives.constants }
 }
 
@@ -72,4 +75,5 @@ function lexFile(lexing: Lexing, file: SourceFile): void {
     else scanner.takeToken(lexing, conditions.active)
   }
   conditions.end()
+  lexing.trailing = [...lexing.trailing, ...scanner.trailingComments]
 }

@@ -52,6 +52,11 @@ export class Scanner {
     return this.#at >= this.#text.length
   }
 
+  /** The comments behind the last token, on its line. */
+  get trailingComments(): Comment[] {
+    return this.#comments.filter(comment => comment.trailing)
+  }
+
   /** Consumes the line that begins here if it is a `#` or `%` line. */
   takeSpecialLine(): SpecialLine | null {
     if (!this.#isLineStart) return null

@@ -25,7 +25,7 @@ export const LEASES_TOLD = 1000
 
 /** A key, as text. */
 export type Key = string
-export const keyXdr: XdrCodec<Key> = xdr.string(65536)
+export const keyXdr: XdrCodec<Key> = xdr.latin1(65536)
 
 /** A key with its value and its revisions. */
 export interface KeyValue {
