@@ -32,7 +32,10 @@ export function namesDeclaredBy(statement) {
 
 /** The doc comment that ends just before a position, or `''`. @param {string} text @param {number} at */
 export function commentBefore(text, at) {
-  const before = text.slice(0, at).trimEnd()
+  let before = text.slice(0, at).trimEnd()
+  // A note for the linter may stand in between.
+  const line = before.lastIndexOf('\n') + 1
+  if (/^\s*\/\/ biome-ignore/.test(before.slice(line))) before = before.slice(0, line).trimEnd()
   return before.endsWith('*/') ? before.slice(before.lastIndexOf('/**')) : ''
 }
 

@@ -24,7 +24,7 @@ export {
   UdpEndpoint,
   type UdpError,
 } from './endpoint.ts'
-export { type CodedError, received, type SystemCallError } from './errors.ts'
+export type { CodedError, SystemCallError } from './errors.ts'
 export type { Hosts, Keepalive, SocketHost } from './host.ts'
 export type { Net } from './net/net.ts'
 export {

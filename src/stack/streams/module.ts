@@ -134,15 +134,12 @@ export interface LowerInfo<L> {
 // The plumbing handles modules of every kind of state; only a module itself knows its own.
 /** A module declaration with any type of state. */
 // biome-ignore lint/suspicious/noExplicitAny: see above
-/** A module or driver, whatever the type of its state. */
 export type AnyModule = ModuleInfo<any>
 /** A driver declaration with any type of state. */
 // biome-ignore lint/suspicious/noExplicitAny: see above
-/** A driver, whatever the type of its state. */
 export type AnyDriver = DriverInfo<any>
 /** A queue with any type of module state. */
 // biome-ignore lint/suspicious/noExplicitAny: see above
-/** A queue of any module or driver, whatever the type of its state. */
 export type AnyQueue = Queue<any>
 
 /** Returns true if the declaration is that of a driver, and false for a module that can be pushed. */
