@@ -1,8 +1,60 @@
 /** The reference of lab files is generated from the schemas of the core and of all parts. */
 
-import { toJsonSchema } from '@valibot/to-json-schema'
 import { describe, expect, it } from 'vitest'
 import { labSchema } from '../../src/lab/file/plugin-settings.ts'
+import { generatedBy, jsonSchemaOf, keysPage, undescribedKeys } from '../support/key-tables.ts'
+
+const SEE = {
+  mode: '[Choose a mode](../guides/labs.md#choose-a-mode)',
+  ethernet: '[Ethernet labs](lab-file.md#ethernet-labs)',
+  shareProcesses: '[Shared processes](lab-file.md#shared-processes)',
+  uplink: '[Uplink](lab-file.md#uplink)',
+  routing: '[Routing](../guides/routes.md)',
+  addressing: '[Address pools](lab-file.md#address-pools)',
+  variables: '[Variables](lab-file.md#variables)',
+  defaults: '[Defaults](lab-file.md#defaults)',
+  modules: '[Load your own modules](../guides/labs.md#load-your-own-modules)',
+  verify: '[Verify packets](modules.md#verify-packets-on-running-links)',
+  expect: '[Warnings and failures](verdict.md#warnings-and-failures)',
+  transport: '[Transports](transports.md#run-the-distributed-layer-over-a-transport)',
+  trust: '[TLS in a lab](../operation/trust.md#tls-in-a-lab)',
+  'trust.allow': '[Access rules](../operation/trust.md#access-rules) and [the exceptions](trust.md#services)',
+  centre: '[The centre](../operation/centre.md)',
+  audit: '[Audit logs](lab-file.md#audit-logs)',
+  events: '[Events](lab-file.md#events)',
+  'nodes.NAME.silent': '[Load balancers](../distributed/farm.md)',
+  'nodes.NAME.joinDatagrams': '[Joined datagrams](../internals/turn.md#joined-datagrams)',
+  'nodes.NAME.processors': '[Threads](../guides/processors.md)',
+  'nodes.NAME.ownProcess': '[Shared processes](lab-file.md#shared-processes)',
+  'nodes.NAME.routes': '[Static routes](../guides/routes.md#static-routes)',
+  'nodes.NAME.services': '[Node keys](lab-file.md#node-keys)',
+  'nodes.NAME.modules[].onFault': '[When a module fails](lab-file.md#when-a-module-fails)',
+  'nodes.NAME.wireguard': '[WireGuard in a lab](../guides/wireguard.md#use-wireguard-in-a-lab)',
+  'nodes.NAME.ipc': '[Attach to a node](../guides/sockets.md#attach-to-a-node-in-another-process)',
+  'nodes.NAME.ports': '[Published ports](lab-file.md#published-ports)',
+  'nodes.NAME.labels': '[Managed nodes](centre.md#keys-of-a-managed-node)',
+  'nodes.NAME.exec': '[Kernel hosts](../guides/kernel-hosts.md)',
+  'nodes.NAME.machine': '[Labs on several machines](machines.md)',
+  links: '[Link keys](lab-file.md#link-keys)',
+  'links[].driver': '[Drivers](drivers.md#in-a-lab-file)',
+  'links[].cost': '[Routing](../guides/routes.md)',
+  'links[].impair': '[Impairment keys](../guides/links.md#impairment-keys)',
+  'links[].modules': '[Modules on a link](../guides/links.md#modules-on-a-link)',
+  'links[].from': '[Directions and ends](lab-file.md#directions-and-ends)',
+  'links[].at': '[Directions and ends](lab-file.md#directions-and-ends)',
+}
+
+const ELSEWHERE = {
+  audit: 'node-keys.md#audit',
+  autopush: '#nodesnamemodules',
+  'defaults.node': '#nodesname',
+  'defaults.link.impair': '#linksimpair',
+  'nodes.NAME.tcp': 'tcp-settings.md',
+  'nodes.NAME.services': 'services.md',
+  'nodes.NAME.dns': 'node-keys.md#dns',
+  'nodes.NAME.filter': 'node-keys.md#filter',
+  'nodes.NAME.power': 'node-keys.md#power',
+}
 
 /** JSON Schema for editors: like ours it refuses unknown keys, and lets those through that start with x-. */
 function withExtensions(schema: unknown): unknown {
@@ -14,8 +66,29 @@ function withExtensions(schema: unknown): unknown {
 }
 
 describe('lab/schema', () => {
+  it('each key has a description', () => {
+    expect(undescribedKeys(jsonSchemaOf(labSchema()))).toEqual([])
+  })
+
+  it('the manual has each key (-u writes it anew)', async () => {
+    const head = [
+      '# Keys of lab files',
+      'This page lists the keys of a lab file. Most of them are the keys of [nodes](#nodesname) and of ' +
+        '[links](#links). [The lab file reference](lab-file.md) explains the syntax, the events and the limits.',
+      generatedBy('test/lab-file/reference.test.ts'),
+    ]
+    const page = keysPage(head, jsonSchemaOf(labSchema()), {
+      see: SEE,
+      elsewhere: ELSEWHERE,
+      formNames: {
+        links: ({ required = [] }) => (required.includes('segment') ? 'segments' : 'links with two ends'),
+      },
+    })
+    await expect(page).toMatchFileSnapshot('../../docs/reference/lab-keys.md')
+  })
+
   it('the committed JSON Schema is the one of the code (npx vitest run lab-file/reference -u writes it anew)', async () => {
-    const schema = withExtensions(toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }))
+    const schema = withExtensions(jsonSchemaOf(labSchema()))
     await expect(`${JSON.stringify(schema, null, '\t')}\n`).toMatchFileSnapshot(
       '../../docs/reference/lab.schema.json',
     )

@@ -1,29 +1,46 @@
 /** The reference of node files is generated from the schemas of the core and of all plug-ins. */
-import { toJsonSchema } from '@valibot/to-json-schema'
 import { expect, it } from 'vitest'
 import { nodeSchema } from '../../src/node/config/schema.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
+import {
+  allKeys,
+  asText,
+  generatedBy,
+  jsonSchemaOf,
+  keysPage,
+  keyTables,
+  undescribedKeys,
+} from '../support/key-tables.ts'
 
-type Schema = ReturnType<typeof toJsonSchema>
+const GENERATED = generatedBy('test/node/reference.test.ts')
 
-type Option = [name: string, text: string]
-
-/** The options of all forms that a service's entry may have, each followed by the described keys of its value. */
-function optionsOf(schema: Schema, prefix = ''): Option[] {
-  const own = Object.entries(schema.properties ?? {}).flatMap(([name, inner]): Option[] => [
-    [prefix + name, (inner as Schema).description ?? ''],
-    ...optionsOf(inner as Schema, `${prefix}${name}.`).filter(([, text]) => text !== ''),
-  ])
-  const forms = [...(schema.anyOf ?? []), schema.items ?? {}].filter(form => Object.keys(form).length > 0)
-  const named = prefix === '' ? undefined : schema.additionalProperties
-  return [
-    ...own,
-    ...forms.flatMap(form => optionsOf(form as Schema, prefix)),
-    ...(typeof named === 'object' ? optionsOf(named as Schema, `${prefix}NAME.`) : []),
-  ]
+const SEE = {
+  kind: '[A switch](node-config.md#a-switch)',
+  processors: '[Threads and memory](node-config.md#threads-and-memory)',
+  control: '[Control port](control-port.md)',
+  ipc: '[Attach to a node](../guides/sockets.md#attach-to-a-node-in-another-process)',
+  guard: '[When a node is killed](node-config.md#when-a-node-is-killed)',
+  links: '[Links](node-config.md#links)',
+  'links[].silent': '[Direct server return](../distributed/farm.md#nat-or-direct-server-return)',
+  'links[].modules[].onFault': '[When a module fails](node-config.md#when-a-module-fails)',
+  'links[].mtu': '[When the interface changes](node-config.md#when-the-interface-changes)',
+  'links[].joinDatagrams': '[Joined datagrams](../internals/turn.md#joined-datagrams)',
+  'links[].memory': '[Shared memory](node-config.md#shared-memory-between-nodes)',
+  'links[].leaseFile': '[A node on an Ethernet](node-config.md#a-node-on-an-ethernet)',
+  'links[].lower': '[Drivers](drivers.md#in-a-node-file)',
+  routes: '[Routes](node-config.md#routes)',
+  dns: '[DNS](sockets.md#dns)',
+  filter: '[Packet filter](../guides/filter.md)',
+  power: '[Power control](../operation/consoles.md#power-control)',
+  centre: '[Managed nodes](centre.md#keys-of-a-managed-node)',
+  transport: '[Transports](transports.md#run-the-distributed-layer-over-a-transport)',
+  trust: '[Mutual TLS](../operation/trust.md)',
+  'trust.allow': '[Access rules](../operation/trust.md#access-rules) and [the exceptions](trust.md#services)',
+  'modules.trusted': '[Signed modules](../operation/signed-modules.md)',
+  audit: '[Audit log](../operation/audit.md)',
+  verify: '[Verify packets](modules.md#verify-packets-on-running-links)',
+  'limits.reassemblyBytes': '[Threads and memory](node-config.md#threads-and-memory)',
 }
-
-const asText = (text = ''): string => text.replace(/[|<*]/g, '\\$&')
 
 it('each service stands after those that it needs', () => {
   const names = declaredServices().map(([name]): string => name)
@@ -34,34 +51,56 @@ it('each service stands after those that it needs', () => {
   expect(needs.length).toBeGreaterThan(3)
 })
 
+it('each key has a description', () => {
+  expect(undescribedKeys(jsonSchemaOf(nodeSchema()))).toEqual([])
+})
+
+it('the manual has each key (-u writes it anew)', async () => {
+  const head = [
+    '# Keys of node files',
+    'This page lists the keys of a node file. [Node configuration](node-config.md) has an example, and explains ' +
+      'the syntax and how a node behaves.',
+    GENERATED,
+  ]
+  const page = keysPage(head, jsonSchemaOf(nodeSchema()), {
+    see: SEE,
+    elsewhere: { services: 'services.md', tcp: 'tcp-settings.md' },
+    formNames: {
+      links: ({ properties }) => {
+        const driver = properties?.['driver']?.const
+        return driver === undefined ? 'your own drivers' : `\`${String(driver)}\``
+      },
+    },
+  })
+  await expect(page).toMatchFileSnapshot('../../docs/reference/node-keys.md')
+})
+
 it('the manual has each service and its options (-u writes it anew)', async () => {
-  const sections = declaredServices().map(([name, { options, needs = {} }]) => {
-    const schema = toJsonSchema(options, { errorMode: 'ignore', typeMode: 'input' })
-    const rows = [...new Map(optionsOf(schema))].map(([key, text]) => `| \`${key}\` | ${asText(text)} |`)
+  const services = new Map(allKeys(jsonSchemaOf(nodeSchema())))
+  const sections = declaredServices().flatMap(([name, { needs = {} }]) => {
+    const schema = services.get(`services.${name}`)!
     return [
       `## ${name}`,
-      asText(descriptionOf(options)),
+      asText(schema.description),
       ...Object.keys(needs).map(need => `The node must also run the service [${need}](#${need}).`),
-      ...(rows.length === 0 ? [] : [['| Option | Description |', '| --- | --- |', ...rows].join('\n')]),
-    ].join('\n\n')
+      ...keyTables(schema, name).map(({ path, text }, i) =>
+        i === 0 && path === name ? text : `### \`${path}\`\n\n${text}`,
+      ),
+    ]
   })
-  // A description after a `v.transform` is lost.
-  expect(sections.join('\n').match(/^.*\| {2}\|$/gm)).toBeNull()
-  const head =
-    '# Services\n\nThis page lists the services that you can configure under `services` in a ' +
-    '[node file](node-config.md). A node starts its services in this order. Default values are in ' +
-    'parentheses. The page is generated from the declarations of the services.'
-  await expect(`${[head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot(
+  const head = [
+    '# Services',
+    'This page lists the services that you can configure under `services` in a [node file](node-config.md). ' +
+      'A node starts its services in this order.',
+    GENERATED,
+  ]
+  await expect(`${[...head, ...sections].join('\n\n')}\n`).toMatchFileSnapshot(
     '../../docs/reference/services.md',
   )
 })
 
-const descriptionOf = (schema: object): string | undefined =>
-  (schema as { pipe: { description?: string }[] }).pipe.findLast(step => step.description)?.description
-
 it('the committed JSON Schema is the one of the code (-u writes it anew)', async () => {
-  const schema = toJsonSchema(nodeSchema(), { errorMode: 'ignore', typeMode: 'input' })
-  await expect(`${JSON.stringify(schema, null, '\t')}\n`).toMatchFileSnapshot(
+  await expect(`${JSON.stringify(jsonSchemaOf(nodeSchema()), null, '\t')}\n`).toMatchFileSnapshot(
     '../../docs/reference/node.schema.json',
   )
 })

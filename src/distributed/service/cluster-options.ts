@@ -37,7 +37,9 @@ export const clusterSchema = v.pipe(
   v.strictObject({
     name: v.pipe(
       v.optional(clusterName),
-      v.description('Name of the cluster. Several clusters can share a store'),
+      v.description(
+        'Name of the cluster, which only the service member needs. Several clusters can share a store',
+      ),
     ),
     store: v.pipe(
       v.optional(addresses, NO_CLUSTER.store[0]!),

@@ -11,11 +11,14 @@ type ImpairEntries = {
     : typeof setting
 }
 
-const entries = Object.entries(IMPAIR_KEYS).map(([key, { value }]) => [key, value === null ? flag : setting])
+const entries = Object.entries(IMPAIR_KEYS).map(([key, { value, summary }]) => {
+  const text = summary.charAt(0).toUpperCase() + summary.slice(1)
+  return [key, value === null ? v.pipe(flag, v.description(text)) : v.pipe(setting, v.description(text))]
+})
 
 export const impairSchema = v.pipe(
   v.strictObject(Object.fromEntries(entries) as ImpairEntries),
   v.description(
-    'Impairment of packets, or of Ethernet frames of any kind, in each direction: delay 10ms, loss 0.5%, rate 20mbit, limit 100',
+    'Latency, packet loss, bandwidth and other impairments of each direction, as {delay: 10ms, loss: 0.5%}',
   ),
 )

@@ -34,7 +34,7 @@ export const mtuSchema = v.pipe(
   v.integer(),
   v.minValue(IPV6_MTU_MIN),
   v.maxValue(MTU_MAX),
-  v.description('Bytes of the largest IP packet'),
+  v.description('Largest IP packet in bytes (1500)'),
 )
 
 export const moduleSchema = v.pipe(
@@ -52,7 +52,7 @@ export const LINK_KEYS = {
       v.integer(),
       v.minValue(1),
       v.maxValue(COST_MAX),
-      v.description('Routes take the path with the lowest sum of costs; 1 if left out'),
+      v.description("The link's cost for routing (1). Routes take the path with the lowest sum of costs"),
     ),
     modes: ['netns', 'inproc', 'sim'],
     default: undefined,
@@ -76,7 +76,7 @@ export const LINK_KEYS = {
   modules: {
     schema: v.pipe(
       v.array(moduleSchema),
-      v.description('Modules pushed at each end of the link, nearest to IP first'),
+      v.description('Modules that run on every interface of the link, nearest to IP first'),
     ),
     modes: ['netns', 'inproc', 'sim'],
     default: undefined,

@@ -21,7 +21,16 @@ export const routesSchema = v.pipe(
 export const routingSchema = v.pipe(
   v.optional(
     v.union(
-      [v.picklist(['shortest', 'none']), v.strictObject({ mode: v.literal('shortest'), delay: v.string() })],
+      [
+        v.picklist(['shortest', 'none']),
+        v.strictObject({
+          mode: v.pipe(v.literal('shortest'), v.description('Reroute around faults')),
+          delay: v.pipe(
+            v.string(),
+            v.description('Time from a fault or repair until the lab reroutes, up to 10min'),
+          ),
+        }),
+      ],
       'must be shortest, none, or {mode: shortest, delay: 200ms}',
     ),
   ),

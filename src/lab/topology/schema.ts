@@ -48,11 +48,8 @@ const cidr = v.pipe(
 /** Drivers that have streams of their own in a node. */
 const DRIVERS = ['tcp', 'udp', 'icmp', 'tun', 'tap', 'ethernet', 'wire'] as const
 
-const autopush = v.pipe(
-  v.optional(byName(v.picklist(DRIVERS, `must be one of ${DRIVERS.join(', ')}`), v.array(moduleSchema))),
-  v.description(
-    'Modules to push, in order, onto every new stream of a driver. The keys are drivers: tcp, udp, icmp, tun or wire',
-  ),
+const autopush = v.optional(
+  byName(v.picklist(DRIVERS, `must be one of ${DRIVERS.join(', ')}`), v.array(moduleSchema)),
 )
 
 /**
@@ -105,46 +102,59 @@ export const nodeEntries = {
   addresses: v.pipe(
     v.optional(v.array(cidr)),
     v.description(
-      "Addresses of the node, at most one per address family. By default, they come from the lab's pool",
+      'Addresses of the node, with prefix lengths. Give at most one IPv4 and one IPv6 address, except in ' +
+        "an Ethernet lab. By default, they come from the lab's pool",
     ),
   ),
   silent: v.pipe(
     v.optional(v.array(cidr)),
     v.description(
-      'Addresses for which the node accepts packets but does not answer ARP or neighbour discovery, such ' +
-        "as a load balancer's virtual address",
+      'Addresses for which the stack accepts packets but does not answer ARP or neighbour discovery, such ' +
+        "as a load balancer's virtual address. Only in Ethernet labs",
     ),
   ),
   forward: v.pipe(
     v.optional(v.boolean()),
-    v.description('Forward packets as a router, in labs with {ethernet: true}; true if left out'),
+    v.description('Forward packets for other nodes (true). Only in Ethernet labs'),
   ),
   kernel: v.pipe(
     v.optional(v.array(cidr)),
-    v.description("Addresses of the kernel's side of the TUN device; the first of the subnet if left out"),
+    v.description(
+      "Addresses of the kernel's side of the TUN device. The default is the first address of the subnet",
+    ),
   ),
-  mtu: v.optional(mtuSchema),
+  mtu: v.pipe(
+    v.optional(mtuSchema),
+    v.description('MTU of the TUN device (1500). For an Ethernet link, set mtu on the link instead'),
+  ),
   offload: v.pipe(
     v.optional(v.boolean()),
-    v.description('Checksums and segmentation are left to the device'),
+    v.description('Checksum and segmentation offload on the TUN device and on Ethernet links (true)'),
   ),
   joinDatagrams: v.pipe(
     v.optional(v.boolean()),
-    v.description('Under load, UDP datagrams of one flow are written to the TUN device as one packet'),
+    v.description(
+      'Under load, write UDP datagrams of one flow to the TUN device as one packet (false). Needs offload',
+    ),
   ),
-  processors: processorsSchema,
+  processors: v.pipe(
+    processorsSchema,
+    v.description(
+      'Number of threads that run the stack (1). auto starts one thread per CPU. Only in the mode netns',
+    ),
+  ),
   ownProcess: v.pipe(
     v.optional(v.boolean()),
-    v.description('In a lab with shareProcesses, keeps this node in a process of its own'),
+    v.description('In a lab with shareProcesses, keep this node in a process of its own (false)'),
   ),
   routes: routesSchema,
   tcp: v.optional(tcpSchema),
   services: v.optional(services),
   modules: v.pipe(
     v.optional(v.array(moduleSchema)),
-    v.description('Modules pushed on the link, nearest to IP first'),
+    v.description("Modules on the node's link, nearest to IP first"),
   ),
-  autopush,
+  autopush: v.pipe(autopush, v.description("Overrides the lab's autopush for this node")),
   filter: v.optional(filterSchema),
   wireguard: v.pipe(
     v.optional(v.pipe(v.string(), v.nonEmpty())),
@@ -153,13 +163,15 @@ export const nodeEntries = {
   dns: v.pipe(
     v.optional(dnsSchema),
     v.description(
-      'Name servers for its sockets and for programs in its namespace, as {servers: [10.77.1.2], search: [lan]}',
+      "Name servers for the node's sockets and for programs in its namespace, as {servers: [10.77.1.2], " +
+        'search: [lan]}',
     ),
   ),
   ipc: v.pipe(
     v.optional(v.boolean()),
     v.description(
-      'Programs of other processes may use the sockets of this node: putnext/ipc, the socket NODE.ipc',
+      "Let other processes use the stack's sockets (false). They get the path to attach to from " +
+        "programPortPath('LAB/NODE') in putnext/node",
     ),
   ),
   ports: v.pipe(
@@ -175,7 +187,7 @@ export const nodeEntries = {
   ...hostEntries,
   congestion: v.pipe(
     v.optional(v.string()),
-    v.description("Congestion control of the kernel's TCP in the namespace, as reno"),
+    v.description("TCP congestion control of the kernel in the node's namespace, such as reno"),
   ),
   machine: v.pipe(
     v.optional(
@@ -192,8 +204,8 @@ export const nodeEntries = {
       ),
     ),
     v.description(
-      'The machine that runs this node under "lab up --on": a number from 1, or a host from --on ssh:a,b. ' +
-        'Nodes without this key are spread evenly, in the order of the file',
+      'The machine that runs this node under "lab up --on": a number from 1, or a host exactly as in --on ' +
+        'ssh:a,b. Nodes without this key are spread in equal blocks, in the order of the file',
     ),
   ),
   depends_on: v.pipe(
@@ -206,26 +218,48 @@ const endModules = v.optional(v.array(moduleSchema))
 
 const directionKeys = {
   from: v.pipe(
-    v.optional(byName(v.string(), v.strictObject({ impair: v.optional(impairSchema), modules: endModules }))),
-    v.description(
-      "Settings for one direction, keyed by the sending node. They add modules or override values of the link's impair",
+    v.optional(
+      byName(
+        v.string(),
+        v.strictObject({
+          impair: v.pipe(
+            v.optional(impairSchema),
+            v.description(
+              "Impairments of the packets that this node sends. They override the link's values key by key",
+            ),
+          ),
+          modules: v.pipe(
+            endModules,
+            v.description(
+              'Modules that see only the packets that this node sends, as outgoing (write-side) packets',
+            ),
+          ),
+        }),
+      ),
     ),
+    v.description('Settings for one direction, by the name of the sending node'),
   ),
   at: v.pipe(
     v.optional(
       byName(
         v.string(),
         v.strictObject({
-          modules: endModules,
-          mac: v.optional(macSchema),
-          driver: v.optional(driverEntrySchema),
+          modules: v.pipe(
+            endModules,
+            v.description("Modules on this node's interface, which see both directions"),
+          ),
+          mac: v.pipe(
+            v.optional(macSchema),
+            v.description('MAC address of the interface, such as "02:00:00:00:00:01"'),
+          ),
+          driver: v.pipe(
+            v.optional(driverEntrySchema),
+            v.description("The driver at this node's end, in place of the link's"),
+          ),
         }),
       ),
     ),
-    v.description(
-      'Settings for one end of the link, keyed by node. They set the MAC address or the driver, or add ' +
-        'modules that see both directions',
-    ),
+    v.description('Settings for one end, by the name of its node'),
   ),
 }
 
@@ -236,17 +270,25 @@ const longLink = v.strictObject({
       ends => ends.length === 2,
       'a link has two ends; for more, write {segment: NAME, members: [a, b, c]}',
     ),
-    v.description('The two ends, as n1 or n1:eth1'),
+    v.description('The two ends, each a node such as n1, or a node and its interface such as n1:eth1'),
   ),
-  name: v.optional(name),
-  driver: v.optional(driverEntrySchema),
+  name: v.pipe(
+    v.optional(name),
+    v.description('Name of the link. The default is made from its nodes, as in n1--n2'),
+  ),
+  driver: v.pipe(
+    v.optional(driverEntrySchema),
+    v.description(
+      'A driver of your own for both ends, such as a bond: its name, its file, or {name: {options}}',
+    ),
+  ),
   lower: v.optional(lowerSchema),
   ...linkEntries,
   ...directionKeys,
 })
 
 const segment = v.strictObject({
-  segment: v.pipe(name, v.description('A shared medium: a bridge in the namespace LAB-fabric')),
+  segment: v.pipe(name, v.description('Name of a shared medium')),
   members: v.pipe(
     v.array(v.string()),
     v.description('Two or more nodes. You can use a range such as n1..25'),
@@ -255,7 +297,10 @@ const segment = v.strictObject({
   ...directionKeys,
 })
 
-const pool = v.strictObject({ ipv4: v.optional(cidr), ipv6: v.optional(cidr) })
+const pool = v.strictObject({
+  ipv4: v.pipe(v.optional(cidr), v.description('IPv4 prefix of the pool, as 10.99.0.0/16')),
+  ipv6: v.pipe(v.optional(cidr), v.description('IPv6 prefix of the pool, as fd99::/16')),
+})
 
 const linkDefaults = v.strictObject(linkDefaultEntries)
 
@@ -263,7 +308,12 @@ const SHARING_FORMS = `must be true, false, or a number of processes from 1 to $
 
 const labEntries = {
   version: v.pipe(v.literal(1), v.description('Version of this format')),
-  name,
+  name: v.pipe(
+    name,
+    v.description(
+      'Name of the lab: 1 to 15 lower-case letters, digits and inner dashes. Its namespaces are named LAB-NODE',
+    ),
+  ),
   seed: v.pipe(
     v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 1),
     v.description('Random seed for loss and jitter on the links'),
@@ -277,7 +327,9 @@ const labEntries = {
   ),
   ethernet: v.pipe(
     v.optional(v.boolean()),
-    v.description('Links carry Ethernet frames between the stacks themselves, without a kernel between them'),
+    v.description(
+      'Links carry Ethernet frames directly between the stacks, without a kernel between them (false)',
+    ),
   ),
   shareProcesses: v.pipe(
     v.optional(
@@ -295,7 +347,7 @@ const labEntries = {
       ),
     ),
     v.description(
-      'In mode netns, the stacks share this many processes, or one for each core with true. They start faster and need less memory',
+      'Number of processes that the stacks share, or true for one per core (false). Only in the mode netns',
     ),
   ),
   uplink: v.pipe(
@@ -304,10 +356,21 @@ const labEntries = {
         [
           name,
           v.strictObject({
-            node: name,
-            via: v.picklist(['gateway', 'nat']),
+            node: v.pipe(name, v.description('The node with the uplink')),
+            via: v.pipe(
+              v.picklist(['gateway', 'nat']),
+              v.description(
+                "gateway relays traffic through the host's sockets. nat masquerades it, and needs root",
+              ),
+            ),
             subnet: v.optional(
-              v.pipe(v.string(), v.regex(/^(\d+\.){3}0\/24$/, 'must be a /24, as 192.168.99.0/24')),
+              v.pipe(
+                v.string(),
+                v.regex(/^(\d+\.){3}0\/24$/, 'must be a /24, as 192.168.99.0/24'),
+                v.description(
+                  'A /24 for the addresses between the node and the host. By default, Putnext picks a free one',
+                ),
+              ),
             ),
           }),
         ],
@@ -320,8 +383,15 @@ const labEntries = {
     ),
   ),
   routing: routingSchema,
-  addressing: v.optional(
-    v.strictObject({ nodes: v.optional(pool), links: v.optional(pool), segments: v.optional(pool) }),
+  addressing: v.pipe(
+    v.optional(
+      v.strictObject({
+        nodes: v.pipe(v.optional(pool), v.description('The pool for the subnets of nodes')),
+        links: v.pipe(v.optional(pool), v.description('The pool for the subnets of links')),
+        segments: v.pipe(v.optional(pool), v.description('The pool for the subnets of segments')),
+      }),
+    ),
+    v.description('Address pools from which the subnets are taken'),
   ),
   variables: v.pipe(
     v.optional(namedTexts),
@@ -338,14 +408,23 @@ const labEntries = {
         'modules by name. With {trusted, files} the stacks run only signed code',
     ),
   ),
-  autopush,
+  autopush: v.pipe(
+    autopush,
+    v.description(
+      'Modules to push, in order, onto every new stream of a driver. The keys are tcp, udp, icmp and the ' +
+        'link driver, which is tun or ethernet in namespaces, and wire in one process',
+    ),
+  ),
   verify: v.pipe(
     v.optional(v.boolean()),
-    v.description('Check the lengths and checksums of the packets that each module on a link passes on'),
+    v.description('Report each module on a link that passes on a wrong length or checksum (false)'),
   ),
   expect: v.pipe(
     v.optional(v.array(v.picklist(DEVIATION_KINDS))),
-    v.description('Kinds of deviation that the lab asks for. They neither fail a run nor cause a warning'),
+    v.description(
+      'Kinds of deviation that the lab asks for, such as [memory] in a test of exhausted memory. They ' +
+        'neither fail a run nor cause a warning',
+    ),
   ),
 }
 
@@ -353,10 +432,16 @@ const linksAndEvents = {
   links: v.pipe(
     v.optional(v.array(v.union([v.pipe(v.string(), v.description('n1 -- n2')), longLink, segment])), []),
     v.maxLength(LINKS_MAX),
+    v.description(
+      'Links and segments. Each is "n1 -- n2", a map with endpoints, or a map with segment and members',
+    ),
   ),
   events: v.pipe(
     v.optional(v.pipe(v.array(byName(v.string(), v.string())), v.maxLength(EVENTS_MAX))),
-    v.description('Events for mode sim, as "at 5s: cut n1--n2"'),
+    v.description(
+      'Scheduled faults and workloads, as "at 5s: cut n1--n2". A simulation runs them, and so does "lab ' +
+        'up --play"',
+    ),
   ),
 }
 
@@ -376,8 +461,21 @@ export interface LabInput extends OutputOf<typeof labEntries & typeof linksAndEv
 /** Makes the schema of a lab file with further keys, at its top level and on its nodes. */
 export function labSchemaWith(atTop: readonly KeySet[], onNodes: readonly KeySet[]) {
   const node = v.strictObject(withKeys(nodeEntries, onNodes))
-  const nodes = v.pipe(byName(nameOrRange, v.nullable(node)), v.minEntries(1), v.maxEntries(NODES_MAX))
-  const defaults = v.optional(v.strictObject({ node: v.optional(node), link: v.optional(linkDefaults) }))
+  const nodes = v.pipe(
+    byName(nameOrRange, v.nullable(node)),
+    v.minEntries(1),
+    v.maxEntries(NODES_MAX),
+    v.description('The settings of each node, by its name or by a range such as n1..25'),
+  )
+  const defaults = v.pipe(
+    v.optional(
+      v.strictObject({
+        node: v.pipe(v.optional(node), v.description('Defaults for the keys of nodes')),
+        link: v.pipe(v.optional(linkDefaults), v.description('Defaults for the keys of links')),
+      }),
+    ),
+    v.description('Settings for all nodes and all links'),
+  )
   return v.strictObject(withKeys({ ...labEntries, defaults, nodes, ...linksAndEvents }, atTop))
 }
 

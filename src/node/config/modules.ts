@@ -21,7 +21,7 @@ export const signedEntries = {
   ),
   files: v.pipe(
     v.optional(v.array(text), []),
-    v.description('ES modules to load; paths relative to this file'),
+    v.description('Files or installed packages to load. Paths are relative to this file'),
   ),
   allowOlder: v.pipe(
     v.optional(v.boolean(), false),

@@ -82,7 +82,7 @@ const cidr = v.pipe(
 const destination = v.pipe(
   v.string(),
   v.check(text => text === 'default' || isPrefix(text), 'must be a prefix, as 10.0.0.0/8 or ::/0'),
-  described('A prefix, as 10.0.0.0/8 or ::/0'),
+  described('Destination: a prefix, as 10.0.0.0/8 or ::/0, or default'),
 )
 
 const address = v.pipe(
@@ -100,8 +100,11 @@ const modulePush = v.pipe(
 )
 
 const linkEntries = {
-  name: v.pipe(linkName, described('Name of the link in this node: 1 to 15 letters, digits, dots, dashes')),
-  addresses: v.pipe(v.optional(v.array(cidr), []), described("The node's own addresses on the link")),
+  name: v.pipe(linkName, described('Name of the link: 1 to 15 lower-case letters, digits, and _ . - inside')),
+  addresses: v.pipe(
+    v.optional(v.array(cidr), []),
+    described("The node's addresses on the link, with prefix lengths"),
+  ),
   silent: v.pipe(
     v.optional(v.array(cidr)),
     described(
@@ -112,8 +115,8 @@ const linkEntries = {
   modules: v.pipe(
     v.optional(v.array(modulePush), []),
     described(
-      'Modules on the link, in order from IP down to the driver. On an Ethernet link, modules listed ' +
-        'after "ether" see frames',
+      'Modules on the link, in order from IP down to the driver. Each is a name, {name: {options}}, or a ' +
+        'file or package that has one module. Modules listed after "ether" see Ethernet frames',
     ),
   ),
   mtu: v.pipe(
@@ -152,11 +155,13 @@ const deviceEntries = {
   ),
   offload: v.pipe(
     v.optional(v.picklist(['auto', 'off']), 'auto'),
-    described('auto: leave checksums and segmentation to the device where it can'),
+    described('auto leaves checksums and segmentation to the device. With off, the node does this work'),
   ),
   txqueuelen: v.pipe(
-    v.optional(integer(1, 100_000, 'Maximum number of packets that the kernel queues for the node')),
-    described('Maximum number of packets that the kernel queues for the node'),
+    v.optional(integer(1, 100_000, 'Packets')),
+    described(
+      'Maximum number of packets that the kernel queues for the node. By default, the kernel chooses',
+    ),
   ),
 }
 
@@ -165,26 +170,36 @@ const kernelEntries = {
   routes: v.pipe(v.optional(v.array(kernelRoute), []), described('Routes of the kernel through the device')),
 }
 
+const kernelSide = "The kernel's side of the device"
+
 const tunLink = v.strictObject({
   ...deviceEntries,
-  driver: v.literal('tun'),
+  driver: v.pipe(v.literal('tun'), described('A kernel device for IP packets')),
   joinDatagrams: v.pipe(
     v.optional(v.boolean()),
-    described('Under load, write UDP datagrams of one flow as one packet; false by default'),
+    described(
+      'Under load, write UDP datagrams of one flow as one packet (false). Needs Linux 6.2 and offload: auto',
+    ),
   ),
-  kernel: v.optional(v.strictObject(kernelEntries), { addresses: [], routes: [] }),
+  kernel: v.pipe(
+    v.optional(v.strictObject(kernelEntries), { addresses: [], routes: [] }),
+    described(kernelSide),
+  ),
 })
 
 export const macSchema = v.pipe(
   v.string(),
   v.check(isMac, 'must be the hardware address of one host, as 02:00:5e:10:00:01'),
-  described("The node's hardware address, as 02:00:5e:10:00:01; by default a locally administered one"),
+  described('MAC address, as 02:00:5e:10:00:01. The default is generated, and is the same after a restart'),
 )
 
 /** Options of links whose neighbours may assign them addresses. */
 const ethernetEntries = {
   mac: v.optional(macSchema),
-  dhcp: v.pipe(v.optional(v.boolean(), false), described('Ask a DHCP server for an IPv4 address and routes')),
+  dhcp: v.pipe(
+    v.optional(v.boolean(), false),
+    described("Ask a DHCP server for an IPv4 address and routes. The request has the node's name"),
+  ),
   leaseFile: v.pipe(
     v.optional(v.pipe(v.string(), v.nonEmpty('must be a path'))),
     described('File that stores the DHCP lease, so that the node can start while the DHCP server is down'),
@@ -195,31 +210,34 @@ const ethernetEntries = {
   ),
   eager: v.pipe(
     v.optional(v.boolean(), false),
-    described('Announce the addresses to neighbours before duplicate address detection has finished'),
+    described(
+      'Announce the addresses after 20 ms, instead of spending seconds on duplicate address detection',
+    ),
   ),
 }
 
 const tapLink = v.strictObject({
   ...deviceEntries,
-  driver: v.literal('tap'),
+  driver: v.pipe(v.literal('tap'), described('A kernel device for Ethernet frames')),
   ...ethernetEntries,
-  kernel: v.optional(
-    v.strictObject({
-      ...kernelEntries,
-      bridge: v.pipe(
-        v.optional(interfaceName),
-        described('Kernel bridge to attach the device to. It must be in the same namespace'),
-      ),
-    }),
-    { addresses: [], routes: [] },
+  kernel: v.pipe(
+    v.optional(
+      v.strictObject({
+        ...kernelEntries,
+        bridge: v.pipe(
+          v.optional(interfaceName),
+          described('Kernel bridge to attach the device to. It must be in the same namespace'),
+        ),
+      }),
+      { addresses: [], routes: [] },
+    ),
+    described(kernelSide),
   ),
 })
 
-const memoryNumber = integer(0, FILES_MAX - 1, 'Number of a file')
-
 const ethernetLink = v.strictObject({
   ...linkEntries,
-  driver: v.literal('ethernet'),
+  driver: v.pipe(v.literal('ethernet'), described('An existing interface, shared with the kernel')),
   device: v.pipe(
     v.optional(interfaceName),
     described("An existing Ethernet interface that is up. The default is the link's name"),
@@ -228,7 +246,7 @@ const ethernetLink = v.strictObject({
   offload: deviceEntries.offload,
   ignoreDown: v.pipe(
     v.optional(v.boolean()),
-    described("Keep using the link's routes while the interface is down or has no carrier; false by default"),
+    described("Keep using the link's routes while the interface is down or has no carrier (false)"),
   ),
   memory: v.pipe(
     v.optional(
@@ -238,8 +256,8 @@ const ethernetLink = v.strictObject({
           v.nonEmpty('must be a path'),
           described('Folder of the memory, on a file system in memory such as /dev/shm'),
         ),
-        out: memoryNumber,
-        in: memoryNumber,
+        out: integer(0, FILES_MAX - 1, 'Number of the file for outgoing frames'),
+        in: integer(0, FILES_MAX - 1, 'Number of the file for incoming frames'),
       }),
     ),
     described(
@@ -252,7 +270,7 @@ const ethernetLink = v.strictObject({
 
 const wireLink = v.strictObject({
   ...linkEntries,
-  driver: v.literal('wire'),
+  driver: v.pipe(v.literal('wire'), described('A link to a node in this process')),
   wire: v.pipe(
     name,
     described('Name of the wire. The link at the other end must be in this process and use the same name'),
@@ -266,7 +284,7 @@ const wireLink = v.strictObject({
 
 const wireguardLink = v.strictObject({
   ...linkEntries,
-  driver: v.literal('wireguard'),
+  driver: v.pipe(v.literal('wireguard'), described('A WireGuard tunnel')),
   file: v.pipe(
     v.string(),
     v.nonEmpty('must be a path'),
@@ -336,15 +354,15 @@ const limits = v.strictObject({
   ),
   reassemblyBytes: v.pipe(
     v.optional(size(65_536, 2 ** 30)),
-    described('Maximum memory for fragment reassembly (1MiB)'),
+    described('Maximum memory for fragment reassembly, from 64KiB to 1GiB (1MiB)'),
   ),
   reassemblyDatagrams: v.optional(integer(2, 65_536, 'Maximum number of incomplete datagrams (512)')),
   reassemblyTimeout: v.pipe(
     v.optional(duration(30_000, 60_000)),
-    described('Time to wait for all fragments of a datagram (30s)'),
+    described('Time to wait for all fragments of a datagram, from 30s to 60s (30s)'),
   ),
   icmpErrorsPerSecond: v.optional(
-    integer(0, 1_000_000, 'Maximum number of ICMP errors that the node sends per second'),
+    integer(0, 1_000_000, 'Maximum number of ICMP errors per second, or 0 to send none (1000)'),
   ),
 })
 
@@ -378,8 +396,11 @@ const ipcSchema = v.pipe(
 )
 
 const keysBeforeServices = {
-  version: v.pipe(v.literal(1, 'must be 1'), described('Version of this format: 1')),
-  name,
+  version: v.pipe(v.literal(1, 'must be 1'), described('Version of this format')),
+  name: v.pipe(
+    name,
+    described('Name of the node: 1 to 32 lower-case letters, digits, and dots or dashes inside'),
+  ),
   kind: v.pipe(
     v.optional(v.picklist(['host', 'switch'], 'must be host or switch'), 'host'),
     described('A host has IP addresses. A switch forwards Ethernet frames between its links'),
@@ -387,18 +408,22 @@ const keysBeforeServices = {
   seed: v.pipe(
     v.optional(integer(0, Number.MAX_SAFE_INTEGER, 'Repeats losses and jitter of the links')),
     described(
-      "Random seed that makes the links' loss and jitter repeatable. The node still gets a new identity at each start",
+      "Seed that makes the links' loss and jitter repeatable. By default, it is random. Ports, sequence " +
+        'numbers and other secrets always are',
     ),
   ),
   processors: processorsSchema,
-  arena: v.optional(
-    v.strictObject({
-      size: v.pipe(
-        v.optional(size(ARENA_MIN_BYTES, ARENA_MAX_BYTES), '64MiB'),
-        described('Memory for packets, such as 64MiB'),
-      ),
-    }),
-    { size: '64MiB' },
+  arena: v.pipe(
+    v.optional(
+      v.strictObject({
+        size: v.pipe(
+          v.optional(size(ARENA_MIN_BYTES, ARENA_MAX_BYTES), '64MiB'),
+          described('Size of the pool, from 1MiB to just under 2GiB'),
+        ),
+      }),
+      { size: '64MiB' },
+    ),
+    described('The fixed memory pool for packets'),
   ),
   control: v.pipe(
     v.optional(v.union([v.literal(false), v.pipe(v.string(), v.nonEmpty())], 'must be a path, or false')),
@@ -421,8 +446,8 @@ const keysBeforeServices = {
       ),
     ),
     described(
-      'How long the guard, a watchdog process, refuses connections after the node is killed (15m). false ' +
-        'disables the guard',
+      'How long the guard, a watchdog process, refuses connections after the node is killed (15m). At ' +
+        'most 1440m. false disables the guard',
     ),
   ),
   links: v.pipe(
@@ -435,14 +460,14 @@ const keysBeforeServices = {
     ),
     described("The node's network interfaces"),
   ),
-  routes: v.optional(v.pipe(v.array(routeSchema), v.maxLength(ROUTES_MAX)), []),
+  routes: v.pipe(
+    v.optional(v.pipe(v.array(routeSchema), v.maxLength(ROUTES_MAX)), []),
+    described('Static routes'),
+  ),
   hosts: v.pipe(
     v.optional(byName(v.pipe(v.string(), v.nonEmpty()), v.array(address)), {}),
     v.check(hosts => Object.keys(hosts).length <= HOSTS_MAX, `at most ${HOSTS_MAX} names`),
-    described(
-      "Host names and their addresses, as in /etc/hosts. They apply to this node's sockets and to " +
-        'commands that use the node',
-    ),
+    described("Up to 4096 host names for the node's sockets and commands, as {n2: [10.77.2.2]}"),
   ),
   dns: v.pipe(
     v.optional(dnsSchema, {}),
@@ -457,23 +482,25 @@ const keysBeforeServices = {
 const keysAfterServices = {
   verify: v.pipe(
     v.optional(v.boolean()),
-    described('Check the lengths and checksums of the packets that each module on a link passes on'),
+    described(
+      'Report each module on a link that passes on a wrong length or checksum (false). A change needs a restart',
+    ),
   ),
   autopush: v.pipe(
     v.optional(byName(v.string(), v.array(modulePush)), {}),
     described(
       'Modules to push, in order, onto every new stream of a driver. The keys are drivers: tun, tap, ' +
-        'ethernet, wire, wireguard, tcp, udp or icmp',
+        'ethernet, wire, wireguard, tcp, udp, icmp or your own',
     ),
   ),
   modules: v.pipe(
     v.optional(modulesSchema, []),
     described(
-      'ES modules to load, each with ModuleInfo exports; paths relative to this file. With {trusted, ' +
-        'files} the node runs only signed code',
+      'Files or installed packages to load, each with ModuleInfo exports. With {trusted, files} the node ' +
+        'runs only signed code',
     ),
   ),
-  limits: v.optional(limits, {}),
+  limits: v.pipe(v.optional(limits, {}), described('Limits of IP and ICMP')),
   tcp: v.optional(tcpSchema, {}),
 }
 

@@ -16,8 +16,8 @@ export const KERNEL_ADDRESS = '127.0.0.1'
 export const kernel = v.pipe(
   v.optional(v.boolean()),
   v.description(
-    "Listen on a kernel socket instead of the node's stack, at the host address in the option address " +
-      `(${KERNEL_ADDRESS})`,
+    "Listen on a kernel socket instead of the node's stack (false). The option address then defaults to " +
+      KERNEL_ADDRESS,
   ),
 )
 

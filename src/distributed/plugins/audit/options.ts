@@ -7,7 +7,7 @@ export const auditSchema = v.pipe(
     directory: directoryOption('Directory of the log, relative to this file. It is created if missing'),
     fileBytes: v.pipe(
       v.optional(size(4_096, 256 * 1024 * 1024), '16MiB'),
-      v.description('File size at which the log is rotated (16MiB)'),
+      v.description('File size at which the log is rotated, from 4KiB to 256MiB (16MiB)'),
     ),
     files: v.pipe(
       v.optional(wholeNumber(2, 65_536), 64),
@@ -15,7 +15,7 @@ export const auditSchema = v.pipe(
     ),
     requireSigned: v.pipe(
       v.optional(v.boolean(), false),
-      v.description("Refuse changes at the control port that are not signed with a ticket's key"),
+      v.description('Refuse changes at the control port that a logged-in user has not signed'),
     ),
     whenFull: v.pipe(
       v.optional(v.picklist(['refuse', 'continue'], 'must be refuse or continue'), 'refuse'),

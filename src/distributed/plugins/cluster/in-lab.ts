@@ -7,10 +7,14 @@ import { declaredServices } from '../../../node/config/services.ts'
 import { portNumber } from '../../../node/services/options.ts'
 import { clusterName, STORES_MAX } from '../../service/cluster-options.ts'
 import { GRACE_MS } from '../../service/jobs/limits.ts'
+import { STORE_PORT } from '../../store/protocol/port.ts'
 
 const labClusterSchema = v.pipe(
   v.strictObject({
-    name: v.pipe(v.optional(clusterName), v.description("The lab's name by default")),
+    name: v.pipe(
+      v.optional(clusterName),
+      v.description("Name of the cluster. The default is the lab's name"),
+    ),
     store: v.pipe(
       v.optional(
         v.union(
@@ -19,10 +23,11 @@ const labClusterSchema = v.pipe(
         ),
       ),
       v.description(
-        'Names or addresses of the nodes that run the store. By default, each node uses its own store',
+        'Names or addresses of the stacks or kernel hosts that run the store. By default, each node uses ' +
+          'its own store',
       ),
     ),
-    port: v.optional(portNumber),
+    port: v.pipe(v.optional(portNumber), v.description(`TCP port of the store (${STORE_PORT})`)),
   }),
   v.description('The cluster of all nodes, whose store their services use: {name: NAME, store: NODE}'),
 )

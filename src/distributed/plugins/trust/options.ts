@@ -10,7 +10,7 @@ const file = (text: string) =>
   v.pipe(
     v.string('must be the path of a file'),
     v.nonEmpty('must be the path of a file'),
-    v.description(`${text}. A path relative to this file, or PEM text`),
+    v.description(`${text}. A PEM or DER file, or PEM text`),
   )
 
 export const allowSchema = v.pipe(
@@ -23,7 +23,7 @@ export const allowSchema = v.pipe(
     'must be a map of services, as {store: [node:*]}',
   ),
   v.description(
-    `Allowed callers of each service: ${RULE_FORMS}. A service without an entry admits all nodes, people and balancers`,
+    `Allowed callers of each service: ${RULE_FORMS}. A service without an entry admits all nodes, users and balancers, with some exceptions`,
   ),
 )
 

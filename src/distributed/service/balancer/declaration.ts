@@ -77,10 +77,19 @@ const check = v.pipe(
     v.union(
       [
         v.picklist(['tcp', 'none']),
-        v.strictObject({ http: v.pipe(v.string(), v.regex(/^\/[!-~]*$/, 'must be a path, as /health')) }),
         v.strictObject({
-          rpc: wholeNumber(0, 0xffff_ffff),
-          version: v.optional(wholeNumber(0, 0xffff_ffff), 1),
+          http: v.pipe(
+            v.string(),
+            v.regex(/^\/[!-~]*$/, 'must be a path, as /health'),
+            v.description('Path to request'),
+          ),
+        }),
+        v.strictObject({
+          rpc: v.pipe(wholeNumber(0, 0xffff_ffff), v.description('Number of the RPC program to call')),
+          version: v.pipe(
+            v.optional(wholeNumber(0, 0xffff_ffff), 1),
+            v.description('Version of that program'),
+          ),
         }),
       ],
       'must be tcp, none, {http: PATH}, or {rpc: PROGRAM, version: N}',

@@ -22,9 +22,18 @@ const command = v.pipe(
 
 const terminal = v.pipe(
   v.strictObject({
-    device: v.optional(v.pipe(v.string('must be a path'), v.nonEmpty('must be a path'))),
-    speed: v.optional(v.picklist(SPEEDS, `must be one of ${SPEEDS.join(', ')}`)),
-    command: v.optional(command),
+    device: v.optional(
+      v.pipe(
+        v.string('must be a path'),
+        v.nonEmpty('must be a path'),
+        v.description('Path of a serial device'),
+      ),
+    ),
+    speed: v.pipe(
+      v.optional(v.picklist(SPEEDS, `must be one of ${SPEEDS.join(', ')}`)),
+      v.description('Speed of the device, in baud'),
+    ),
+    command: v.pipe(v.optional(command), v.description('A program and its arguments, in place of a device')),
   }),
   v.check(
     ({ device, speed, command }) =>

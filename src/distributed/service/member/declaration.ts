@@ -21,7 +21,7 @@ export const member = declareService({
     ),
     heartbeatMs: v.pipe(
       v.optional(wholeNumber(HEARTBEAT_MS_MIN, HEARTBEAT_MS_MAX), HEARTBEAT_MS),
-      v.description(`Milliseconds between heartbeats (${HEARTBEAT_MS}); a member that misses nine drops out`),
+      v.description(`Milliseconds between heartbeats (${HEARTBEAT_MS}). A member that misses nine drops out`),
     ),
   }),
   inLab: { store: 'node' },
