@@ -2,15 +2,66 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { commentBefore } from '../../scripts/project/build/exported-names.mjs'
+import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
 import { ERROR_CODES } from '../../src/stack/base/errors.ts'
 import * as streams from '../../src/stack/streams/index.ts'
+import { INTERNAL_VARIABLES, VARIABLE_GROUPS } from './environment-variables.ts'
 import { ROOT } from './tree.ts'
 
 const page = (name: string): string => readFileSync(join(ROOT, 'docs/reference', name), 'utf8')
 
-it('errors.md has every code with its errno, and says what to do', () => {
-  const rows = [...page('errors.md').matchAll(/^\| `(ERR_\w+)` \| (\w+) \| [^|]+ \| [^|]+ \|$/gm)]
-  expect(rows.map(([, code, errno]) => [code, errno])).toEqual(Object.entries(ERROR_CODES))
+const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
+  [head, head.map(() => '---'), ...rows].map(cells => `| ${cells.join(' | ')} |\n`).join('')
+
+it('errors.md has every code with its errno, its meaning and a remedy (-u writes the table anew)', async () => {
+  const source = readSource(ROOT, 'src/stack/base/errors.ts')
+  const rows = Object.entries(ERROR_CODES).map(([code, errno]) => {
+    const comment = commentBefore(source, source.indexOf(`  ${code}:`))
+    const texts = comment
+      .slice(3, -2)
+      .replace(/\s*\n\s*\*?\s*/g, ' ')
+      .trim()
+      .split(' Remedy: ')
+    expect(texts, `the doc comment of ${code}: its meaning, "Remedy:" and the remedy`).toHaveLength(2)
+    return [`\`${code}\``, errno, ...texts]
+  })
+  const [before, after] = page('errors.md').split(/^\| Code \| errno .*\n(?:\|.*\n)+/m)
+  await expect(before + table(['Code', 'errno', 'Meaning', 'Remedy'], rows) + after).toMatchFileSnapshot(
+    join(ROOT, 'docs/reference/errors.md'),
+  )
+})
+
+describe('environment.md', () => {
+  it('is made from the table of variables (-u writes it anew)', async () => {
+    const sections = VARIABLE_GROUPS.map(({ heading, text, variables }) => {
+      const rows = Object.entries(variables).map(([name, meaning]) => [`\`${name}\``, meaning])
+      return `## ${heading}\n\n${text}\n\n${table(['Variable', 'Meaning'], rows)}`
+    })
+    const head =
+      '# Environment variables\n\nAny other variable that begins with `PUTNEXT_` is private to Putnext. ' +
+      'This page is generated from a table, which a test compares with the source.\n'
+    await expect([head, ...sections].join('\n')).toMatchFileSnapshot(
+      join(ROOT, 'docs/reference/environment.md'),
+    )
+  })
+
+  it('that table has each variable of the source, and no other', () => {
+    const paths = [
+      ...filesUnder(ROOT, 'src', /(?<!\.test)\.ts$/),
+      ...filesUnder(ROOT, 'native-shims', /\.[ch]$/),
+    ]
+    const source = paths.map(path => readSource(ROOT, path)).join('\n')
+    // Codes of warnings, constants and the guards of C headers look like variables.
+    const others = source.match(/(?<=code: '|const |#ifndef )PUTNEXT_\w+/g) ?? ([] as string[])
+    const used = new Set(source.match(/\bPUTNEXT_\w*[A-Z]\b/g)?.filter(name => !others.includes(name)))
+    const listed = [
+      ...VARIABLE_GROUPS.flatMap(({ variables }) => Object.keys(variables)),
+      ...INTERNAL_VARIABLES,
+    ]
+    expect(listed.filter(name => name.startsWith('PUTNEXT_')).sort()).toEqual([...used].sort())
+    expect(listed.filter(name => !source.includes(name))).toEqual([])
+  })
 })
 
 describe('modules.md', () => {
