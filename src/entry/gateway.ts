@@ -1,4 +1,8 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/gateway` gives child processes a network that you control. It needs Linux, user namespaces and
+ * `/dev/net/tun`. See docs/reference/gateway.md.
+ */
 
 import './with-plugins.ts'
 

@@ -1,7 +1,5 @@
 /// <reference types="node" preserve="true" />
-/**
- * The exports that most programs need; each folder's own subpath (`putnext/streams`, `putnext/dgram`, …) has the rest.
- */
+/** `putnext` re-exports the most used classes and functions of the other entry points. */
 
 import './with-plugins.ts'
 

@@ -1,4 +1,8 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/lab` reads lab files, and runs a lab in the current process. For a lab in network namespaces, run the
+ * command `putnext lab`. See docs/guides/labs.md and docs/guides/faults.md.
+ */
 
 import './with-plugins.ts'
 

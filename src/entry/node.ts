@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/node` starts a node from a configuration, and controls running nodes. `readNodeConfig` reads the
+ * configuration from a node file, and `checkNodeConfig` takes an object with the same keys. See
+ * docs/reference/node-config.md.
+ */
 
 import './with-plugins.ts'
 

@@ -1,4 +1,10 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/sim` runs whole nodes and labs in virtual time. For the APIs that a simulated program may use, see
+ * docs/internals/nodes-and-labs.md#simulation.
+ *
+ * A `Session` executes a TCP script one line at a time: see docs/guides/scripting-tcp.md.
+ */
 
 import './with-plugins.ts'
 

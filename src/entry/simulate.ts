@@ -1,4 +1,8 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/simulate` runs unchanged Node.js programs in virtual time: see docs/reference/simulate.md. `postgres`,
+ * `redis` and `prepareServer` add real servers to a simulation: see docs/reference/servers.md.
+ */
 
 import './with-plugins.ts'
 import { type PrepareServer, serverPreparer } from '../lab/simulate/server/prepare.ts'
@@ -24,6 +28,17 @@ const encode: Parameters<typeof simulator>[0] = (topology, entries) =>
  * Runs a test of unmodified Node.js programs on a simulated network, in virtual time, once for each seed.
  *
  * The implementation relies on undocumented parts of Node.js. The interface is as stable as the other entry points.
+ * @example
+ * ```js
+ * import { simulate } from 'putnext/simulate'
+ *
+ * const [{ ms }] = await simulate(() => new Promise(resolve => setTimeout(resolve, 3_600_000)))
+ * console.log(ms)
+ * ```
+ * Output:
+ * ```text
+ * 3600000
+ * ```
  */
 export const simulate: Simulate = simulator(encode)
 

@@ -1,5 +1,15 @@
 /// <reference types="node" preserve="true" />
-/** For tests of modules and drivers, and for checks of what a service did under faults. */
+/**
+ * `putnext/testing` checks the rules that every module and driver must follow, with any test runner: see
+ * docs/reference/testing.md.
+ *
+ * It also records the operations of your clients, and checks that they were linearizable or serializable: see
+ * docs/reference/histories.md.
+ *
+ * The type `BenchArm` describes a variant for `putnext bench copies`: see
+ * docs/guides/copy-avoidance.md#compare-your-own-variant.
+ */
+
 export {
   formatHistory,
   type HistoryEvent,

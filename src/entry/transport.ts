@@ -1,5 +1,6 @@
 /// <reference types="node" preserve="true" />
-/** `putnext/transport`: protocols of your own, over IP or UDP. */
+/** `putnext/transport` lets you write a protocol over IP or UDP. See docs/reference/transports.md. */
+
 export {
   type CustomProtocol,
   type CustomTransport,

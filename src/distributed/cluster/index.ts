@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/member` lets the members of a cluster share work. One member is the master, which assigns the pieces of work
+ * to the members. See docs/distributed/shared-work.md and docs/reference/guarantees.md#clusters.
+ */
+
 export { type Assigned, type AssignmentRule, balanced, type Taker } from './assign.ts'
 export { Member, type MemberOptions } from './member.ts'
 export type { Delegate, Seat, View } from './member-types.ts'

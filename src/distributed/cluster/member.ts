@@ -67,7 +67,40 @@ interface Place {
 
 /**
  * A program's membership of a cluster. It reports the current members and whether this member is the master, and
- * runs the work that is assigned to this member. A member that drops out rejoins automatically.
+ * runs the work that is assigned to this member. A member that drops out rejoins automatically. On a node with
+ * `services.member`, use the existing member in `node.member`.
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { Member } from 'putnext/member'
+ * import { Node, checkNodeConfig } from 'putnext/node'
+ * import { openStore } from 'putnext/store'
+ *
+ * const folder = mkdtempSync('/tmp/store-')
+ * const store = await openStore(folder)
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * node.loop.hold()
+ * const squares = []
+ * const members = ['anna', 'ben'].map(name => new Member(store, node.runtime, { cluster: 'school', name }))
+ * await new Promise(done => {
+ *   for (const member of members)
+ *     void member.work('numbers', piece => {
+ *       squares.push(Number(piece.name) ** 2)
+ *       piece.finish()
+ *       if (squares.length === 4) done(squares)
+ *     })
+ *   void members[0].add('numbers', ['1', '2', '3', '4'])
+ * })
+ * console.log(squares.sort((a, b) => a - b))
+ * for (const member of members) await member.leave()
+ * await node.close()
+ * await store.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * [ 1, 4, 9, 16 ]
+ * ```
  */
 export class Member {
   /** This member's name in the cluster. */
@@ -232,7 +265,7 @@ export class Member {
 
   /**
    * Adds pieces of work, which are then assigned to members. Existing pieces are unchanged. A removed piece whose owner
-   * is still stopping starts again.
+   * is still stopping starts again. A piece may stand for a shard, a job or a singleton.
    */
   async add(group: string, names: readonly string[]): Promise<void> {
     const { pieces, keys } = this.cluster

@@ -3,7 +3,14 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { MemberSeat } from './seat.ts'
 
-/** A unit of work that the cluster has assigned to this member. A member's `work` method passes it to your function. */
+/**
+ * A unit of work that the cluster has assigned to this member. A member's `work` method passes it to your function.
+ * That function must follow these rules:
+ *
+ * - Return when {@link signal} aborts.
+ * - Call {@link check} immediately before a step that only one member may perform.
+ * - Make changes to the store through {@link store}. For other resources, use {@link number} as a fencing token.
+ */
 export class Piece {
   /** The group of work that the piece belongs to. */
   readonly group: string

@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/rpc` has the RPC client and server. Normally, `putnext rpcgen` generates the procedures, a client and a
+ * server skeleton from an interface file. See docs/distributed/your-first-rpc.md.
+ */
+
 export type { SocketHost } from '../../stack/socket/host.ts'
 export { NO_AUTH, type OpaqueAuth, type SysCredentials, sysAuth } from './auth.ts'
 export type { RpcChannel } from './channel/channel.ts'

@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/store` is the client of a transactional key-value store. `openStore` opens a private store in a folder, and
+ * `connectStore` connects to a store that a node serves. Both return a `StoreClient`. See docs/distributed/leases.md,
+ * docs/reference/store.md and docs/reference/guarantees.md#stores.
+ */
 
 export { type PutOptions, StoreClient, type WatchOptions } from './client/client.ts'
 export { connectStore, type StoreConnectOptions } from './client/remote.ts'

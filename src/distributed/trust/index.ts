@@ -1,4 +1,6 @@
 /// <reference types="node" preserve="true" />
+/** `putnext/trust` adds mutual TLS and access rules to a program. See docs/operation/trust.md. */
+
 export { HostRandom } from '../../stack/base/host-random.ts'
 export { connectTrusted } from '../../stack/socket/trusted.ts'
 export type { PeerIdentity, Seal, SealOptions, Trust } from '../../stack/transport/trust.ts'

@@ -56,6 +56,19 @@ export interface InprocOptions {
  *
  * Each kernel host of the lab is replaced by a Putnext stack with the same addresses, and the host's commands are not
  * run.
+ * @example
+ * ```js
+ * import { InprocLab, parseLab } from 'putnext/lab'
+ *
+ * const text = '{ version: 1, name: pair, nodes: { n1: {}, n2: {} }, links: [n1 -- n2] }'
+ * const lab = await InprocLab.start(parseLab('pair.yaml', text))
+ * console.log(lab.topology.nodes.map(({ name, addresses }) => `${name} ${addresses[0]}`).join(', '))
+ * await lab.close()
+ * ```
+ * Output:
+ * ```text
+ * n1 10.77.1.2/24, n2 10.77.2.2/24
+ * ```
  */
 export class InprocLab implements LiveLab {
   /** The lab's nodes, links and events. */

@@ -3,7 +3,9 @@ import type { InprocLab } from '../inproc/inproc-lab.ts'
 import type { World } from './world.ts'
 
 /**
- * Starts the nodes of a lab at time zero. They send no requests of their own, and `events` are not played.
+ * Starts the nodes of a lab in a new world, at time zero. They send no requests of their own, and the lab's `events`
+ * are not played. To run an event now, call `lab.happen('clock n1 speed=2 for=5s')`. To start a stopped node again, run
+ * a `start` event instead of using `for=`.
  * @param file - the keys of a lab file; `version` and `name` may be left out
  * @throws ConfigError for a wrong file; StackError of a node that cannot be started
  */

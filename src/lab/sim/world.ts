@@ -47,10 +47,47 @@ const STEPS_MAX = 10_000_000
 
 /**
  * A deterministic simulation of whole nodes, joined by wires, in virtual time. When all due work has run, the clock
- * jumps to the next deadline.
+ * jumps to the next deadline. Time advances only inside {@link until} and {@link run}, and inside calls that wait for a
+ * node, such as {@link stop}.
  *
  * The same seed gives the same packets, provided that programs use only the nodes and their machines. Node.js timers,
  * streams and files are not simulated here.
+ *
+ * {@link machine} lets you give a node a faulty clock, a faulty disk or a slow CPU.
+ * @example
+ * ```js
+ * import { checkNodeConfig } from 'putnext/node'
+ * import { World } from 'putnext/sim'
+ *
+ * const world = new World({ seed: 1 })
+ * const start = (name, address, modules) => {
+ *   const link = { name: 'w0', driver: 'wire', wire: 'between', addresses: [address], modules }
+ *   return world.start(checkNodeConfig({ version: 1, name, links: [link] }))
+ * }
+ * const near = await start('n1', '10.0.0.1/24', [{ impair: { delay: '50ms' } }])
+ * await start('n2', '10.0.0.2/24')
+ *
+ * async function ping(sequence) {
+ *   const result = await world.until(near.network.ping({ address: '10.0.0.2', sequence, bytes: 56, timeoutMs: 1_000 }))
+ *   console.log(result.kind === 'reply' ? `${result.milliseconds} ms` : result.kind)
+ * }
+ * await ping(1)
+ *
+ * const { processor } = world.machine('n2')
+ * processor.packetUs = 500 // for each packet that comes in
+ * processor.work(20_000) // a program computes, and the next packet has to wait
+ * await ping(2)
+ *
+ * await world.losePower('n2')
+ * await ping(3)
+ * await world.end() // throws if memory is missing
+ * ```
+ * Output:
+ * ```text
+ * 100 ms
+ * 100.5 ms
+ * timeout
+ * ```
  */
 export class World {
   /** The seed from which all chance in this world is derived. */

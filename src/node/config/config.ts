@@ -61,7 +61,8 @@ export function parseNodeConfig(text: string, file: string, local?: LocalFile): 
 }
 
 /**
- * Validates a configuration object, and returns it with the defaults filled in.
+ * Validates a configuration object, and returns it with the defaults filled in. The object has the same keys as a node
+ * file.
  * @throws ConfigError (`ERR_BAD_CONFIG`), with paths
  */
 export function checkNodeConfig(value: unknown): NodeConfig {

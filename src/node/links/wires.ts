@@ -8,7 +8,24 @@ import type { Stream } from '../../stack/streams/stream.ts'
 
 /**
  * A set of virtual cables between nodes in one process. Pass the same object to each node. Two links that name the same
- * wire become its two ends.
+ * wire become its two ends. The wire copies each packet, because each node has its own packet memory.
+ * @example
+ * ```js
+ * import { checkNodeConfig, Node, Wires } from 'putnext/node'
+ *
+ * const wires = new Wires()
+ * const start = (name, address) => {
+ *   const link = { name: 'w0', driver: 'wire', wire: 'between', addresses: [address] }
+ *   return Node.start(checkNodeConfig({ version: 1, name, links: [link] }), { wires })
+ * }
+ * const nodes = [await start('n1', '10.0.0.1/24'), await start('n2', '10.0.0.2/24')]
+ * console.log(nodes.map(node => node.name).join(' -- '))
+ * for (const node of nodes) await node.close()
+ * ```
+ * Output:
+ * ```text
+ * n1 -- n2
+ * ```
  */
 export class Wires {
   private readonly free = new Map<string, DriverInfo[]>()

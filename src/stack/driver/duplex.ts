@@ -64,6 +64,20 @@ export interface DuplexLink {
  * Creates a driver over a duplex. It can be opened once, and closing the stream destroys the duplex. The duplex's
  * events come from Node's event loop, so the runtime's `wake` must schedule a turn.
  * @throws StackError `ERR_BAD_CONFIG` if the MTU is out of range
+ * @example
+ * ```js
+ * import { Duplex } from 'node:stream'
+ * import { makeDuplexDriver, parseCaptureFilter } from 'putnext/driver'
+ *
+ * const duplex = new Duplex({ objectMode: true, read() {}, write(_packet, _encoding, done) { done() } })
+ * const driver = makeDuplexDriver(duplex)
+ * const filter = parseCaptureFilter('tcp port 80')
+ * console.log(driver.name, typeof filter)
+ * ```
+ * Output:
+ * ```text
+ * duplex function
+ * ```
  */
 export function makeDuplexDriver(duplex: Duplex, options: DuplexOptions = {}): AnyDriver {
   const { mtu = 1_500, protocolHeader = false } = options

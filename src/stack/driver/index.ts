@@ -1,4 +1,8 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/driver` has the built-in drivers and modules: wires, link impairments and packet capture. It also has a
+ * driver for any `Duplex` stream of IP packets, and `defineDriver` for your own drivers. See docs/reference/drivers.md.
+ */
 
 export type { Capture } from '../module/capture/capture.ts'
 export { captureModule } from '../module/capture/capture-file.ts'

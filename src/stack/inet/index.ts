@@ -1,4 +1,8 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/inet` has the IP stack without a node. An `InetStack` needs a `Runtime`, and code that drives that runtime.
+ * A node normally provides both.
+ */
 
 export {
   type AddressWords,

@@ -91,6 +91,26 @@ export interface StackView {
 /**
  * The Internet protocols of one runtime: IPv4 and IPv6 with a loopback link, TCP, UDP and ICMP echo. Its methods attach
  * links and configure addresses, routes and limits. A runtime can have only one such stack.
+ * @example
+ * This example uses a test runtime.
+ * ```js
+ * import { makeWire } from 'putnext/driver'
+ * import { InetStack, parseAddress } from 'putnext/inet'
+ * import { Stream } from 'putnext/streams'
+ * import { makeTestRuntime } from 'putnext/testing'
+ *
+ * const { runtime, settle } = makeTestRuntime()
+ * const stack = new InetStack(runtime)
+ * const [end] = makeWire()
+ * stack.attachLink(Stream.open(runtime, end), { name: 'w0', addresses: ['10.0.0.1/24'] })
+ * settle()
+ * console.log(stack.isLocal(parseAddress('10.0.0.1')))
+ * stack.close()
+ * ```
+ * Output:
+ * ```text
+ * true
+ * ```
  */
 export class InetStack {
   /** The runtime on which the protocols run. */

@@ -139,11 +139,31 @@ function shut(loop: ClientLoop, port: ClientPort, channel: Channel | null): void
 }
 
 /**
- * Attaches to a node's IPC port.
+ * Connects to a node in another process, and returns an object that you use in place of the node. The node must have
+ * the key `ipc` in its configuration.
  * @param path - the port's path: `putnext node run FILE --ipc PATH`
  * @throws StackError `ERR_BAD_ARGUMENT` for an invalid option, `ERR_NOT_FOUND` if nothing listens, `ERR_ACCESS` for
  * another user's node, `ERR_NOT_SUPPORTED` if the node shares no memory, `ERR_BUSY` for too many clients,
  * `ERR_TIMED_OUT`, `ERR_PROTOCOL` if the socket is not a port of this version, `ERR_SHIM_MISSING`
+ * @example
+ * ```js
+ * import { attach } from 'putnext/ipc'
+ * import { connect, createServer } from 'putnext/net'
+ * import { checkNodeConfig, Node } from 'putnext/node'
+ *
+ * const path = `/tmp/putnext-example-${process.pid}.ipc`
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', ipc: path }))
+ * createServer(node, socket => socket.end('hello')).listen(7000, async () => {
+ *   const client = await attach(path)
+ *   connect(client, 7000, '127.0.0.1')
+ *     .on('data', data => console.log(`${data}`))
+ *     .on('close', () => client.close().then(() => node.close()))
+ * })
+ * ```
+ * Output:
+ * ```text
+ * hello
+ * ```
  */
 export async function attach(path: string, options: AttachOptions = {}): Promise<IpcClient> {
   assertOptions(path, options)

@@ -118,8 +118,24 @@ class Host implements KernelHost {
 let shared: Host | null = null
 
 /**
- * Returns a host for the kernel's sockets.
+ * Returns an object that you use in place of a node, but that opens the kernel's sockets.
  * @param options - if given, creates a separate host; otherwise returns the process-wide one
+ * @example
+ * ```js
+ * import { createSocket } from 'putnext/dgram'
+ * import { kernelHost } from 'putnext/kernel'
+ *
+ * const socket = createSocket(kernelHost(), 'udp4')
+ * socket.on('message', data => {
+ *   console.log(`${data}`)
+ *   socket.close()
+ * })
+ * socket.bind(0, '127.0.0.1', () => socket.send('hello', socket.address().port, '127.0.0.1'))
+ * ```
+ * Output:
+ * ```text
+ * hello
+ * ```
  */
 export function kernelHost(options?: KernelHostOptions): KernelHost {
   if (options !== undefined) return new Host(options)

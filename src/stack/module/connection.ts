@@ -1,5 +1,9 @@
 /// <reference types="node" preserve="true" />
-/** `putnext/connection`: a module for a byte stream, from functions over buffers. It trades copies for ease. */
+/**
+ * `putnext/connection` builds a module that transforms a byte stream from functions that work on buffers. Such a module
+ * is easier to write, but copies the bytes. See docs/reference/connection-modules.md.
+ */
+
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { noteSite } from '../base/user-code.ts'
@@ -27,6 +31,28 @@ export type {
  *
  * Pushing the module on a UDP or ICMP stream fails with `ERR_BAD_CONFIG`.
  * @throws StackError `ERR_BAD_ARGUMENT` if the definition is invalid
+ * @example
+ * ```js
+ * import { defineConnectionModule } from 'putnext/connection'
+ * import { chainOf, flat, insertBetween, makeRig, makeTestRuntime } from 'putnext/testing'
+ *
+ * const shout = defineConnectionModule({
+ *   name: 'shout',
+ *   open: () => null,
+ *   down(bytes, send) {
+ *     send(bytes.map(byte => (byte >= 97 && byte <= 122 ? byte - 32 : byte)))
+ *     return bytes.length
+ *   },
+ * })
+ * const rig = makeRig(makeTestRuntime())
+ * insertBetween(rig, shout)
+ * rig.top.send(chainOf(rig.test.arena, Buffer.from('hello')))
+ * console.log(Buffer.from(flat(rig.bottom.got[0])).toString())
+ * ```
+ * Output:
+ * ```text
+ * HELLO
+ * ```
  */
 export function defineConnectionModule<S>(
   definition: ConnectionModuleDefinition<S>,

@@ -1,5 +1,9 @@
 /// <reference types="node" preserve="true" />
-/** `putnext/queue`: queues of your own in front of a link's rate. */
+/**
+ * `putnext/queue` lets you write your own queue, which holds the packets that wait for a rate-limited link. See
+ * docs/reference/queues.md.
+ */
+
 import { noteSite } from '../base/user-code.ts'
 import type { QueueDiscipline, QueueOptions } from './impair/discipline.ts'
 import { checkedQueue } from './impair/disciplines.ts'
@@ -18,6 +22,17 @@ export { fqCodel } from './impair/fq-codel.ts'
 /**
  * Validates a queue discipline, and returns a frozen copy that a node can load.
  * @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong
+ * @example
+ * ```js
+ * import { defineQueue, dropTail } from 'putnext/queue'
+ *
+ * const enqueue = (queue, packet) => (queue.packets > 10 ? queue.drop(packet) : queue.state.push(packet))
+ * console.log(defineQueue({ ...dropTail, name: 'short', enqueue }).name)
+ * ```
+ * Output:
+ * ```text
+ * short
+ * ```
  */
 export const defineQueue = <State, Options = QueueOptions>(
   discipline: QueueDiscipline<State, Options>,

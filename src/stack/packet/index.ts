@@ -1,5 +1,7 @@
 /// <reference types="node" preserve="true" />
-/** `putnext/packet`: reads, changes and builds packets. Built-in code imports the unchecked classes and calls. */
+/** `putnext/packet` reads, changes and builds packets. See docs/reference/packet.md. */
+// Built-in code imports the unchecked classes and calls.
+
 export { type MacAddress, parseMac } from '../base/address/mac.ts'
 export {
   ACK,

@@ -122,6 +122,25 @@ function addressAt(mp: BorrowedMblk, field: number): IpAddress {
 /**
  * A zero-copy UDP socket. Create one with {@link UdpEndpoint.open}. Each datagram arrives as the stack's original
  * message, which the program must either free or send on.
+ * @example
+ * ```js
+ * import { destination, Node, UdpEndpoint } from 'putnext'
+ * import { checkNodeConfig } from 'putnext/node'
+ * import { freemsg, msgdsize } from 'putnext/streams'
+ *
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const endpoint = UdpEndpoint.open(node.runtime, { bind: { port: 7000 } })
+ * endpoint.onMessage = mp => {
+ *   console.log(`received ${msgdsize(mp)} bytes`)
+ *   freemsg(mp)
+ *   endpoint.close()
+ * }
+ * endpoint.sendOwned(Buffer.from('hello'), destination('127.0.0.1', 7000), () => {})
+ * ```
+ * Output:
+ * ```text
+ * received 5 bytes
+ * ```
  */
 export class UdpEndpoint {
   /** The underlying stream. Modules may be pushed on it. */

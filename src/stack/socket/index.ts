@@ -1,4 +1,8 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/dgram` is a replacement for `node:dgram`. `createSocket` takes a stack as its first argument, followed by
+ * the usual arguments. `UdpEndpoint` sends and receives datagrams without copying them. See docs/guides/sockets.md.
+ */
 
 export type {
   TcpConnectOptions,

@@ -1,8 +1,9 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/streams`. Its calls check their arguments, and that the caller holds the messages that it uses. Built-in
- * modules import the unchecked calls from their own files.
+ * `putnext/streams` has the calls for writing modules and drivers. They check their arguments, and that the caller
+ * holds the messages that it uses. See docs/reference/modules.md.
  */
+// Built-in modules import the unchecked calls from their own files.
 
 export { ERROR_CODES, type ErrorCode, StackError, type StackErrorOptions } from '../base/errors.ts'
 export {

@@ -69,6 +69,29 @@ const SWEEP_MS = 20
  *
  * If a handler throws, the caller gets SYSTEM_ERR, or the status of an {@link RpcStatusError}. The exception itself
  * goes to the option `onError`, and is not sent to the caller.
+ * @example
+ * This example defines a procedure by hand. Normally, `putnext rpcgen` generates it.
+ * ```js
+ * import { kernelHost } from 'putnext/kernel'
+ * import { RpcClient, RpcServer, rpcHandler } from 'putnext/rpc'
+ * import { xdrInt } from 'putnext/xdr'
+ *
+ * const place = { program: 0x20000200, version: 1 }
+ * const double = { ...place, name: 'DOUBLE', procedure: 1, isIdempotent: true, argument: xdrInt, result: xdrInt }
+ *
+ * const server = new RpcServer(kernelHost())
+ * server.add({ ...place, name: 'MATHS', handlers: [rpcHandler(double, number => number * 2)] })
+ * const [{ port }] = await server.listen({ address: '127.0.0.1', port: 0 })
+ *
+ * const client = await RpcClient.connect(kernelHost(), { address: '127.0.0.1', port, transport: 'tcp' })
+ * console.log(await client.call(double, 21))
+ * client.close()
+ * await server.close()
+ * ```
+ * Output:
+ * ```text
+ * 42
+ * ```
  */
 export class RpcServer {
   /** The server's limits; times in milliseconds. */

@@ -1,4 +1,6 @@
 /// <reference types="node" preserve="true" />
+/** `putnext/xdr` encodes and decodes XDR, the data format of RPC calls. */
+
 export {
   type XdrCodec,
   xdrArray,

@@ -9,6 +9,20 @@ import type { XdrEncoder } from './encoder.ts'
  * @param root - first part of the path in errors
  * @returns an owned message
  * @throws XdrError if the value is not of the type, or no block is left
+ * @example
+ * ```js
+ * import { Arena, freemsg, messageBytes } from 'putnext/streams'
+ * import { decodeMessage, encodeMessage, XdrDecoder, XdrEncoder, xdrArray, xdrInt } from 'putnext/xdr'
+ *
+ * const numbers = xdrArray(xdrInt, 10)
+ * const mp = encodeMessage(new XdrEncoder(new Arena()), numbers, [1, 2, 3])
+ * console.log(messageBytes(mp), decodeMessage(new XdrDecoder(), numbers, mp))
+ * freemsg(mp)
+ * ```
+ * Output:
+ * ```text
+ * 16 [ 1, 2, 3 ]
+ * ```
  */
 export function encodeMessage<T>(xdr: XdrEncoder, of: XdrCodec<T>, value: T, root = ''): Mblk {
   try {

@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/balancer` makes a node a load balancer. A *farm* is a backend pool, and a backend in the state `well` is
+ * healthy. See docs/distributed/farm.md.
+ */
+
 export type { BackendView, FarmConfig, FarmView } from './balanced-farm.ts'
 export type { Check } from './checks.ts'
 export type { BackendConfig } from './farm.ts'

@@ -44,6 +44,36 @@ const ROUTE_ROUNDS = 20
 /**
  * The load balancer of one node. It serves the configured backend pools (farms). If several balancers share a store, a
  * lease selects the balancer that is active.
+ *
+ * On a node with `services.balancer`, use the existing balancer in `node.balancer`. For the protocols `tcp` and `udp`,
+ * the node needs `forwarding: true`.
+ * @example
+ * ```js
+ * import { BalancerService, makeFarm } from 'putnext/balancer'
+ * import { Node, checkNodeConfig } from 'putnext/node'
+ *
+ * const links = [{ name: 'w0', driver: 'wire', wire: 'between', addresses: ['10.0.0.1/24'] }]
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'front', links }))
+ * const farm = makeFarm({
+ *   address: '10.0.0.100',
+ *   ports: [80],
+ *   protocol: 'http',
+ *   check: { kind: 'none' },
+ *   backends: ['10.0.0.2', { address: '10.0.0.3', weight: 3 }],
+ * })
+ * const balancer = new BalancerService(node, await node.network.balance(), { farms: [farm], store: null }, null)
+ * const show = () => console.log(balancer.status().farms[0].backends.map(({ state, share }) => `${state} ${share}`))
+ * show()
+ * balancer.farm('10.0.0.100', 80).drain('10.0.0.3', null, true)
+ * show()
+ * await balancer.close()
+ * await node.close()
+ * ```
+ * Output:
+ * ```text
+ * [ 'well 0.25', 'well 0.75' ]
+ * [ 'well 1', 'leaving 0' ]
+ * ```
  */
 export class BalancerService {
   private readonly packets: PacketBalancer
@@ -62,6 +92,7 @@ export class BalancerService {
   private closing: Promise<void> | null = null
 
   /**
+   * @param names - a `Names` client, needed only for farms that name a `service` instead of listing `backends`
    * @param store - a client of the store in `config`; if omitted, the balancer creates its own
    * @throws StackError if a farm cannot be created; nothing is left running then
    */

@@ -35,6 +35,7 @@ export interface JobOptions {
   readonly name?: string
   /** Paths of local files. The program finds them in its working directory, under their base names. */
   readonly files?: readonly string[]
+  /** Environment variables of the program. */
   readonly environment?: Readonly<Record<string, string>>
   /** Number of nodes on which the program runs, once on each. Default: 1. */
   readonly nodes?: number
@@ -118,8 +119,37 @@ const NEVER_ACCEPTED: ReadonlySet<ErrorCode> = new Set(['ERR_BAD_ARGUMENT', 'ERR
 const SUBMIT_MS = 600_000
 
 /**
- * Connects to the job service of a cluster.
+ * Connects to the job service of a cluster. Any node that accepts jobs will do. If its address later belongs to another
+ * cluster, calls fail with `ERR_NOT_FOUND`.
  * @throws StackError if no node accepts jobs at that address
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { connectJobs } from 'putnext/jobs'
+ * import { Node, checkNodeConfig } from 'putnext/node'
+ *
+ * const directory = mkdtempSync('/tmp/jobs-')
+ * const services = {
+ *   store: { directory: 'store' },
+ *   member: { cluster: 'school' },
+ *   jobs: { directory: 'jobs', cpus: 2 },
+ * }
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', services }), { directory })
+ * node.loop.hold()
+ * const jobs = await connectJobs(node, { address: '127.0.0.1' })
+ * const id = await jobs.submit(['sh', '-c', 'echo $GREETING; exit 3'], { environment: { GREETING: 'hello' } })
+ * await jobs.output(id, ({ bytes }) => process.stdout.write(bytes), { follow: true })
+ * const { job } = await jobs.wait(id)
+ * console.log(job.tasks[0].node, job.tasks[0].exitCode)
+ * jobs.close()
+ * await node.close()
+ * rmSync(directory, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * hello
+ * n1 3
+ * ```
  */
 export async function connectJobs(host: SocketHost, options: JobsConnectOptions): Promise<Jobs> {
   checkOptions('connectJobs()', options, ['address', 'port'])
@@ -305,7 +335,8 @@ export class Jobs {
   }
 
   /**
-   * Reads the output of a job's programs.
+   * Reads the output of a job's programs. While you read with `follow`, a program pauses whenever it is 8 MiB ahead of
+   * you. If a task restarts, its output starts again with a larger `number`.
    * @param onOutput - called with each part, in the order of its stream; the next part waits until it has returned
    * @throws StackError `ERR_DAMAGED` after the last part, if a node could not store all of the output
    */

@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/jobs` runs programs on a cluster. If a program's node dies, the cluster restarts the program on another
+ * node. See docs/distributed/jobs.md.
+ */
+
 export type { JobOptions, JobsConnectOptions, OutputOptions, Printed } from './client.ts'
 export { connectJobs, Jobs } from './client.ts'
 export { exitCodeOf, stateOf } from './job.ts'

@@ -109,7 +109,7 @@ function withTask(job: Job, index: number, task: Task, nowMs: number): Job {
 
 /**
  * The exit code of the whole job, as a shell would give it: that of the first task that failed. -1 if that task did not
- * end by itself. A cancelled job never has 0.
+ * end by itself. A cancelled job never has 0: if its program exited with 0, the result is -1.
  */
 export function exitCodeOf(job: Job): number {
   return job.tasks.find(({ exitCode }) => exitCode !== 0)?.exitCode ?? (job.cancelled === '' ? 0 : -1)

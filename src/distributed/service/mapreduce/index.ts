@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/mapreduce` submits MapReduce jobs to a cluster. A job runs on the nodes that have `services.mapreduce`. The
+ * types `Functions`, `Emit` and `Origin` describe the module that exports your `map` and `reduce` functions. See
+ * docs/distributed/mapreduce.md.
+ */
 
 export { type GivenJob, jobSpec } from './job/given-job.ts'
 export type { InputOptions, LeftOut } from './job/inputs.ts'

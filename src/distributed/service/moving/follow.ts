@@ -14,7 +14,8 @@ type ByNameOptions = RpcClientOptions & Pick<RpcConnectOptions, 'serverRule'>
 
 /**
  * Creates a client for the instance registered under a name. If that instance ends, calls in flight go to the next one.
- * Each call runs at most once if `atMostOnce` is set and the state is handed over too.
+ * Each call runs at most once if `atMostOnce` is set and the state is handed over too. With `trust`, the server must be
+ * a node or match the option `serverRule`.
  * @param given - `timeoutMs` is 30,000 by default, and `serverRule` is the service's name
  * @returns at once: calls wait for a healthy instance
  * @throws StackError `ERR_BAD_ARGUMENT`

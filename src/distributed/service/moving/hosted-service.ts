@@ -58,7 +58,8 @@ function warnOfFailure(_level: string, event: string, text: string): void {
 
 /**
  * Offers this node as a candidate to run a movable service. A lease in the store selects one candidate to run it. When
- * the service moves, its state is saved and the old instance is closed before the next one starts.
+ * the service moves, its state is saved and the old instance is closed before the next one starts. The key
+ * `services.programs` of a node file does the same.
  */
 export class HostedService {
   private readonly place: InstancePlace

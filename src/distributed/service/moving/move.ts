@@ -18,7 +18,7 @@ export interface ServiceView {
   readonly troubles: Readonly<Record<string, string>>
 }
 
-/** Lists the services that have run, or could run. */
+/** Lists the services that have run, or could run. The command `putnext service list` does the same. */
 export async function listServices(store: StoreClient): Promise<ServiceView[]> {
   const { revision, range } = await store.look({ key: PLACES, end: endOfPrefix(PLACES) })
   const names = new Set(range.values.map(({ key }) => key.slice(PLACES.length).split('/')[0]!))
@@ -38,7 +38,7 @@ const viewOf = (name: string, { running, candidates }: ServiceBoard): ServiceVie
 })
 
 /**
- * Moves a service to another node, with its state.
+ * Moves a service to another node, with its state. The command `putnext service move` does the same.
  * @returns once it runs there
  * @throws StackError `ERR_NOT_FOUND` if there is no such service, or that node cannot run it; `ERR_HOST` if the service
  * stays where it is, or fails to start there. If the error has `mayHaveRun`, the move may still happen.

@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/naming` registers and finds services by name. See docs/distributed/naming.md and
+ * docs/reference/guarantees.md#names.
+ */
+
 export type { Instance, InstanceHealth } from './instance.ts'
 export { type InstanceOptions, Names, type NamesOptions } from './names.ts'
 export type { InstanceUpdate, Registration } from './registration.ts'

@@ -5,7 +5,10 @@ import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { isLabel, isServiceName, SERVICE_LETTERS_MAX } from './limits.ts'
 import { ADDRESSES, type Health, storedXdr, TEXT_BYTES, TEXTS } from './naming-types.ts'
 
-/** Health of an instance: `leaving` finishes its current work, and gets no new work. */
+/**
+ * Health of an instance: `well` is healthy, and `ill` is unhealthy. An instance that is `leaving` finishes its current
+ * work, and gets no new work.
+ */
 export type InstanceHealth = 'well' | 'ill' | 'leaving'
 
 /** One registered instance of a service, with the addresses and port at which clients reach it. */
@@ -23,6 +26,7 @@ export interface Instance {
   /** Instances with priority 0 come first. */
   readonly priority: number
   readonly health: InstanceHealth
+  /** Extra text that is published with the instance. */
   readonly text: Readonly<Record<string, string>>
   /** Grows with each registration of this name, to distinguish a new instance from an earlier one. */
   readonly number: bigint

@@ -22,7 +22,11 @@ export interface NamesOptions {
   readonly onEvent?: (level: 'info' | 'warn', name: string, text: string) => void
 }
 
-/** Describes an instance for {@link Names.register}. Only the port is required. */
+/**
+ * Describes an instance for {@link Names.register}. Only the port is required. The defaults are the protocol `tcp`, the
+ * weight 1, the priority 0 and the health `well`. `name` and `addresses` default to those in {@link NamesOptions},
+ * which for `node.names` are those of the node.
+ */
 export type InstanceOptions = Partial<Omit<InstanceFields, 'service' | 'port'>> & { readonly port: number }
 
 const OPTIONS = ['name', 'addresses', 'ttlMs', 'onEvent'] as const
@@ -34,7 +38,31 @@ const FIND_MS = 5_000
 
 /**
  * Service discovery through the store. A program registers instances of its services, and other programs find or watch
- * them by the service's name. A registration expires after its program dies.
+ * them by the service's name. A registration expires after its program dies. On a node with `services.names`, use the
+ * existing client in `node.names`.
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { Names } from 'putnext/naming'
+ * import { Node, checkNodeConfig } from 'putnext/node'
+ * import { openStore } from 'putnext/store'
+ *
+ * const folder = mkdtempSync('/tmp/store-')
+ * const store = await openStore(folder)
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const names = new Names(store, node.runtime)
+ * const web = await names.register('web', { name: 'w1', addresses: ['10.0.0.5'], port: 80 })
+ * await web.update({ health: 'leaving' })
+ * for (const { name, addresses, port, health } of await names.find('web')) console.log(name, addresses, port, health)
+ * await names.close()
+ * await node.close()
+ * await store.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * w1 [ '10.0.0.5' ] 80 leaving
+ * ```
  */
 export class Names {
   private readonly store: StoreClient
@@ -125,7 +153,8 @@ export class Names {
   }
 
   /**
-   * Finds a service's instances. The result reflects everything that was registered, updated or closed through this object.
+   * Finds a service's instances. The result reflects everything that was registered, updated or closed through this
+   * object. The list is empty if the service has none.
    * @returns the instances, including unhealthy ones, sorted by priority and name
    * @throws StackError `ERR_TIMED_OUT` if the store does not answer
    */

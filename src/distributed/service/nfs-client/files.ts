@@ -48,6 +48,33 @@ export interface ReadRange {
  * The files of one server. Paths begin with the export: `/data/notes.txt`; without a leading slash they are relative to
  * the path given to {@link connect}. A refusal by the server is thrown as `FilesError`. Calls wait for an unreachable
  * server for up to `patienceMs`. A call that throws has changed nothing, unless the error's `mayHaveRun` is true.
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { copyFiles, Files } from 'putnext/files'
+ * import { checkNodeConfig, Node } from 'putnext/node'
+ *
+ * const directory = mkdtempSync('/tmp/files-')
+ * const services = { nfs: { exports: { data: { directory, squash: 'none' } } } }
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', services }))
+ * const files = await Files.connect(node, 'nfs://127.0.0.1/data')
+ * await files.mkdir('notes')
+ * await files.write('notes/a.txt', 'written whole, or not at all')
+ * await copyFiles({ files, path: 'notes' }, `${directory}/copy`, { recursive: true })
+ * for (const { name, size } of await files.list('copy')) console.log(name, size)
+ * for await (const view of files.chunks('copy/a.txt', { end: 7 })) {
+ *   console.log(Buffer.from(view.toBytes()).toString())
+ *   view.free()
+ * }
+ * files.close()
+ * await node.close()
+ * rmSync(directory, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * a.txt 28
+ * written
+ * ```
  */
 export class Files {
   private readonly link: ServerLink
@@ -148,7 +175,7 @@ export class Files {
 
   /**
    * Writes a whole file atomically. The data goes to a temporary `.putnext-…` file next to it, which is renamed once it
-   * is on stable storage.
+   * is on stable storage. `source` is bytes or an async iterable. Do not change the bytes until the promise settles.
    * @param source - lent until the promise is settled
    * @param mode - permissions of a new file. An existing file keeps its own, and its owner where that is permitted.
    */

@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/objects` provides references to objects on other nodes, and services that move between nodes. See
+ * docs/distributed/services.md.
+ */
+
 export { callByName } from '../moving/follow.ts'
 export { HostedService, type HostOptions } from '../moving/hosted-service.ts'
 export { listServices, moveService, type ServiceView } from '../moving/move.ts'

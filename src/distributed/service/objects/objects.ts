@@ -39,6 +39,30 @@ const LOOKS = 4
 /**
  * Remote objects that programs pass to each other by reference. It serves the objects that this program exports, and
  * creates proxies for the objects of other programs. Create one with {@link Objects.open}.
+ * @example
+ * ```js
+ * import { kernelHost } from 'putnext/kernel'
+ * import { Objects } from 'putnext/objects'
+ * import { rpcHandler } from 'putnext/rpc'
+ * import { xdrInt } from 'putnext/xdr'
+ *
+ * const place = { program: 0x20000301, version: 1 }
+ * const deposit = { ...place, name: 'DEPOSIT', procedure: 1, isIdempotent: false, argument: xdrInt, result: xdrInt }
+ * let balance = 0
+ * const account = { ...place, name: 'ACCOUNT', handlers: [rpcHandler(deposit, amount => (balance += amount))] }
+ *
+ * const objects = await Objects.open(kernelHost(), { address: '127.0.0.1' })
+ * const reference = objects.export(account)
+ * const object = await objects.get(reference) // on any node
+ * console.log(await object.call(deposit, 5))
+ * await object.release()
+ * await objects.close()
+ * await kernelHost().close()
+ * ```
+ * Output:
+ * ```text
+ * 5
+ * ```
  */
 export class Objects {
   private readonly host: SocketHost

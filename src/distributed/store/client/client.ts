@@ -129,9 +129,19 @@ const changeOf = (success: readonly Operation[], holder: Holder | null): Change 
 /**
  * A client of the transactional key-value store. `connectStore` returns one for a store on the network, and `openStore`
  * for a store in a local folder. It accepts keys as text or bytes, and returns them as text.
+ *
+ * A key can have up to 64 KiB, and a value up to 1.5 MiB. You can pass both as text or as bytes. The store keeps text
+ * as UTF-8, and orders keys by their bytes.
+ *
+ * A result has its key as text, and the key's bytes in `keyBytes`. Spreading a result does not copy `keyBytes`, because
+ * it is a getter. If a key is not valid UTF-8, each invalid byte appears in the text as a lone surrogate: `'\udcff'` is
+ * the byte 0xff. You can therefore pass the key of any result to any call.
  */
 export class StoreClient {
-  /** The store's raw RPC interface, for calls such as `revoke` and `compact` that have no method here. */
+  /**
+   * The store's raw RPC interface, for calls such as `revoke` and `compact` that have no method here. It represents a
+   * key as a string with one character for each byte.
+   */
   readonly api: StoreApi
   private readonly firstPlace: StorePlace | null
   /** The lease on which this client's changes are conditional: the store refuses them once the lease has ended. */
@@ -233,7 +243,10 @@ export class StoreClient {
     return done?.kind === OperationKind.REMOVE && done.remove.removed > 0n
   }
 
-  /** Compares and changes atomically. @throws StackError; nothing was changed, unless `mayHaveRun` is true */
+  /**
+   * Compares and changes keys atomically, like a transaction in etcd.
+   * @throws StackError; nothing was changed, unless `mayHaveRun` is true
+   */
   async txn(txn: WithKeys<Txn>, holder: Holder | null = null): Promise<WithKeyBytes<TxnDone>> {
     const { revision, result } = await this.send(storedTxn(txn), holder ?? this.holder)
     return { revision, result: textResult(result) }
@@ -298,7 +311,12 @@ export class StoreClient {
   }
 
   /**
-   * Yields every change of the keys that begin with `prefix`, revision by revision.
+   * Yields every change of the keys that begin with `prefix`, revision by revision. The watch continues across restarts
+   * of the store.
+   *
+   * To follow a range of keys, first read them with {@link look}, and then watch from its `revision + 1n`. To resume a
+   * watch, start after the last revision that you saw. If the store has already compacted that revision, the watch
+   * fails. In that case, read the keys again, and continue from the `revision` in the error.
    * @param from - the first revision to deliver; 0 for changes from now on
    * @throws StoreRefusal `compacted`, with the revision
    */

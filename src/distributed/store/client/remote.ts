@@ -32,8 +32,9 @@ export interface StoreConnectOptions {
   readonly address: string
   /** Addresses of further members, used if the first is down. */
   readonly others?: readonly string[]
+  /** The store's port. Default: 7379. */
   readonly port?: number
-  /** Maximum time to keep retrying a change, in ms. Default: 30 seconds. */
+  /** How long the client retries a call while the store is down, in ms. Default: 30 seconds. */
   readonly timeoutMs?: number
 }
 
@@ -44,7 +45,8 @@ const PAUSE_MS_MAX = 256
 const ANSWER_MS = 10_000
 
 /**
- * Connects to a store that runs on one or more other nodes.
+ * Connects to a store that runs on one or more other nodes. The client finds the leader and fails over automatically:
+ * see docs/reference/store.md#clients-of-a-replicated-store.
  * @throws RpcError if the store cannot be reached in time
  */
 export const connectStore = async (host: SocketHost, options: StoreConnectOptions): Promise<StoreClient> =>

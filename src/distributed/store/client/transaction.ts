@@ -27,6 +27,7 @@ export type Execute = (txn: Txn, holder: Holder | null) => Promise<TxnDone>
 
 /** A key with its value, as {@link Transaction.list} returns it. */
 export interface ListedKey {
+  /** The key as bytes, unlike in the results of `StoreClient`. */
   readonly key: Uint8Array
   /** The key as `StoreClient` returns it. Not enumerable. */
   readonly keyText: string

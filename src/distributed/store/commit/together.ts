@@ -20,7 +20,11 @@ import { doneIn } from '../state/replies.ts'
 export type Share = readonly [store: StoreClient, txn: Transaction]
 
 /**
- * Commits all transactions or none. The first store decides; the others are notified, or ask it.
+ * Commits transactions that you began yourself: all of them, or none. The first store decides; the others are notified,
+ * or ask it. Unlike {@link transactTogether}, this function does not retry after a conflict.
+ *
+ * If the reply to the commit is lost, the client keeps asking the stores for the outcome until the client's `timeoutMs`
+ * has passed.
  * @throws StackError `ERR_CONFLICT` if data that was read has changed. Nothing was committed: start over
  * @throws an error with `mayHaveRun` if no store reported the outcome in time
  */
@@ -81,9 +85,42 @@ export async function commitAmong(
 /**
  * Runs one atomic transaction across several stores, and retries it on conflicts or locked keys, but never after a
  * commit that may have been done. An error of `steps` reaches the caller only if its reads were true at one time.
+ *
+ * The protocol is two-phase commit. `steps` may see only part of another client's transaction. In that case `steps`
+ * runs again, even if it threw an error.
  * @param steps - gets a transaction for each store. May run several times, so it must have no other side effects
  * @param holder - holder of a lease in the first store, on which the commit is conditional
  * @throws StackError `ERR_CONFLICT` or `ERR_BUSY` after a hundred attempts; any error from {@link commitTogether}
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { transactTogether } from 'putnext/commit'
+ * import { checkNodeConfig, Node, Wires } from 'putnext/node'
+ * import { connectStore } from 'putnext/store'
+ *
+ * const folder = mkdtempSync('/tmp/stores-')
+ * const wires = new Wires()
+ * const start = (name, address, port) => {
+ *   const links = [{ name: 'w0', driver: 'wire', wire: 'between', addresses: [address] }]
+ *   const services = { store: { directory: `${folder}/${name}`, port } }
+ *   return Node.start(checkNodeConfig({ version: 1, name, links, services }), { wires })
+ * }
+ * const nodes = [await start('n1', '10.0.0.1/24', 7001), await start('n2', '10.0.0.2/24', 7002)]
+ * const left = await connectStore(nodes[1], { address: '10.0.0.1', port: 7001 })
+ * const right = await connectStore(nodes[0], { address: '10.0.0.2', port: 7002 })
+ * await transactTogether([left, right], (debit, credit) => {
+ *   debit.put('account', '-5')
+ *   credit.put('account', '5')
+ * })
+ * for (const store of [left, right]) console.log(new TextDecoder().decode((await store.get('account')).value))
+ * for (const part of [left, right, ...nodes]) await part.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * -5
+ * 5
+ * ```
  */
 export async function transactTogether<T>(
   stores: readonly [StoreClient, ...StoreClient[]],

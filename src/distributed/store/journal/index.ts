@@ -1,4 +1,9 @@
 /// <reference types="node" preserve="true" />
+/**
+ * `putnext/journal` has the write-ahead log of a store. A journal holds snapshots, a Raft vote, and entries that each
+ * have an index and a term.
+ */
+
 export type { Finding, RecoveryId } from './cases.ts'
 export type { Entry } from './entries.ts'
 export type { Vote } from './header.ts'

@@ -51,6 +51,30 @@ export const ENTRY_BYTES_MAX = 8 * 1024 * 1024
 /**
  * A write-ahead log in a folder, which holds the entries, votes and snapshots of one state machine. Concurrent callers
  * share one disk sync (group commit). Create or recover a journal with {@link Journal.open}.
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { Journal } from 'putnext/journal'
+ * import { checkNodeConfig, Node } from 'putnext/node'
+ *
+ * const folder = mkdtempSync('/tmp/journal-')
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const options = { disk: node.disk, folder, owner: 'n1', random: node.runtime.identity, found: true }
+ * const journal = await Journal.open(options)
+ * journal.append(1, new TextEncoder().encode('first'))
+ * await journal.flush()
+ * await journal.close()
+ *
+ * const again = await Journal.open(options)
+ * for await (const { index, term, data } of again.read()) console.log(index, term, new TextDecoder().decode(data))
+ * await again.close()
+ * await node.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * 1 1 first
+ * ```
  */
 export class Journal {
   private readonly found: Finding[]

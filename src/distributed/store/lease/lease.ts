@@ -106,7 +106,7 @@ export class Lease {
 
   /**
    * Gives the lease up, and rolls its savepoint back unless `release()` was called before. It never fails: a store that
-   * cannot be reached does the same when the lease expires.
+   * cannot be reached does the same when the lease expires. The call waits no longer than the TTL.
    */
   async abandon(): Promise<void> {
     await this.end(() => this.kept.rollBack()).catch(() => {})

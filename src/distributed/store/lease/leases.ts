@@ -56,6 +56,29 @@ const tooShort = ({ name, options: { ttlMs = TTL_MS } }: Wish): StackError =>
 /**
  * Distributed locks with a time limit. Clients that request the same lease name wait in a queue in the store, and get
  * the lease one after another.
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { Leases } from 'putnext/lease'
+ * import { Node, checkNodeConfig } from 'putnext/node'
+ * import { openStore } from 'putnext/store'
+ *
+ * const folder = mkdtempSync('/tmp/store-')
+ * const store = await openStore(folder)
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const leases = new Leases(store, node.runtime)
+ * await leases.hold('printer', async lease => {
+ *   await lease.store.put('job', 'page 1')
+ *   console.log(await leases.acquire('printer', { waitMs: 0 }).catch(error => error.message))
+ * })
+ * await node.close()
+ * await store.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * somebody has the lease "printer"
+ * ```
  */
 export class Leases {
   private readonly store: StoreClient
@@ -74,7 +97,8 @@ export class Leases {
 
   /**
    * Joins the queue, and waits for the lease. If the store is down so long that it forgets the waiters, or the caller's
-   * entry is removed, the caller rejoins at the end of the queue.
+   * entry is removed, the caller rejoins at the end of the queue. The lease is then renewed until you release it.
+   * However short `waitMs` is, the store gets some time to answer: see docs/reference/store.md#timeouts-of-acquire.
    * @throws StackError `ERR_BUSY` if another holder still has the lease after `waitMs`; `ERR_TIMED_OUT`, or the error
    * of the last call, if the store is down then; `ERR_TIMED_OUT` if `ttlMs` is too short for this store
    */

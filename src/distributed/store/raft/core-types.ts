@@ -82,7 +82,8 @@ export interface RaftOptions {
   readonly now: Instant
   /**
    * The member lost part of its log, or its disk is new: it does not vote until a leader has brought it up to date. The
-   * log records this, so it has to be passed only once.
+   * log records this, so it has to be passed only once. If the log has lost only entries, and you know the index and
+   * term of the last lost entry, set {@link RaftLog.lost} instead.
    */
   readonly mayHaveForgotten?: boolean
 }

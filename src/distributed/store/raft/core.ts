@@ -35,6 +35,54 @@ const LIVES = 0x7fff_ffff
 /**
  * The Raft state machine of one member of a replicated log. The caller supplies the log storage and delivers the
  * messages. After calling its methods, call {@link Raft.take} to get the work that results, such as messages to send.
+ * @example
+ * ```js
+ * import { instant, milliseconds } from 'putnext'
+ * import { isCommand, Raft } from 'putnext/raft'
+ *
+ * class MemoryLog {
+ *   all = []
+ *   baseIndex = 0
+ *   vote = { term: 0, candidate: 0n }
+ *   get lastIndex() { return this.all.length }
+ *   get durableIndex() { return this.all.length }
+ *   get durableTerm() { return this.vote.term }
+ *   termAt(index) { return index === 0 ? 0 : (this.all[index - 1]?.term ?? null) }
+ *   append(term, data) { return this.all.push({ term, data }) }
+ *   truncate(index) { this.all.length = index - 1 }
+ *   keepVote(vote) { this.vote = vote }
+ *   entries(first) { return this.all.slice(first - 1) }
+ * }
+ * const random = { int32: () => 0, below: bound => Math.floor(Math.random() * bound), unit: Math.random }
+ * const settings = { electionTimeout: milliseconds(100), heartbeat: milliseconds(25) }
+ * const voters = [1n, 2n, 3n]
+ * const all = voters.map(id => ({ id, name: `m${id}`, address: '', port: 0 }))
+ * const members = { index: 0, members: { all, voters, leaving: [], removed: [], witness: null, level: 0 } }
+ * const group = voters.map(id => {
+ *   const log = new MemoryLog()
+ *   return { log, raft: new Raft({ id, log, members, settings, random, now: instant(0) }) }
+ * })
+ * let proposed = null
+ * for (let now = instant(0); now < 2_000_000; now = instant(now + 1_000))
+ *   for (const { raft } of group) {
+ *     if (now >= raft.pollAt) raft.tick(now)
+ *     raft.flushed(now)
+ *     proposed ??= raft.propose(new TextEncoder().encode('hello'), now)
+ *     const { messages, messagesAfterFlush } = raft.take()
+ *     for (const message of [...messages, ...messagesAfterFlush])
+ *       for (const other of group) other.raft.receive(message, now)
+ *   }
+ * for (const { log, raft } of group) {
+ *   const committed = log.all.slice(0, raft.commitIndex).filter(({ data }) => isCommand(data))
+ *   console.log(committed.map(({ data }) => new TextDecoder().decode(data)))
+ * }
+ * ```
+ * Output:
+ * ```text
+ * [ 'hello' ]
+ * [ 'hello' ]
+ * [ 'hello' ]
+ * ```
  */
 export class Raft {
   /**
@@ -425,7 +473,8 @@ export class Raft {
   }
 
   /**
-   * Changes the group's members. Only one change at a time.
+   * Changes the group's members. Only one change at a time. A change adds, promotes, demotes or removes one or more
+   * members.
    * @returns null if this member does not lead; the change is done when `membersIndex` is committed and `leaving` is
    * empty
    * @throws StackError `ERR_BUSY` the previous change is not done, the leader is too new, or a new voter does not have

@@ -23,6 +23,28 @@ export interface OpenStoreOptions {
  * Opens a store, or creates one if the folder has none. Closing it is optional: no acknowledged change is lost.
  * @throws StackError `ERR_BUSY` if another program has it open; `ERR_DAMAGED`; `ERR_BAD_CONFIG` if it has another
  * owner; `ERR_NOT_SUPPORTED` if a later version wrote it
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { openStore } from 'putnext/store'
+ *
+ * const folder = mkdtempSync('/tmp/store-')
+ * const store = await openStore(folder)
+ * await store.put('stock/apples', '3')
+ * await store.transact(async txn => {
+ *   const apples = Number(new TextDecoder().decode(await txn.get('stock/apples')))
+ *   txn.put('stock/apples', `${apples - 1}`)
+ *   txn.put('sold/apples', '1')
+ * })
+ * for (const { key, value } of (await store.list('')).values) console.log(key, new TextDecoder().decode(value))
+ * await store.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * sold/apples 1
+ * stock/apples 2
+ * ```
  */
 export async function openStore(folder: string, options: OpenStoreOptions = {}): Promise<StoreClient> {
   const { name = 'store', machine = new HostMachine() } = options

@@ -42,8 +42,41 @@ export interface TrustOptions {
 }
 
 /**
- * Makes a stack use TLS: from now on its RPC clients and servers, and its services, seal their connections.
+ * Makes a stack use TLS: from now on its RPC clients and servers, and its services, seal their connections. It turns on
+ * mutual TLS and access rules, as the key `trust` does in a node file. To use the files that `putnext ca` issues, pass
+ * `readCredentials({ root, certificate, key }, Date.now)`.
  * @throws StackError `ERR_BAD_CONFIG` for a wrong rule or an unusable key; `ERR_SHIM_MISSING`
+ * @example
+ * This example creates its certificate in memory.
+ * ```js
+ * import { kernelHost } from 'putnext/kernel'
+ * import { RpcClient, RpcServer, rpcHandler } from 'putnext/rpc'
+ * import { certifiedKeyOf, enableTrust, HeldCredentials, HostRandom, issueKey, makeRoot } from 'putnext/trust'
+ * import { xdrString, xdrVoid } from 'putnext/xdr'
+ *
+ * const options = { nowMs: Date.now(), random: new HostRandom() }
+ * const root = makeRoot('example', options)
+ * const own = certifiedKeyOf(issueKey(root, { kind: 'node', name: 'n1' }, options))
+ * const host = kernelHost()
+ * const credentials = new HeldCredentials({ roots: root.chain, own, wallMs: Date.now })
+ * enableTrust(host.runtime, credentials, { allow: { greeter: ['node:n1'] } })
+ *
+ * const place = { program: 0x20000201, version: 1 }
+ * const greet = { ...place, name: 'GREET', procedure: 1, isIdempotent: true, argument: xdrVoid, result: xdrString() }
+ * const server = new RpcServer(host, { rule: 'greeter' })
+ * const handlers = [rpcHandler(greet, (_, { principal }) => `hello, ${principal.identity.name}`)]
+ * server.add({ ...place, name: 'GREETER', handlers })
+ * const [{ port }] = await server.listen({ address: '127.0.0.1', port: 0 })
+ *
+ * const client = await RpcClient.connect(host, { address: '127.0.0.1', port, transport: 'tcp' })
+ * console.log(await client.call(greet, undefined))
+ * client.close()
+ * await server.close()
+ * ```
+ * Output:
+ * ```text
+ * hello, n1
+ * ```
  */
 export function enableTrust(
   runtime: Runtime,

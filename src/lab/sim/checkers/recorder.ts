@@ -9,7 +9,29 @@ export interface Intent {
   readonly value: unknown
 }
 
-/** Records the operations of clients as a history, which a consistency checker can then verify. */
+/**
+ * Records the operations of clients as a history, which a consistency checker can then verify. `findNoOrder` checks
+ * that the operations on keys, locks and counters were linearizable. `findDisorder` checks that transactions were
+ * serializable.
+ * @example
+ * ```js
+ * import { findNoOrder, operationsOf, Recorder, REGISTER } from 'putnext/testing'
+ *
+ * let stored = null
+ * const service = { write: async value => { stored = value }, read: async () => null } // forgets everything
+ * const recorder = new Recorder(() => Math.round(performance.now() * 1000))
+ * const client = recorder.client()
+ * const isRefused = error => error.code === 'ERR_BUSY' // any other error leaves the outcome unknown
+ * await client.do({ f: 'write', value: 5 }, () => service.write(5), isRefused)
+ * await client.do({ f: 'read', value: null }, () => service.read(), isRefused)
+ * const problem = findNoOrder(operationsOf(recorder.events), REGISTER)
+ * console.log(problem.next.map(({ f, result }) => `${f} gave ${result.value}`).join())
+ * ```
+ * Output:
+ * ```text
+ * read gave null
+ * ```
+ */
 export class Recorder {
   /** The history so far, in the order of time. */
   readonly events: HistoryEvent[] = []

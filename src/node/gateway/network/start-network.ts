@@ -187,6 +187,21 @@ export class GuestNetwork {
  * Starts an isolated network in which you can run unmodified programs, and allow, refuse, mock or impair their traffic.
  * @throws StackError for invalid options, if fake timers are on, or if the system does not allow user namespaces or TUN
  * devices; nothing stays open then
+ * @example
+ * ```js
+ * import { createServer } from 'node:http'
+ * import { startNetwork } from 'putnext/gateway'
+ *
+ * const mock = createServer((request, response) => response.end(`mock of ${request.url}`))
+ * const network = await startNetwork({ connect: ({ name }) => (name === 'api.example' ? mock : 'refuse') })
+ * const { status, stdout } = await network.run('curl', ['--noproxy', '*', 'https://api.example/v1'])
+ * console.log(status, stdout)
+ * await network.close()
+ * ```
+ * Output:
+ * ```text
+ * 0 mock of /v1
+ * ```
  */
 export async function startNetwork(options: GuestNetworkOptions = {}): Promise<GuestNetwork> {
   checkNetworkOptions('startNetwork', options)

@@ -32,7 +32,31 @@ export type CustomProtocol = Installable<'protocol', ProtocolDefinition>
 /** A user-defined transport with connections that can be installed on a node. */
 export type CustomTransport = Installable<'transport', TransportDefinition>
 
-/** A protocol without connections. @throws StackError `ERR_BAD_ARGUMENT` */
+/**
+ * A protocol without connections.
+ * @throws StackError `ERR_BAD_ARGUMENT`
+ * @example
+ * ```js
+ * import { checkNodeConfig, Node } from 'putnext/node'
+ * import { msgdsize } from 'putnext/streams'
+ * import { defineProtocol } from 'putnext/transport'
+ *
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const line = await new Promise(resolve => {
+ *   const start = port => {
+ *     port.send(port.pathTo('::1'), Buffer.from('hello'))
+ *     return { input: (path, data) => resolve(`${msgdsize(data)} bytes from ${path.remote.address}`) }
+ *   }
+ *   defineProtocol({ name: 'hello', over: { ip: 253 }, start }).install(node.runtime)
+ * })
+ * console.log(line)
+ * await node.close()
+ * ```
+ * Output:
+ * ```text
+ * 5 bytes from ::1
+ * ```
+ */
 export function defineProtocol(definition: ProtocolDefinition): CustomProtocol {
   check(definition, ['start'], [])
   noteSite(definition, defineProtocol)

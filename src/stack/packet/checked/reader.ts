@@ -20,6 +20,21 @@ import { getterOf, refuseAssignments, refuseGuesses } from './assignments.ts'
  * A field that the packet lacks reads as -1, and so does the offset of a part that it lacks. Offsets count from the
  * first byte of the message. Fields of 32 bits are signed integers. In an ARP packet, the source and destination are
  * the IPv4 addresses of the sender and the target.
+ * @example
+ * ```js
+ * import { buildPacket, PacketReader, SYN } from 'putnext/packet'
+ *
+ * const tcp = { destinationPort: 80, flags: SYN, options: [{ mss: 1440 }] }
+ * const bytes = buildPacket({ source: 'fd00::1', destination: 'fd00::2', tcp })
+ * const packet = new PacketReader()
+ * console.log(packet.readBytes(bytes), packet.destinationPort, packet.mss)
+ * console.log(packet.readBytes(bytes, 0, 50), packet.destinationPort, packet.mss)
+ * ```
+ * Output:
+ * ```text
+ * null 80 1440
+ * ipv6-payload-length 80 -1
+ * ```
  */
 export class PacketReader {
   protected access = new PacketAccess()

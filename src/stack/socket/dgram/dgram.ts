@@ -195,6 +195,23 @@ function checkNumericAddress(name: string, value: unknown, call: string): string
 /**
  * Creates a UDP socket on a stack, like `dgram.createSocket`.
  * @throws TypeError `ERR_SOCKET_BAD_TYPE`; StackError if the stack has no UDP
+ * @example
+ * ```js
+ * import { createSocket } from 'putnext/dgram'
+ * import { checkNodeConfig, Node } from 'putnext/node'
+ *
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const socket = createSocket(node, 'udp4')
+ * socket.on('message', data => {
+ *   console.log(`${data}`)
+ *   socket.close()
+ * })
+ * socket.bind(7000, () => socket.send('hello', 7000, '127.0.0.1'))
+ * ```
+ * Output:
+ * ```text
+ * hello
+ * ```
  */
 export function createSocket(
   host: SocketHost,

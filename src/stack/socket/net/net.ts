@@ -1,8 +1,10 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/net`: a replacement for node:net on our stack. The functions here take the stack as their first argument.
- * {@link netOn} returns a module bound to one stack, to pass to a library.
+ * `putnext/net` is a replacement for `node:net`. Its functions take a stack as their first argument, followed by the
+ * usual arguments. {@link netOn} returns a whole module bound to one stack, to pass to a library. For HTTP, TLS and
+ * other protocols, see docs/guides/sockets.md.
  */
+
 import net from 'node:net'
 import { boundClass } from '../bound-class.ts'
 import type { SocketHost } from '../host.ts'
@@ -39,6 +41,22 @@ export const createConnection = connect
 /**
  * Creates a TCP server on a stack, like `net.createServer`.
  * @throws TypeError as {@link connect}
+ * @example
+ * ```js
+ * import { connect, createServer } from 'putnext/net'
+ * import { checkNodeConfig, Node } from 'putnext/node'
+ *
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const server = createServer(node, socket => socket.end('hello')).listen(7000, () => {
+ *   connect(node, 7000, '127.0.0.1')
+ *     .on('data', data => console.log(`${data}`))
+ *     .on('close', () => server.close())
+ * })
+ * ```
+ * Output:
+ * ```text
+ * hello
+ * ```
  */
 export function createServer(
   host: SocketHost,

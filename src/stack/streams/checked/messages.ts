@@ -88,7 +88,26 @@ export function dupb(mp: BorrowedMblk): Mblk | null {
   return acquired(alloc.dupb(mp))
 }
 
-/** Creates a message that shares every byte with `mp`. @returns null if too many views exist @see dupmsg(9F) */
+/**
+ * Creates a message that shares every byte with `mp`.
+ * @returns null if too many views exist
+ * @see dupmsg(9F)
+ * @example
+ * ```js
+ * import { Arena, adjmsg, dupmsg, freemsg, messageFrom, msgdsize } from 'putnext/streams'
+ *
+ * const mp = messageFrom(new Arena(), Buffer.from('header, payload'), 0, 15, 'edge')
+ * const payload = dupmsg(mp) // shares the bytes
+ * adjmsg(payload, 8)
+ * console.log(msgdsize(mp), msgdsize(payload))
+ * freemsg(mp)
+ * freemsg(payload)
+ * ```
+ * Output:
+ * ```text
+ * 15 7
+ * ```
+ */
 export function dupmsg(mp: BorrowedMblk): Mblk | null {
   noteOriginal(dupmsg, mp)
   return acquired(alloc.dupmsg(mp))

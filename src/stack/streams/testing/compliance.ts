@@ -33,6 +33,19 @@ export interface ComplianceCase {
  * Returns test cases for the rules that every module must follow. They work with any test runner: `for (const { name,
  * run } of moduleCompliance(() => mine)) it(name, run)`.
  * @param makeInfo - returns the module's declaration; called for each case
+ * @example
+ * ```js
+ * import { nullModule } from 'putnext/driver'
+ * import { moduleCompliance } from 'putnext/testing'
+ *
+ * const rules = moduleCompliance(() => nullModule)
+ * for (const { run } of rules) run()
+ * console.log(rules[0].name)
+ * ```
+ * Output:
+ * ```text
+ * ordinary messages arrive once and in order
+ * ```
  */
 export function moduleCompliance(
   makeInfo: () => ModuleInfo<never> | AnyModule,

@@ -26,7 +26,20 @@ function problemOf(control: CongestionControl): string | null {
   return ssthresh && (grow || ack) ? null : 'needs ssthresh and one of grow and ack, or ownsWindow and ack'
 }
 
-/** Returns a frozen copy that a node can load. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
+/**
+ * Returns a frozen copy that a node can load.
+ * @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong
+ * @example
+ * ```js
+ * import { defineCongestionControl, newreno } from 'putnext/congestion'
+ *
+ * console.log(defineCongestionControl({ ...newreno, name: 'gentle', ssthresh: flow => 0.9 * flow.cwnd }).name)
+ * ```
+ * Output:
+ * ```text
+ * gentle
+ * ```
+ */
 export function defineCongestionControl<State, Options extends object = object>(
   control: CongestionControl<State, Options>,
 ): CongestionControl<State, Options> {

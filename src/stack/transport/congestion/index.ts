@@ -1,5 +1,6 @@
 /// <reference types="node" preserve="true" />
-/** `putnext/congestion`: congestion controls of your own. */
+/** `putnext/congestion` lets you write your own congestion control. See docs/reference/congestion.md. */
+
 export type {
   AckSample,
   CongestionCause,

@@ -28,6 +28,7 @@ export interface GivenJob extends InputOptions {
   readonly inputs: readonly string[]
   /** Output directory; must not exist yet. */
   readonly output: string
+  /** Number of map tasks. Default: one for each 32 MiB of input, and at least 4. */
   readonly maps?: number | undefined
   /** Number of output files. Default: 1. With 0, the map output is the job's output. */
   readonly reduces?: number | undefined

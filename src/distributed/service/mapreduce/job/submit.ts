@@ -22,8 +22,43 @@ import { splitsOf } from './splits.ts'
 
 /**
  * Submits a MapReduce job to a cluster through its store, under the name `job`.
- * @throws StackError `ERR_ALREADY`, `ERR_BAD_ARGUMENT`, `ERR_BUSY`. If the error has `mayHaveRun`, the job may have been
- * accepted: submit it again under the same name, and take `ERR_ALREADY` for success
+ * @throws StackError `ERR_ALREADY`, `ERR_BAD_ARGUMENT`, `ERR_BUSY`. If the error has `mayHaveRun`, the job may have
+ *   been accepted: submit it again under the same name, and take `ERR_ALREADY` for success
+ * @example
+ * ```js
+ * import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+ * import { jobSpec, submitJob, watchJob } from 'putnext/mapreduce'
+ * import { Node, checkNodeConfig } from 'putnext/node'
+ * import { connectStore } from 'putnext/store'
+ *
+ * const folder = mkdtempSync('/tmp/words-')
+ * const services = { store: { directory: `${folder}/store` }, member: { cluster: 'school' }, mapreduce: true }
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1', services }))
+ * node.loop.hold()
+ * writeFileSync(`${folder}/text`, 'to be or not to be\n')
+ * const code = 'export const map = (line, emit) => line.split(" ").forEach(word => emit(word, 1))'
+ * writeFileSync(`${folder}/map.mjs`, code)
+ * const store = await connectStore(node, { address: '127.0.0.1' })
+ * await submitJob(store, 'school', 'words', jobSpec({
+ *   map: `${folder}/map.mjs`,
+ *   reduce: 'sum',
+ *   inputs: [`${folder}/text`],
+ *   output: `${folder}/counts`,
+ * }))
+ * for await (const { problem } of watchJob(store, 'school', 'words')) if (problem !== '') console.log(problem)
+ * console.log(readFileSync(`${folder}/counts/part-00000`, 'utf8'))
+ * await store.close()
+ * await node.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * be	2
+ * not	1
+ * or	1
+ * to	2
+ *
+ * ```
  */
 export async function submitJob(
   store: StoreClient,
