@@ -1,21 +1,22 @@
-/** docs/reference/entry-points.md: an example for each entry point of the package, each run as it stands there. */
+/** The examples of the doc comments, at least one for each entry point, each run as its API page shows it. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { tryShim } from '../../src/stack/host/shim.ts'
 import { ROOT } from '../project/tree.ts'
-import { entryPointExamples } from '../support/entry-points.ts'
+import { API_PAGES, apiPageOf, currentExamples } from '../support/entry-points.ts'
 
-const PAGE = 'docs/reference/entry-points.md'
-const sections = entryPointExamples(`${ROOT}/${PAGE}`)
+const sections = currentExamples()
 
-describe(PAGE, () => {
-  it('has every entry point', () => {
+describe(API_PAGES, () => {
+  it('has an example for every entry point, and the index links to each page', () => {
     const { exports } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as { exports: object }
     const code = Object.entries(exports).filter(([, target]) => target !== null && typeof target === 'object')
     const names = code.map(([path]) => path.replace('.', 'putnext'))
-    expect(sections.map(({ name }) => name).sort()).toEqual(names.sort())
+    expect([...new Set(sections.map(({ name }) => name))].sort()).toEqual(names.sort())
+    const index = readFileSync(`${ROOT}/docs/reference/entry-points.md`, 'utf8')
+    expect(names.filter(name => !index.includes(`](api/${apiPageOf(name)})`))).toEqual([])
   })
 
   // test/gateway/network.test.ts runs the gateway's, in a closed network.

@@ -17,7 +17,7 @@ import {
 import { controlSocketPath } from '../../src/node/base/state-dir.ts'
 import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { ROOT } from '../project/tree.ts'
-import { entryPointExamples } from '../support/entry-points.ts'
+import { currentExamples } from '../support/entry-points.ts'
 import { describeOutside, SERVER } from '../support/gateway/outside.ts'
 
 /** curl's exit code if it cannot connect. */
@@ -282,8 +282,7 @@ socket.create_connection(('${SERVER.v4}', 9)).sendall(bytes(300000)); print(os.e
   it.each(['a process', 'a thread'])(
     'runs its example as an ordinary user, and lets %s end without a close',
     async place => {
-      const examples = entryPointExamples(`${ROOT}/docs/reference/entry-points.md`)
-      const { program, output } = examples.find(({ name }) => name === 'putnext/gateway')!
+      const { program, output } = currentExamples().find(({ name }) => name === 'putnext/gateway')!
       const unclosed = program.replace('await network.close()', '').replace('connect:', "name: 'idle', $&")
       writeFileSync(
         `${outside.folder}/example.mjs`,

@@ -1,7 +1,10 @@
 /** Each exported name is supported or kept, and the manual teaches the supported ones. */
+import { basename } from 'node:path'
 import { expect, it } from 'vitest'
 import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
 import { isKept, readApi } from '../support/api.ts'
+import { apiPages } from '../support/api-pages.ts'
+import { API_PAGES } from '../support/entry-points.ts'
 import { ROOT } from './tree.ts'
 
 const API = readApi()
@@ -59,4 +62,16 @@ it('the manual and its examples import only supported names', () => {
   )
   expect(imports.length).toBeGreaterThan(300)
   expect(imports.filter(({ name }) => !taught.has(name))).toEqual([])
+})
+
+it('the manual has a page for each entry point, with every example (-u writes them anew)', async () => {
+  const pages = apiPages(API)
+  for (const [name, text] of pages) await expect(text).toMatchFileSnapshot(`../../${API_PAGES}/${name}`)
+  const stale = filesUnder(ROOT, API_PAGES, /./).filter(path => !pages.has(basename(path)))
+  expect(stale).toEqual([])
+
+  // An example runs only if it reaches a page: it must stand on a supported export, and import that name.
+  const sources = filesUnder(ROOT, 'src', /(?<!\.test)\.ts$/).map(path => readSource(ROOT, path))
+  const written = sources.join('').match(/\* @example\b/g) ?? []
+  expect([...pages.values()].join('').match(/^## Example of /gm)).toHaveLength(written.length)
 })

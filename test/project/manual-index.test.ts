@@ -7,8 +7,8 @@ import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { ROOT } from './tree.ts'
 
 const INDEX = 'docs/README.md'
-/** The pages of one lesson, attack, fallacy or command, which the page of their series lists. */
-const IN_A_SERIES = /^docs\/(?:(?:course|guides)\/[^/]+|reference\/commands)\//
+/** The pages of one lesson, attack, fallacy, command or entry point, which the page of their series lists. */
+const IN_A_SERIES = /^docs\/(?:(?:course|guides)\/[^/]+|reference\/(?:commands|api))\//
 
 function linksOf(page: string): string[] {
   const { links } = namedIn(readFileSync(posix.join(ROOT, page), 'utf8'))

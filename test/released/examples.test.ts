@@ -3,7 +3,7 @@ import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs
 import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
-import { entryPointExamples } from '../support/entry-points.ts'
+import { currentExamples, entryPointExamples } from '../support/entry-points.ts'
 import { copyExamples, HERE, storedFiles, unpack, VERSIONS } from './files.mjs'
 import { MAIN, NOT_BUILT, ROOT, run, scratchFolder } from './today.ts'
 
@@ -115,7 +115,7 @@ describe.skipIf(NOT_BUILT !== '')(titled('released examples', NOT_BUILT), () => 
     const pages = VERSIONS.slice(1).map(version => textsOf(join(HERE, version, 'entry-points.md')))
     for (const page of pages) expect(page.length).toBeGreaterThan(20)
     // Those that the manual still has run in test/examples.
-    const today = textsOf(join(ROOT, 'docs/reference/entry-points.md'))
+    const today = currentExamples().map(one => JSON.stringify(one))
     for (const text of new Set(pages.flat().filter(one => !today.includes(one)))) {
       const { name, program, output } = JSON.parse(text)
       expect(await run('--input-type=module', '-e', program), name).toBe(output)

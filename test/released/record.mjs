@@ -53,6 +53,17 @@ function recordSurface() {
   writeFileSync(join(place, 'surface.json'), text)
 }
 
+/** Joins the beginnings of the API pages, which have the examples of the doc comments. */
+function recordApiExamples() {
+  const pages = filesUnder(clone, 'docs/reference/api', /\.md$/).map(path =>
+    readFileSync(join(clone, path), 'utf8'),
+  )
+  writeFileSync(
+    join(place, 'entry-points.md'),
+    pages.map(page => page.split(/^## (?!Example )/m)[0]).join(''),
+  )
+}
+
 /** @param {string} set @param {string} copy of this folder, in which `putnext` is the clone */
 async function recordData(set, copy) {
   const scripts = join(copy, version, 'data', set)
@@ -70,7 +81,7 @@ async function recordData(set, copy) {
 if (chosen.length === 0) {
   recordExamples()
   recordResults()
-  cpSync(join(clone, 'docs/reference/entry-points.md'), join(place, 'entry-points.md'))
+  recordApiExamples()
   recordSurface()
   writeFileSync(join(place, 'types.json'), formatDeclarations(describeTypes(clone)))
 }

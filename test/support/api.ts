@@ -25,11 +25,30 @@ export interface ApiName extends ExportedName {
   readonly comment: string
   readonly isClass: boolean
   readonly members: readonly ApiMember[]
+  /** The statements of the file `path` that declare it. An overloaded function has several. */
+  readonly statements: readonly SyntaxNode[]
 }
 
-export const isKept = ({ comment }: ApiMember): boolean => /@(kept|deprecated)\b/.test(comment)
+export interface EntryPoint {
+  /** The import path, such as `putnext/net`. */
+  readonly entry: string
+  /** The source file that lists its exports. */
+  readonly source: string
+}
+
+export const isKept = ({ comment }: { comment: string }): boolean => /@(kept|deprecated)\b/.test(comment)
 
 const read = (path: string): string => readFileSync(PACKAGE_ROOT + path, 'utf8')
+
+const parsed = new Map<string, { text: string; body: SyntaxNode[] }>()
+
+export function sourceFile(path: string): { text: string; body: SyntaxNode[] } {
+  if (!parsed.has(path)) {
+    const text = read(path)
+    parsed.set(path, { text, body: statementsOf(path, text) })
+  }
+  return parsed.get(path)!
+}
 
 /** The public members that have a plain name. Overloads, and a getter with its setter, are one member. */
 function membersOf(text: string, statement: SyntaxNode): ApiMember[] {
@@ -44,19 +63,26 @@ function membersOf(text: string, statement: SyntaxNode): ApiMember[] {
   return [...members.values()]
 }
 
-export function readApi(): ApiName[] {
-  const exportsOf = exportReader(read)
-  const parsed = new Map<string, SyntaxNode[]>()
+export function entryPoints(): EntryPoint[] {
   const entries: [string, { types?: string }][] = Object.entries(JSON.parse(read('package.json')).exports)
   return entries.flatMap(([subpath, { types }]) =>
-    (types === undefined ? [] : exportsOf(sourceOfTypes(posix.normalize(types)))).map(exported => {
+    types === undefined
+      ? []
+      : [{ entry: posix.join('putnext', subpath), source: sourceOfTypes(posix.normalize(types)) }],
+  )
+}
+
+export function readApi(): ApiName[] {
+  const exportsOf = exportReader(read)
+  return entryPoints().flatMap(({ entry, source }) =>
+    exportsOf(source).map(exported => {
       const { path, declaredAs } = exported
-      const text = read(path)
-      if (!parsed.has(path)) parsed.set(path, statementsOf(path, text))
-      const statements = parsed.get(path)!.filter(one => namesDeclaredBy(one).includes(declaredAs))
+      const { text, body } = sourceFile(path)
+      const statements = body.filter(one => namesDeclaredBy(one).includes(declaredAs))
       return {
         ...exported,
-        entry: posix.join('putnext', subpath),
+        entry,
+        statements,
         comment: statements.map(({ start }) => commentBefore(text, start)).join(''),
         isClass: statements.some(one => (one['declaration'] ?? one).type === 'ClassDeclaration'),
         members: statements.flatMap(statement => membersOf(text, statement)),

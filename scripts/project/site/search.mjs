@@ -35,6 +35,8 @@ const isLong = term => term.length > 5
  * @param {string} text @param {{ relativePath: string }} env @param {any} md markdown-it
  */
 function renderForIndex(text, env, md) {
+  // TypeDoc's pages have the same doc comments, and each would be found twice.
+  if (env.relativePath.startsWith('docs/reference/api/')) return ''
   // An export or a member is one result, together with its "Parameters" and "Returns".
   const indexed = env.relativePath.startsWith(`${API}/`) ? text.replace(/^(?:#{4}|#{6}) .*$/gm, '') : text
   return md.renderer.render(md.parse(indexed, env), { ...md.options, highlight: null }, env)

@@ -1,0 +1,189 @@
+/** Declarations as a reader needs them: without bodies and private members, and each on one line. */
+import { posix } from 'node:path'
+import {
+  commentBefore,
+  namesDeclaredBy,
+  type SyntaxNode,
+} from '../../scripts/project/build/exported-names.mjs'
+import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
+import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
+import { sourceFile } from './api.ts'
+
+export interface Signature {
+  readonly name: string
+  readonly code: string
+  readonly comment: string
+}
+
+/** A statement, with the path of its file. */
+export interface Declared {
+  readonly path: string
+  readonly statement: SyntaxNode
+}
+
+/** A longer value of a constant is left out. */
+const VALUE_CHARACTERS = 60
+
+export const declarationOf = (statement: SyntaxNode): SyntaxNode => statement['declaration'] ?? statement
+
+/** The source of a node on one line, without comments. */
+function codeOf(text: string, node: SyntaxNode | null | undefined): string {
+  if (!node) return ''
+  return text
+    .slice(node['start'], node['end'])
+    .replace(/\/\*[\s\S]*?\*\/|(?<=\s)\/\/.*/g, '')
+    .replace(/\breadonly (?=\w+\??:)/g, '')
+    .replace(/([^\s{(<[,|&=:;])\s*\n\s*(?=\w+\??[:(])/g, '$1; ')
+    .replace(/\s+/g, ' ')
+    .replace(/([(<[]) |,? (?=[)\]>])/g, '$1')
+    .replace(/(^|[:,] |<)\| /g, '$1')
+}
+
+/** Only a literal says more than that there is a default. */
+function literalOf(text: string, node: SyntaxNode | null | undefined): string {
+  const code = codeOf(text, node).replace(/ as \w+$/, '')
+  const isLiteral = /^(?:'[^']*'|true|false|(?:0x[\da-f_]+|[\d_.]+n?|[-+*<() ])+)$/.test(code)
+  return isLiteral && code.length <= VALUE_CHARACTERS ? ` = ${code}` : ''
+}
+
+/** The type of a field that has an initial value instead of an annotation, if that is evident. */
+function inferredType(text: string, value: SyntaxNode | null | undefined): string {
+  if (value?.['type'] === 'NewExpression')
+    return `: ${codeOf(text, value['callee'])}${codeOf(text, value['typeArguments'])}`
+  return value?.['type'] === 'Literal' && value['value'] !== null ? `: ${typeof value['value']}` : ''
+}
+
+function parameterOf(text: string, node: SyntaxNode): string {
+  const parameter = node['parameter'] ?? node
+  if (parameter.type === 'RestElement') return codeOf(text, parameter)
+  const { name = 'options', optional, typeAnnotation } = parameter.left ?? parameter
+  const value = literalOf(text, parameter.right)
+  const isOptional = optional || (parameter.right !== undefined && value === '')
+  return `${name}${isOptional ? '?' : ''}${codeOf(text, typeAnnotation)}${value}`
+}
+
+function callOf(text: string, { typeParameters, params, returnType }: SyntaxNode): string {
+  const parameters = params.map((one: SyntaxNode) => parameterOf(text, one)).join(', ')
+  return `${codeOf(text, typeParameters)}(${parameters})${codeOf(text, returnType)}`
+}
+
+export function isFunction(statement: SyntaxNode): boolean {
+  const { declarations, params } = declarationOf(statement)
+  return (params ?? declarations?.[0].init?.params) !== undefined
+}
+
+/** The signature of a function or constant, or the head of a class or type. */
+export function signatureOf(name: string, { path, statement }: Declared): string {
+  const { text } = sourceFile(path)
+  const node = declarationOf(statement)
+  const { type, declarations, typeParameters, superClass, typeAnnotation } = node
+  if (isFunction(statement)) return `function ${name}${callOf(text, declarations?.[0].init ?? node)}`
+  if (declarations !== undefined) {
+    const { id, init } = declarations.find((one: SyntaxNode) => one['id'].name === name) ?? declarations[0]
+    return `${name}${literalOf(text, init) || codeOf(text, id.typeAnnotation)}`
+  }
+  const head = name + codeOf(text, typeParameters)
+  if (type === 'TSTypeAliasDeclaration') {
+    const code = codeOf(text, typeAnnotation)
+    // A type that is derived from a value names only things that the reader cannot see.
+    const isShown = typeAnnotation.type !== 'TSTypeLiteral' && !/\btypeof\b/.test(code)
+    return isShown ? `type ${head} = ${code}` : `type ${head}`
+  }
+  const bases = (superClass ? [superClass] : (node['extends'] ?? [])).map((one: SyntaxNode) =>
+    codeOf(text, one),
+  )
+  const kind = type === 'ClassDeclaration' ? 'class' : 'interface'
+  return `${kind} ${head}${bases.length === 0 ? '' : ` extends ${bases.join(', ')}`}`
+}
+
+/** The declaration of a name that a file declares or imports from another of our files. */
+function find(path: string, name: string): Declared[] {
+  const { body } = sourceFile(path)
+  const statement = body.find(one => namesDeclaredBy(one).includes(name))
+  if (statement !== undefined) return [{ path, statement }]
+  for (const { type, source, specifiers } of body) {
+    if (type !== 'ImportDeclaration' || !source.value.startsWith('.')) continue
+    const specifier = specifiers.find((one: SyntaxNode) => one['local'].name === name)
+    if (specifier?.imported)
+      return find(posix.join(posix.dirname(path), source.value), specifier.imported.name)
+  }
+  return []
+}
+
+function memberCode(text: string, name: string, node: SyntaxNode): string {
+  const { kind, type, optional, value, typeAnnotation } = node
+  const call = type.endsWith('MethodDefinition') ? value : node['params'] ? node : null
+  const head = `${node['static'] ? 'static ' : ''}${name}${optional ? '?' : ''}`
+  if (kind === 'get') return head + codeOf(text, call.returnType)
+  if (call !== null) return head + callOf(text, call)
+  const code = codeOf(text, typeAnnotation) || inferredType(text, value)
+  return head + (optional ? code.replace(/ \| undefined$/, '') : code)
+}
+
+/** The public members in the body of a class, an interface or an object type. */
+function membersIn(path: string, nodes: readonly SyntaxNode[], className = ''): Signature[] {
+  const { text } = sourceFile(path)
+  const members = nodes.flatMap((node, at) => {
+    const { key, computed, accessibility, kind, value } = node
+    const name: string = key?.type === 'PrivateIdentifier' ? '' : codeOf(text, key)
+    const isHidden = /^(_|$)/.test(name) || /^(private|protected)$/.test(accessibility)
+    const isImplementation = value?.body && nodes[at - 1]?.['value']?.type === 'TSEmptyBodyFunctionExpression'
+    if (isHidden || isImplementation || kind === 'set' || (computed && !name.startsWith('Symbol.'))) return []
+    const shown = kind === 'constructor' ? `new ${className}` : computed ? `[${name}]` : name
+    return [{ name, code: memberCode(text, shown, node), comment: commentBefore(text, node['start']) }]
+  })
+  const internal = members.filter(({ comment }) => comment.includes('@internal')).map(({ name }) => name)
+  return members.filter(({ name }) => !internal.includes(name))
+}
+
+let plugins: string[] | undefined
+
+/** The members that plug-ins add with `declare module`, such as `node.member`. */
+function addedMembers(target: string, name: string): Signature[] {
+  plugins ??= filesUnder(PACKAGE_ROOT, 'src', /(?<!\.test)\.ts$/).filter(path =>
+    /^declare module '\./m.test(readSource(PACKAGE_ROOT, path)),
+  )
+  return plugins.flatMap(path =>
+    sourceFile(path)
+      .body.filter(({ type, id }) => type === 'TSModuleDeclaration' && id.value !== undefined)
+      .filter(({ id }) => posix.join(posix.dirname(path), id.value) === target)
+      .flatMap(({ body }): SyntaxNode[] => body.body)
+      .filter(({ id }) => id?.name === name)
+      .flatMap(({ body }) => membersIn(path, body.body)),
+  )
+}
+
+/** The members that a type, or a base after `extends`, contributes. */
+function membersOfType(path: string, node: SyntaxNode, described: ReadonlySet<unknown>): Signature[] {
+  const { type, members, types, typeName, expression, typeArguments } = node
+  if (type === 'TSTypeLiteral') return membersIn(path, members)
+  if (type === 'TSIntersectionType')
+    return types.flatMap((part: SyntaxNode) => membersOfType(path, part, described))
+  const name: string = (typeName ?? expression ?? node).name ?? ''
+  if (!/^(Pick|Omit|Partial)$/.test(name))
+    return find(path, name)
+      .filter(({ statement }) => !described.has(statement))
+      .flatMap(declared => membersOf(declared, described))
+  const [whole, keys] = typeArguments.params
+  const all = membersOfType(path, whole, new Set())
+  if (name === 'Partial') return all.map(one => ({ ...one, code: one.code.replace(/^\w+(?=[:(])/, '$&?') }))
+  const listed = codeOf(sourceFile(path).text, keys)
+  // Keys that are not spelt out cannot be known without the compiler.
+  if (!listed.startsWith("'")) return []
+  return all.filter(one => listed.includes(`'${one.name}'`) === (name === 'Pick'))
+}
+
+/**
+ * The public members of a class or type, including inherited ones.
+ * @param described - statements that have a section of their own, so that their members need not be repeated
+ */
+export function membersOf({ path, statement }: Declared, described: ReadonlySet<unknown>): Signature[] {
+  const { type, id, body, typeAnnotation, superClass, extends: bases = [] } = declarationOf(statement)
+  if (type === 'TSTypeAliasDeclaration') return membersOfType(path, typeAnnotation, described)
+  if (!/^(Class|TSInterface)Declaration$/.test(type)) return []
+  const own = [...membersIn(path, body.body, id.name), ...addedMembers(path, id.name)]
+  const parents: SyntaxNode[] = superClass ? [superClass] : bases
+  const inherited = parents.flatMap(parent => membersOfType(path, parent, described))
+  const isReplaced = (name: string): boolean => name === 'constructor' || own.some(one => one.name === name)
+  return [...own, ...inherited.filter(({ name }) => !isReplaced(name))]
+}
