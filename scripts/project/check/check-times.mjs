@@ -6,8 +6,8 @@ import { testFilesOf, withoutTooling } from '../test/files.mjs'
 import { keptTimes, TIMES } from '../test/times.mjs'
 import { isMain, report } from './source-text.mjs'
 
-/** Largest sum of the CPU times, in seconds. With it, a run of CI on two cores takes an hour. */
-export const CEILING = 5_000
+/** Largest sum of the CPU times, in seconds. On two cores, CI needs about a minute for each 87 s of that sum. */
+export const CEILING = 5_200
 
 /** Number of the costliest files that a failure names. */
 const NAMED = 5
