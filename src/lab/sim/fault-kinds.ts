@@ -1,6 +1,6 @@
 /** The kinds of faults that a seed can draw, as events of a lab. */
 import type { Random } from '../../stack/base/prng.ts'
-import type { LabAction, LabEvent, Topology } from '../topology/topology.ts'
+import type { LabAction, LabEvent, LabLink, Topology } from '../topology/topology.ts'
 
 const DAY_MIN = 1_440
 /**
@@ -8,7 +8,7 @@ const DAY_MIN = 1_440
  */
 const CLOCK_ERROR = 0.005
 
-type Fault = Pick<LabEvent, 'action' | 'targets' | 'options'>
+export type Fault = Pick<LabEvent, 'action' | 'targets' | 'options'>
 
 export const chance = (random: Random, probability: number): boolean => random.unit() < probability
 export const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)]!
@@ -75,3 +75,44 @@ const onOne = (
   of: readonly { readonly name: string }[],
   options: LabEvent['options'],
 ): Fault => ({ action, targets: [pick(random, of).name], options })
+
+/** Returns a fault in the words that `lab.happen` accepts. */
+export const faultText = ({ action, targets, options }: Fault): string =>
+  [action, ...targets, ...Object.entries(options).map(pair => pair.join('='))].join(' ')
+
+// The faults below have no end: the world settles in the state that they leave.
+
+/**
+ * Draws a new delay for a link, which may be longer or shorter than its present one. Its other impairments stay.
+ * Limits break at the extremes, so half of the draws are `mostMs`.
+ * @param mostMs - longest one-way delay
+ */
+export function lastingDelay(random: Random, { name, ends }: LabLink, mostMs: number): Fault {
+  const delay = `${chance(random, 0.5) ? mostMs : logarithmic(random, 1, mostMs)}ms`
+  const from = chance(random, 0.2) && { from: pick(random, ends).node }
+  return { action: 'impair', targets: [name], options: { delay, keep: 'yes', ...from } }
+}
+
+/**
+ * Draws the loss of one link, in both directions or in one.
+ * @param spare - links of which the system can do without any one. A lab's routes do not lead around a lost link.
+ */
+export function lastingCut(random: Random, spare: readonly LabLink[]): Fault {
+  const { name, ends } = pick(random, spare)
+  return {
+    action: 'cut',
+    targets: [name],
+    options: chance(random, 0.3) ? { from: pick(random, ends).node } : {},
+  }
+}
+
+/**
+ * Draws a step of a node's wall clock, forwards or back, and its correction. To leave the clock wrong, play only the
+ * step.
+ * @param mostMs - largest step; at least a second
+ */
+export function clockStep(random: Random, node: string, mostMs: number): { step: Fault; correction: Fault } {
+  const wall = `${pick(random, ['', '-'])}${logarithmic(random, 1, Math.floor(mostMs / 1_000))}s`
+  const correction: Fault = { action: 'clock', targets: [node], options: {} }
+  return { step: { ...correction, options: { wall } }, correction }
+}
