@@ -104,6 +104,7 @@ export const REFUSALS = {
   'member-silent': ['ERR_TIMED_OUT', 'that member does not answer, so it cannot lead'],
   'member-late': ['ERR_TIMED_OUT', 'that member did not take over: it is too slow, or lacks something'],
   'member-name': ['ERR_ALREADY', 'this store has another member of that name'],
+  'members-full': ['ERR_BUSY', 'this store has 64 members, and cannot have more'],
   'members-busy': ['ERR_BUSY', 'the members of this store are changing'],
   'members-down': [
     'ERR_BUSY',
@@ -263,6 +264,7 @@ const HINTS = new Map([
     'try again when "putnext cluster members" shows it without "behind", or choose another one',
   ],
   ['member-name', 'remove that one first; or give the new one another "name" in services.store'],
+  ['members-full', 'remove one first: "putnext cluster members" lists the members'],
   ['members-busy', 'try again in a moment'],
   [
     'members-down',

@@ -17,6 +17,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { MembersChange } from '../raft/core-types.ts'
 import { type Member, RaftV1Client } from '../raft/raft-types.ts'
+import { formerSelves, learnersOf, roomFor } from './learners.ts'
 import type { Replica } from './replica.ts'
 import type { Store } from './store.ts'
 
@@ -71,6 +72,10 @@ export class ReplicaMembership implements MembershipService {
   private readonly replica: () => Replica
   private readonly ended: (error: StackError) => StoreRefusal
   private raising: Promise<void> | null = null
+  /** Learners that are being asked whether they can take a vote. */
+  private readonly promoting = new Set<bigint>()
+  /** The commit index at the last call of {@link tend}. A learner that has this entry has caught up. */
+  private tended = { term: 0, commitIndex: 0 }
 
   /**
    * @param replica - throws StoreRefusal while the store is being reopened
@@ -176,12 +181,13 @@ export class ReplicaMembership implements MembershipService {
     const isMember = replica.log.core.members.all.some(one => one.id === id)
     if (!isMember && stage !== MemberStage.WAITING) refuse('member-taken')
     if (isMember && cluster !== 0n && cluster !== replica.store.cluster) refuse('member-taken')
-    // Allow the same name at the same address: a node with a new disk replaces its old member.
-    const isNamesake = (one: Member): boolean => one.id !== id && one.name === name && one.address !== address
-    if (replica.log.core.members.all.some(isNamesake)) refuse('member-name')
     const level = await this.levelOf({ id, address, port })
     if (level < replica.log.core.members.level) refuse('member-older')
-    await this.enter(replica, { add: [{ id, name, address, port }] })
+    const node = { id, name, address, port }
+    const displaced = roomFor(replica.log.core.members, node, one => replica.log.isSilent(one))
+    if (typeof displaced === 'string') return refuse(displaced)
+    if (displaced.length > 0) await this.enter(replica, { remove: displaced })
+    await this.enter(replica, { add: [node] })
   }
 
   /** @throws StoreRefusal if the member does not answer, or another node has its address now */
@@ -225,14 +231,16 @@ export class ReplicaMembership implements MembershipService {
   }
 
   /**
-   * Raises the log's command level to what all members now support; see levels.ts.
+   * Raises the log's command level to what all members now support; see levels.ts. A dead learner does not count: if it
+   * returns with an older version, it gets no vote.
    * @throws StoreRefusal if a member does not answer
    */
   private async raise(replica: Replica): Promise<void> {
     const { core } = replica.log
     const { members } = core
     if (members.level >= replica.level()) return
-    const levels = await Promise.all(members.all.map(member => this.levelOf(member)))
+    const asked = members.all.filter(({ id }) => members.voters.includes(id) || !replica.log.isSilent(id))
+    const levels = await Promise.all(asked.map(member => this.levelOf(member)))
     const level = Math.min(replica.level(), ...levels)
     // Raise the level only if the membership has not changed while the members were being asked.
     if (level > members.level && core.members === members) await replica.log.change({ level })
@@ -243,11 +251,15 @@ export class ReplicaMembership implements MembershipService {
    * Called periodically.
    */
   tend(): void {
-    const { store, log, self } = this.replica()
-    const { all, voters, leaving } = log.core.members
+    const replica = this.replica()
+    const { store, log, self } = replica
+    const { members, term, commitIndex } = log.core
+    const { all, leaving } = members
+    const needed = this.tended.term === term ? this.tended.commitIndex : commitIndex
+    this.tended = { term, commitIndex }
     if (!store.isLeading || leaving.length > 0) return
     // Raising is refused during a membership change, and retried later.
-    this.raising ??= this.raise(this.replica())
+    this.raising ??= this.raise(replica)
       .catch(() => {})
       .finally(() => {
         this.raising = null
@@ -256,13 +268,25 @@ export class ReplicaMembership implements MembershipService {
     const isMoved = ({ id, address, port }: Member): boolean =>
       id === self.id && (address !== self.address || port !== self.port)
     if (all.some(isMoved)) return void log.change({ add: [self] }).catch(() => {})
-    const next = all.find(({ id }) => !voters.includes(id))
-    if (next === undefined) return
-    const former = all.filter(one => one.name === next.name && isOlder(one, next, all)).map(({ id }) => id)
-    // The promotion is refused until the new member has caught up.
-    log.change({ promote: [next.id], remove: former }).catch(() => {})
+    for (const learner of learnersOf(members)) {
+      const { id } = learner
+      if (this.promoting.has(id) || log.isSilent(id) || log.core.matchOf(id) === 0) continue
+      this.promoting.add(id)
+      // A promotion that fails is tried again by the next call.
+      void this.promote(replica, learner, needed)
+        .catch(() => {})
+        .finally(() => this.promoting.delete(id))
+    }
+  }
+
+  /**
+   * Gives a learner its vote, if it answers now: a vote for one that has just died could cost the store its majority.
+   * @param needed - index of the entry that the learner must have
+   */
+  private async promote({ log }: Replica, learner: Member, needed: number): Promise<void> {
+    const level = await this.levelOf(learner)
+    const { members } = log.core
+    if (level < members.level || log.core.matchOf(learner.id) < needed) return
+    await log.change({ promote: [learner.id], remove: formerSelves(members, learner) })
   }
 }
-
-const isOlder = (one: Member, next: Member, all: readonly Member[]): boolean =>
-  one.id !== next.id && one.address === next.address && all.indexOf(one) < all.indexOf(next)
