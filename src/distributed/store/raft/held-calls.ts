@@ -6,8 +6,8 @@ import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import { Heard, RaftKind, type RaftMessage, type Said } from './raft-types.ts'
 
-/** Maximum time that a call is held, in ms. Shorter than the caller's timeout. */
-const HELD_MS = 100
+/** Maximum time that a call is held, in ms. Shorter than the caller's patience. */
+export const HELD_MS = 100
 /** Message kinds that may travel in the reply to a held call: only Raft responses, never requests. */
 const ANSWERS: ReadonlySet<RaftKind> = new Set([
   RaftKind.RAFT_PRE_VOTED,

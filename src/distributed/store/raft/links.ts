@@ -2,6 +2,7 @@
 import type { ErrorCode } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
+import { channelSource } from '../../rpc/client/source.ts'
 import { RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { DeviceLink } from '../device/link.ts'
 import { type DeviceTrouble, troubleOf } from '../device/trouble.ts'
@@ -10,6 +11,8 @@ import type { Journal } from '../journal/journal.ts'
 import { isDamage } from '../journal/recover.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { HeldCalls } from './held-calls.ts'
+import { Lasting } from './lasting.ts'
+import { MemberLink } from './member-link.ts'
 import type { Others } from './member-log.ts'
 import {
   Heard,
@@ -24,15 +27,22 @@ import {
 import { sendSnapshot, snapshotName } from './snapshot-transfer.ts'
 
 /**
- * Time without a reply after which a connection is reopened, in ms. TCP's own retransmissions would keep backing off.
+ * Least time for a connection's first answer, and for a snapshot piece, in ms. The receiver writes a piece to disk
+ * before it answers.
  */
-const SILENCE_MS = 500
-/** The time doubles up to this, in ms, while a member has never answered: it may be far away. */
-const SILENCE_MS_MAX = 4_000
-/** Timeout for a snapshot piece, in ms. The receiver writes it to disk before answering. */
-const PIECE_TIMEOUT_MS = 30_000
-/** Maximum calls in flight to one member. Further messages are dropped, and resent later. */
+const LONG_WAIT_MS = 30_000
+/** Least time for the probe of a silent leader, in ms. */
+const PROBE_MS = 500
+/** Round trips that an election timeout must allow for: a handshake, a pre-vote and a vote. */
+const ELECTION_ROUND_TRIPS = 5
+/** How long a member is slow before that is logged, in ms. */
+const SLOW_MS = 3_000
+/**
+ * Maximum calls in flight to one member. Further messages are dropped, and resent later. Entries have a higher limit, so
+ * that heartbeats which wait on a narrow link do not displace them.
+ */
 const CALLS_MAX = 256
+const ENTRY_CALLS_MAX = 512
 
 /** Errors that the host or network reports when a program or a node has ended. */
 const GONE: ReadonlySet<string> = new Set<ErrorCode>([
@@ -73,6 +83,7 @@ export interface LinksOptions {
   readonly cluster: () => bigint
   readonly journal: Journal
   readonly self: Member
+  readonly electionMs: number
   /** Disk on which a quorum device's folder is accessed. */
   readonly disk: Disk
   /** Called with the answers of other members. */
@@ -85,14 +96,8 @@ export interface LinksOptions {
 
 interface Link {
   readonly place: string
-  client: RpcClient | null
-  calls: number
-  heardAt: Instant
-  /** Timeout of its calls, in ms. After the first answer it is at least twice the time that this took. */
-  silenceMs: number
-  hasAnswered: boolean
-  /** Whether the last call failed, so that the client is backing off. */
-  isLost: boolean
+  readonly line: MemberLink
+  readonly slowness: Lasting
   /** Whether the node at this address has the data of a different store. */
   isStranger: boolean
 }
@@ -147,44 +152,75 @@ export class Links implements Others {
    */
   receiveFrom(from: Member, isGreeting: boolean): Promise<Said> {
     const link = this.links.get(from.id)
-    if (link !== undefined && (link.isLost || isGreeting)) this.drop(link)
+    if (isGreeting) link?.line.drop()
     if (this.heard.size >= MEMBERS && !this.heard.has(from.id)) this.heard.clear()
     this.heard.set(from.id, from)
     return this.held.hold(from.id)
   }
 
   private async sendMessages(member: Member, messages: readonly RaftMessage[]): Promise<void> {
+    if (this.isClosed) return
+    const { cluster, self: from, onUnreachable, onAnswers } = this.options
     const link = this.linkTo(member)
-    if (link.calls >= CALLS_MAX) return this.options.onUnreachable(member.id)
-    link.calls++
-    let client: RpcClient | null = null
+    const bytes = messages.reduce((sum, message) => sum + bytesOf(message), 0)
     try {
-      client = link.client ?? (await this.connect(link, member))
-      const { cluster, self: from } = this.options
-      const said = await new RaftV1Client(client).say({ cluster: cluster(), from, messages })
-      if (!link.hasAnswered) link.silenceMs = Math.max(SILENCE_MS, (2 * (this.now - link.heardAt)) / 1_000)
-      link.hasAnswered = true
-      link.heardAt = this.now
-      link.isLost = false
+      if (link.line.calls >= (bytes === 0 ? CALLS_MAX : ENTRY_CALLS_MAX)) {
+        if (bytes > 0) onUnreachable(member.id)
+        return
+      }
+      const said = await link.line.say({ cluster: cluster(), from, messages }, bytes)
+      if (said === null) return
       this.reportStranger(link, member, said.heard === Heard.OTHER_CLUSTER)
-      if (said.heard !== Heard.HEARD) this.options.onUnreachable(member.id)
-      else if (said.messages.length > 0) this.options.onAnswers(said.messages)
+      this.reportSpeed(link, member)
+      if (said.heard !== Heard.HEARD) onUnreachable(member.id)
+      else if (said.messages.length > 0) onAnswers(said.messages)
     } catch (error) {
       // A message that cannot be sent at all is a bug in this program, not a network fault.
       if (error instanceof RpcError && error.code === 'ERR_BAD_ARGUMENT')
         this.host.runtime.event('error', 'store.not-sent', error.message)
-      if (link.client === client) link.isLost = true
-      if (this.now > after(link.heardAt, milliseconds(link.silenceMs))) this.giveUp(link, error)
-      this.options.onUnreachable(member.id)
-    } finally {
-      link.calls--
+      onUnreachable(member.id)
     }
   }
 
-  private giveUp(link: Link, error: unknown): void {
-    const isLate = link.client !== null && error instanceof RpcError && error.code === 'ERR_TIMED_OUT'
-    if (isLate && !link.hasAnswered) link.silenceMs = Math.min(SILENCE_MS_MAX, 2 * link.silenceMs)
-    this.drop(link)
+  private reportSpeed({ line, slowness }: Link, member: Member): void {
+    const { runtime } = this.host
+    if (line.roundTripMs > this.options.electionMs) {
+      if (slowness.persists(this.now)) runtime.event('warn', 'store.slow-member', this.tooSlow(member, line))
+    } else if (slowness.ends())
+      runtime.event('info', 'store.member-in-time', `${member.name} at ${member.address} answers in time`)
+  }
+
+  private tooSlow({ name, address }: Member, { roundTripMs }: MemberLink): string {
+    const what = `the round trip to ${name} at ${address} takes ${Math.round(roundTripMs)} ms`
+    const needed = Math.ceil((ELECTION_ROUND_TRIPS * roundTripMs) / 100) * 100
+    const todo = `Set services.store.electionMs to ${needed} on all members, or make the link faster`
+    return `${what}, which is too long for an electionMs of ${this.options.electionMs}. ${todo}`
+  }
+
+  /** Logs that this member has had no leader for some time, or has one again. */
+  reportLeader(isLeaderless: boolean, members: Members): void {
+    const { runtime } = this.host
+    if (isLeaderless)
+      runtime.event('warn', 'store.no-leader', `the store has no leader: ${this.whyNoLeader(members)}`)
+    else runtime.event('info', 'store.has-leader', 'the store has a leader again')
+  }
+
+  /** Explains the lack of a leader by what this member knows of its links. */
+  whyNoLeader({ all, voters }: Members): string {
+    const { self, electionMs } = this.options
+    if (!voters.includes(self.id)) return 'no leader has contacted this member, which has no vote'
+    const silent: string[] = []
+    for (const member of all) {
+      if (member.id === self.id || !voters.includes(member.id)) continue
+      const { line } = this.linkTo(member)
+      const silenceMs = Math.max(SLOW_MS, 2 * (electionMs + line.roundTripMs))
+      if (line.answeredAt === null || this.now > after(line.answeredAt, milliseconds(silenceMs)))
+        silent.push(`${member.name} at ${member.address}`)
+      else if (line.roundTripMs > electionMs) return this.tooSlow(member, line)
+    }
+    return silent.length === 0
+      ? 'the other members answer, but none is elected. Look at their logs'
+      : `no answer comes from ${silent.join(' and ')}. Start members, or repair the network between them`
   }
 
   /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */
@@ -201,57 +237,38 @@ export class Links implements Others {
     return this.host.runtime.clock.now()
   }
 
-  private linkTo({ id, address, port }: Member): Link {
-    const place = `${address} ${port}`
-    const known = this.links.get(id)
+  private get longWaitMs(): number {
+    return Math.max(LONG_WAIT_MS, ELECTION_ROUND_TRIPS * this.options.electionMs)
+  }
+
+  private linkTo(member: Member): Link {
+    const place = `${member.address} ${member.port}`
+    const known = this.links.get(member.id)
     if (known?.place === place) return known
-    if (known !== undefined) this.drop(known)
-    const link: Link = {
-      place,
-      client: null,
-      calls: 0,
-      heardAt: this.now,
-      silenceMs: SILENCE_MS,
-      hasAnswered: false,
-      isLost: false,
-      isStranger: false,
-    }
-    this.links.set(id, link)
+    known?.line.drop()
+    const line = new MemberLink({
+      clock: this.host.runtime.clock,
+      dial: () => this.clientOf(member, Number.POSITIVE_INFINITY),
+      firstAnswerMs: this.longWaitMs,
+      onSilent: () => this.options.onUnreachable(member.id),
+    })
+    const link = { place, line, slowness: new Lasting(milliseconds(SLOW_MS)), isStranger: false }
+    this.links.set(member.id, link)
     return link
   }
 
-  private async connect(link: Link, member: Member): Promise<RpcClient> {
-    const client = await this.clientOf(member, link.silenceMs)
-    // Another message has already opened a connection.
-    if (link.client !== null) {
-      client.close()
-      return link.client
-    }
-    link.client = client
-    link.heardAt = this.now
-    return client
-  }
-
-  private async clientOf({ address, port }: Member, timeoutMs: number): Promise<RpcClient> {
-    const client = await RpcClient.connect(this.host, {
+  /** The client connects at its first call. */
+  private clientOf({ address, port }: Member, timeoutMs: number): RpcClient {
+    if (this.isClosed) throw new Error('closed')
+    const options = {
       address,
       port,
       timeoutMs,
       transport: 'tcp',
-      lazy: true,
       persistent: false,
-      reconnectMaxMs: SILENCE_MS,
       serverRule: RAFT_RULE,
-    })
-    if (!this.isClosed) return client
-    client.close()
-    throw new Error('closed')
-  }
-
-  private drop(link: Link): void {
-    link.client?.close()
-    link.client = null
-    link.isLost = false
+    } as const
+    return RpcClient.over(this.host, channelSource(this.host, options), true, options)
   }
 
   async sendSnapshot(to: bigint, members: Members, term: number): Promise<number | null> {
@@ -261,18 +278,15 @@ export class Links implements Others {
     let client: RpcClient | null = null
     try {
       // Use a separate connection, so that heartbeats do not wait behind the snapshot.
-      client = await this.clientOf(member, PIECE_TIMEOUT_MS)
+      client = this.clientOf(member, this.longWaitMs)
       this.host.runtime.watcher?.mark({
         kind: 'entry',
         text: `sends ${member.address} its snapshot: the log no longer has the entries that it lacks`,
         name: snapshotName(to, term),
       })
-      return await sendSnapshot(new RaftV1Client(client), journal, {
-        cluster: cluster(),
-        from: self.id,
-        to,
-        term,
-      })
+      const who = { cluster: cluster(), from: self.id, to, term }
+      const pace = { clock: this.host.runtime.clock, timeoutMs: this.longWaitMs }
+      return await sendSnapshot(new RaftV1Client(client), journal, who, pace)
     } catch (error) {
       if (isDamage(error)) this.options.onDamaged()
       return null
@@ -281,26 +295,15 @@ export class Links implements Others {
     }
   }
 
-  /** Opens the connection to a member if there is none, so that a request for its vote need not wait for that. */
-  private async open(member: Member): Promise<void> {
-    const link = this.linkTo(member)
-    if (link.client !== null) return
-    let client: RpcClient | null = null
-    try {
-      client = await this.connect(link, member)
-      await client.ready()
-    } catch {
-      if (link.client === client) this.drop(link)
-    }
-  }
-
   /** Also connects to the other members, since an election may follow. */
   async isGone(id: bigint, { all }: Members): Promise<boolean> {
     const member = all.find(one => one.id === id)
     if (member === undefined) return false
-    for (const other of all) if (other !== member && other.id !== this.options.self.id) void this.open(other)
+    if (this.isClosed) return false
+    for (const other of all)
+      if (other !== member && other.id !== this.options.self.id) void this.linkTo(other).line.open()
     try {
-      const client = await this.clientOf(member, SILENCE_MS)
+      const client = this.clientOf(member, Math.max(PROBE_MS, this.options.electionMs))
       await client.ready().finally(() => client.close())
       return false
     } catch (error) {
@@ -322,6 +325,6 @@ export class Links implements Others {
     this.isClosed = true
     this.held.answerAll()
     this.device.close()
-    for (const link of this.links.values()) this.drop(link)
+    for (const { line } of this.links.values()) line.drop()
   }
 }

@@ -27,7 +27,14 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import { after, type Clock, type Instant, microseconds, milliseconds } from '../../../stack/base/time.ts'
+import {
+  after,
+  type Clock,
+  type Duration,
+  type Instant,
+  microseconds,
+  milliseconds,
+} from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import { markConstant } from '../../rpc/xdr/constant.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
@@ -39,6 +46,7 @@ import { Raft } from './core.ts'
 import type { MembersAt, MembersChange, RaftSettings, ReadPoint } from './core-types.ts'
 import { ElectionMarks } from './election-marks.ts'
 import { EntryMarks, type EntryMarksOptions } from './entry-marks.ts'
+import { Lasting } from './lasting.ts'
 import { isCommand, writeMembers } from './members.ts'
 import { type Entry, type Members, RaftKind, type RaftMessage } from './raft-types.ts'
 import { RecentLog } from './recent-log.ts'
@@ -79,6 +87,8 @@ export interface MemberLogOptions {
   readonly onLeads: (leads: boolean) => void
   /** Called when data that other members need is corrupt on disk. This member still has the data in memory. */
   readonly onDamaged: () => void
+  /** Called when this member has had no working leader for some time, and when it has one again. */
+  readonly onLeaderless?: (isLeaderless: boolean) => void
   /** Called once if two members claim to lead in the same term. */
   readonly onRival?: () => void
   /** Called when the journal has failed. Reopening it shows what is durable. */
@@ -95,6 +105,10 @@ const LOADED_BYTES = 1024 * 1024
  */
 const NO_VOTE_MS = 3_000
 const NO_CANDIDACY_MS = 5_000
+
+/** Time without a leader that is reported: this long, and at least so many election timeouts. */
+const LEADERLESS = milliseconds(5_000)
+const LEADERLESS_TIMEOUTS = 4
 
 const WARY_PAUSE = milliseconds(10)
 /** Delay before resending a snapshot that did not arrive. */
@@ -137,6 +151,7 @@ export class MemberLog implements CommandLog {
   private readonly reads: Waiter<ReadPoint>[] = []
   /** Members to which a snapshot is being sent. */
   private readonly restoring = new Set<bigint>()
+  private readonly leaderless: Lasting
   private isDue = false
   /** When the timer was due, and whether it last fired late. */
   private dueAt = 0 as Instant
@@ -156,6 +171,9 @@ export class MemberLog implements CommandLog {
     this.startedAt = this.now
     this.journal = options.journal
     this.log = log
+    this.leaderless = new Lasting(
+      Math.max(LEADERLESS, LEADERLESS_TIMEOUTS * settings.electionTimeout) as Duration,
+    )
     this.core = new Raft({ id, log, members, changes: log.changes, settings, random, now: clock.now() })
     this.electionMarks = marks && new ElectionMarks(this.core, marks)
     this.entryMarks = marks && new EntryMarks(this.core, log, marks)
@@ -349,11 +367,22 @@ export class MemberLog implements CommandLog {
     // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
     const appliesLater = isWriting && !this.hasMore && !this.leads && this.applied < core.commitIndex
     this.hasMore = appliesLater || !this.settle()
+    this.watchLeader()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
     const pause = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
     const at = Math.max(this.hasMore ? 0 : core.pollAt, after(this.now, pause)) as Instant
     this.dueAt = at
     options.timers.arm(this.timer, at)
+  }
+
+  /** A leader works once it has committed an entry. On links that are too slow, each one steps down before that. */
+  private watchLeader(): void {
+    const { core, leaderless, options } = this
+    if (core.leader === null) {
+      const isMember = core.members.all.some(({ id }) => id === options.id)
+      if (isMember && leaderless.persists(this.now)) options.onLeaderless?.(true)
+    } else if (this.log.termAt(core.commitIndex) === core.term && leaderless.ends())
+      options.onLeaderless?.(false)
   }
 
   /** @param hasSent - messages were just sent; let them leave first, since a fast disk is written synchronously */

@@ -1,9 +1,14 @@
 /** Transfers a snapshot from one member to another, piece by piece. */
+import type { Clock } from '../../../stack/base/time.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { SnapshotInfo } from '../journal/snapshot.ts'
 import { Heard, type Piece, type RaftV1Client } from './raft-types.ts'
 
-const PIECE_BYTES = 512 * 1024
+/** The range of a piece's size. It starts small, and follows the bandwidth, so that each piece arrives in time. */
+const PIECE_BYTES_MIN = 32 * 1024
+const PIECE_BYTES_MAX = 512 * 1024
+/** The share of its timeout that a piece should take at most. */
+const PIECE_SHARE = 1 / 4
 const NOTHING = new Uint8Array(0)
 
 /** Name of the mark with which a leader begins a transfer. */
@@ -14,6 +19,7 @@ export async function sendSnapshot(
   to: Pick<RaftV1Client, 'piece'>,
   journal: Journal,
   who: Pick<Piece, 'cluster' | 'from' | 'to' | 'term'>,
+  { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
 ): Promise<number | null> {
   const { snapshot } = journal
   if (snapshot === null) return null
@@ -22,10 +28,15 @@ export async function sendSnapshot(
   const send = (bytes: Uint8Array, endsPart: boolean, isLast: boolean): Promise<Heard> =>
     to.piece({ ...head, number: number++, bytes, endsPart, isLast })
   let heard: Heard = Heard.HEARD
+  let pieceBytes = PIECE_BYTES_MIN
   for await (const part of journal.readSnapshot()) {
-    for (let at = 0; at < part.length && heard === Heard.HEARD; at += PIECE_BYTES) {
-      const end = at + PIECE_BYTES
-      heard = await send(part.slice(at, end), end >= part.length, false)
+    for (let at = 0; at < part.length && heard === Heard.HEARD; ) {
+      const bytes = part.slice(at, at + pieceBytes)
+      const began = clock.now()
+      at += bytes.length
+      heard = await send(bytes, at === part.length, false)
+      const fitting = (bytes.length * PIECE_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - began)
+      pieceBytes = Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, Math.floor(fitting)))
     }
     if (heard !== Heard.HEARD) break
   }

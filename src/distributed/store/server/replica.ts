@@ -142,6 +142,7 @@ export class Replica implements RaftV1Service {
     const links = new Links(host, {
       journal,
       self,
+      electionMs,
       disk: options.disk,
       // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
       cluster: () => restored.state.cluster || founded,
@@ -175,6 +176,7 @@ export class Replica implements RaftV1Service {
       onLeads: leads => replica.leads(leads),
       onDamaged: () => replica.saveAnew(),
       onEnded: error => events.onOver(error),
+      onLeaderless: isLeaderless => links.reportLeader(isLeaderless, replica.log.core.members),
       onRival: () => host.runtime.event('error', 'store.two-leaders', TWO_LEADERS),
     })
     const { level = LEVEL } = settings

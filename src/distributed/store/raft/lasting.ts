@@ -1,0 +1,29 @@
+/** Tells a trouble that lasts from one that passes, so that the log gets one line for its start and one for its end. */
+import { after, type Duration, type Instant } from '../../../stack/base/time.ts'
+
+export class Lasting {
+  private readonly least: Duration
+  private since: Instant | null = null
+  private isReported = false
+
+  /** @param least - how long a trouble lasts before it is reported */
+  constructor(least: Duration) {
+    this.least = least
+  }
+
+  /** Notes that the trouble is there. @returns true once, when it has lasted */
+  persists(now: Instant): boolean {
+    this.since ??= now
+    if (this.isReported || now < after(this.since, this.least)) return false
+    this.isReported = true
+    return true
+  }
+
+  /** Notes that the trouble is over. @returns whether it was reported */
+  ends(): boolean {
+    const { isReported } = this
+    this.since = null
+    this.isReported = false
+    return isReported
+  }
+}

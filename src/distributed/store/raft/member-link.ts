@@ -1,0 +1,173 @@
+/**
+ * The calls from one member to another.
+ *
+ * Silence does not show whether a link is broken or slow, so both are assumed. New calls take a new connection, since
+ * TCP's retransmissions keep backing off on the silent one. The silent one stays open as well, and if its answer comes
+ * first, it is used again. Calls have no deadline of their own, so no link is too slow to be measured.
+ */
+import type { Clock, Instant } from '../../../stack/base/time.ts'
+import type { RpcClient } from '../../rpc/index.ts'
+import { HELD_MS } from './held-calls.ts'
+import { Patience } from './patience.ts'
+import { RaftV1Client, type Said, type Say } from './raft-types.ts'
+
+export interface MemberLinkOptions {
+  readonly clock: Clock
+  /** Makes a client that connects at its first call, and has no timeout. */
+  readonly dial: () => RpcClient
+  /** How long the first answer on a connection is awaited, in ms. */
+  readonly firstAnswerMs: number
+  /** Called when messages may have been lost. */
+  readonly onSilent: () => void
+}
+
+interface Call {
+  readonly bytes: number
+  readonly at: Instant
+}
+
+interface Connection {
+  readonly client: RpcClient
+  readonly api: RaftV1Client
+  /** The unanswered calls, the oldest first. */
+  readonly calls: Set<Call>
+  /** The time of the last answer, or of the first call after that. */
+  silentSince: Instant
+  hasAnswered: boolean
+}
+
+export class MemberLink {
+  /** The latest round trip without a handshake, in ms, including the time in queues; 0 before the first. */
+  roundTripMs = 0
+  answeredAt: Instant | null = null
+  private readonly options: MemberLinkOptions
+  private readonly patience = new Patience()
+  private current: Connection | null = null
+  /** An earlier connection whose answers are still awaited. */
+  private overdue: Connection | null = null
+
+  constructor(options: MemberLinkOptions) {
+    this.options = options
+  }
+
+  /** The number of unanswered calls on the connection that the next call takes. */
+  get calls(): number {
+    return this.connection().calls.size
+  }
+
+  /**
+   * @param bytes - the size of its entries
+   * @returns null if it failed on a connection that is no longer in use
+   * @throws RpcError
+   */
+  async say(say: Say, bytes: number): Promise<Said | null> {
+    const connection = this.connection()
+    const isWarm = connection.hasAnswered
+    const call = this.begin(connection, bytes)
+    try {
+      const said = await connection.api.say(say)
+      if (this.answered(connection, call) && isWarm) {
+        const heldMs = said.messages.length === 0 ? HELD_MS : 0
+        this.roundTripMs = Math.max(0, this.msSince(call.at) - heldMs)
+      }
+      return said
+    } catch (error) {
+      connection.hasAnswered = false
+      if (connection === this.current) throw error
+      return null
+    } finally {
+      this.end(connection, call)
+    }
+  }
+
+  /** Connects ahead of the next call. */
+  async open(): Promise<void> {
+    const connection = this.connection()
+    if (connection.hasAnswered || connection.calls.size > 0) return
+    const call = this.begin(connection, 0)
+    await connection.client.ready().catch(() => {})
+    this.end(connection, call)
+  }
+
+  private msSince(at: Instant): number {
+    return (this.options.clock.now() - at) / 1_000
+  }
+
+  private connection(): Connection {
+    if (this.current !== null && this.isSilent(this.current)) this.setAside(this.current)
+    if (this.current === null || this.current.client.isClosed) {
+      const client = this.options.dial()
+      const silentSince = this.options.clock.now()
+      this.current = {
+        client,
+        api: new RaftV1Client(client),
+        calls: new Set(),
+        silentSince,
+        hasAnswered: false,
+      }
+    }
+    return this.current
+  }
+
+  private isSilent(connection: Connection): boolean {
+    if (connection.calls.size === 0) return false
+    return this.msSince(connection.silentSince) > this.patience.limitMs(oldestBytesOf(connection))
+  }
+
+  /** Keeps the connection that has the best chance of an answer: one that worked, or else the older one. */
+  private setAside(silent: Connection): void {
+    const { overdue, options } = this
+    this.patience.missed(oldestBytesOf(silent))
+    this.current = null
+    if (overdue !== null && !silent.hasAnswered && this.msSince(overdue.silentSince) < options.firstAnswerMs)
+      silent.client.close()
+    else {
+      this.overdue = silent
+      overdue?.client.close()
+    }
+    options.onSilent()
+  }
+
+  private begin(connection: Connection, bytes: number): Call {
+    const call = { bytes, at: this.options.clock.now() }
+    if (connection.calls.size === 0) connection.silentSince = call.at
+    connection.calls.add(call)
+    return call
+  }
+
+  /** @returns whether the answer shows the link's present speed: false if a newer connection has overtaken it */
+  private answered(connection: Connection, { bytes, at }: Call): boolean {
+    if (connection === this.overdue && this.current?.hasAnswered !== true) {
+      this.overdue = this.current
+      this.current = connection
+      this.closeOverdueIfIdle()
+    }
+    if (connection !== this.current) return false
+    this.patience.answered(bytes, this.msSince(at), this.msSince(connection.silentSince))
+    this.answeredAt = connection.silentSince = this.options.clock.now()
+    connection.hasAnswered = true
+    return true
+  }
+
+  private end(connection: Connection, call: Call): void {
+    connection.calls.delete(call)
+    this.closeOverdueIfIdle()
+  }
+
+  private closeOverdueIfIdle(): void {
+    if (this.overdue?.calls.size !== 0) return
+    this.overdue.client.close()
+    this.overdue = null
+  }
+
+  /** Ends the connections. The next call opens a new one. */
+  drop(): void {
+    const connections = [this.current, this.overdue]
+    this.current = this.overdue = null
+    for (const connection of connections) connection?.client.close()
+    if (connections.some(connection => connection !== null && connection.calls.size > 0))
+      this.options.onSilent()
+  }
+}
+
+const oldestBytesOf = ({ calls }: Connection): number => calls.values().next().value?.bytes ?? 0

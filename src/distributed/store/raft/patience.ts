@@ -1,0 +1,39 @@
+/** How long a connection to another member may be silent. The limit follows the latest answers, up and down. */
+
+/** The least limit, in ms. */
+const SILENCE_MS = 500
+/** The limit in round trips. TCP, the probe for TLS and TLS take three before the first call. */
+const ROUND_TRIPS = 4
+/** Size from which a call's time depends on the bandwidth. */
+const LARGE_BYTES = 16 * 1024
+/** The range of the assumed bandwidth: from 1 Mbit/s down to 16 kbit/s. */
+const MS_PER_BYTE = 1 / 128
+const MS_PER_BYTE_MAX = 1 / 2
+
+export class Patience {
+  private silenceMs = SILENCE_MS
+  private msPerByte = MS_PER_BYTE
+
+  /** @param bytes - the size of the oldest unanswered call */
+  limitMs(bytes: number): number {
+    return this.silenceMs + (bytes < LARGE_BYTES ? 0 : bytes * this.msPerByte)
+  }
+
+  /**
+   * @param tookMs - from the call to its answer
+   * @param silentMs - the part of that time since the previous answer
+   */
+  answered(bytes: number, tookMs: number, silentMs: number): void {
+    if (bytes >= LARGE_BYTES) this.assume((2 * (silentMs - SILENCE_MS)) / bytes)
+    else this.silenceMs = Math.max(SILENCE_MS, ROUND_TRIPS * tookMs)
+  }
+
+  /** A large call that is sent again competes with its earlier copy, so it gets twice the time. */
+  missed(bytes: number): void {
+    if (bytes >= LARGE_BYTES) this.assume(2 * this.msPerByte)
+  }
+
+  private assume(msPerByte: number): void {
+    this.msPerByte = Math.min(MS_PER_BYTE_MAX, Math.max(MS_PER_BYTE, msPerByte))
+  }
+}
