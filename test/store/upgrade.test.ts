@@ -130,6 +130,24 @@ it('who is down is not taken for new; once all are, a death changes nothing', as
   }
 })
 
+it('a dead learner does not keep the others at an old level, and gets no vote with it', async () => {
+  await found(member => (member === 2 ? LEVEL : OLD))
+  await start(4, OLD)
+  const group = await world.until(Group.at(router, place(1)))
+  await world.until(group.addLearner(place(4)))
+  await world.until(servers.get(4)!.close())
+  for (const member of [1, 3]) await restart(member, LEVEL)
+  await world.run(5_000)
+  await write()
+  await write()
+  await world.run(500)
+  await expectAll(true)
+  await restart(4, OLD)
+  await world.run(3_000)
+  expect((await world.until(group.members())).members.at(-1)).toMatchObject({ name: 'n4', votes: false })
+  group.close()
+})
+
 it("another store's node at the address of a member that is down does not speak for it", async () => {
   await found(member => (member === 2 ? LEVEL : OLD))
   await restart(1, LEVEL)

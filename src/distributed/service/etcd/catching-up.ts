@@ -2,6 +2,7 @@
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
 
 /**
  * Polling interval in ms, for changes that are not signalled by an applied command: new members, or a reopened store.
@@ -14,6 +15,16 @@ interface Waiting {
   readonly isThere: () => boolean
   readonly until: Instant
   readonly settle: (isThere: boolean) => void
+}
+
+/** @returns false while the store is being reopened */
+function holds(isThere: () => boolean): boolean {
+  try {
+    return isThere()
+  } catch (error) {
+    if (error instanceof StoreRefusal) return false
+    throw error
+  }
 }
 
 export class CatchingUp {
@@ -31,7 +42,7 @@ export class CatchingUp {
 
   /** @returns false if it took too long */
   until(isThere: () => boolean): Promise<boolean> | true {
-    if (isThere()) return true
+    if (holds(isThere)) return true
     this.onApplied(this.check)
     const until = after(this.time.clock.now(), milliseconds(PATIENCE_MS))
     return new Promise(settle => {
@@ -49,7 +60,7 @@ export class CatchingUp {
     if (this.waiting.length === 0) return
     const now = this.time.clock.now()
     this.waiting = this.waiting.filter(({ isThere, until, settle }) => {
-      const isDone = isThere()
+      const isDone = holds(isThere)
       if (isDone || now >= until) settle(isDone)
       return !isDone && now < until
     })

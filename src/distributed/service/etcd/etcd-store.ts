@@ -34,9 +34,12 @@ export const urlOf = (address: string, port: number, scheme = 'http'): string =>
 
 /** Changes a store's members. Each method resolves when the change is done, and may throw `StoreRefusal`. */
 export interface EtcdMembership {
-  add(place: { readonly address: string; readonly port: number }): Promise<void>
-  remove(member: EtcdMember): Promise<void>
-  lead(member: EtcdMember): Promise<void>
+  /** The members as the leader has them. */
+  latest(): Promise<readonly EtcdMember[]>
+  /** @param asLearner - does not wait for the member's vote @returns the member's ID */
+  add(place: { readonly address: string; readonly port: number }, asLearner: boolean): Promise<bigint>
+  remove(id: bigint): Promise<void>
+  lead(id: bigint): Promise<void>
 }
 
 export interface MemberRemoval {

@@ -2,10 +2,13 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { Group } from '../../store/client/group.ts'
+import { Group, type WayToLeader } from '../../store/client/group.ts'
 import type { LeaseTime } from '../../store/lease/lease.ts'
+import { memberIdText } from '../../store/protocol/member-names.ts'
+import type { MemberTold } from '../../store/protocol/store-types.ts'
+import { GrpcError } from '../grpc/status.ts'
 import { etcdError } from './errors.ts'
-import { type EtcdMember, type EtcdMembership, urlOf } from './etcd-store.ts'
+import type { EtcdMember, EtcdMembership } from './etcd-store.ts'
 import type { LeaderWay } from './leader-way.ts'
 
 /** Timeout in ms; shorter than etcdctl's. */
@@ -15,52 +18,72 @@ const POLL_MS = 20
 /** Resolves when this member's view of the members satisfies `is`, or on timeout. */
 type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => Promise<boolean> | true
 
+type Describe = (members: readonly MemberTold[]) => readonly EtcdMember[]
+
 export class GroupMembership implements EtcdMembership {
   private readonly time: LeaseTime
   private readonly way: LeaderWay
   private readonly known: Known
+  private readonly describe: Describe
 
-  constructor(time: LeaseTime, way: LeaderWay, known: Known) {
+  constructor(time: LeaseTime, way: LeaderWay, known: Known, describe: Describe) {
     this.time = time
     this.way = way
     this.known = known
+    this.describe = describe
   }
 
-  /** Adds a member. With a large store this may return during the transfer, while the new member has no vote yet. */
-  async add(place: { readonly address: string; readonly port: number }): Promise<void> {
-    const url = urlOf(place.address, place.port)
-    const isIn = (members: readonly EtcdMember[]): boolean =>
-      members.some(({ peerUrls }) => peerUrls.includes(url))
-    try {
-      await this.change(group => group.add(place))
-    } catch (error) {
-      if ((await this.known(isIn)) !== true) throw error
-    }
-    await this.known(isIn)
+  async latest(): Promise<readonly EtcdMember[]> {
+    return this.describe((await this.withGroup(group => group.leadersMembers())).members)
   }
 
-  async remove({ id, name }: EtcdMember): Promise<void> {
-    await this.change(group => group.remove(name))
+  async add(place: { readonly address: string; readonly port: number }, asLearner: boolean): Promise<bigint> {
+    let learner: MemberTold | null = null
+    const { id } = await this.withGroup(async group => {
+      learner = await group.addLearner(place)
+      if (!asLearner) await group.untilJoined(learner)
+      return learner
+    }).catch(error => {
+      throw learner !== null && error instanceof GrpcError ? hasNoVote(learner) : error
+    })
+    await this.known(members => members.some(one => one.id === id && (asLearner || !one.isLearner)))
+    return id
+  }
+
+  async remove(id: bigint): Promise<void> {
+    await this.withGroup(group => group.remove(id))
     // Do not wait if this member removed itself: it never receives the log entry that removes it.
     await this.known((members, self) => id === self || members.every(one => one.id !== id))
   }
 
-  lead({ name }: EtcdMember): Promise<void> {
-    return this.change(group => group.lead(name))
+  lead(id: bigint): Promise<void> {
+    return this.withGroup(group => group.lead(id))
   }
 
-  private async change(act: (group: Group) => Promise<void>): Promise<void> {
+  private async withGroup<T>(act: (group: Group) => Promise<T>): Promise<T> {
     const { clock, timers } = this.time
     const late = new AbortController()
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
     timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
-    const backOff = (): Promise<void> => delay(this.time, POLL_MS)
     try {
-      await this.way.ask(({ ask }) =>
-        act(new Group({ call: (_, call) => ask(call), backOff, close: () => {} }, { signal: late.signal })),
-      )
+      return await this.way.ask(({ ask }) => {
+        const way: WayToLeader = {
+          call: (_, call) => ask(call),
+          // Any member lists the members, but only the leader has a status, so asking for that finds the leader.
+          backOff: () => ask(api => api.status()).then(() => delay(this.time, POLL_MS)),
+          nowMs: () => clock.now() / 1_000,
+          close: () => {},
+        }
+        return act(new Group(way, { signal: late.signal }))
+      })
     } finally {
       timers.cancel(timer)
     }
   }
 }
+
+const hasNoVote = ({ id, name }: MemberTold): GrpcError =>
+  new GrpcError(
+    'UNAVAILABLE',
+    `etcdserver: ${name} was added as member ${memberIdText(id)}, but has no vote yet; it gets one when it has caught up: watch "member list", or remove it if it is down`,
+  )

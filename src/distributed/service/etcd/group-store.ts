@@ -79,8 +79,11 @@ export class GroupStore extends SingleStore {
         if (!(error instanceof StoreRefusal)) throw error
       }
     })
-    this.membership = new GroupMembership(host.runtime, this.way, is =>
-      this.catchingUp.until(() => is(this.members, this.member)),
+    this.membership = new GroupMembership(
+      host.runtime,
+      this.way,
+      is => this.catchingUp.until(() => is(this.members, this.member)),
+      members => this.described(members),
     )
   }
 
@@ -97,8 +100,12 @@ export class GroupStore extends SingleStore {
   }
 
   override get members(): readonly EtcdMember[] {
+    return this.described(this.memberState.members)
+  }
+
+  private described(members: MembersTold['members']): readonly EtcdMember[] {
     const { clientUrls, host, port } = this.options
-    const { self, members } = this.memberState
+    const self = this.member
     return members.map(({ id, name, address, port: peerPort, votes }) => ({
       id,
       name,

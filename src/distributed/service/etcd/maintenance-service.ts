@@ -6,7 +6,7 @@ import { savepointsSeenXdr, undoCountsXdr } from '../../store/protocol/store-typ
 import { answers, type Exchange, exchanges, type Served } from '../grpc/exchange.ts'
 import { headerOf } from './answers.ts'
 import type { BoltFile } from './bolt-file.ts'
-import { membersChanged } from './cluster-service.ts'
+import { askMembership } from './cluster-service.ts'
 import { asEtcdError, failIf } from './errors.ts'
 import type { EtcdStore } from './etcd-store.ts'
 import { maintenanceMethods, type snapshotResponse } from './messages/cluster.ts'
@@ -81,7 +81,7 @@ export function maintenanceService(store: EtcdStore, pacer: Pacer): Served[] {
       failIf(store.leader !== store.member, 'not-leader')
       const target = store.members.find(({ id }) => id === targetId)
       failIf(target === undefined || target.isLearner, 'bad-transferee')
-      if (targetId !== store.member) await membersChanged(() => store.membership!.lead(target!))
+      if (targetId !== store.member) await askMembership(() => store.membership!.lead(targetId))
       return { header: headerOf(store) }
     }),
   ]

@@ -1,21 +1,29 @@
-/** Joins several nodes into one replicated store. */
+/** Joins several nodes into one replicated store, and changes its members. */
 import { delay } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
+import { memberIdText } from '../protocol/member-names.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type MemberRequest,
   MemberStage,
   type MembersTold,
+  type MemberTold,
   MemberWish,
   type StoreV1Client,
 } from '../protocol/store-types.ts'
+import { NOT_LEADER } from './away.ts'
 import { Effects } from './effects.ts'
+import { chooseMember, hasJoined, type MemberName, nameText, whyNotJoined } from './group-state.ts'
+import { GroupWait, NO_LEADER, type Obstacle } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
+import { inWordsOfStore, maybeDone } from './unanswered.ts'
 
 export interface GroupOptions {
   /** Aborts an operation that takes too long. */
   readonly signal?: AbortSignal
+  /** Receives a line for each finished step, and every few seconds while an operation waits. */
   readonly log?: (text: string) => void
 }
 
@@ -24,10 +32,15 @@ export interface WayToLeader {
   call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
   /** Pauses after a failed call, and looks up the leader meanwhile. */
   backOff(): Promise<void>
+  /** The caller's monotonic clock, in ms. */
+  nowMs(): number
   close(): void
 }
 
-/** Sends requests to a store's current leader, and retries them while its members change. */
+/**
+ * Sends requests to a store's current leader, and retries them while its members change. Each operation ends: see
+ * {@link GroupWait}.
+ */
 export class Group {
   private readonly link: WayToLeader
   private readonly options: GroupOptions
@@ -56,7 +69,7 @@ export class Group {
       await link.backOff()
       await delay(host.runtime, POLL_MS)
     }
-    return new Group({ call, backOff, close: () => link.close() }, options)
+    return new Group({ call, backOff, nowMs: () => clock.now() / 1_000, close: () => link.close() }, options)
   }
 
   /** Returns the members as seen by the node that was contacted first. */
@@ -68,63 +81,96 @@ export class Group {
    * Returns the members as the leader sees them. The contacted node answers instead if it has not joined a store yet,
    * is alone, or finds no leader.
    */
-  async members(): Promise<MembersTold> {
-    for (let polls = 0; ; polls++) {
-      const reported = await this.retry(api => api.members())
-      if (reported.stage !== MemberStage.FOLLOWING || polls === POLLS_MAX) return reported
-      await this.wait()
-    }
+  members(): Promise<MembersTold> {
+    return this.ask(this.waitFor('the list of members'))
+  }
+
+  /** Like {@link members}, but waits for a leader. */
+  leadersMembers(): Promise<MembersTold> {
+    return this.askLeader(this.waitFor('the list of members'))
   }
 
   /** Founds a new store with the contacted node as its first member. */
   found(): Promise<void> {
+    const wait = this.waitFor('the store to be founded')
     return Effects.of(async effects => {
-      const refusal = await this.retry(api => effects.note(api.found()))
+      const refusal = await this.retry(wait, api => effects.note(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
       const hasBegun =
-        refusal === FOUNDED && effects.mayHaveRun && (await this.members()).members.length === 1
+        refusal === FOUNDED && effects.mayHaveRun && (await this.ask(wait)).members.length === 1
       if (refusal !== '' && !hasBegun) throw new StoreRefusal(refusal)
       this.options.log?.('founded')
-      await this.until(({ stage }) => stage === MemberStage.LEADING)
+      await this.until(wait, ({ stage }) => (stage === MemberStage.LEADING ? null : NO_LEADER))
     })
   }
 
   /** Adds a node, and waits until it has the log and a vote. */
-  async add({ address, port }: MemberAddress): Promise<void> {
-    // Wait for exactly one member at this address: an old one whose disk was lost stays listed until it is replaced.
-    const isIn = ({ members }: MembersTold): boolean => {
-      const there = members.filter(one => one.address === address && one.port === port)
-      return there.length === 1 && there[0]!.votes
-    }
-    await Effects.of(async effects => {
-      await this.change(effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })
-      await this.until(isIn)
-    })
-    this.options.log?.(`${address} has the log, and a vote`)
+  async add(place: MemberAddress): Promise<void> {
+    await this.untilJoined(await this.addLearner(place))
+    this.options.log?.(`${place.address} has the log, and a vote`)
   }
 
-  async remove(name: string): Promise<void> {
-    const isGone = ({ members }: MembersTold): boolean => members.every(one => one.name !== name)
-    // A leader that removes itself steps down before it can answer, and never learns the new leader. Any other
-    // follower may show a removal that is not committed.
-    const isDone = (reported: MembersTold): boolean =>
-      isGone(reported) && (reported.stage === MemberStage.LEADING || reported.name === name)
+  /** Adds a node. The leader gives it a vote when it has caught up. */
+  async addLearner({ address, port }: MemberAddress): Promise<MemberTold> {
+    const wait = this.waitFor(`the store to add ${address}`)
+    let added: MemberTold | undefined
     await Effects.of(async effects => {
-      if (isGone(await this.members())) throw new StoreRefusal('member-missing')
-      await this.change(effects, { wish: MemberWish.REMOVE_MEMBER, name, address: '', port: 0 }, isDone)
-      await this.until(isGone)
+      await this.change(wait, effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })
+      // Members are listed in the order in which they were added, and dead ones may have this address too.
+      added = (await this.askLeader(wait)).members.findLast(
+        one => one.address === address && one.port === port,
+      )
+      if (added === undefined) throw removedMeanwhile(address)
+    })
+    return added!
+  }
+
+  /** Waits until a member that was added has its vote. It stays a member if this fails. */
+  async untilJoined({ id, name, address }: MemberTold): Promise<void> {
+    const wait = this.waitFor(`${name} (${memberIdText(id)}) to get its vote`, true)
+    let closest = { behind: Number.POSITIVE_INFINITY, atMs: 0 }
+    const obstacleIn = ({ stage, members }: MembersTold): Obstacle | null => {
+      if (stage !== MemberStage.LEADING) return NO_LEADER
+      // If the node has been replaced meanwhile, its successor is the one that answers.
+      const member =
+        members.find(one => one.id === id) ??
+        members.find(one => one.name === name && one.address === address && !one.silent)
+      if (member === undefined) throw removedMeanwhile(name)
+      if (hasJoined(members, member)) return null
+      const nowMs = this.link.nowMs()
+      if (member.behind < closest.behind) closest = { behind: member.behind, atMs: nowMs }
+      if (!member.silent && member.behind > 0 && nowMs - closest.atMs < COPY_MS) wait.progressed()
+      return whyNotJoined(members, member)
+    }
+    await this.until(wait, obstacleIn).catch(error => {
+      throw maybeDone(error)
+    })
+  }
+
+  async remove(member: MemberName): Promise<void> {
+    const wait = this.waitFor(`the removal of ${nameText(member)}`)
+    await Effects.of(async effects => {
+      const id = await this.identify(wait, member)
+      const isGone = ({ members }: MembersTold): boolean => members.every(one => one.id !== id)
+      // A leader that removes itself steps down before it can answer, and never learns the new leader. Any other
+      // follower may show a removal that is not committed.
+      const isDone = (reported: MembersTold): boolean =>
+        isGone(reported) && (reported.stage === MemberStage.LEADING || reported.self === id)
+      await this.changeMember(wait, effects, MemberWish.REMOVE_MEMBER, id, isDone)
+      await this.until(wait, reported => (isGone(reported) ? null : CHANGING))
     })
   }
 
   /** @throws StoreRefusal if the member does not take over, perhaps because it is down */
-  async lead(name: string): Promise<void> {
-    const leads = ({ members }: MembersTold): boolean => members.some(one => one.name === name && one.leads)
+  async lead(member: MemberName): Promise<void> {
+    const wait = this.waitFor(`${nameText(member)} to lead`)
     await Effects.of(async effects => {
+      const id = await this.identify(wait, member)
       for (let requests = 0; requests < REQUESTS_MAX; requests++) {
-        await this.change(effects, { wish: MemberWish.LEAD_NEXT, name, address: '', port: 0 })
+        await this.changeMember(wait, effects, MemberWish.LEAD_NEXT, id)
         for (let polls = 0; polls < POLLS_MAX; polls++) {
-          if (leads(await this.members())) return
-          await this.wait()
+          if ((await this.ask(wait)).members.some(one => one.id === id && one.leads)) return
+          await this.pause(wait, LATE)
         }
       }
       throw new StoreRefusal('member-late')
@@ -136,41 +182,105 @@ export class Group {
    * none
    */
   async setWitness(place: string): Promise<void> {
+    const wait = this.waitFor('the change of the quorum device')
     await Effects.of(async effects => {
-      await this.change(effects, { wish: MemberWish.SET_WITNESS, name: '', address: place, port: 0 })
-      await this.until(({ witness }) => witness === place)
+      await this.change(wait, effects, { wish: MemberWish.SET_WITNESS, name: '', address: place, port: 0 })
+      await this.until(wait, ({ witness }) => (witness === place ? null : CHANGING))
     })
   }
 
-  private async change(
+  /** Resolves a name once, so that a repeated request cannot hit another member of that name. */
+  private async identify(wait: GroupWait, member: MemberName): Promise<bigint> {
+    const { stage, members } = await this.askLeader(wait)
+    // A store that is not replicated, or not founded, says in its refusal why it has no members.
+    if (stage !== MemberStage.LEADING)
+      await this.request(wait, api =>
+        api.changeMembers({ wish: MemberWish.LEAD_NEXT, name: '', address: '', port: 0 }),
+      )
+    return chooseMember(members, member).id
+  }
+
+  private change(wait: GroupWait, effects: Effects, request: MemberRequest): Promise<void> {
+    return this.request(wait, api => effects.note(api.changeMembers(request)))
+  }
+
+  private changeMember(
+    wait: GroupWait,
     effects: Effects,
-    request: MemberRequest,
+    wish: MemberWish,
+    id: bigint,
     isDone: (reported: MembersTold) => boolean = () => false,
   ): Promise<void> {
-    const refusal = await this.retry(async api =>
-      isDone(await api.members()) ? '' : effects.note(api.changeMembers(request)),
-    )
+    return this.request(wait, async api => {
+      const send = (name: string): Promise<string> =>
+        effects.note(api.changeMembers({ wish, name, address: '', port: 0 }))
+      if (isDone(await api.members())) return ''
+      const refusal = await send(memberIdText(id))
+      if (refusal !== MISSING) return refusal
+      // A leader of 0.6.0 or earlier knows no IDs, and takes the first member that has the name.
+      const reported = await api.members()
+      if (isDone(reported)) return ''
+      if (reported.stage !== MemberStage.LEADING) return NOT_LEADER
+      const member = reported.members.find(one => one.id === id)
+      if (member === undefined) return refusal
+      const isUnique = reported.members.every(one => one === member || one.name !== member.name)
+      return isUnique ? send(member.name) : ('member-upgrade' satisfies RefusalReason)
+    })
+  }
+
+  /** @param act - returns a refusal; empty for none */
+  private async request(wait: GroupWait, act: (api: StoreV1Client) => Promise<string>): Promise<void> {
+    const refusal = await this.retry(wait, act)
     if (refusal !== '') throw new StoreRefusal(refusal)
   }
 
-  private async until(isWanted: (reported: MembersTold) => boolean): Promise<void> {
-    while (!isWanted(await this.members())) await this.wait()
+  private async ask(wait: GroupWait): Promise<MembersTold> {
+    for (let polls = 0; ; polls++) {
+      const reported = await this.retry(wait, api => api.members())
+      if (reported.stage !== MemberStage.FOLLOWING || polls === POLLS_MAX) return reported
+      await this.pause(wait, NO_LEADER)
+    }
   }
 
-  private async retry<T>(act: (api: StoreV1Client) => Promise<T>): Promise<T> {
-    for (;;)
+  private askLeader(wait: GroupWait): Promise<MembersTold> {
+    return this.until(wait, ({ stage }) => (stage === MemberStage.FOLLOWING ? NO_LEADER : null))
+  }
+
+  /** @param obstacleIn - returns null when the wait is over */
+  private async until(
+    wait: GroupWait,
+    obstacleIn: (reported: MembersTold) => Obstacle | null,
+  ): Promise<MembersTold> {
+    for (;;) {
+      const reported = await this.ask(wait)
+      const obstacle = obstacleIn(reported)
+      if (obstacle === null) return reported
+      await this.pause(wait, obstacle)
+    }
+  }
+
+  private async retry<T>(wait: GroupWait, act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+    for (;;) {
+      let obstacle: Obstacle
       try {
         const answer = await this.link.call('answer', act)
         if (!RETRYABLE.has(answer as string)) return answer
-        await this.wait()
+        obstacle = new StoreRefusal(answer as string)
       } catch (error) {
         if (!isTemporary(error)) throw error
-        await this.wait()
+        obstacle = inWordsOfStore(error, 'read') as StackError
       }
+      await this.pause(wait, obstacle)
+    }
   }
 
-  private async wait(): Promise<void> {
+  private waitFor(goal: string, hasChanged = false): GroupWait {
+    return new GroupWait({ goal, hasChanged, nowMs: () => this.link.nowMs(), log: this.options.log })
+  }
+
+  private async pause(wait: GroupWait, obstacle: Obstacle): Promise<void> {
     this.options.signal?.throwIfAborted()
+    wait.check(obstacle)
     await this.link.backOff()
   }
 
@@ -185,8 +295,19 @@ const POLL_MS = 20
 const POLLS_MAX = 20
 /** Maximum leadership transfer requests. Each lasts for one election timeout. */
 const REQUESTS_MAX = 5
+/** Time in ms for which a member that answers counts as catching up while it gets no closer, as during a snapshot. */
+const COPY_MS = 300_000
+const CHANGING: Obstacle = new StoreRefusal('members-busy')
+const LATE: Obstacle = new StoreRefusal('member-late')
+const MISSING = 'member-missing' satisfies RefusalReason
 const FOUNDED = 'founded-before' satisfies RefusalReason
 const RETRYABLE: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])
+
+const removedMeanwhile = (name: string): StackError =>
+  new StackError('ERR_NOT_FOUND', `${name} was added, and has been removed again`, {
+    mayHaveRun: true,
+    hint: 'to add it again, start it with a new directory',
+  })
 
 /** Joins waiting nodes into one store. The first node founds it. */
 export async function foundGroup(

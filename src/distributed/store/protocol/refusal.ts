@@ -104,6 +104,12 @@ export const REFUSALS = {
   'member-silent': ['ERR_TIMED_OUT', 'that member does not answer, so it cannot lead'],
   'member-late': ['ERR_TIMED_OUT', 'that member did not take over: it is too slow, or lacks something'],
   'member-name': ['ERR_ALREADY', 'this store has another member of that name'],
+  'member-ambiguous': ['ERR_BAD_ARGUMENT', 'several members of this store have that name or address'],
+  'member-upgrade': [
+    'ERR_NOT_SUPPORTED',
+    'another member has the same name, and the leader runs an older version, which cannot tell them apart',
+  ],
+  'member-learner': ['ERR_BUSY', 'that member has no vote yet, so it cannot lead'],
   'members-full': ['ERR_BUSY', 'this store has 64 members, and cannot have more'],
   'members-busy': ['ERR_BUSY', 'the members of this store are changing'],
   'members-down': [
@@ -264,6 +270,9 @@ const HINTS = new Map([
     'try again when "putnext cluster members" shows it without "behind", or choose another one',
   ],
   ['member-name', 'remove that one first; or give the new one another "name" in services.store'],
+  ['member-ambiguous', 'give the ID of one: "putnext cluster members" shows the IDs'],
+  ['member-upgrade', 'upgrade the leader, or let an upgraded member lead: "putnext cluster transfer"'],
+  ['member-learner', 'wait until it has caught up, or choose another one'],
   ['members-full', 'remove one first: "putnext cluster members" lists the members'],
   ['members-busy', 'try again in a moment'],
   [

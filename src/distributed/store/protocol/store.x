@@ -508,6 +508,10 @@ enum member_wish {
   ADD_MEMBER = 0, REMOVE_MEMBER = 1, LEAD_NEXT = 2,
   SET_WITNESS = 3                             /* the place of a quorum device, as its address; empty for none */
 };
+/**
+ * To remove a member or let it lead, `name` is its ID in hexadecimal, or a name or address that fits no other member.
+ * A leader of 0.6.0 or earlier knows only names, and takes the first member that has the name.
+ */
 struct member_request { member_wish wish; string name<63>; string address<255>; unsigned port; };
 
 /** The records are left out if the caller has this revision already. */

@@ -5,6 +5,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { rpcTransportOf } from '../../rpc/channel/stream-channel.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
+import { membersCalled } from '../protocol/member-names.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { type RefusalReason, refuseUnreachable, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -21,8 +22,12 @@ import { formerSelves, learnersOf, roomFor } from './learners.ts'
 import type { Replica } from './replica.ts'
 import type { Store } from './store.ts'
 
-/** Timeout for contacting a node that is being added, in ms. */
+/**
+ * Timeout for contacting another node, in ms; and in election timeouts, if that is longer: with TLS, a new connection
+ * takes four round trips.
+ */
 const ASK_MS = 3_000
+const ASK_TIMEOUTS = 2
 /** Longest wait for a near quorum device to learn the members, and the time between two looks, in ms. */
 const DEVICE_MS = 2_000
 const LOOK_MS = 10
@@ -71,6 +76,7 @@ export class ReplicaMembership implements MembershipService {
   private readonly host: SocketHost
   private readonly replica: () => Replica
   private readonly ended: (error: StackError) => StoreRefusal
+  private readonly askMs: number
   private raising: Promise<void> | null = null
   /** Learners that are being asked whether they can take a vote. */
   private readonly promoting = new Set<bigint>()
@@ -82,7 +88,13 @@ export class ReplicaMembership implements MembershipService {
    * @param ended - called if the journal fails while the store is being founded, since a log without members does not
    * notice that. Returns the error for the client
    */
-  constructor(host: SocketHost, replica: () => Replica, ended: (error: StackError) => StoreRefusal) {
+  constructor(
+    host: SocketHost,
+    replica: () => Replica,
+    ended: (error: StackError) => StoreRefusal,
+    electionMs = 0,
+  ) {
+    this.askMs = Math.max(ASK_MS, ASK_TIMEOUTS * electionMs)
     this.host = host
     this.replica = replica
     this.ended = ended
@@ -129,7 +141,8 @@ export class ReplicaMembership implements MembershipService {
     if (wish === MemberWish.ADD_MEMBER) return this.add(replica, request)
     if (wish === MemberWish.SET_WITNESS) return this.setWitness(replica, address)
     const { id: self, members, membersIndex, commitIndex } = replica.log.core
-    const member = members.all.find(one => one.name === name)
+    const [member, ...others] = membersCalled(members.all, name)
+    if (others.length > 0) refuse('member-ambiguous')
     if (member === undefined) return refuse(membersIndex > commitIndex ? 'members-busy' : 'member-missing')
     if (wish !== MemberWish.LEAD_NEXT) {
       if (!this.goesOnWithout(replica, member.id)) refuse('members-down')
@@ -137,7 +150,7 @@ export class ReplicaMembership implements MembershipService {
     }
     // Already done: a retried transfer request may reach the member that has taken over.
     if (member.id === self) return
-    if (!members.voters.includes(member.id)) refuse('members-busy')
+    if (!members.voters.includes(member.id)) refuse('member-learner')
     if (replica.log.isSilent(member.id)) refuse('member-silent')
     replica.log.transferTo(member.id)
   }
@@ -208,7 +221,7 @@ export class ReplicaMembership implements MembershipService {
         address,
         port,
         transport: 'tcp',
-        timeoutMs: ASK_MS,
+        timeoutMs: this.askMs,
         serverRule: RAFT_RULE,
       })
       return await question(rpc)
@@ -233,14 +246,19 @@ export class ReplicaMembership implements MembershipService {
   /**
    * Raises the log's command level to what all members now support; see levels.ts. A dead learner does not count: if it
    * returns with an older version, it gets no vote.
-   * @throws StoreRefusal if a member does not answer
+   * @throws StoreRefusal if a voter does not answer
    */
   private async raise(replica: Replica): Promise<void> {
     const { core } = replica.log
     const { members } = core
     if (members.level >= replica.level()) return
-    const asked = members.all.filter(({ id }) => members.voters.includes(id) || !replica.log.isSilent(id))
-    const levels = await Promise.all(asked.map(member => this.levelOf(member)))
+    const levels = await Promise.all(
+      members.all.map(member =>
+        members.voters.includes(member.id)
+          ? this.levelOf(member)
+          : this.levelOf(member).catch(() => replica.level()),
+      ),
+    )
     const level = Math.min(replica.level(), ...levels)
     // Raise the level only if the membership has not changed while the members were being asked.
     if (level > members.level && core.members === members) await replica.log.change({ level })
@@ -270,7 +288,7 @@ export class ReplicaMembership implements MembershipService {
     if (all.some(isMoved)) return void log.change({ add: [self] }).catch(() => {})
     for (const learner of learnersOf(members)) {
       const { id } = learner
-      if (this.promoting.has(id) || log.isSilent(id) || log.core.matchOf(id) === 0) continue
+      if (this.promoting.has(id) || log.core.matchOf(id) === 0) continue
       this.promoting.add(id)
       // A promotion that fails is tried again by the next call.
       void this.promote(replica, learner, needed)

@@ -107,7 +107,9 @@ export class StoreServer {
       return this.refusal()
     }
     this.membership =
-      replicated === undefined ? null : new ReplicaMembership(host, () => this.member(), ended)
+      replicated === undefined
+        ? null
+        : new ReplicaMembership(host, () => this.member(), ended, replicated.electionMs)
     this.options = {
       ...options,
       folder: directory,

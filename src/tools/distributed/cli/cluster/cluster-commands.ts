@@ -3,6 +3,11 @@ import { type CommandSpec, light, NODE, portOption } from '../../../cli/command.
 
 const options = { port: portOption('port on which the stores listen', '7379') }
 
+const WAITS =
+  'While it waits, the command says every 5 seconds what it waits for. It fails after 30 seconds without progress.'
+const MEMBER =
+  'ID of the member, as shown by "cluster members"; or its name or address, if no other member has it'
+
 const found: CommandSpec = {
   name: 'cluster found',
   groupSummary: 'Manage key-value stores replicated with Raft, and clusters of nodes that share work.',
@@ -12,6 +17,7 @@ const found: CommandSpec = {
     'receives the log and becomes a voting member.\n\n' +
     'The store needs a majority of its members to work. Three members tolerate one failure, and five ' +
     'members tolerate two.\n\n' +
+    `${WAITS}\n\n` +
     'Each node must be running with this in its configuration file:\n\n' +
     '    services: {store: {directory: DIRECTORY, replicated: true}}',
   arguments: [
@@ -38,7 +44,9 @@ const add: CommandSpec = {
   description:
     'The new member first receives a full copy of the store, and then becomes a voting member. If a ' +
     'member has lost its disk, add its node again with an empty disk. The node then replaces the old ' +
-    'member of the same name.',
+    'member of the same name.\n\n' +
+    `${WAITS} A node that answers gets 5 more minutes each time it comes closer to the leader. If the ` +
+    'command fails after the node was added, the node stays a member without a vote, and gets one when it has caught up.',
   arguments: [
     NODE,
     { name: 'NEW', summary: 'name of the node to add, or its address if it runs on another machine' },
@@ -51,8 +59,8 @@ const add: CommandSpec = {
 const remove: CommandSpec = {
   name: 'cluster remove',
   summary: 'remove a member from a replicated store',
-  description: 'You can remove a member even if its node is down or permanently lost.',
-  arguments: [NODE, { name: 'MEMBER', summary: 'name of the member, as shown by "cluster members"' }],
+  description: `You can remove a member even if its node is down or permanently lost.\n\n${WAITS}`,
+  arguments: [NODE, { name: 'MEMBER', summary: MEMBER }],
   options,
   examples: [{ command: 'cluster remove n1 n3', text: 'Remove n3 from the store of which n1 is a member' }],
   load: async () => (await import('./cluster-store.ts')).clusterRemove,
@@ -61,7 +69,8 @@ const remove: CommandSpec = {
 const transfer: CommandSpec = {
   name: 'cluster transfer',
   summary: 'transfer Raft leadership to another member',
-  arguments: [NODE, { name: 'MEMBER', summary: 'member that should become the leader' }],
+  description: `MEMBER becomes the leader. It must have a vote.\n\n${WAITS}`,
+  arguments: [NODE, { name: 'MEMBER', summary: MEMBER }],
   options,
   examples: [
     {
@@ -80,6 +89,7 @@ const witness: CommandSpec = {
     '- the name or address of a witness node, such as n3, 10.0.0.3 or 10.0.0.3:7382\n' +
     '- the path of a directory on storage that all members can reach\n' +
     '- "none", to remove the witness\n\n' +
+    `${WAITS}\n\n` +
     'A witness node needs this in its configuration file:\n\n' +
     '    services: {witness: {directory: DIRECTORY}}',
   arguments: [NODE, { name: 'PLACE', summary: 'node name, address or directory of the witness, or "none"' }],

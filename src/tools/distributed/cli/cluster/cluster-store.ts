@@ -2,8 +2,13 @@
 import { isIP } from 'node:net'
 import { ETCD_CLUSTER } from '../../../../distributed/service/etcd-client/store-server.ts'
 import { Group } from '../../../../distributed/store/client/group.ts'
+import { memberIdText } from '../../../../distributed/store/protocol/member-names.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
-import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
+import {
+  MemberStage,
+  type MembersTold,
+  type MemberTold,
+} from '../../../../distributed/store/protocol/store-types.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
 import { storeCallerOf } from '../remote/node-store.ts'
@@ -49,7 +54,12 @@ export const clusterFound: CommandRun = async invocation => {
   }
   const group = groupOf(invocation, first)
   await group.found()
-  for (const place of places.slice(1)) await group.add(place)
+  for (const [index, place] of places.slice(1).entries())
+    await group.add(place).catch(error => {
+      const left = others.slice(index).map(node => `"putnext cluster add ${first} ${node}"`)
+      invocation.out.warn(`the store is founded, but lacks members: continue with ${left.join(', then ')}`)
+      throw error
+    })
   report(invocation, await group.members())
 }
 
@@ -102,8 +112,8 @@ async function changed(invocation: Invocation, act: (group: Group) => Promise<vo
 }
 
 function report({ out }: Invocation, reported: MembersTold): void {
-  const { name, stage, term, cluster, members, witness, witnessSilent } = reported
-  const shown = members.map(({ id: _, ...member }) => member)
+  const { self, name, stage, term, cluster, members, witness, witnessSilent } = reported
+  const shown = members.map(member => ({ ...member, id: memberIdText(member.id) }))
   const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
   const state =
     name === ETCD_CLUSTER ? 'keeps the store: "etcdctl member list" shows its members' : STAGES[stage]
@@ -119,17 +129,17 @@ function report({ out }: Invocation, reported: MembersTold): void {
     if (text !== null) out.note(text)
     return
   }
-  if (shown.some(one => one.name === name))
+  if (members.some(one => one.id === self))
     out.warn('there is no leader: an election needs a majority of members that can reach each other')
   else out.warn(`${name} is no longer a member: ask one of these`)
 }
 
 function lineOf(
-  { name, address, port, votes, leads, behind, silent }: Omit<MembersTold['members'][number], 'id'>,
+  { id, name, address, port, votes, leads, behind, silent }: Omit<MemberTold, 'id'> & { readonly id: string },
   isLed: boolean,
 ): string {
   const answering = !votes ? 'is catching up, and has no vote yet' : isLed ? 'follows' : 'has a vote'
-  const what = leads ? 'leads' : silent ? 'does not answer' : answering
+  const what = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : answering
   const lag = behind > 0 ? `, ${behind} entries behind` : ''
-  return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${what}${lag}`
+  return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${id.padEnd(16)} ${what}${lag}`
 }

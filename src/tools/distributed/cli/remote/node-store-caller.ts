@@ -7,7 +7,6 @@ import type { RpcCaller, RpcProcedure } from '../../../../distributed/rpc/stub-t
 import { isAway, isNotLeading } from '../../../../distributed/store/client/away.ts'
 import type { WayToLeader } from '../../../../distributed/store/client/group.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
-import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import {
   type Change,
   StoreV1Client,
@@ -27,11 +26,6 @@ const WATCH_MS = 45_000
 /** Pause between two queries for the leader, and the total time for which they are repeated, in ms. */
 const PAUSE_MS = 100
 const LEADERLESS_MS = 5_000
-/**
- * Maximum queries that find no leader before a membership change fails. They take longer than the search for a leader
- * in "cluster members".
- */
-const LEADERLESS_LOOKS = 60
 /** Interval between queries for the leader while a watch waits for changes, and the timeout of each. */
 const LOOK_MS = 1_000
 const SILENT_MS = 3_000
@@ -133,13 +127,12 @@ export class NodeStoreCaller implements RpcCaller {
   /** For callers that follow the leader themselves. */
   get way(): WayToLeader {
     const api = new StoreV1Client({ call: this.once.bind(this) })
-    let leaderless = 0
-    const backOff = async (): Promise<void> => {
-      await this.backOff()
-      leaderless = this.leader === null ? leaderless + 1 : 0
-      if (leaderless > LEADERLESS_LOOKS) throw new StoreRefusal('not-leader')
+    return {
+      call: (_, act) => act(api),
+      backOff: () => this.backOff(),
+      nowMs: () => performance.now(),
+      close: () => {},
     }
-    return { call: (_, act) => act(api), backOff, close: () => {} }
   }
 
   /** True if a store at this address replies within {@link SILENT_MS}, also with a denial. */

@@ -1,0 +1,59 @@
+/** Reads a leader's list of members for an operator: which member is meant, and why one has no vote yet. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { memberIdText, membersCalled } from '../protocol/member-names.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import type { MemberTold } from '../protocol/store-types.ts'
+import type { Obstacle } from './group-wait.ts'
+
+/** A member's ID; or text with its ID, name or address. */
+export type MemberName = bigint | string
+
+export const nameText = (name: MemberName): string => (typeof name === 'string' ? name : memberIdText(name))
+
+/** @throws StoreRefusal `member-missing`; StackError `ERR_BAD_ARGUMENT` if the name fits several members */
+export function chooseMember(members: readonly MemberTold[], name: MemberName): MemberTold {
+  const fitting = membersCalled(members, nameText(name))
+  if (fitting.length === 0) throw new StoreRefusal('member-missing')
+  if (fitting.length === 1) return fitting[0]!
+  const choices = fitting.map(
+    one =>
+      `${memberIdText(one.id)} (${one.name} at ${one.address}, ${one.votes ? 'has a' : 'has no'} vote${one.silent ? ', does not answer' : ''})`,
+  )
+  throw new StackError(
+    'ERR_BAD_ARGUMENT',
+    `"${name}" fits ${fitting.length} members: ${choices.join(', ')}`,
+    {
+      hint: 'nothing was changed: give the ID of one',
+    },
+  )
+}
+
+/** Whether a new member has its vote, and any member that it replaces has left. */
+export const hasJoined = (
+  members: readonly MemberTold[],
+  { id, name, address, votes }: MemberTold,
+): boolean => votes && !members.some(one => one.id !== id && one.name === name && one.address === address)
+
+export function whyNotJoined(members: readonly MemberTold[], member: MemberTold): Obstacle {
+  const { id, silent, behind, votes } = member
+  const because = (message: string, remedy: string): Obstacle => ({
+    code: 'ERR_TIMED_OUT',
+    message,
+    hint: `it stays a member, and gets its vote when it has caught up: ${remedy}, or remove it with "putnext cluster remove NODE ${memberIdText(id)}"`,
+  })
+  if (votes)
+    return {
+      code: 'ERR_TIMED_OUT',
+      message: 'the member that it replaces has not left yet',
+      hint: 'start the members that are down: "putnext cluster members" shows them',
+    }
+  if (silent) return because('it does not answer', 'start it')
+  if (behind > 0) return because(`it is ${behind} entries behind`, 'look at its log, its disk and its link')
+  // A leader of 0.6.0 or earlier promotes learners only in the order in which they were added.
+  const first = members.find(one => !one.votes)!
+  if (first.id === id) return because('it has the log, and the leader has not promoted it', 'look at its log')
+  return because(
+    `it has the log, and ${first.name} has no vote either`,
+    `if the leader runs an older version, remove ${memberIdText(first.id)} first`,
+  )
+}

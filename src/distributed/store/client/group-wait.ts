@@ -1,0 +1,54 @@
+/** The wait of one operation on a store's members: it reports what it waits for, and ends. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+
+/** Time without progress after which an operation fails, in ms. A call that is under way then may still finish. */
+const PATIENCE_MS = 30_000
+/** Time before the first report of a wait, and between reports, in ms. */
+const REPORT_MS = 5_000
+
+/** What keeps an operation from finishing, and what to do about it. */
+export type Obstacle = Pick<StackError, 'code' | 'message' | 'hint'>
+
+export const NO_LEADER: Obstacle = new StoreRefusal('not-leader')
+
+interface GroupWaitOptions {
+  /** Completes "waiting for". */
+  readonly goal: string
+  /** Whether the operation has changed the store before this wait. */
+  readonly hasChanged: boolean
+  readonly nowMs: () => number
+  readonly log: ((text: string) => void) | undefined
+}
+
+export class GroupWait {
+  private readonly options: GroupWaitOptions
+  private readonly beganMs: number
+  private progressMs: number
+  private reportedMs: number
+
+  constructor(options: GroupWaitOptions) {
+    this.options = options
+    this.beganMs = this.progressMs = this.reportedMs = options.nowMs()
+  }
+
+  progressed(): void {
+    this.progressMs = this.options.nowMs()
+  }
+
+  /** @throws StackError with the obstacle's code and hint, once the wait is over */
+  check({ code, message, hint }: Obstacle): void {
+    const { goal, hasChanged, log } = this.options
+    const nowMs = this.options.nowMs()
+    if (nowMs - this.progressMs >= PATIENCE_MS) {
+      const seconds = Math.round((nowMs - this.beganMs) / 1_000)
+      throw new StackError(code, `waited ${seconds} s for ${goal}: ${message}`, {
+        mayHaveRun: hasChanged,
+        hint: hint ?? '"putnext cluster members" shows the state of each member',
+      })
+    }
+    if (nowMs - this.reportedMs < REPORT_MS) return
+    this.reportedMs = nowMs
+    log?.(`waiting for ${goal}: ${message}`)
+  }
+}

@@ -1,0 +1,244 @@
+/** New members that die or never catch up, and members that share a name or an address, in virtual time. */
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
+import { clusterMethods, maintenanceMethods } from '../../src/distributed/service/etcd/messages/cluster.ts'
+import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
+import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
+import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { memberIdText } from '../../src/distributed/store/protocol/member-names.ts'
+import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
+import {
+  MemberStage,
+  type MemberTold,
+  MemberWish,
+  StoreV1Client,
+} from '../../src/distributed/store/protocol/store-types.ts'
+import { ReplicaMembership } from '../../src/distributed/store/server/membership.ts'
+import { World } from '../../src/lab/sim/world.ts'
+import type { Node } from '../../src/node/node.ts'
+import { memberConfig, place, routerConfig } from './site.ts'
+
+let world: World
+let router: Node
+let group: Group
+let said: string[]
+
+function start(number: number, more = {}): Promise<Node> {
+  const { services, ...machine } = memberConfig(number, { electionMs: 2_000, ...more })
+  return world.start({ ...machine, services: { ...services, etcd: ETCD_DEFAULTS } })
+}
+
+const members = async (): Promise<readonly MemberTold[]> =>
+  (await world.until(group.leadersMembers())).members
+/** The members' names; a learner's is in brackets. */
+const roll = async (): Promise<string> =>
+  (await members())
+    .map(({ name, votes }) => (votes ? name : `(${name})`))
+    .sort()
+    .join(' ')
+
+/** @param afterMs - how long the node lives after it was added */
+async function deadLearner(number: number, more = {}, afterMs = 0): Promise<MemberTold> {
+  await start(number, more)
+  const learner = await world.until(group.addLearner(place(number)))
+  await world.run(afterMs)
+  await world.kill(`n${number}`)
+  return learner
+}
+
+/** Leaves two members named n3: a dead voter, and a dead learner with a new disk. @returns their IDs */
+async function namesakes(): Promise<readonly [voter: bigint, learner: bigint]> {
+  const voter = (await members()).find(({ name }) => name === 'n3')!
+  await world.kill('n3')
+  return [voter.id, (await deadLearner(3, { directory: '/new' })).id]
+}
+
+describe('a store of three', () => {
+  beforeEach(async () => {
+    world = new World({ seed: 3 })
+    said = []
+    for (const number of [1, 2, 3]) await start(number)
+    router = await world.start(routerConfig(6))
+    await world.until(foundGroup(router, [place(1), place(2), place(3)]))
+    group = await world.until(Group.at(router, place(1), { log: text => said.push(text) }))
+  })
+
+  afterEach(async () => {
+    vi.restoreAllMocks()
+    group.close()
+    await world.end()
+  })
+
+  it('dead learners get no vote, hold up neither a member nor the log, and vote when they are back', async () => {
+    await world.kill('n3')
+    await deadLearner(4)
+    // This one has the whole log. With a vote, it would leave two live voters of four.
+    await deadLearner(5, {}, 300)
+    expect((await members()).at(-1)).toMatchObject({ name: 'n5', behind: 0, votes: false })
+    await start(6)
+    await world.until(group.add(place(6)))
+    expect(await roll()).toBe('(n4) (n5) n1 n2 n3 n6')
+    const store = await world.until(connectStore(router, place(1)))
+    for (let i = 0; i < 100; i++) await world.until(store.put(`k${i}`, new Uint8Array(1_000)))
+    await world.until(store.close())
+    await world.run(2_000)
+    // A segment has 16 kB.
+    const segments = world
+      .machine('n1')
+      .disk.platter.list('/store')
+      .filter(name => name.includes('log'))
+    expect(segments.length).toBeGreaterThan(0)
+    expect(segments.length).toBeLessThan(5)
+    await start(5)
+    await world.until(group.remove('n4'))
+    await world.run(5_000)
+    expect(await roll()).toBe('n1 n2 n3 n5 n6')
+  })
+
+  it('an add that waits for a dead node says so, and ends with what to do', async () => {
+    const learner = await deadLearner(4)
+    const id = memberIdText(learner.id)
+    const began = world.nowMs
+    await expect(world.until(group.untilJoined(learner))).rejects.toMatchObject({
+      code: 'ERR_TIMED_OUT',
+      message: expect.stringMatching(
+        `^waited 3\\d s for n4 \\(${id}\\) to get its vote: it does not answer$`,
+      ),
+      hint: expect.stringMatching(`^it stays a member.*"putnext cluster remove NODE ${id}"`),
+      mayHaveRun: true,
+    })
+    expect(world.nowMs - began).toBeLessThan(35_000)
+    expect(said[0]).toBe(`waiting for n4 (${id}) to get its vote: it does not answer`)
+    await expect(world.until(group.lead('n4'))).rejects.toMatchObject({ reason: 'member-learner' })
+    await start(5, { name: 'n4' })
+    await world.until(group.add(place(5)))
+    expect(await roll()).toBe('n1 n2 n3 n4')
+  })
+
+  it('a learner that answers and cannot store the log gets no vote until it can', async () => {
+    await deadLearner(4, {}, 300)
+    const store = await world.until(connectStore(router, place(1)))
+    await world.until(store.put('k', 'v'))
+    await world.until(store.close())
+    await world.run(2_000)
+    const { settings } = world.machine('n4').disk
+    await start(4)
+    settings.fault = operation => (operation === 'write' ? { kind: 'full' } : null)
+    await start(5)
+    await world.until(group.add(place(5)))
+    await world.run(5_000)
+    expect(await roll()).toBe('(n4) n1 n2 n3 n5')
+    settings.fault = () => null
+    await world.run(10_000)
+    expect(await roll()).toBe('n1 n2 n3 n4 n5')
+  })
+
+  it("an add outlives the leader's death; without a majority, calls end", async () => {
+    await start(4)
+    const learner = await world.until(group.addLearner(place(4)))
+    await world.kill('n1')
+    await world.until(group.untilJoined(learner))
+    expect(await roll()).toBe('n1 n2 n3 n4')
+    await world.kill('n2')
+    await world.run(5_000)
+    await expect(world.until(group.remove('n1'))).rejects.toMatchObject({
+      message: expect.stringMatching(/^waited 3\d s for the removal of n1: no member leads/),
+      mayHaveRun: false,
+    })
+  })
+
+  it("a new name at a dead member's address joins, and the address then fits two", async () => {
+    await world.kill('n3')
+    await start(3, { directory: '/new', name: 'other' })
+    await world.until(group.add(place(3)))
+    expect(await roll()).toBe('n1 n2 n3 other')
+    await expect(world.until(group.remove('10.0.3.2'))).rejects.toThrow('fits 2 members')
+    await world.until(group.remove('n3'))
+    await world.until(group.lead('10.0.3.2:7379'))
+    expect((await members()).find(({ leads }) => leads)!.name).toBe('other')
+  })
+
+  it('a name that fits two members is refused, and an ID removes that member', async () => {
+    const [voter, learner] = await namesakes()
+    await expect(world.until(group.remove('n3'))).rejects.toThrow(
+      new RegExp(`${memberIdText(voter)} .*has a vote.*${memberIdText(learner)} .*has no vote`),
+    )
+    const rpc = await world.until(RpcClient.connect(router, { ...place(1), transport: 'tcp' }))
+    const byName = { wish: MemberWish.REMOVE_MEMBER, name: 'n3', address: '', port: 0 }
+    expect(await world.until(new StoreV1Client(rpc).changeMembers(byName))).toBe('member-ambiguous')
+    rpc.close()
+    await world.until(group.remove(memberIdText(learner)))
+    expect(await roll()).toBe('n1 n2 n3')
+  })
+
+  it('a leader that knows only names is asked by name only if no other member has it', async () => {
+    const [, learner] = await namesakes()
+    const { change } = ReplicaMembership.prototype
+    // As 0.6.0: the first member of that name.
+    vi.spyOn(ReplicaMembership.prototype, 'change').mockImplementation(async function (
+      this: ReplicaMembership,
+      request,
+    ) {
+      const member = this.members().members.find(({ name }) => name === request.name)
+      if (member === undefined) throw new StoreRefusal('member-missing')
+      return change.call(this, { ...request, name: memberIdText(member.id) })
+    })
+    await expect(world.until(group.remove(learner))).rejects.toMatchObject({
+      reason: 'member-upgrade',
+      mayHaveRun: false,
+    })
+    expect(await roll()).toBe('(n3) n1 n2 n3')
+    await world.until(group.lead('n2'))
+  })
+
+  it("etcd's calls act on the ID, and an add without a vote is no success", async () => {
+    const [voter, learner] = await namesakes()
+    const connect = (number: number) =>
+      world.until(GrpcClient.connect(router, { ...place(number), port: ETCD_PORT }))
+    const [leader, follower] = [await connect(1), await connect(2)]
+    await expect(
+      world.until(leader.call(maintenanceMethods.moveLeader, { targetId: learner })),
+    ).rejects.toThrow('bad leader transferee')
+    const left = await world.until(follower.call(clusterMethods.remove, { id: learner }))
+    expect(left.members.filter(({ name }) => name === 'n3').map(({ id }) => id)).toEqual([voter])
+    expect(await roll()).toBe('n1 n2 n3')
+
+    await start(4)
+    const add = (number: number) =>
+      follower.call(clusterMethods.add, { peerUrls: [`http://10.0.${number}.2:7379`] })
+    const failed = add(4).catch(error => error)
+    while ((await members()).length === 3) await world.run(1)
+    await world.kill('n4')
+    expect((await world.until(failed)).message).toMatch(/n4 was added as member \w+, but has no vote yet/)
+    await start(5)
+    expect((await world.until(add(5))).member).toMatchObject({ name: 'n5', isLearner: false })
+
+    for (const name of ['n1', 'n5']) await world.kill(name)
+    await world.until(follower.call(clusterMethods.list, {}))
+    await expect(world.until(follower.call(clusterMethods.list, { linearizable: true }))).rejects.toThrow(
+      'timed out',
+    )
+  })
+})
+
+it('an add waits for a member as long as it comes closer, and five minutes more', async () => {
+  let nowMs = 0
+  const learner = { id: 4n, name: 'n4', ...place(4), votes: false, leads: false, silent: false, behind: 0 }
+  const behind = (): number => Math.max(100, 700 - nowMs / 1_000)
+  const api = {
+    members: async () => ({ stage: MemberStage.LEADING, members: [{ ...learner, behind: behind() }] }),
+  }
+  const slow = new Group({
+    call: (_, act) => act(api as unknown as StoreV1Client),
+    backOff: async () => {
+      nowMs += 1_000
+    },
+    nowMs: () => nowMs,
+    close: () => {},
+  })
+  await expect(slow.untilJoined(learner)).rejects.toThrow(
+    'waited 929 s for n4 (4) to get its vote: it is 100 entries behind',
+  )
+})
