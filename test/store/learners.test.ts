@@ -144,7 +144,7 @@ describe('a store of three', () => {
     await world.kill('n2')
     await world.run(5_000)
     await expect(world.until(group.remove('n1'))).rejects.toMatchObject({
-      message: expect.stringMatching(/^waited 3\d s for the removal of n1: no member leads/),
+      message: expect.stringMatching(/^waited 3\d s for the removal of n1: .*no member leads/),
       mayHaveRun: false,
     })
   })

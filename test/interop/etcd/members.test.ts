@@ -220,6 +220,15 @@ describe.skipIf(reason !== '')(titled('etcdctl and three nodes', reason), () => 
     compare(FOUR)
   })
 
+  it('"cluster members" shows the IDs of etcdctl, and "cluster transfer" takes them', () => {
+    const { members } = JSON.parse(putnext('cluster', 'members', 'n1', '--json')) as {
+      members: { id: string; name: string }[]
+    }
+    const known = numbers.get(OURS)!
+    for (const { id, name } of members) expect(id).toBe(known.get(name.replace('n', 'M')))
+    expect(putnext('cluster', 'transfer', 'n1', known.get('M3')!)).toMatch(/^n3 .* leads$/m)
+  })
+
   it('the leader is killed: nothing is lost, and a change waits for the next one', () => {
     const leader = leaderOf(OURS, ALL)
     const left = ALL.filter(member => member !== leader)

@@ -18,7 +18,7 @@ import { chooseMember, hasJoined, type MemberName, nameText, whyNotJoined } from
 import { GroupWait, NO_LEADER, type Obstacle } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
-import { inWordsOfStore, maybeDone } from './unanswered.ts'
+import { inWordsOfStore, maybeDone, withCause } from './unanswered.ts'
 
 export interface GroupOptions {
   /** Aborts an operation that takes too long. */
@@ -62,7 +62,7 @@ export class Group {
         return answer
       } catch (error) {
         mayHaveRun ||= error instanceof RpcError && error.mayHaveRun
-        throw link.otherStore(answeredAt, false, mayHaveRun) ?? error
+        throw link.otherStore(answeredAt, false, mayHaveRun) ?? withCause(error, link.isLeaderless)
       }
     }
     const backOff = async (): Promise<void> => {
