@@ -26,6 +26,8 @@ export interface AcmeAnswer {
 
 export class BareAuthority {
   nowMs = Date.UTC(2030, 0, 1)
+  /** Sum of the steps by which the clock was set. */
+  private stepMs = 0
   readonly ca = new TestAuthority(() => this.nowMs)
   issuer!: Issuer
   server!: AcmeServer
@@ -34,6 +36,12 @@ export class BareAuthority {
   constructor(policy: Partial<HostPolicy> = {}) {
     this.policy = policy
     this.start(new AuthorityRecords(), this.ca.authority)
+  }
+
+  /** Sets the clock, while no time passes. */
+  step(ms: number): void {
+    this.nowMs += ms
+    this.stepMs += ms
   }
 
   /** Starts again from the tables as they are saved. @param tables - replaces some of them */
@@ -45,6 +53,7 @@ export class BareAuthority {
   private start(records: AuthorityRecords, signer: KeyHolder): void {
     this.issuer = new Issuer({
       ...{ signer, roots: this.ca.root.chain, records },
+      monotonicMs: () => this.nowMs - this.stepMs,
       ...{ lifetimeMs: 86_400_000, wallMs: () => this.nowMs, random: new HostRandom(), report() {} },
     })
     const standard = {

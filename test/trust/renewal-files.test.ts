@@ -16,7 +16,7 @@ const base = { version: 1, name: 'n1', arena: { size: '8MiB' } }
 
 it('one file with key and certificate is renewed, stays private, and keeps its other blocks', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-renewal-'))
-  const ca = new TestAuthority(() => Date.now() - 0.9 * DAY_MS)
+  const ca = new TestAuthority(() => Date.now() - 1.1 * DAY_MS)
   const { root, certificate, key } = ca.config('n1')
   const file = join(directory, 'n1.pem')
   const others = root + toPem('DH PARAMETERS', Buffer.from('for another program'))

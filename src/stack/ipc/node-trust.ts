@@ -46,11 +46,14 @@ export function borrowTrust(runtime: Runtime, plain: readonly string[]): void {
 
 function sealInNode(stream: Stream, options: SealOptions): Seal {
   const { wallMs } = stream.runtime
+  let sealedMs = Number.NEGATIVE_INFINITY
   let staleMs = Number.POSITIVE_INFINITY
   const seal: Seal = {
     isSealed: false,
     get isStale() {
-      return wallMs() > staleMs
+      // After the clock was set back, the time that the certificates have left is not known.
+      const nowMs = wallMs()
+      return nowMs > staleMs || nowMs < sealedMs
     },
     peer: null,
     refusal: null,
@@ -60,7 +63,8 @@ function sealInNode(stream: Stream, options: SealOptions): Seal {
   stream.ioctl(SEAL_REQUEST, options).then(
     answer => {
       const { freshMs = FRESH_MS_MAX, ...handshake } = answer as Handshake
-      staleMs = wallMs() + freshMs
+      sealedMs = wallMs()
+      staleMs = sealedMs + freshMs
       Object.assign(seal, handshake, { isSealed: true })
       if (!stream.isClosed) callGuarded(() => seal.onSealed?.(null))
     },

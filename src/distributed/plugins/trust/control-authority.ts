@@ -7,6 +7,7 @@ import { nodeName } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { JoinRequest } from '../../service/authority/client/join.ts'
 import { canonicalSubject } from '../../service/authority/policy.ts'
+import { shownOf } from '../../service/authority/records.ts'
 import type { AuthorityService } from '../../service/authority/service.ts'
 import { REVOCATION_REASONS } from '../../service/authority/settings.ts'
 import { certificateGroup } from '../../service/label-options.ts'
@@ -63,7 +64,8 @@ async function postRevoke(context: ControlContext): Promise<unknown> {
   const { target, reason } = context.body as v.InferOutput<typeof revokeRequest>
   const authority = authorityOf(context)
   const revoked = await authority.revoke(target, reason, BY)
-  return { revoked: revoked.map(({ account: _, ...one }) => one), withinMs: authority.refreshMs }
+  const { unconfirmed = [] } = authority.list()
+  return { revoked: revoked.map(shownOf), withinMs: authority.refreshMs, unconfirmed }
 }
 
 async function postJoin({ node, body, signal }: ControlContext): Promise<JoinedFiles> {

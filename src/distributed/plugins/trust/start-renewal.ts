@@ -12,7 +12,7 @@ import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
-import { anonymousTrust } from '../../service/authority/client/client-trust.ts'
+import { undatedTrust } from '../../service/authority/client/client-trust.ts'
 import { authorityUrl, RemoteAuthority } from '../../service/authority/client/remote-authority.ts'
 import {
   type CertificateSource,
@@ -87,7 +87,7 @@ async function remoteSource(
       : node
   const ending = new AbortController()
   runtime.ends.add(() => ending.abort())
-  return new RemoteAuthority(host, url, anonymousTrust(host, credentials), ending.signal)
+  return new RemoteAuthority(host, url, undatedTrust(host, credentials), ending.signal)
 }
 
 /** Also applies the revocation list of the last run. @returns null if the certificate is PEM text */

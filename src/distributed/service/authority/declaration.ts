@@ -80,6 +80,7 @@ export const authority = declareService({
       get counters() {
         return service.counters
       },
+      health: () => service.health(),
       close,
       abandon: () => void close().catch(() => {}),
     }

@@ -19,15 +19,17 @@ import {
   issueCertificate,
   type KeyHolder,
 } from '../../trust/certificates/issue.ts'
-import { hasUniqueSerial, makeRevocationList } from '../../trust/certificates/revocation-list.ts'
+import { hasUniqueSerial } from '../../trust/certificates/revocation-list.ts'
 import { bindingOfCode, makeCode } from './codes.ts'
-import { isReplaced, recordAsLast } from './last-certificate.ts'
+import { isReplaced, recordAsLast, recordAsRevoked, revocationByName } from './last-certificate.ts'
 import { canonicalSubject } from './policy.ts'
 import type { AuthorityRecords, CertificateRecord, NodeGrant } from './records.ts'
+import { type ListReceipt, RevocationLists, type SignedList } from './revocation-lists.ts'
+import { Uptake } from './uptake.ts'
 
 export const CODE_MS = 3_600_000
-/** Age at which the revocation list is signed again, in ms. It is valid for a day. */
-const LIST_MS = 3_600_000
+/** Longest time by which the certificate of a user or a host starts early, in ms. Unlike a node, it is used at once. */
+const EARLY_MS_MAX = 3_600_000
 
 /** The cause of a decision, as `account ID`; with its asker, if a person caused it. */
 export type DecisionCause = string | { readonly cause: string; readonly asker: AuditAsker }
@@ -38,6 +40,8 @@ export interface IssuerSetup {
   readonly records: AuthorityRecords
   readonly lifetimeMs: number
   readonly wallMs: () => number
+  /** A clock that is never set, in ms. */
+  readonly monotonicMs: () => number
   readonly random: Random
   /** Reports a decision, for the logs. */
   readonly report: (action: 'code' | 'joined' | 'issued' | 'revoked', text: string, by: DecisionCause) => void
@@ -58,26 +62,62 @@ export interface JoinCode extends NodeGrant {
   readonly eabHmacKey: string
 }
 
-const recordOf = (certificate: Certificate, account: string | null): CertificateRecord => {
-  const { hostNames: _, ...identity } = identityOf(certificate)
-  return {
-    ...identity,
-    names: [...certificate.dnsNames, ...certificate.addresses],
-    account,
-    revoked: null,
-  }
-}
-
 export class Issuer {
   readonly setup: IssuerSetup
-  private list: { readonly der: Uint8Array; readonly madeMs: number } | null = null
-  private listNumber = 0
+  readonly uptake: Uptake
+  private readonly lists: RevocationLists
+  /** The monotonic time at which the tables' running time was 0, in ms. */
+  private readonly originMs: number
 
   constructor(setup: IssuerSetup) {
+    const { signer, records, lifetimeMs } = setup
     this.setup = setup
-    const pem = certificatesPem(setup.signer.chain)
-    if (!setup.records.signers.has(pem)) setup.records.changes++
-    setup.records.signers.add(pem)
+    this.uptake = new Uptake(records)
+    this.lists = new RevocationLists(signer, records)
+    this.originMs = setup.monotonicMs() - records.runMs
+    const pem = certificatesPem(signer.chain)
+    if (!records.signers.has(pem)) records.changes++
+    records.signers.add(pem)
+    const nowMs = this.readClocks()
+    for (const record of records.certificates.values())
+      record.endRunMs ??= records.runMs + Math.max(lifetimeMs, record.untilMs - nowMs)
+  }
+
+  /** Brings the tables' running time up to date. @returns the time of day, in ms since 1970 */
+  readClocks(): number {
+    const { records, wallMs, monotonicMs } = this.setup
+    records.runMs = Math.floor(monotonicMs() - this.originMs)
+    return wallMs()
+  }
+
+  /** The reason why the clock cannot be right, or null. */
+  clockFault(): StackError | null {
+    const [{ fromMs }, nowMs] = [this.setup.signer.chain[0]!, this.setup.wallMs()]
+    if (nowMs >= fromMs) return null
+    const message = `the CA's clock reads ${timeText(nowMs)}, before its own certificate begins at ${timeText(fromMs)}`
+    return new StackError('ERR_BUSY', message, { hint: "set the clock of the CA's machine" })
+  }
+
+  private recordOf(certificate: Certificate, account: string | null): CertificateRecord {
+    const { hostNames: _, ...identity } = identityOf(certificate)
+    this.readClocks()
+    return {
+      ...identity,
+      names: [...certificate.dnsNames, ...certificate.addresses],
+      account,
+      revoked: null,
+      endRunMs: this.setup.records.runMs + certificate.untilMs - certificate.fromMs - BACKDATE_MS,
+    }
+  }
+
+  /** As `recordAsLast`. The time with which an earlier revocation of the node is listed may change. */
+  private recordNode(name: string, certificate: Certificate): boolean {
+    const { records, wallMs } = this.setup
+    const before = records.nodes.get(name)?.earliestMs
+    const replaces = recordAsLast(records, certificate, wallMs())
+    const wasRevoked = records.certificatesOf('node', name).some(({ revoked }) => revoked !== null)
+    if (wasRevoked && records.nodes.get(name)!.earliestMs !== before) this.lists.outdate()
+    return replaces
   }
 
   /** @throws StackError `ERR_ALREADY` if the name or an address belongs to a node */
@@ -106,10 +146,14 @@ export class Issuer {
   issue(order: CertificateOrder, by: DecisionCause, account: string | null = null): Certificate[] {
     const { signer, records, wallMs, random, report } = this.setup
     const [nowMs, lifetimeMs] = [wallMs(), order.lifetimeMs ?? this.setup.lifetimeMs]
-    const chain = issueCertificate(signer, order.publicKey, order, { nowMs, random, lifetimeMs })
-    const record = recordOf(chain[0]!, account)
+    const fault = this.clockFault()
+    if (fault !== null) throw fault
+    const backdateMs =
+      order.kind === 'node' ? BACKDATE_MS : Math.max(BACKDATE_MS, Math.min(EARLY_MS_MAX, lifetimeMs / 6))
+    const chain = issueCertificate(signer, order.publicKey, order, { nowMs, random, lifetimeMs, backdateMs })
+    const record = this.recordOf(chain[0]!, account)
     records.addCertificate(record, nowMs)
-    if (record.kind === 'node') recordAsLast(records, chain[0]!, nowMs)
+    if (record.kind === 'node') this.recordNode(record.name, chain[0]!)
     report(
       'issued',
       `${record.serial} to ${record.kind}:${record.name}, until ${timeText(record.untilMs)}`,
@@ -157,23 +201,18 @@ export class Issuer {
       )
     if (!records.certificates.has(record.serial)) records.addCertificate(record, wallMs())
     // The node's accounts would go on ordering the former groups.
-    if (recordAsLast(records, certificate, wallMs())) records.withdraw(name)
+    if (this.recordNode(name, certificate)) records.withdraw(name)
     return { name, groups, names }
   }
 
   /** A node's certificate that is not in the table counts as revoked if the node was revoked after it was issued. */
   private findRecord(certificate: Certificate): CertificateRecord {
     const { records } = this.setup
-    const record = recordOf(certificate, null)
+    const record = this.recordOf(certificate, null)
     const known = records.certificates.get(record.serial)
     // Another authority under the same root may use the same serial number.
     if (known?.kind === record.kind && known.name === record.name) return known
-    const others = record.kind === 'node' ? records.certificatesOf('node', record.name) : []
-    const issuedMs = certificate.fromMs + BACKDATE_MS
-    return {
-      ...record,
-      revoked: others.find(({ revoked }) => revoked !== null && revoked.atMs >= issuedMs)?.revoked ?? null,
-    }
+    return record.kind === 'node' ? { ...record, revoked: revocationByName(records, certificate) } : record
   }
 
   /**
@@ -199,35 +238,50 @@ export class Issuer {
    * @returns the records that were not revoked before
    */
   revoke(chosen: readonly CertificateRecord[], reason: number, by: DecisionCause): CertificateRecord[] {
-    const { records, wallMs, report } = this.setup
+    const { records, report } = this.setup
+    const atMs = this.readClocks()
     const valid = chosen.filter(({ revoked }) => revoked === null)
     // No bound of a table may prevent a revocation.
     for (const record of valid) records.certificates.set(record.serial, record)
     const nodes = new Set(valid.filter(({ kind }) => kind === 'node').map(({ name }) => name))
     const all = new Set([...valid, ...[...nodes].flatMap(name => records.certificatesOf('node', name))])
     const revoked = [...all].filter(one => one.revoked === null)
-    for (const name of nodes) records.withdraw(name)
-    for (const record of revoked) record.revoked = { atMs: wallMs(), reason }
+    for (const name of nodes) {
+      records.withdraw(name)
+      recordAsRevoked(records, name)
+    }
+    for (const record of revoked) record.revoked = { atMs, reason }
     records.changes++
-    this.list = null
+    if (revoked.length > 0) {
+      this.lists.outdate()
+      this.uptake.expectReceipts()
+    }
     for (const { serial, kind, name } of revoked) report('revoked', `${serial} of ${kind}:${name}`, by)
     return revoked
   }
 
   /** The revocation list, as DER. */
   revocationList(): Uint8Array {
-    const { signer, records, wallMs } = this.setup
-    const nowMs = wallMs()
-    if (this.list !== null && Math.abs(nowMs - this.list.madeMs) < LIST_MS) return this.list.der
-    const entries = [...records.certificates.values()].flatMap(({ kind, name, serial, untilMs, revoked }) => {
-      if (revoked === null || (kind !== 'node' && untilMs < nowMs)) return []
-      return { serial, ...revoked, holder: kind === 'node' ? `putnext:node:${name}` : undefined }
-    })
-    this.listNumber = Math.max(this.listNumber + 1, Math.floor(nowMs))
-    this.list = {
-      der: makeRevocationList(signer, entries, { nowMs, number: this.listNumber, namesNodes: true }),
-      madeMs: nowMs,
-    }
-    return this.list.der
+    return this.signedList().der
+  }
+
+  signedList(): SignedList {
+    return this.lists.current(this.readClocks())
+  }
+
+  /**
+   * Notes which lists a node holds. The caller has checked that the node has the key.
+   * @throws StackError `ERR_ACCESS`
+   */
+  acceptReceipt(chain: readonly Certificate[], receipt: ListReceipt): void {
+    const { roots, records, wallMs } = this.setup
+    const certificate = trustedPath(chain, roots)[0]!
+    const { kind, name, revoked } = this.findRecord(certificate)
+    if (kind !== 'node' || revoked !== null || isReplaced(records, certificate, wallMs()))
+      throw new StackError(
+        'ERR_ACCESS',
+        'only a node with its current certificate can confirm a revocation list',
+      )
+    if (this.lists.accept(receipt)) this.uptake.confirm(name)
   }
 }

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { type Certificate, identityOf } from '../../trust/certificates/certificate.ts'
 import { BACKDATE_MS } from '../../trust/certificates/issue.ts'
-import type { AuthorityRecords } from './records.ts'
+import type { AuthorityRecords, CertificateRecord, NodeRecord } from './records.ts'
 
 /** Most replaced keys that are remembered for a node. Earlier ones are recognized by their certificates' age. */
 const REPLACED_MAX = 16
@@ -36,10 +36,55 @@ export function isReplaced(records: AuthorityRecords, certificate: Certificate, 
 export function recordAsLast(records: AuthorityRecords, certificate: Certificate, nowMs: number): boolean {
   const { name } = identityOf(certificate)
   const [node, content] = [records.nodes.get(name), contentOf(certificate)]
-  if (node?.content === content) return false
-  const replaced = node === undefined ? [] : [...node.replaced, { content: node.content, atMs: nowMs }]
-  const sinceMs = Math.min(certificate.fromMs + BACKDATE_MS, nowMs)
-  records.nodes.set(name, { name, content, sinceMs, replaced: replaced.slice(-REPLACED_MAX) })
+  const issuedMs = certificate.fromMs + BACKDATE_MS
+  const latestMs = Math.max(issuedMs, node?.latestMs ?? 0)
+  if (node?.content === content) {
+    const earliestMs = Math.min(issuedMs, node.earliestMs ?? issuedMs)
+    if (earliestMs !== node.earliestMs || latestMs !== node.latestMs) records.changes++
+    records.nodes.set(name, { ...node, earliestMs, latestMs })
+    return false
+  }
+  const atMs = Math.max(nowMs, node?.latestMs ?? 0)
+  const replaced = node === undefined ? [] : [...node.replaced, { content: node.content, atMs }]
+  records.nodes.set(name, {
+    ...{ name, content, sinceMs: Math.min(issuedMs, nowMs), replaced: replaced.slice(-REPLACED_MAX) },
+    ...{ earliestMs: issuedMs, latestMs },
+  })
   records.changes++
   return node !== undefined
+}
+
+/** Call this when a node is revoked. */
+export function recordAsRevoked({ nodes }: AuthorityRecords, name: string): void {
+  const node = nodes.get(name)
+  if (node !== undefined) nodes.set(name, { ...node, earliestMs: undefined })
+}
+
+/**
+ * The time of a node's revocation in the list. Peers refuse all its certificates that were issued before that time, so
+ * it must lie after the revoked ones and before those of a later join, whatever the clock said at each.
+ */
+export function listedTimeOf(atMs: number, node: NodeRecord | undefined, hasRejoined: boolean): number {
+  const { earliestMs = atMs, latestMs = atMs } = node ?? {}
+  if (hasRejoined) return Math.min(atMs, earliestMs)
+  // A list rounds its times down to a second.
+  return latestMs > atMs ? latestMs + 1_000 : atMs
+}
+
+/** The revocation that covers a node's certificate which is not in the table, or null. */
+export function revocationByName(
+  records: AuthorityRecords,
+  certificate: Certificate,
+): CertificateRecord['revoked'] {
+  const { name } = identityOf(certificate)
+  const [node, issuedMs] = [records.nodes.get(name), certificate.fromMs + BACKDATE_MS]
+  const all = records.certificatesOf('node', name).map(({ revoked }) => revoked)
+  // For the node's last key, the order of events is known without comparing two readings of the clock.
+  if (node?.content === contentOf(certificate)) {
+    const { earliestMs = Number.POSITIVE_INFINITY, latestMs = 0 } = node
+    const isAdmitted = all.includes(null)
+    if (isAdmitted && issuedMs >= earliestMs) return null
+    if (!isAdmitted && issuedMs <= latestMs) return all.at(-1) ?? null
+  }
+  return all.find(revoked => revoked !== null && revoked.atMs >= issuedMs) ?? null
 }

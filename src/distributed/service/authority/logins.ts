@@ -141,10 +141,10 @@ export class Logins {
   }
 
   private get tickets(): CertificateRecord[] {
-    const nowMs = this.runtime.wallMs()
-    return [...this.issuer.setup.records.certificates.values()].filter(
-      ({ account, revoked, untilMs }) =>
-        account?.startsWith(OF_LOGIN) && revoked === null && untilMs >= nowMs,
+    const { records } = this.issuer.setup
+    const nowMs = this.issuer.readClocks()
+    return [...records.certificates.values()].filter(
+      one => one.account?.startsWith(OF_LOGIN) && one.revoked === null && !records.isOver(one, nowMs),
     )
   }
 

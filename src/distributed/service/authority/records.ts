@@ -11,6 +11,8 @@ export const CERTIFICATES_PER_KIND_MAX = 5_000
 export const CERTIFICATES_PER_HOLDER_MAX = 250
 /** Time for which a code is remembered after its end, to explain why it fails, in ms. */
 const OLD_CODE_MS = 86_400_000
+/** Running time for which a revoked certificate is remembered after its end, in case the clock is set back, in ms. */
+const OLD_REVOCATION_MS = 30 * 86_400_000
 
 /** The content of a node's certificates. */
 export interface NodeGrant {
@@ -51,7 +53,17 @@ export interface CertificateRecord extends Omit<PeerIdentity, 'names'>, NodeGran
   /** ID of the account that ordered it. */
   readonly account: string | null
   revoked: { readonly atMs: number; readonly reason: number } | null
+  /** The {@link AuthorityRecords.runMs} by which its whole lifetime has passed. Files up to 0.6.0 lack it. */
+  endRunMs?: number
 }
+
+/** A record as commands show it. */
+export type ShownCertificate = Omit<CertificateRecord, 'account' | 'endRunMs'>
+
+export const shownOf = ({ account: _, endRunMs: __, ...shown }: CertificateRecord): ShownCertificate => shown
+
+/** Whether a node has confirmed the latest revocation; `never` if it has not confirmed any list so far. */
+export type ReceiptState = 'given' | 'owed' | 'never'
 
 /** The key, groups and names that a node may renew. All its renewals have the same `content`, a hash of them. */
 export interface NodeRecord {
@@ -61,6 +73,12 @@ export interface NodeRecord {
   readonly sinceMs: number
   /** Earlier contents, the oldest first, each with the time at which it was replaced. */
   readonly replaced: readonly { readonly content: string; readonly atMs: number }[]
+  /**
+   * Earliest time of issue of a certificate with this content since the node was last revoked, and latest one of any
+   * certificate of the node, in ms since 1970. Files up to 0.6.0 lack them.
+   */
+  readonly earliestMs?: number | undefined
+  readonly latestMs?: number
 }
 
 export interface SavedRecords {
@@ -70,6 +88,10 @@ export interface SavedRecords {
   /** Files of 0.3.0 lack these two. */
   readonly nodes?: readonly NodeRecord[]
   readonly signers?: readonly string[]
+  /** Files up to 0.6.0 lack these three, and those releases drop them. */
+  readonly listNumber?: string
+  readonly runMs?: number
+  readonly receipts?: readonly (readonly [node: string, state: ReceiptState])[]
 }
 
 const full = (message: string, hint: string): StackError => new StackError('ERR_BUSY', message, { hint })
@@ -89,6 +111,12 @@ export class AuthorityRecords {
   readonly nodes: Map<string, NodeRecord>
   /** The chain of each authority that has run with these tables, as PEM. */
   readonly signers: Set<string>
+  /** By the node's name; bounded as {@link nodes} is. */
+  readonly receipts: Map<string, ReceiptState>
+  /** Highest number of a revocation list that is known to exist. */
+  listNumber: bigint
+  /** Time for which authorities have run with these tables, in ms. Setting the clock does not change it. */
+  runMs: number
   changes = 0
 
   constructor({
@@ -97,12 +125,18 @@ export class AuthorityRecords {
     certificates = [],
     nodes = [],
     signers,
+    receipts,
+    listNumber = '0',
+    runMs = 0,
   }: Partial<SavedRecords> = {}) {
     this.codes = new Map(codes.map(one => [one.id, one]))
     this.accounts = new Map(accounts.map(one => [one.id, one]))
     this.certificates = new Map(certificates.map(one => [one.serial, one]))
     this.nodes = new Map(nodes.map(one => [one.name, one]))
     this.signers = new Set(signers)
+    this.receipts = new Map(receipts)
+    this.listNumber = BigInt(listNumber)
+    this.runMs = runMs
   }
 
   toJSON(): SavedRecords {
@@ -112,7 +146,23 @@ export class AuthorityRecords {
       certificates: [...this.certificates.values()],
       nodes: [...this.nodes.values()],
       signers: [...this.signers],
+      receipts: [...this.receipts],
+      listNumber: String(this.listNumber),
+      runMs: this.runMs,
     }
+  }
+
+  /** Whether a certificate has expired even if the clock is ahead. */
+  isOver({ untilMs, endRunMs = 0 }: CertificateRecord, nowMs: number): boolean {
+    return untilMs < nowMs && endRunMs <= this.runMs
+  }
+
+  /** The names of the nodes that have a certificate which is not revoked. */
+  admittedNodes(): Set<string> {
+    const all = [...this.certificates.values()]
+    return new Set(
+      all.flatMap(({ kind, name, revoked }) => (kind === 'node' && revoked === null ? name : [])),
+    )
   }
 
   openCodes(nowMs: number): CodeRecord[] {
@@ -186,28 +236,47 @@ export class AuthorityRecords {
 
   /** @throws StackError `ERR_BUSY` */
   addCertificate(record: CertificateRecord, nowMs: number): void {
-    const { kind, name } = record
-    this.forgetExpired(nowMs)
-    const alike = [...this.certificates.values()].filter(one => one.kind === kind)
-    const hint = 'wait until some expire'
-    if (alike.filter(one => one.name === name).length >= CERTIFICATES_PER_HOLDER_MAX)
-      throw full(`the ${kind} ${name} has ${CERTIFICATES_PER_HOLDER_MAX} certificates`, hint)
-    // A known node may always renew.
-    if (
-      alike.length >= CERTIFICATES_PER_KIND_MAX &&
-      !(kind === 'node' && alike.some(one => one.name === name))
-    )
-      throw full(`the CA has ${CERTIFICATES_PER_KIND_MAX} certificates of the kind ${kind}`, hint)
+    this.forget(one => {
+      const keptMs = one.revoked === null || one.kind === 'node' ? 0 : OLD_REVOCATION_MS
+      return one.untilMs < nowMs && (one.endRunMs ?? 0) + keptMs <= this.runMs
+    })
+    if (this.refusalOf(record) !== null) this.makeRoom(record, nowMs)
+    const refusal = this.refusalOf(record)
+    if (refusal !== null) throw refusal
     this.certificates.set(record.serial, record)
     this.changes++
   }
 
+  private refusalOf({ kind, name }: CertificateRecord): StackError | null {
+    const alike = [...this.certificates.values()].filter(one => one.kind === kind)
+    const own = alike.filter(one => one.name === name)
+    const hint = 'wait until some expire'
+    if (own.length >= CERTIFICATES_PER_HOLDER_MAX)
+      return full(`the ${kind} ${name} has ${CERTIFICATES_PER_HOLDER_MAX} certificates`, hint)
+    // A known node may always renew.
+    if (alike.length >= CERTIFICATES_PER_KIND_MAX && !(kind === 'node' && own.length > 0))
+      return full(`the CA has ${CERTIFICATES_PER_KIND_MAX} certificates of the kind ${kind}`, hint)
+    return null
+  }
+
+  /** In a full table, the clock alone ends a certificate, unless it is revoked. */
+  private makeRoom({ kind, name, untilMs }: CertificateRecord, nowMs: number): void {
+    this.forget(
+      one => one.kind === kind && (one.revoked === null ? one.untilMs < nowMs : this.isOver(one, nowMs)),
+    )
+    if (kind !== 'node') return
+    // Those from a clock that was ahead must not keep a node from renewing. A revocation covers them by the node's name.
+    const ahead = this.certificatesOf(kind, name).filter(one => one.revoked === null && one.untilMs > untilMs)
+    if (ahead.length > 1) this.certificates.delete(ahead.at(-1)!.serial)
+  }
+
   /** Keeps each node's last certificate, which reserves its addresses, and its last revoked one. */
-  private forgetExpired(nowMs: number): void {
+  private forget(isOld: (record: CertificateRecord) => boolean): void {
     const seen = new Set<string>()
-    for (const { kind, name, serial, untilMs, revoked } of [...this.certificates.values()].reverse()) {
+    for (const record of [...this.certificates.values()].reverse()) {
+      const { kind, name, serial, revoked } = record
       const key = `${kind} ${name} ${revoked === null}`
-      if (untilMs < nowMs && (kind !== 'node' || seen.has(key))) this.certificates.delete(serial)
+      if (isOld(record) && (kind !== 'node' || seen.has(key))) this.certificates.delete(serial)
       seen.add(key)
     }
   }

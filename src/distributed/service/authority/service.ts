@@ -19,32 +19,39 @@ import { type Certificate, certificatesPem, parseCertificates } from '../../trus
 import { trustedPath, validityError } from '../../trust/certificates/chain.ts'
 import { readKeyHolder } from '../../trust/certificates/files.ts'
 import { DAY_MS, type KeyHolder } from '../../trust/certificates/issue.ts'
-import { isPem, toPem } from '../../trust/certificates/pem.ts'
+import { isPem } from '../../trust/certificates/pem.ts'
 import { TlsTrust } from '../../trust/tls/enable.ts'
 import { validateChallenge } from './acme/challenges.ts'
 import { AcmeProblem } from './acme/problem.ts'
 import { ACME_PATH, AcmeServer, problemReply } from './acme/server.ts'
 import { credulousTrust } from './client/client-trust.ts'
-import type { CertificateSource } from './client/renewal.ts'
+import type { CertificateSource, FetchedList } from './client/renewal.ts'
 import { type CertificateOrder, Issuer, type JoinCode } from './issuer.ts'
 import { Logins } from './logins.ts'
-import type { CertificateRecord, NodeGrant } from './records.ts'
+import { RECEIPT_FIELD, RECEIPT_PATH, RECEIPT_VERSION, readReceipt } from './receipts.ts'
+import { type CertificateRecord, type NodeGrant, type ShownCertificate, shownOf } from './records.ts'
 import { openRecords, type RecordsFile } from './records-file.ts'
+import type { ListReceipt, SignedList } from './revocation-lists.ts'
 import { AUTHORITY_PORT, type AuthorityConfig, REVOCATION_REASONS } from './settings.ts'
+import { namesText, type UnconfirmedNode } from './uptake.ts'
 
 export interface AuthorityListing {
   /** Fingerprint of the root. */
   readonly root: string
   readonly nowMs: number
   /** The certificates that have not expired, and the last one of each node. */
-  readonly certificates: readonly Omit<CertificateRecord, 'account'>[]
+  readonly certificates: readonly ShownCertificate[]
   readonly codes: readonly (NodeGrant & { readonly untilMs: number })[]
+  /** Present while nodes have not confirmed the latest revocation. */
+  readonly unconfirmed?: readonly UnconfirmedNode[]
 }
 
 export type RevocationReason = keyof typeof REVOCATION_REASONS
 
 /** Time before the end of the authority's own certificate from which it warns daily, in ms. */
 const WARNING_MS = 60 * DAY_MS
+/** Time beyond `refresh` after which a node's receipt is overdue, in ms. A node retries at least once a minute. */
+const RECEIPT_MS = 75_000
 const PEM = { 'content-type': 'application/x-pem-file' }
 
 export class AuthorityService implements CertificateSource {
@@ -61,6 +68,8 @@ export class AuthorityService implements CertificateSource {
   private readonly logins: Logins
   /** Entries of the audit log for the decision that was just made. */
   private readonly entries: Promise<unknown>[] = []
+  /** The last list that was published, and the write of its number. */
+  private published: { readonly list: SignedList; readonly saving: Promise<void> } | null = null
   private warnedMs = Number.NEGATIVE_INFINITY
   private readonly closing = new AbortController()
   private readonly counted = { code: 0, joined: 0, issued: 0, revoked: 0, acmeProblems: 0 }
@@ -86,6 +95,7 @@ export class AuthorityService implements CertificateSource {
       records: file.state,
       lifetimeMs: config.lifetime,
       wallMs: runtime.wallMs,
+      monotonicMs: () => runtime.clock.now() / 1_000,
       random: runtime.identity,
       report: (action, text, by) => {
         const { cause, asker } = typeof by === 'string' ? { cause: by, asker: undefined } : by
@@ -110,16 +120,22 @@ export class AuthorityService implements CertificateSource {
       challenges: nameServers.length === 0 ? ['http-01'] : ['http-01', 'dns-01'],
       validate: challenge => validateChallenge(setup, challenge),
     })
-    const cache = { 'cache-control': `max-age=${config.refresh / 1_000}` }
-    this.publish('/root.crt', PEM, () => certificatesPem([this.root]))
-    this.publish('/crl', { 'content-type': 'application/pkix-crl', ...cache }, () =>
-      this.issuer.revocationList(),
+    const ofList = {
+      'cache-control': `max-age=${config.refresh / 1_000}`,
+      [RECEIPT_FIELD]: `${RECEIPT_VERSION}`,
+    }
+    this.publish('/root.crt', PEM, async () => certificatesPem([this.root]))
+    this.publish(
+      '/crl',
+      { 'content-type': 'application/pkix-crl', ...ofList },
+      async () => (await this.durableList()).der,
     )
-    this.publish('/crl.pem', { ...PEM, ...cache }, () => this.revocationsPem())
+    this.publish('/crl.pem', { ...PEM, ...ofList }, async () => (await this.durableList()).pem)
     this.web = new WebServer(runtime, { port }, trust, request => this.answer(request))
     this.logins = new Logins(context, this.issuer, () => this.saved(undefined))
     this.route('/login', request => this.logins.login(request))
     this.route('/logout', request => this.logins.logout(request))
+    this.route(RECEIPT_PATH, request => this.answerReceipt(request))
   }
 
   /** @throws StackError `ERR_BAD_CONFIG`, or the error of a file or of the port */
@@ -139,7 +155,7 @@ export class AuthorityService implements CertificateSource {
 
   private warnOfEnd(untilMs: number): void {
     const nowMs = this.context.host.runtime.wallMs()
-    if (untilMs - nowMs > WARNING_MS || nowMs < this.warnedMs + DAY_MS) return
+    if (untilMs - nowMs > WARNING_MS || Math.abs(nowMs - this.warnedMs) < DAY_MS) return
     this.warnedMs = nowMs
     this.context.warn(
       'authority.expires',
@@ -150,6 +166,16 @@ export class AuthorityService implements CertificateSource {
   get counters(): Readonly<Record<string, number>> {
     const { code: codes, ...others } = this.counted
     return { ...this.web.counters, codes, ...others }
+  }
+
+  /** Returns a sentence while the authority cannot issue certificates, or a revocation is overdue at a node. @internal */
+  health(): string | null {
+    const { issuer, config } = this
+    const fault = issuer.clockFault()
+    if (fault !== null) return `${fault.message}; ${fault.hint}`
+    const late = issuer.uptake.overdue(config.refresh + RECEIPT_MS, issuer.readClocks())
+    if (late.length === 0) return null
+    return `a revocation is not confirmed by ${namesText(late)}; look for trust.no-revocations in the log there, or revoke a node that is gone`
   }
 
   get refreshMs(): number {
@@ -180,13 +206,41 @@ export class AuthorityService implements CertificateSource {
   private publish(
     path: string,
     headers: Readonly<Record<string, string>>,
-    body: () => string | Uint8Array,
+    body: () => Promise<string | Uint8Array>,
   ): void {
-    this.route(path, ({ method }) =>
+    const { wallMs } = this.context.host.runtime
+    this.route(path, async ({ method }) =>
       method === 'GET' || method === 'HEAD'
-        ? { status: 200, headers, body: body() }
+        ? { status: 200, body: await body(), headers: { ...headers, date: new Date(wallMs()).toUTCString() } }
         : { status: 405, headers: { allow: 'GET, HEAD' } },
     )
+  }
+
+  /** A list leaves after its number is saved. If the disk fails it leaves anyway, since revocations must take effect. */
+  private async durableList(): Promise<SignedList> {
+    const list = this.issuer.signedList()
+    if (this.published?.list !== list) this.published = { list, saving: this.saveOrWarn() }
+    await this.published.saving
+    return list
+  }
+
+  private saveOrWarn(): Promise<void> {
+    return this.file.save().catch((error: Error) => {
+      if (!this.closing.signal.aborted) this.context.warn('authority.not-saved', error.message)
+    })
+  }
+
+  private async answerReceipt({ method, body }: WebRequest): Promise<WebReply> {
+    if (method !== 'POST') return { status: 405, headers: { allow: 'POST' } }
+    try {
+      const { chain, receipt } = readReceipt(body)
+      await this.confirm({ chain }, receipt)
+      return { status: 204 }
+    } catch (error) {
+      if (error instanceof AcmeProblem) return problemReply(error)
+      if (error instanceof StackError) return problemReply(new AcmeProblem('unauthorized', error.message))
+      throw error
+    }
   }
 
   private async answer(request: WebRequest): Promise<WebReply> {
@@ -281,20 +335,16 @@ export class AuthorityService implements CertificateSource {
   list(): AuthorityListing {
     const { records, wallMs } = this.issuer.setup
     const nowMs = wallMs()
+    const unconfirmed = this.issuer.uptake.unconfirmed()
     const all = [...records.certificates.values()]
     const last = new Map(all.filter(({ kind }) => kind === 'node').map(one => [one.name, one]))
     return {
       root: this.root.fingerprint,
       nowMs,
-      certificates: all
-        .filter(one => one.untilMs >= nowMs || last.get(one.name) === one)
-        .map(({ account: _, ...one }) => one),
+      certificates: all.filter(one => one.untilMs >= nowMs || last.get(one.name) === one).map(shownOf),
       codes: records.openCodes(nowMs).map(({ grant, untilMs }) => ({ ...grant, untilMs })),
+      ...(unconfirmed.length > 0 && { unconfirmed }),
     }
-  }
-
-  private revocationsPem(): string {
-    return toPem('X509 CRL', this.issuer.revocationList()) + certificatesPem(this.issuer.setup.signer.chain)
   }
 
   async register({ chain }: KeyHolder): Promise<void> {
@@ -308,8 +358,23 @@ export class AuthorityService implements CertificateSource {
     )
   }
 
-  async revocations(): Promise<{ readonly pem: string; readonly refreshMs: number }> {
-    return { pem: this.revocationsPem(), refreshMs: this.config.refresh }
+  async revocations(): Promise<FetchedList> {
+    const { issuer, config } = this
+    return {
+      pem: issuer.signedList().pem,
+      refreshMs: config.refresh,
+      wantsReceipt: true,
+      nowMs: issuer.readClocks(),
+    }
+  }
+
+  /** Accepts a node's receipt for a revocation list. @internal */
+  async confirm({ chain }: Pick<KeyHolder, 'chain'>, receipt: ListReceipt): Promise<void> {
+    const { uptake } = this.issuer
+    const wasComplete = uptake.isComplete
+    this.issuer.acceptReceipt(chain, receipt)
+    // Nodes confirm again after a restart, so a write for each receipt is not worth its cost.
+    if (!wasComplete && uptake.isComplete) void this.saveOrWarn()
   }
 
   close(): Promise<void> {
@@ -342,7 +407,8 @@ function readSigner({ directory, certificate, key }: AuthorityConfig, { path }: 
 function rootOf({ chain }: KeyHolder, roots: readonly Certificate[], nowMs: number): Certificate {
   try {
     const path = trustedPath(chain, roots, nowMs)
-    const lapse = validityError(path, nowMs)
+    // A clock that is behind may be set later. Until then the authority is unhealthy, and still serves its list.
+    const lapse = validityError(path, Math.max(nowMs, ...path.map(({ fromMs }) => fromMs)))
     if (lapse !== null) throw lapse
     if (path[0]!.isAuthority) return path.at(-1)!
     throw new StackError('ERR_BAD_CONFIG', 'its certificate may not sign others')

@@ -68,17 +68,27 @@ export class RequestCheck {
   private useNonce(nonce: string, atMs: number): void {
     const nowMs = this.wallMs()
     const { nonces } = this
-    for (const [old, signedMs] of nonces) {
-      if (signedMs >= nowMs - REQUEST_AGE_MS_MAX) break
-      nonces.delete(old)
-    }
     if (Math.abs(nowMs - atMs) > REQUEST_AGE_MS_MAX)
       refuse("is more than two minutes away from the node's clock", 'run the command again')
+    // Only now, when a second clock agrees: one that is ahead would forget nonces that count again once it is set back.
+    this.forgetOld(nowMs)
     if (nonces.has(nonce)) refuse('was sent before', 'run the command again: it signs a new request')
     if (nonces.size >= NONCES_MAX)
       throw new StackError('ERR_BUSY', 'too many signed requests arrived', {
         hint: 'try again in two minutes',
       })
     nonces.set(nonce, atMs)
+  }
+
+  private forgetOld(nowMs: number): void {
+    const { nonces } = this
+    for (const [nonce, signedMs] of nonces) {
+      if (Math.abs(nowMs - signedMs) <= REQUEST_AGE_MS_MAX) return
+      nonces.delete(nonce)
+      if (signedMs < nowMs) continue
+      // A nonce from before the clock was set back is kept, and must not hold up those behind it.
+      nonces.set(nonce, signedMs)
+      return
+    }
   }
 }

@@ -16,6 +16,13 @@ export const arrayBufferOf = (bytes: Uint8Array): ArrayBuffer => Uint8Array.from
 export const extension = (extnID: string, value: unknown, critical = false): Extension =>
   new Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) })
 
+/** An extension whose value is an INTEGER that is not negative and has at most 127 bytes. */
+export function integerExtension(extnID: string, value: bigint): Extension {
+  const digits = new Uint8Array(serialInteger(value.toString(16)))
+  const extnValue = new OctetString(Uint8Array.of(0x02, digits.length, ...digits))
+  return new Extension({ extnID, critical: false, extnValue })
+}
+
 /** Decodes the extension with this identifier; null if there is none. */
 export function extensionIn<T>(all: readonly Extension[], id: string, type: new () => T): T | null {
   const found = all.filter(({ extnID }) => extnID === id)

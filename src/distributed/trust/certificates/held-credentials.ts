@@ -10,7 +10,7 @@ import { type Certificate, certificatesPem, holderOf, identityOf, parseCertifica
 import { type CertificatePath, CHAIN_LENGTH_MAX, checkUse, trustedPath, validityError } from './chain.ts'
 import { certificateError } from './faults.ts'
 import { OfferedChains } from './offered-chains.ts'
-import { isListOf, type RevocationList, revocationOfHolder } from './revocation-list.ts'
+import { isListOf, type RevocationList, revocationOfHolder, withRevocationsOf } from './revocation-list.ts'
 
 /** Number of verified chains that are remembered. The least recently used one is forgotten first. */
 export const VERIFIED_CHAINS_MAX = 1_024
@@ -100,7 +100,7 @@ export class HeldCredentials implements Credentials {
   /**
    * Applies a list in place of its issuer's earlier one. It stays in force after its next update was due.
    * @param authorities - certificates of the list's issuer and above, unless they are roots or in the own chain
-   * @returns false if a newer list is in force already
+   * @returns false if a newer list is in force already. Further revocations of a Putnext CA apply even then.
    * @throws StackError `ERR_ACCESS` if no trusted authority signed it, or it has another scope
    * @kept
    */
@@ -126,15 +126,15 @@ export class HeldCredentials implements Credentials {
           hint: "give the CA's complete list; or restart, if its distribution point has changed",
         },
       )
-    if (
+    const isOlder =
       last !== undefined &&
       (list.number === last.number ? list.fromMs < last.fromMs : list.number < last.number)
-    )
-      return false
-    this.lists.set(signer.keyHash, list)
+    const next = isOlder ? withRevocationsOf(last, list) : list
+    if (isOlder && next === last) return false
+    this.lists.set(signer.keyHash, next)
     callGuarded(() => this.onRevocations?.())
     callGuarded(() => this.onChange?.())
-    return true
+    return !isOlder
   }
 
   /**
@@ -172,6 +172,17 @@ export class HeldCredentials implements Credentials {
   verify(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
     const { path, identity } = this.verifiedChain(chain)
     const error = this.withdrawalOf(path) ?? validityError(path, this.wallMs())
+    if (error !== null) throw error
+    checkUse(path, role, name)
+    return identity
+  }
+
+  /** As {@link verify}, but accepts a chain that is not valid yet, and a holder's certificate that has expired. @internal */
+  verifyUndated(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
+    const { path, identity } = this.verifiedChain(chain)
+    const authorities = path.slice(1)
+    const nowMs = Math.max(this.wallMs(), ...authorities.map(({ fromMs }) => fromMs))
+    const error = this.withdrawalOf(path) ?? validityError(authorities, nowMs)
     if (error !== null) throw error
     checkUse(path, role, name)
     return identity

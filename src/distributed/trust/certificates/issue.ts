@@ -40,6 +40,8 @@ export interface IssueOptions {
   readonly lifetimeMs?: number | undefined
   /** Type of the key, where one is made; P-256 by default. */
   readonly keyType?: NewKeyType | undefined
+  /** In place of `BACKDATE_MS`. Not for a node, whose time of issue is computed from its start. @internal */
+  readonly backdateMs?: number | undefined
 }
 
 /** The identity for which a certificate is issued. */
@@ -150,7 +152,7 @@ export interface CertificateContent {
 export function signCertificate(
   issuer: KeyHolder,
   { subject, key, extensions }: CertificateContent,
-  { nowMs, random, lifetimeMs }: IssueOptions,
+  { nowMs, random, lifetimeMs, backdateMs = BACKDATE_MS }: IssueOptions,
   defaultLifetimeMs: number,
 ): Certificate {
   const [above] = issuer.chain
@@ -182,7 +184,7 @@ export function signCertificate(
     serialNumber: serialInteger(newSerial(random)),
     signature: algorithm,
     issuer: above?.subject.encoded ?? subject,
-    validity: new x509.Validity({ notBefore: new Date(nowMs - BACKDATE_MS), notAfter: new Date(untilMs) }),
+    validity: new x509.Validity({ notBefore: new Date(nowMs - backdateMs), notAfter: new Date(untilMs) }),
     subject,
     subjectPublicKeyInfo,
     extensions: new x509.Extensions([

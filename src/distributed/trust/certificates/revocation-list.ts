@@ -3,7 +3,16 @@
 import * as x509 from '@peculiar/asn1-x509'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Certificate } from './certificate.ts'
-import { decode, decodeWhole, encode, extension, extensionIn, serialInteger, serialText } from './der.ts'
+import {
+  decode,
+  decodeWhole,
+  encode,
+  extension,
+  extensionIn,
+  integerExtension,
+  serialInteger,
+  serialText,
+} from './der.ts'
 import { BACKDATE_MS, DAY_MS, issuerKeyExtensions, type KeyHolder } from './issue.ts'
 import {
   type DistinguishedName,
@@ -58,7 +67,7 @@ export interface RevocationList {
 export interface RevocationListOptions {
   readonly nowMs: number
   /** Must grow from list to list; `nowMs` by default. */
-  readonly number?: number
+  readonly number?: number | bigint
   /** Time until the next list is due; a day by default. */
   readonly lifetimeMs?: number
   /** See {@link RevocationList.namesNodes}. */
@@ -92,7 +101,7 @@ export function makeRevocationList(
     ...(entries.length === 0 ? {} : { revokedCertificates: entries }),
     crlExtensions: [
       ...issuerKeyExtensions(signer),
-      extension(x509.id_ce_cRLNumber, new x509.CRLNumber(number)),
+      integerExtension(x509.id_ce_cRLNumber, BigInt(number)),
       ...(namesNodes ? [extension(x509.id_ce_issuerAltName, makeAlternativeNames([], [NAMES_NODES]))] : []),
     ],
   })
@@ -110,6 +119,13 @@ function scopeOf(all: readonly x509.Extension[]): string {
     throw new Error('it is indirect, or only for some reasons or for attribute certificates')
   return point === null ? '' : encode(point).toString('hex')
 }
+
+const holdersOf = (entries: readonly Revocation[]): Map<string, Revocation> =>
+  new Map(
+    entries
+      .toSorted((a, b) => a.atMs - b.atMs)
+      .flatMap(entry => (entry.holder === undefined ? [] : [[entry.holder, entry] as const])),
+  )
 
 /** Reads a list without verifying it. @throws StackError `ERR_BAD_ARGUMENT` */
 export function parseRevocationList(der: Uint8Array, source = 'the data'): RevocationList {
@@ -134,11 +150,7 @@ export function parseRevocationList(der: Uint8Array, source = 'the data'): Revoc
       fromMs: thisUpdate.getTime().getTime() || 0,
       nextMs: nextUpdate?.getTime().getTime() || null,
       revoked: new Map(entries.map(entry => [entry.serial, entry])),
-      holders: new Map(
-        entries
-          .toSorted((a, b) => a.atMs - b.atMs)
-          .flatMap(entry => (entry.holder === undefined ? [] : [[entry.holder, entry] as const])),
-      ),
+      holders: holdersOf(entries),
       namesNodes: readAlternativeNames(
         extensionIn(crlExtensions, x509.id_ce_issuerAltName, x509.SubjectAlternativeName),
       ).uris.includes(NAMES_NODES),
@@ -176,6 +188,22 @@ export function revocationOfHolder(list: RevocationList, leaf: Certificate): Rev
     if (named !== undefined && leaf.fromMs + BACKDATE_MS < named.atMs) first ??= named
   }
   return first
+}
+
+/**
+ * Adds to the list in force the revocations that only a list with a lower number has. A Putnext authority never takes a
+ * revocation back, so a number that came from a wrong clock is no reason to ignore one.
+ * @returns `last` if there are none
+ */
+export function withRevocationsOf(last: RevocationList, lower: RevocationList): RevocationList {
+  const added = [...lower.revoked.values()].filter(({ serial }) => !last.revoked.has(serial))
+  if (!lower.namesNodes || added.length === 0) return last
+  const entries = [...last.revoked.values(), ...added]
+  return {
+    ...last,
+    revoked: new Map(entries.map(entry => [entry.serial, entry])),
+    holders: holdersOf(entries),
+  }
 }
 
 export const isListOf = (list: RevocationList, authority: Certificate): boolean =>

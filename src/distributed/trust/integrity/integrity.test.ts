@@ -88,6 +88,19 @@ describe('the guard against replay', () => {
     expect([1, WINDOW_PACKETS + 1, 1, 2, 2].map(admit)).toEqual([null, null, 'replayed', null, 'replayed'])
   })
 
+  it('accepts packets again, and each once, when a clock that was ahead at its start is set back', () => {
+    const [aheadMs, nowMs] = [7_200_000, 1_000]
+    const guard = new ReplayGuard(aheadMs)
+    expect(guard.admit(1, 1, aheadMs, aheadMs)).toBeNull()
+    expect([2, 1, 2, 1].map(sender => guard.admit(sender, 2, nowMs, nowMs))).toEqual([
+      null,
+      null,
+      'replayed',
+      'replayed',
+    ])
+    expect(guard.admit(1, 1, aheadMs, aheadMs)).toBe('stale')
+  })
+
   it('forgets a sender only when its packets are stale, even if the clock then goes back', () => {
     const guard = new ReplayGuard(0)
     for (let sender = 0; sender < SENDERS_MAX; sender++) guard.admit(sender, 1, 0, 0)

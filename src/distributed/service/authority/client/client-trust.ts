@@ -1,6 +1,7 @@
 /** TLS for calls that bring no certificate of their own: a node's may have expired, or not exist yet. */
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { Trust } from '../../../../stack/transport/trust.ts'
+import type { HeldCredentials } from '../../../trust/certificates/held-credentials.ts'
 import type { Credentials } from '../../../trust/credentials.ts'
 import { TlsTrust } from '../../../trust/tls/enable.ts'
 
@@ -10,6 +11,17 @@ export function anonymousTrust({ runtime }: SocketHost, credentials: Omit<Creden
   const [verify, lapseOf] = [credentials.verify.bind(credentials), credentials.lapseOf.bind(credentials)]
   return new TlsTrust(runtime, { own: null, roots, verify, lapseOf }, {})
 }
+
+/**
+ * Verifies a server in all but the dates of its own certificate, so that a wrong clock on either side keeps neither a
+ * revocation nor a renewal from a node. Only for calls that send no secret, and whose results are signed.
+ */
+export const undatedTrust = (host: SocketHost, credentials: HeldCredentials): Trust =>
+  anonymousTrust(host, {
+    roots: credentials.roots,
+    verify: (...asked) => credentials.verifyUndated(...asked),
+    lapseOf: () => null,
+  })
 
 /** Accepts every server. Only for public content that is checked in another way. */
 export const credulousTrust = (host: SocketHost): Trust =>

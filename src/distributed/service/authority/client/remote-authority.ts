@@ -9,9 +9,11 @@ import type { KeyHolder } from '../../../trust/certificates/issue.ts'
 import { isPem } from '../../../trust/certificates/pem.ts'
 import { makeRequest } from '../../../trust/certificates/request.ts'
 import type { CodeBinding } from '../codes.ts'
+import { RECEIPT_FIELD, RECEIPT_PATH, signReceipt, x5cOf } from '../receipts.ts'
+import type { ListReceipt } from '../revocation-lists.ts'
 import { AUTHORITY_PORT } from '../settings.ts'
 import { AcmeClient, type AcmeClientAccount } from './acme-client.ts'
-import type { CertificateSource } from './renewal.ts'
+import type { CertificateSource, FetchedList } from './renewal.ts'
 
 const DIRECTORY_PATH = '/acme/directory'
 const REFRESH_MS = 60_000
@@ -46,18 +48,26 @@ export class RemoteAuthority extends AcmeClient implements CertificateSource {
     return this.order(await this.accountOf(holder), holder.key)
   }
 
-  async revocations(): Promise<{ readonly pem: string; readonly refreshMs: number }> {
+  async revocations(): Promise<FetchedList> {
     const { body, fields } = await this.get('/crl.pem')
     const seconds = Number(/max-age=([0-9]+)/.exec(httpField(fields, 'cache-control'))?.[1])
     const pem = body.toString()
     // Any other text would be taken for the path of a file.
     if (!isPem(pem)) throw new StackError('ERR_PROTOCOL', 'the CA sent no revocation list')
-    return { pem, refreshMs: Math.min(seconds * 1_000 || REFRESH_MS, REFRESH_MS_MAX) }
+    return {
+      pem,
+      refreshMs: Math.min(seconds * 1_000 || REFRESH_MS, REFRESH_MS_MAX),
+      wantsReceipt: httpField(fields, RECEIPT_FIELD) !== '',
+      nowMs: Date.parse(httpField(fields, 'date')) || null,
+    }
+  }
+
+  async confirm(holder: KeyHolder, receipt: ListReceipt): Promise<void> {
+    await this.postJson(RECEIPT_PATH, signReceipt(holder, receipt))
   }
 
   private accountOf({ key, chain }: KeyHolder): Promise<AcmeClientAccount> {
-    const x5c = chain.map(({ der }) => Buffer.from(der).toString('base64'))
-    return this.openAccount(DIRECTORY_PATH, { key, header: { x5c } })
+    return this.openAccount(DIRECTORY_PATH, { key, header: { x5c: x5cOf(chain) } })
   }
 
   /** A node's authorizations are valid from the start. */

@@ -1,10 +1,7 @@
 /** Keeps a node's certificate and its revocation list current, for as long as the node runs. */
 
-import { backoff } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { timeText } from '../../../../stack/base/text/timestamp.ts'
-import { after, milliseconds } from '../../../../stack/base/time.ts'
-import { Timer } from '../../../../stack/base/timers.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import type { Certificate } from '../../../trust/certificates/certificate.ts'
 import { trustedPath } from '../../../trust/certificates/chain.ts'
@@ -13,12 +10,27 @@ import type { HeldCredentials } from '../../../trust/certificates/held-credentia
 import { BACKDATE_MS, certifiedKeyOf, type KeyHolder } from '../../../trust/certificates/issue.ts'
 import { isSamePair } from '../../../trust/certificates/keys.ts'
 import type { CertifiedKey } from '../../../trust/credentials.ts'
+import { digestOfList, type ListReceipt } from '../revocation-lists.ts'
+import { RepeatedJob } from './repeated-job.ts'
+import { type Clocks, Succession } from './succession.ts'
 
-/** Pause after a failure, in ms. It doubles with each further one. */
-const RETRY_MS = 1_000
-const RETRY_MS_MAX = 60_000
-/** Longest pause, in ms. Timers stand still while a machine sleeps, and certificates age. */
-const PAUSE_MS_MAX = 600_000
+/** Difference between two clocks that certificates tolerate, in ms. */
+const SKEW_MS = BACKDATE_MS
+/** Longest pause between fetches while the clocks differ by more, in ms. The list's reply shows their correction. */
+const SKEWED_REFRESH_MS = 60_000
+/** Reviews between two orders that bring no good certificate, unless a clock is set. It prevents a flood of orders. */
+const REVIEWS_PER_ORDER = 20
+
+export interface FetchedList {
+  /** The revocation list with its signer's certificate. */
+  readonly pem: string
+  /** Time until it should be fetched again, in ms. */
+  readonly refreshMs: number
+  /** False for an authority up to 0.6.0. */
+  readonly wantsReceipt: boolean
+  /** The authority's time of day, in ms since 1970; null for an authority up to 0.6.0. */
+  readonly nowMs: number | null
+}
 
 /** An authority, on this node or on another. */
 export interface CertificateSource {
@@ -26,8 +38,9 @@ export interface CertificateSource {
   register(holder: KeyHolder): Promise<void>
   /** @returns a new certificate for the same key, followed by the authority's */
   renew(holder: KeyHolder): Promise<Certificate[]>
-  /** The revocation list with its signer's certificate, and the time until it should be fetched again. */
-  revocations(): Promise<{ readonly pem: string; readonly refreshMs: number }>
+  revocations(): Promise<FetchedList>
+  /** Reports which revocation lists the node holds. */
+  confirm(holder: KeyHolder, receipt: ListReceipt): Promise<void>
 }
 
 /** Writes the files that the node reads at its next start. */
@@ -42,47 +55,14 @@ export interface RegisteredChain {
   chain: string | null
 }
 
-/** Repeats a job on the runtime's timers, and retries it after failures. */
-class RepeatedJob {
-  private readonly runtime: Runtime
-  private readonly event: string
-  private readonly job: () => Promise<number>
-  private readonly timer = new Timer(() => void this.run())
-  private failures = 0
-  private lastFailure = ''
-  private isStopped = false
-
-  /** @param event - name of the warning @param job - resolves to the time until its next run, in ms */
-  constructor(runtime: Runtime, event: string, job: () => Promise<number>) {
-    this.runtime = runtime
-    this.event = event
-    this.job = job
-  }
-
-  async run(): Promise<void> {
-    const { runtime } = this
-    let pauseMs: number
-    try {
-      pauseMs = await this.job()
-      this.failures = 0
-      this.lastFailure = ''
-    } catch (error) {
-      const { message, hint } = error as StackError
-      // The first failure is common while nodes start together.
-      if (!this.isStopped && this.failures > 0 && message !== this.lastFailure) {
-        this.lastFailure = message
-        runtime.event('warn', this.event, hint === undefined ? message : `${message}; ${hint}`)
-      }
-      pauseMs = backoff(RETRY_MS, RETRY_MS_MAX, this.failures++) * (1 - runtime.random.unit() / 2)
-    }
-    if (!this.isStopped)
-      runtime.timers.arm(this.timer, after(runtime.clock.now(), milliseconds(Math.ceil(pauseMs))))
-  }
-
-  stop(): void {
-    this.isStopped = true
-    this.runtime.timers.cancel(this.timer)
-  }
+/** A certificate that the node does not present yet. It is not saved: after a restart, the node orders another. */
+interface WaitingCertificate {
+  readonly chain: readonly Certificate[]
+  /** The key that it is to replace. */
+  readonly follows: CertifiedKey
+  /** Monotonic time of the last order, and the lead of the authority's clock over the node's at that time, in ms. */
+  readonly orderedMs: number
+  readonly skewMs: number
 }
 
 export class Renewal {
@@ -92,11 +72,15 @@ export class Renewal {
   private readonly files: RenewalFiles | null
   private readonly renewing: RepeatedJob
   private readonly fetching: RepeatedJob
-  /** Part of a certificate's life after which it is renewed. It differs from node to node, to spread the load. */
-  private readonly share: number
+  private readonly succession: Succession
   private readonly registered: RegisteredChain
   private parsed: { readonly own: CertifiedKey; readonly holder: KeyHolder } | null = null
+  private waiting: WaitingCertificate | null = null
+  /** The authority's time of day less the monotonic time, in ms; null if it is not known. */
+  private authorityOffsetMs: number | null = null
+  private isSkewed = false
   private lastList = ''
+  private confirmedList = ''
 
   constructor(
     runtime: Runtime,
@@ -110,7 +94,8 @@ export class Renewal {
     this.credentials = credentials
     this.source = source
     this.files = files
-    this.share = 1 / 2 + runtime.random.unit() / 6
+    // The share differs from node to node, to spread the load.
+    this.succession = new Succession(1 / 2 + runtime.random.unit() / 6)
     this.renewing = new RepeatedJob(runtime, 'trust.not-renewed', () => this.renewIfDue())
     this.fetching = new RepeatedJob(runtime, 'trust.no-revocations', () => this.fetchList())
   }
@@ -130,46 +115,122 @@ export class Renewal {
     this.fetching.stop()
   }
 
-  private async renewIfDue(): Promise<number> {
+  private get holder(): KeyHolder {
     const own = this.credentials.own!
     if (this.parsed?.own !== own) this.parsed = { own, holder: readKeyHolder(own.chain, own.key) }
-    const { holder } = this.parsed
-    if (this.msUntilDue(holder.chain) <= 0) {
-      const chain = await this.source.renew(holder)
-      // The files may have been replaced by hand in the meantime.
-      if (this.credentials.own === own) this.install({ key: holder.key, chain })
-      // A clock that is ahead makes every new certificate look due, and must not cause a flood of them.
-      return this.msUntilDue(chain) <= 0 ? PAUSE_MS_MAX : RETRY_MS
+    return this.parsed.holder
+  }
+
+  private get monotonicMs(): number {
+    return this.runtime.clock.now() / 1_000
+  }
+
+  private get clocks(): Clocks {
+    const { authorityOffsetMs } = this
+    const ownMs = this.runtime.wallMs()
+    return { ownMs, authorityMs: authorityOffsetMs === null ? ownMs : this.monotonicMs + authorityOffsetMs }
+  }
+
+  private get skewMs(): number {
+    const { ownMs, authorityMs } = this.clocks
+    return authorityMs - ownMs
+  }
+
+  private async renewIfDue(): Promise<number> {
+    const { holder, succession, credentials } = this
+    const [own, current] = [credentials.own!, holder.chain[0]!]
+    const isDue = succession.isDue(current, this.clocks)
+    // The files may have been replaced by hand, or a clock may have been set.
+    if (!isDue || this.waiting?.follows !== own) this.waiting = null
+    // Before the order too, so that an authority that is down does not hold up the certificate that waits.
+    this.installIfReady()
+    if (credentials.own === own && isDue && this.needsOrder(current)) await this.order(own, holder)
+    this.installIfReady()
+    if (credentials.own === own && !isDue && this.registered.chain !== own.chain) {
+      await this.source.register(holder)
+      this.registered.chain = own.chain
     }
-    if (this.registered.chain !== own.chain) await this.source.register(holder)
-    this.registered.chain = own.chain
-    return Math.min(Math.max(0, this.msUntilDue(holder.chain)), PAUSE_MS_MAX)
+    return succession.reviewMs(this.holder.chain[0]!, this.waiting?.chain[0] ?? null)
   }
 
-  private msUntilDue([certificate]: readonly Certificate[]): number {
-    const { fromMs, untilMs } = certificate!
-    const lifeMs = Math.max(0, untilMs - fromMs - BACKDATE_MS)
-    return untilMs - lifeMs * (1 - this.share) - this.runtime.wallMs()
+  private needsOrder(current: Certificate): boolean {
+    const { waiting, succession } = this
+    if (waiting === null) return true
+    if (succession.isGood(current, waiting.chain[0]!, this.clocks)) return false
+    const pauseMs = REVIEWS_PER_ORDER * succession.reviewMs(current, waiting.chain[0]!)
+    return this.monotonicMs - waiting.orderedMs >= pauseMs || Math.abs(this.skewMs - waiting.skewMs) > SKEW_MS
   }
 
-  private install(holder: KeyHolder): void {
-    const { publicKey, untilMs } = trustedPath(holder.chain, this.credentials.rootCertificates)[0]!
+  private async order(own: CertifiedKey, holder: KeyHolder): Promise<void> {
+    const ordered = await this.source.renew(holder)
+    const { publicKey } = trustedPath(ordered, this.credentials.rootCertificates)[0]!
     if (!isSamePair(publicKey, holder.key))
       throw new StackError('ERR_PROTOCOL', 'the CA certified another key')
-    this.credentials.own = certifiedKeyOf(holder)
-    this.registered.chain = this.credentials.own.chain
-    this.runtime.event('info', 'trust.renewed', `certified until ${timeText(untilMs)}`)
+    const { waiting, succession, clocks } = this
+    const current = holder.chain[0]!
+    const keeps = waiting !== null && succession.isSooner(current, waiting.chain[0]!, ordered[0]!, clocks)
+    const chain = keeps ? waiting.chain : ordered
+    this.waiting = { chain, follows: own, orderedMs: this.monotonicMs, skewMs: this.skewMs }
+    const { fromMs, untilMs } = chain[0]!
+    if (waiting === null && !succession.isGood(current, chain[0]!, clocks))
+      this.runtime.event(
+        'warn',
+        'trust.not-renewed',
+        `the new certificate is valid from ${timeText(fromMs)} to ${timeText(untilMs)}, and it is ${timeText(clocks.ownMs)} here; check the clocks of this machine and of the CA`,
+      )
+  }
+
+  private installIfReady(): void {
+    const { waiting, holder, credentials } = this
+    if (waiting === null || waiting.follows !== credentials.own) return
+    const { chain } = waiting
+    if (!this.succession.isReady(holder.chain[0]!, chain[0]!, this.clocks)) return
+    this.waiting = null
+    credentials.own = certifiedKeyOf({ key: holder.key, chain })
+    this.registered.chain = credentials.own.chain
+    this.runtime.event('info', 'trust.renewed', `certified until ${timeText(chain[0]!.untilMs)}`)
     this.save(files => files.saveCertificate())
   }
 
   private async fetchList(): Promise<number> {
-    const { pem, refreshMs } = await this.source.revocations()
-    if (pem !== this.lastList) {
-      applyRevocationFile(this.credentials, pem)
-      this.lastList = pem
-      this.save(files => files.saveRevocations(pem))
+    const { pem, refreshMs, wantsReceipt, nowMs } = await this.source.revocations()
+    this.noteAuthorityTime(nowMs)
+    try {
+      if (pem !== this.lastList) {
+        applyRevocationFile(this.credentials, pem)
+        this.lastList = pem
+        this.save(files => files.saveRevocations(pem))
+      }
+    } finally {
+      // Also for a list that was refused as too old: the authority then makes one with a higher number.
+      if (wantsReceipt && pem !== this.confirmedList) await this.confirm(pem)
     }
-    return refreshMs * (1 - this.runtime.random.unit() / 4)
+    const pauseMs = this.isSkewed ? Math.min(refreshMs, SKEWED_REFRESH_MS) : refreshMs
+    return pauseMs * (1 - this.runtime.random.unit() / 4)
+  }
+
+  private noteAuthorityTime(nowMs: number | null): void {
+    this.authorityOffsetMs = nowMs === null ? null : nowMs - this.monotonicMs
+    const { skewMs, isSkewed: wasSkewed } = this
+    this.isSkewed = Math.abs(skewMs) > SKEW_MS
+    if (!this.isSkewed || wasSkewed) return
+    const lead = `${Math.round(Math.abs(skewMs) / 1_000)} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
+    this.runtime.event(
+      'warn',
+      'trust.clock-skew',
+      `the CA's clock is ${lead} this machine's; set the wrong one`,
+    )
+  }
+
+  private async confirm(pem: string): Promise<void> {
+    const isApplied = pem === this.lastList
+    const numbers = [...this.credentials.state.lists].map(([signer, { number }]) => [signer, String(number)])
+    const receipt = { applied: isApplied ? digestOfList(pem) : null, numbers: Object.fromEntries(numbers) }
+    await this.source.confirm(this.holder, receipt).catch((error: StackError) => {
+      // A node that is revoked still follows the list.
+      if (error.code !== 'ERR_ACCESS') throw error
+    })
+    if (isApplied) this.confirmedList = pem
   }
 
   /** A node whose files are read-only goes on with what it has in memory. */

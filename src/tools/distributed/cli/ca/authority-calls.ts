@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs'
 import type { JoinCode } from '../../../../distributed/service/authority/issuer.ts'
 import type { AuthorityListing } from '../../../../distributed/service/authority/service.ts'
+import { namesText, type UnconfirmedNode } from '../../../../distributed/service/authority/uptake.ts'
 import { certificatesPem } from '../../../../distributed/trust/certificates/certificate.ts'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
 import { knownNodes } from '../../../../node/base/state-dir.ts'
@@ -34,6 +35,18 @@ async function authorityClient(invocation: Invocation): Promise<ControlClient> {
   throw new StackError('ERR_NOT_FOUND', 'no node with services.authority runs on this machine', {
     hint: 'run this command where it does, or name its control socket with --node',
   })
+}
+
+/** A line for the nodes that owe a receipt, and one for those that have never sent any. */
+function unconfirmedLines(nodes: readonly UnconfirmedNode[] = []): string[] {
+  const [owing, silent] = [true, false].map(sends =>
+    namesText(nodes.filter(({ sendsReceipts }) => sendsReceipts === sends).map(({ name }) => name)),
+  )
+  return [
+    owing && `the latest revocation is not confirmed yet by ${owing}`,
+    silent &&
+      `no revocation list was ever confirmed by ${silent}: not started, without trust.authority, or release 0.6.0 or older`,
+  ].flatMap(line => line || [])
 }
 
 export const caCode: CommandRun = async invocation => {
@@ -73,6 +86,7 @@ export const caList: CommandRun = async invocation => {
   ]
   const table = tableText([['holder', 'state', 'until', 'groups', 'serial', 'names'], ...rows])
   invocation.out.report({ ...listing, certificates }, `root ${listing.root}\n${table}`)
+  for (const line of unconfirmedLines(listing.unconfirmed)) invocation.out.warn(line)
 }
 
 export const caRevoke: CommandRun = async invocation => {
@@ -84,18 +98,21 @@ export const caRevoke: CommandRun = async invocation => {
     (/\.(crt|pem|cer|der)$/.test(holder) && statSync(holder, { throwIfNoEntry: false }))
   const target = isFile ? certificatesPem(readCertificates(holder)) : holder
   const client = await authorityClient(invocation)
-  const result = await client.json<{ revoked: AuthorityListing['certificates']; withinMs: number }>(
-    'POST',
-    '/authority/revoke',
-    {
-      target,
-      reason: args.string('reason'),
-    },
-  )
+  const result = await client.json<{
+    revoked: AuthorityListing['certificates']
+    withinMs: number
+    unconfirmed?: UnconfirmedNode[]
+  }>('POST', '/authority/revoke', {
+    target,
+    reason: args.string('reason'),
+  })
   const [first] = result.revoked
   out.report(result, () =>
     first === undefined
       ? `withdrew the code of ${holder}`
       : `revoked ${counted(result.revoked.length, 'certificate')} of ${first.kind}:${first.name}; nodes apply it within ${result.withinMs / 1_000} s`,
   )
+  const lines = first === undefined ? [] : unconfirmedLines(result.unconfirmed)
+  for (const line of lines) out.warn(line)
+  if (lines.length > 0) out.note('"putnext ca list" shows the nodes that remain.')
 }

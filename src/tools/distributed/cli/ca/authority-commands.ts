@@ -77,7 +77,8 @@ const caRevoke: CommandSpec = {
   description:
     'Revoking a node revokes all of its certificates and codes, so the node can no longer renew its ' +
     'certificate. Other nodes that can reach the CA enforce the revocation within a minute, even on ' +
-    'connections that are already open.',
+    'connections that are already open. The command names the nodes that have not confirmed the revocation ' +
+    'yet, and "putnext ca list" keeps naming them until they have.',
   arguments: [
     {
       name: 'HOLDER',

@@ -1,0 +1,88 @@
+/**
+ * An authority's revocation list (RFC 5280 §5). Nodes refuse a list with a lower number than the one that they hold, so
+ * the number is above the last one saved, above each one that a node reports, and at least the time of day: a release
+ * up to 0.6.0 uses only the time, and may run on these tables again.
+ */
+import { createHash } from 'node:crypto'
+import { certificatesPem } from '../../trust/certificates/certificate.ts'
+import type { KeyHolder } from '../../trust/certificates/issue.ts'
+import { toPem } from '../../trust/certificates/pem.ts'
+import { makeRevocationList, type Revocation } from '../../trust/certificates/revocation-list.ts'
+import { listedTimeOf } from './last-certificate.ts'
+import type { AuthorityRecords } from './records.ts'
+
+/** Age at which the list is signed again, in ms. It is valid for a day. */
+const LIST_MS = 3_600_000
+/** Highest number that a node may report. It leaves room to count on within the 20 bytes of RFC 5280 §5.2.3. */
+const REPORTED_MAX = 1n << 152n
+
+export interface SignedList {
+  readonly der: Uint8Array
+  /** The list, followed by its signer's certificate. */
+  readonly pem: string
+  readonly digest: string
+  readonly madeMs: number
+}
+
+/** A node's report of its revocation lists. */
+export interface ListReceipt {
+  /** Digest of the list that the node has just applied; null if it refused that list. */
+  readonly applied: string | null
+  /** The number of each list in force, in decimal, by the hash of its signer's key. */
+  readonly numbers: Readonly<Record<string, string>>
+}
+
+export const digestOfList = (pem: string): string => createHash('sha256').update(pem).digest('base64url')
+
+export class RevocationLists {
+  private readonly signer: KeyHolder
+  private readonly records: AuthorityRecords
+  private list: SignedList | null = null
+
+  constructor(signer: KeyHolder, records: AuthorityRecords) {
+    this.signer = signer
+    this.records = records
+  }
+
+  /** Call this when the entries have changed. */
+  outdate(): void {
+    this.list = null
+  }
+
+  /** A new list changes the tables. */
+  current(nowMs: number): SignedList {
+    const { signer, records, list } = this
+    if (list !== null && nowMs >= list.madeMs && nowMs < list.madeMs + LIST_MS) return list
+    const time = BigInt(Math.floor(nowMs))
+    const number = time > records.listNumber ? time : records.listNumber + 1n
+    const der = makeRevocationList(signer, this.entries(nowMs), { nowMs, number, namesNodes: true })
+    const pem = toPem('X509 CRL', der) + certificatesPem(signer.chain)
+    records.listNumber = number
+    records.changes++
+    this.list = { der, pem, digest: digestOfList(pem), madeMs: nowMs }
+    return this.list
+  }
+
+  private entries(nowMs: number): Revocation[] {
+    const { records } = this
+    const admitted = records.admittedNodes()
+    return [...records.certificates.values()].flatMap((record): Revocation | [] => {
+      const { kind, name, serial, revoked } = record
+      if (revoked === null) return []
+      if (kind !== 'node') return records.isOver(record, nowMs) ? [] : { serial, ...revoked }
+      const atMs = listedTimeOf(revoked.atMs, records.nodes.get(name), admitted.has(name))
+      return { serial, ...revoked, atMs, holder: `putnext:node:${name}` }
+    })
+  }
+
+  /** Makes the next list newer than the node's. @returns whether the node has applied the current list */
+  accept({ applied, numbers }: ListReceipt): boolean {
+    const { signer, records } = this
+    if (applied === this.list?.digest) return true
+    const number = BigInt(numbers[signer.chain[0]!.keyHash] ?? -1)
+    if (number < records.listNumber || number > REPORTED_MAX) return false
+    records.listNumber = number
+    this.outdate()
+    return false
+  }
+}
