@@ -1,11 +1,12 @@
 /** Clusters in virtual time: what each fault does, alone. */
 
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { AssignmentRule, Piece } from '../../src/distributed/cluster/index.ts'
 import { clusterKeys } from '../../src/distributed/cluster/names.ts'
 import { remove, unchanged } from '../../src/distributed/cluster/steps.ts'
 import { anyAborted } from '../../src/stack/base/again.ts'
 import { delay } from '../../src/stack/base/delay.ts'
+import { StackError } from '../../src/stack/base/errors.ts'
 import { timersOf } from '../../src/stack/machine/timers.ts'
 import { running } from './member-faults.ts'
 import { MemberWorld } from './member-world.ts'
@@ -33,6 +34,17 @@ describe('cluster', () => {
     expect(counts(w)).toEqual({ a: 5, b: 5, c: 5 })
     expect(pieces.map(({ signal }) => signal.aborted)).toEqual([false, false, false, false])
     expect([w.views.size, w.problems]).toEqual([w.member('a').view!.number, []])
+  })
+
+  it('a member whose offer of work did not reach the store makes it again', async () => {
+    const w = await running(['a'], 1, PIECES)
+    const { member, store } = w.start('b', {}, 0)
+    await w.run(1_000)
+    const { incarnation } = member
+    vi.spyOn(store.api, 'txn').mockRejectedValueOnce(new StackError('ERR_BUSY', 'the store is overloaded'))
+    await expect(w.world.until(member.work('w', ({ signal }) => anyAborted(signal)))).rejects.toThrow()
+    await w.run(1_000)
+    expect([counts(w)['a'], member.incarnation]).toEqual([6, incarnation])
   })
 
   it('a member that stops the work of a group hands its pieces over, and stays a member', async () => {

@@ -222,23 +222,12 @@ export class Member {
     checkName(group, 'group of work')
     this.programs.delete(group)
     this.serves = this.serves.filter(served => served.group !== group)
-    void this.publishServes()
+    void this.place?.seat.publish({ serves: this.serves }).catch(() => {})
     const runs = [...this.running.values()].filter(({ piece }) => piece.group === group)
     const reason = new StackError('ERR_STREAM_CLOSED', `${this.name} no longer does the work of ${group}`)
     for (const { piece } of runs) piece.stop(reason)
     const end = after(this.time.clock.now(), milliseconds(this.heartbeatMs * LIFE_HEARTBEATS))
     while (runs.some(({ hasStopped }) => !hasStopped) && this.time.clock.now() < end) await this.changed()
-  }
-
-  /** Retries while the membership lasts: otherwise this member would keep pieces that it does not run. */
-  private async publishServes(): Promise<void> {
-    const seat = this.place?.seat
-    while (seat?.signal.aborted === false)
-      try {
-        return await seat.publish({ serves: this.serves })
-      } catch {
-        await delay(this.time, this.heartbeatMs)
-      }
   }
 
   /**

@@ -37,6 +37,8 @@ export class MemberSeat {
   private readonly place: SeatPlace
   /** The presence that this member last reported. */
   presence: Presence
+  /** Whether the latest attempt to publish {@link presence} has failed. The next heartbeat tries again. */
+  private isUnpublished = false
   private latency: Latency = UNKNOWN
   private publishing: Promise<unknown> = Promise.resolve()
 
@@ -46,6 +48,9 @@ export class MemberSeat {
     this.incarnation = incarnation
     this.presence = presence
     this.store = place.store.under(life.grant)
+    life.afterRenewal = () => {
+      if (this.isUnpublished) void this.publish({}).catch(() => {})
+    }
   }
 
   /** @returns null if the name is taken @throws StackError if the store does not answer */
@@ -105,15 +110,18 @@ export class MemberSeat {
     if (latencyUs !== this.presence.latencyUs) void this.publish({ latencyUs }).catch(() => {})
   }
 
-  /** Updates this member's published presence. */
+  /** Updates this member's published presence. If this fails, the change is still made once the store answers. */
   publish(more: Partial<Presence>): Promise<void> {
     this.presence = { ...this.presence, ...more }
+    this.isUnpublished = false
     const { keys, xdr, name } = this.place
     const published = this.publishing.then(async () => {
       const written = put(keys.here(name), xdr.encode(presenceXdr, this.presence), this.life.grant.lease)
       await doIf(this.store, [madeAt(keys.here(name), this.incarnation)], [written])
     })
-    this.publishing = published.catch(() => {})
+    this.publishing = published.catch(() => {
+      this.isUnpublished = true
+    })
     return published
   }
 
