@@ -254,6 +254,17 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
     )
   })
 
+  it('a worker whose disk is full is unhealthy before any task comes, and healthy once it has room', async () => {
+    const world = await JobWorld.open(4, words)
+    const [place, service] = [world.places.get('n2')!, world.services.get('n2')!]
+    place.isFull = true
+    await world.simulation.world.run(10_000)
+    expect(service.health()).toBe('it cannot store the data of tasks: no space left on device')
+    place.isFull = false
+    await world.simulation.world.run(10_000)
+    expect([service.health(), place.left]).toEqual([null, []])
+  })
+
   it('workers without scratch space use no tries; if all lack it, the job fails and says so', async () => {
     for (const full of [NODES.slice(1), NODES]) {
       const world = await JobWorld.open(4, words)

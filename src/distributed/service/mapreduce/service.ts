@@ -39,8 +39,7 @@ export class MapReduceService {
   }
 
   health(): string | null {
-    const { trouble } = this.worker
-    return trouble === null ? null : `it could not run its last task: ${trouble}`
+    return this.worker.trouble
   }
 
   /** The member stays in its cluster: other services use it too. */

@@ -41,6 +41,10 @@ const ANSWER_MS = 500
 const ORPHAN_MS = 10_000
 /** Time for which a worker counts as unhealthy after it could not run a task, unless one succeeds, in ms. */
 const TROUBLED_MS = 60_000
+/** Interval at which a worker checks its scratch space, in ms. */
+const CHECK_MS = 10_000
+/** File with which a worker checks its scratch space. The name has no dot, so it belongs to no job. */
+const CHECK_FILE = '%check'
 const FETCHES = 4
 const TEXT_SHOWN = 1_000
 
@@ -116,7 +120,10 @@ export class MapReduceWorker implements MapreduceV1Service {
   private readonly jobs = new Map<string, Promise<Job | null>>()
   private readonly shuffle: Shuffle
   private readonly sweeps: Again
+  private readonly checks: Again
   private lastTrouble: { readonly text: string; readonly atMs: number } | null = null
+  /** Why the scratch space failed its latest check; null if it passed. */
+  private scratchTrouble: string | null = null
   private isClosed = false
 
   constructor(given: TaskWorkerContext) {
@@ -124,16 +131,20 @@ export class MapReduceWorker implements MapreduceV1Service {
     this.shuffle = new Shuffle(given)
     this.sweeps = new Again(given.host.runtime, () => this.sweep())
     this.sweeps.in(ORPHAN_MS)
+    this.checks = new Again(given.host.runtime, () => this.checkScratch())
+    this.checks.in(CHECK_MS)
   }
 
   private get nowMs(): number {
     return Number(this.given.host.runtime.clock.now()) / 1_000
   }
 
-  /** The reason why this worker could not run its last task; null if it is healthy. */
+  /** The reason why this worker does not do its job; null if it is healthy. */
   get trouble(): string | null {
-    const { lastTrouble } = this
-    return lastTrouble !== null && this.nowMs - lastTrouble.atMs < TROUBLED_MS ? lastTrouble.text : null
+    const { lastTrouble, scratchTrouble } = this
+    if (lastTrouble !== null && this.nowMs - lastTrouble.atMs < TROUBLED_MS)
+      return `it could not run its last task: ${lastTrouble.text}`
+    return scratchTrouble === null ? null : `it cannot store the data of tasks: ${scratchTrouble}`
   }
 
   hello(): number {
@@ -364,6 +375,17 @@ export class MapReduceWorker implements MapreduceV1Service {
     return (await store.get(specKey(cluster, name)))?.createRevision === revision
   }
 
+  private async checkScratch(): Promise<void> {
+    const { place } = this.given
+    try {
+      await place.append(CHECK_FILE, new Uint8Array(1)).finally(() => place.remove(CHECK_FILE))
+      this.scratchTrouble = null
+    } catch (error) {
+      this.scratchTrouble = (error as Error).message
+    }
+    this.checks.in(CHECK_MS)
+  }
+
   /** Stops tasks that no master polls, and removes the leftovers of finished jobs. */
   private async sweep(): Promise<void> {
     for (const [name, loading] of [...this.jobs]) {
@@ -379,6 +401,7 @@ export class MapReduceWorker implements MapreduceV1Service {
   async close(): Promise<void> {
     this.isClosed = true
     this.sweeps.end()
+    this.checks.end()
     for (const [name, loading] of [...this.jobs]) {
       const job = await loading.catch(() => null)
       if (job !== null) await this.drop(name, job)
