@@ -12,6 +12,7 @@ import type { RpcServerOptions } from '../../src/distributed/rpc/server/settings
 import { sessionRequest } from '../../src/distributed/rpc/session-wire.ts'
 import { AUTH_OK, AUTH_REJECTEDCRED } from '../../src/distributed/rpc/status.ts'
 import type { RpcContext } from '../../src/distributed/rpc/stub-types.ts'
+import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
 import type { Credentials } from '../../src/distributed/trust/credentials.ts'
 import type { AllowRules } from '../../src/distributed/trust/rules.ts'
 import { enableTrust } from '../../src/distributed/trust/tls/enable.ts'
@@ -123,6 +124,18 @@ describe.each(ENGINES)('RPC with TLS and the engine %s', engine => {
 })
 
 describe('RPC on a stack with trust', () => {
+  it("admits an old client again once the server's clock is corrected", async () => {
+    let errorMs = 0
+    const own = authority.issue('n2', SERVER)
+    await serve(new HeldCredentials({ roots: authority.root.chain, own, wallMs: () => startMs + errorMs }))
+    const { client, call } = await connect(authority.credentials('person:bob'))
+    errorMs = 100 * HOUR_MS
+    await expect(call()).rejects.toMatchObject({ message: expect.stringMatching(/expired/) })
+    errorMs = 0
+    stacks.advance(milliseconds(5_000))
+    expect([await call(), client.counters.connections]).toEqual([2, 2])
+  })
+
   it('applies the rule of the program to each call, so that a revocation reaches open connections', async () => {
     const rule = (program: number) => (program === PROGRAM ? 'counter' : undefined)
     await serve(authority.credentials('n2', SERVER), { counter: ['group:admins'] }, { rule })

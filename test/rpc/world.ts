@@ -1,8 +1,10 @@
 /** Two stacks with promises between them, joined by a wire that can be made a bad one: what the campaigns of RPC run on. */
 
+import { judgeRecovery, type RecoveryBounds, type Survivor } from '../../src/lab/sim/checkers/recovery.ts'
 import { type StackSide, Stacks } from '../../src/lab/sim/stacks.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
 import { Timer } from '../../src/stack/base/timers.ts'
+import { impairModule } from '../../src/stack/driver/index.ts'
 
 export interface WorldOptions {
   readonly seed: number
@@ -34,6 +36,33 @@ export class World extends Stacks {
       for (const [name, value] of Object.entries(counters)) sum[name] = (sum[name] ?? 0) + value
     }
     return sum
+  }
+
+  /** Changes what both directions of the wire do to packets. The world must have been made with `impair`. */
+  impair(options: Readonly<Record<string, unknown>>): void {
+    for (const { link } of this.sides)
+      impairModule.configure!(link!.find('impair'), { direction: 'out', ...options })
+  }
+
+  /** Lets time pass until a promise settles. @throws Error if that takes longer than `limitMs` */
+  async outcome<T>(promise: Promise<T>, limitMs = 600_000): Promise<T> {
+    let isSettled = false
+    void Promise.allSettled([promise]).then(() => (isSettled = true))
+    if (await this.pass(limitMs, () => isSettled)) return promise
+    throw new Error(`a promise has not settled in ${limitMs} ms`)
+  }
+
+  /** The campaigns' last phase. @returns a problem for each survivor that does not work again in time */
+  judgeRecovery(survivors: readonly Survivor[], bounds: RecoveryBounds): Promise<string[]> {
+    const world = this
+    const time = {
+      get nowMs() {
+        return world.nowMs
+      },
+      delay: (ms: number) => this.delay(ms),
+      until: <T>(promise: Promise<T>, limitMs?: number) => this.outcome(promise, limitMs),
+    }
+    return judgeRecovery(time, survivors, bounds)
   }
 
   /** Something to be done at its time, by the run queue. */

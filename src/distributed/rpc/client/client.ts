@@ -19,7 +19,7 @@ import {
   type RpcConnectOptions,
   type WithSessionNeeds,
 } from './options.ts'
-import { channelSource } from './source.ts'
+import { channelSource, isAddress } from './source.ts'
 import { ClientTracer } from './tracer.ts'
 
 /**
@@ -86,7 +86,7 @@ export class RpcClient implements RpcCaller {
       source,
       options,
       options.transport === 'tcp',
-      options.port === undefined,
+      options.port === undefined || !isAddress(host, options.address),
       options.port === undefined ? options.address : `${options.address} port ${options.port}`,
     )
     if (options.lazy !== true) await client.ready()

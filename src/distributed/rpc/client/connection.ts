@@ -190,13 +190,17 @@ export class ClientConnection {
     if (this.state === 'up') this.goesDown(error)
   }
 
-  /** Gives up a channel whose certificates are out of date, but leaves it open. @returns null if it is not stale */
-  takeStale(): RpcChannel | null {
-    const { channel } = this
-    if (this.state !== 'up' || channel!.seal?.isStale !== true) return null
+  /** Whether the channel's certificates are out of date. */
+  get isStale(): boolean {
+    return this.channel?.seal?.isStale === true
+  }
+
+  /** Gives up the channel, which must be up, but leaves it open. */
+  take(): RpcChannel {
+    const channel = this.channel!
     this.channel = null
     this.state = 'down'
-    forget(channel!)
+    forget(channel)
     return channel
   }
 

@@ -167,8 +167,7 @@ export class ClientCore<C extends CallSlot> {
     const xid = this.nextXid
     if (!isExtra && !this.hasRoom(isAside)) return null
     if (isOlder(xid, this.oldestXid)) return null
-    this.nextXid = (xid + 1) | 0
-    this.issued++
+    this.takeXid()
     const call = this.spare.pop() ?? this.make()
     call.xid = xid
     call.state = WAITING
@@ -184,6 +183,14 @@ export class ClientCore<C extends CallSlot> {
     call.chain = this.buckets[bucket] ?? null
     this.buckets[bucket] = call
     return call
+  }
+
+  /** Uses up the next xid. */
+  takeXid(): number {
+    const xid = this.nextXid
+    this.nextXid = (xid + 1) | 0
+    this.issued++
+    return xid
   }
 
   private hasRoom(isAside: boolean): boolean {

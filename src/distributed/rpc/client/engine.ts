@@ -6,22 +6,20 @@ import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Instant } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
-import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { OpaqueAuth } from '../auth.ts'
-import { type RpcChannel, takeEnvelope } from '../channel/channel.ts'
 import { RECORD_FAULT_CODE } from '../channel/rpcmod.ts'
 import { markEnded } from '../marks.ts'
 import type { ReplyFault, ReplyHeader } from '../message.ts'
 import { answerError, type RpcError, refused, undecodable, unknownOutcome } from '../outcome.ts'
-import { AUTH_ERROR, AUTH_REJECTEDCRED, MSG_DENIED } from '../status.ts'
+import { AUTH_ERROR, AUTH_REJECTEDCRED, MSG_DENIED, PROG_MISMATCH, PROG_UNAVAIL } from '../status.ts'
 import type { XdrDecoderOptions } from '../xdr/index.ts'
 import { CLIENT_COUNTERS, type ClientCall, type ClientCounter } from './call.ts'
+import { ChannelWatch } from './channel-watch.ts'
 import { type ChannelSource, ClientConnection, type ConnectionOwner, FailedCheck } from './connection.ts'
-import { type ClientCore, type DueHandler, FREE } from './core.ts'
+import { type ClientCore, type DueHandler, FREE, SENT } from './core.ts'
 import type { ClientSettings } from './options.ts'
-import { ReplyReader, type ReplySink } from './replies.ts'
+import { ReplyReader, type ReplySink, receiveReply } from './replies.ts'
 import { RetiredChannels } from './retired.ts'
 import { ClientSender } from './sender.ts'
 import type { RpcClientSession } from './session.ts'
@@ -54,6 +52,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   /** Whether the server is looked up for each channel, so a new channel may reach a different server. */
   private readonly isLookedUp: boolean
   private readonly replies: ReplyReader
+  private readonly watch: ChannelWatch
   private retired: RetiredChannels | null = null
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly tracer: ClientTracer | null
@@ -82,6 +81,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.settings = settings
     this.isStream = isStream
     this.isLookedUp = isLookedUp
+    this.watch = new ChannelWatch(isStream)
     this.tracer = tracer
     this.connection = connection
     this.sender = new ClientSender(runtime, settings, isStream, connection, counters, failed)
@@ -94,6 +94,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   /** Submits a call that has been started and encoded. */
   submit(): void {
     if (this.sender.isEncoding) return
+    this.session.askAgainIfDue(this.runtime.recent[0]!)
     // If no other call is outstanding, a UDP client may have been idle so long that its session needs renewing.
     if (!this.isStream && this.core.outstanding === 1) this.session.renewAfterSilence(this.runtime.recent[0]!)
     this.flowOn()
@@ -101,14 +102,16 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   /** Sends the calls that may be sent, and wakes the callers waiting for the client to be ready. */
   private flowOn(): void {
-    const stale = this.core.waiting > 0 ? this.connection.takeStale() : null
-    if (stale !== null) this.retire(stale)
+    if (this.core.waiting > 0 && this.connection.isUp) {
+      const hasFailed = this.runtime.recent[0]! >= this.watch.replaceAt
+      if (hasFailed || this.connection.isStale) this.retire(hasFailed)
+    }
     if (this.sender.flow() && this.waiters.length > 0)
       for (const { resolve } of this.waiters.splice(0)) resolve()
     this.setTimer()
   }
 
-  private retire(channel: RpcChannel): void {
+  private retire(hasFailed: boolean): void {
     const lost = (calls: readonly ClientCall[], error: StackError): void => {
       this.runtime.refresh()
       for (const call of calls) this.callLost(call, error)
@@ -120,7 +123,8 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
       lost,
       () => this.core.waiting > 0 && this.flowOn(),
     )
-    this.retired.add(channel)
+    this.watch.replaced()
+    this.retired.add(this.connection.take(), hasFailed)
   }
 
   private setTimer(): void {
@@ -139,6 +143,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.counters.connections++
     this.sender.unblock()
     this.runtime.refresh()
+    this.watch.opened(this.runtime.recent[0]!)
     this.flowOn()
   }
 
@@ -197,9 +202,12 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.counters.troubles++
     this.connection.lastError = error
     if (error.code !== 'ERR_CONN_REFUSED' || this.isStream) return
-    if (this.isLookedUp) return this.connection.renew(error)
-    if (this.settings.persistent) return
-    // No server is listening. If the only call in flight was sent just once, it cannot have run, so fail it as refused.
+    if (!this.settings.persistent) this.failUnheard(error)
+    if (this.isLookedUp) this.connection.renew(error)
+  }
+
+  /** No server is listening. If the only call in flight was sent just once, it cannot have run, so it is refused. */
+  private failUnheard(error: StackError): void {
     const only = this.core.inFlight === 1 ? this.core.firstSent() : null
     if (only?.transmissions === 1)
       this.fail(only, refused(error.code, only.procedure.name, error.message, error))
@@ -210,16 +218,12 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   // ---- receiving
 
   readable(): void {
-    const { connection, isStream } = this
+    const { connection } = this
     const { channel } = connection
     if (channel === null) return
-    for (let mp = channel.receive(); mp !== null; mp = channel.receive()) {
-      let body: Mblk | null = mp
-      if (!isStream) {
-        body = takeEnvelope(mp)
-        freemsg(mp)
-      }
-      if (body !== null) this.replies.take(body)
+    for (let mp = receiveReply(channel); mp !== null; mp = receiveReply(channel)) {
+      this.watch.heard(this.runtime.recent[0]!)
+      this.replies.take(mp)
       if (connection.channel !== channel) return
     }
     if (this.core.waiting > 0) this.flowOn()
@@ -233,6 +237,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   results(call: ClientCall, value: unknown, verifier: OpaqueAuth): void {
     this.connection.proved()
+    this.watch.hasWorked = true
     if (call.asksForSession) return this.sessionAnswered(call, verifier)
     if (!this.isStream) this.session.noteReply(this.runtime.recent[0]!)
     this.succeed(call, value)
@@ -245,6 +250,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   denied(call: ClientCall, reply: ReplyHeader): void {
     this.connection.proved()
+    if (this.blamesChannel(call, reply)) this.watch.refused()
     if (call.asksForSession && reply.refusal !== null) {
       // The waiting calls would be denied too, and should say why.
       this.fail(call, answerError(call.procedure.name, reply))
@@ -262,6 +268,17 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
       this.fail(call, unknownOutcome('ERR_CONN_RESET', call.procedure.name, why))
     }
     this.flowOn()
+  }
+
+  /**
+   * Whether a new channel might not get this refusal. A server judges a certificate once per connection, and a port that
+   * was looked up may belong to another program now.
+   */
+  private blamesChannel({ procedure }: ClientCall, { refusal, reply, status }: ReplyHeader): boolean {
+    if (refusal !== null) return !this.watch.hasWorked
+    const { program, version } = this.settings
+    const isAbsent = reply !== MSG_DENIED && (status === PROG_UNAVAIL || status === PROG_MISMATCH)
+    return isAbsent && this.isLookedUp && procedure.program === program && procedure.version === version
   }
 
   /** @param verifier - the reply's verifier; null if no session is available */
@@ -352,11 +369,19 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     const sent = call.transmissions > 0
     const why = sent ? 'no answer in time' : 'it could not be sent in time'
     const because = lastError === null ? '' : ` (${lastError.message})`
+    if (this.waitsForChannel(call) && this.watch.expired(call.beganAt, this.runtime.recent[0]!))
+      this.sender.probe(call.procedure)
     this.failEither(call, 'ERR_TIMED_OUT', why + because, lastError)
   }
 
+  /** Whether a call was sent on the present channel, or waits for room in it. */
+  private waitsForChannel({ state, xid }: ClientCall): boolean {
+    if (!this.connection.isUp) return false
+    return state === SENT ? this.retired?.channelOf(xid) == null : this.sender.isChannelFull
+  }
+
   resend(call: ClientCall): void {
-    this.sender.resend(call)
+    this.sender.resend(call, this.retired?.channelOf(call.xid) ?? null)
   }
 
   private cancelled(call: ClientCall): void {

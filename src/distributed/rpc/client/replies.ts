@@ -3,6 +3,7 @@ import type { Counters } from '../../../stack/base/counters.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { OpaqueAuth } from '../auth.ts'
+import { type RpcChannel, takeEnvelope } from '../channel/channel.ts'
 import { type ReplyFault, ReplyHeader, readReply } from '../message.ts'
 import { XdrDecoder, type XdrDecoderOptions } from '../xdr/index.ts'
 import type { ClientCall, ClientCounter } from './call.ts'
@@ -17,6 +18,17 @@ export interface ReplySink {
   denied(call: ClientCall, reply: ReplyHeader): void
   /** The reply has a malformed header. */
   spoiled(call: ClientCall, fault: ReplyFault): void
+}
+
+/** @returns the channel's next message, without a datagram's envelope; null if none waits */
+export function receiveReply(channel: RpcChannel): Mblk | null {
+  for (let mp = channel.receive(); mp !== null; mp = channel.receive()) {
+    if (channel.isStream) return mp
+    const body = takeEnvelope(mp)
+    freemsg(mp)
+    if (body !== null) return body
+  }
+  return null
 }
 
 export class ReplyReader {

@@ -1,12 +1,13 @@
 /**
- * A client's replaced channels. A TLS connection keeps the certificates with which it began, so after a renewal new calls
- * take a new connection. The old one stays open until its calls are answered, so that none fails.
+ * A client's replaced channels. New calls take a new channel after a certificate was renewed, or when `ChannelWatch` says
+ * so. The old one stays open until its calls have ended, so that none fails. Datagrams are retransmitted on it too, since
+ * a server recognises a duplicate by its port.
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { RpcChannel } from '../channel/channel.ts'
 import type { ClientCall } from './call.ts'
 import type { ClientCore } from './core.ts'
-import type { ReplyReader } from './replies.ts'
+import { type ReplyReader, receiveReply } from './replies.ts'
 
 /** Most replaced channels of one client. Beyond it the oldest is closed, and its calls are lost. */
 const RETIRED_MAX = 16
@@ -14,6 +15,8 @@ const RETIRED_MAX = 16
 export class RetiredChannels {
   /** The xids of each channel's unanswered calls, the oldest channel first. */
   private readonly channels = new Map<RpcChannel, Set<number>>()
+  /** Channels that are reset in the end. Otherwise TCP might still deliver their calls, long after later ones. */
+  private readonly failed = new WeakSet<RpcChannel>()
   private readonly core: ClientCore<ClientCall>
   private readonly replies: ReplyReader
   private readonly lost: (calls: readonly ClientCall[], error: StackError) => void
@@ -35,20 +38,24 @@ export class RetiredChannels {
     this.answered = answered
   }
 
-  /** @param channel - the channel of all calls that were sent since the last one was added */
-  add(channel: RpcChannel): void {
+  /**
+   * @param channel - the channel of all calls that were sent since the last one was added
+   * @param hasFailed - it is replaced because it does not work
+   */
+  add(channel: RpcChannel, hasFailed: boolean): void {
+    if (hasFailed) this.failed.add(channel)
     const earlier = [...this.channels.values()]
     const xids = new Set(
       this.sent()
         .map(({ xid }) => xid)
         .filter(xid => !earlier.some(each => each.has(xid))),
     )
-    if (xids.size === 0) return channel.close()
+    if (xids.size === 0) return this.close(channel)
     this.channels.set(channel, xids)
     channel.onClosed = error => this.drop(channel, error)
     channel.onReadable = () => {
       while (this.channels.has(channel)) {
-        const mp = channel.receive()
+        const mp = receiveReply(channel)
         if (mp === null) break
         this.replies.take(mp)
       }
@@ -62,8 +69,19 @@ export class RetiredChannels {
     for (const [channel, xids] of this.channels) {
       if (!xids.delete(xid) || xids.size > 0) continue
       this.channels.delete(channel)
-      channel.close()
+      this.close(channel)
     }
+  }
+
+  /** @returns the replaced channel on which a call was sent; null if it is on none */
+  channelOf(xid: number): RpcChannel | null {
+    for (const [channel, xids] of this.channels) if (xids.has(xid)) return channel
+    return null
+  }
+
+  private close(channel: RpcChannel): void {
+    if (this.failed.has(channel)) channel.abort()
+    else channel.close()
   }
 
   private drop(channel: RpcChannel, error: StackError | null): void {

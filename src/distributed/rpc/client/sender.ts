@@ -7,10 +7,11 @@ import type { Counters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { dupmsg, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import type { OpaqueAuth } from '../auth.ts'
+import { AUTH_SHORT, type OpaqueAuth } from '../auth.ts'
 import { argumentsOf, callSigners, makeSignatureCall } from '../call-audit.ts'
 import type { RpcChannel } from '../channel/channel.ts'
 import { DATAGRAM_BYTES_MAX } from '../channel/datagram-channel.ts'
+import { makeProbe, type ProbeTarget } from '../channel/tls-probe.ts'
 import { markSent } from '../marks.ts'
 import { type RpcError, refused } from '../outcome.ts'
 import { XdrEncoder } from '../xdr/index.ts'
@@ -123,6 +124,23 @@ export class ClientSender {
     return false
   }
 
+  get isChannelFull(): boolean {
+    return this.blocked && !this.isShort
+  }
+
+  /**
+   * Sends a NULL call that no caller waits for. Its credentials are an empty AUTH_SHORT, which a server rejects at once,
+   * whereas a valid call might be queued behind a slow one. A probe that cannot be sent counts as unanswered.
+   */
+  probe(target: ProbeTarget): void {
+    try {
+      const mp = makeProbe(this.runtime.arena, this.core.takeXid(), target, AUTH_SHORT)
+      if (!this.connection.channel!.send(mp)) freemsg(mp)
+    } catch (error) {
+      if (!(error instanceof StackError)) throw error
+    }
+  }
+
   /** Called when the channel accepts messages again. */
   unblock(): void {
     this.blocked = false
@@ -134,11 +152,12 @@ export class ClientSender {
     this.isShort = false
   }
 
-  /** Retransmits a call whose reply is overdue. */
-  resend(call: ClientCall): void {
+  /** Retransmits a call whose reply is overdue. @param retired - its channel, if that was replaced */
+  resend(call: ClientCall, retired: RpcChannel | null): void {
     const now = this.runtime.recent[0]!
     const mayGo = this.connection.isUp && !this.blocked && (this.session.isReady || call.asksForSession)
-    if (mayGo) this.transmit(call)
+    if (retired !== null) this.transmit(call, retired)
+    else if (mayGo) this.transmit(call)
     // If the channel was full, do not retry immediately.
     if (call.state === SENT && call.resendAt <= now) this.core.postpone(call, now)
   }
@@ -192,8 +211,7 @@ export class ClientSender {
   }
 
   /** @returns false if the call was not sent: it is still queued, or has ended */
-  private transmit(call: ClientCall): boolean {
-    const { channel } = this.connection
+  private transmit(call: ClientCall, channel = this.connection.channel): boolean {
     if (channel === null) return false
     let again = true
     try {
@@ -206,13 +224,13 @@ export class ClientSender {
       if (this.runtime.watcher !== null) markSent(this.runtime.watcher, call, channel.name)
       if (!channel.send(mp)) {
         if (mp !== call.message) freemsg(mp)
-        this.blocked = true
+        if (channel === this.connection.channel) this.blocked = true
         return false
       }
       if (mp === call.message) call.message = null
       else call.message = keptOutside(this.runtime.arena, call.message!)
     } catch (error) {
-      return this.notSent(call, again, error)
+      return channel === this.connection.channel && this.notSent(call, again, error)
     }
     this.counters.transmissions++
     if (call.metrics !== null) call.metrics.counters.transmissions++

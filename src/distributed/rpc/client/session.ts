@@ -3,9 +3,9 @@
  * the protocol.
  *
  * A client that wants no session is ready from the start. Otherwise it requests one once it has a channel. If the
- * server grants none, the client continues without, unless a session is required: then nothing is sent, and the next
- * call requests one again. A session that the server has forgotten is requested again. Every call belongs to the epoch
- * in which it was sent.
+ * server grants none, the client continues without for a while, unless a session is required: then nothing is sent, and
+ * the next call requests one again. A session that the server has forgotten is requested again. Every call belongs to
+ * the epoch in which it was sent.
  */
 import { assert } from '../../../stack/base/assert.ts'
 import type { Random } from '../../../stack/base/prng.ts'
@@ -23,6 +23,8 @@ const WINDOW_WITHOUT = 0x7fff_ffff
 const TRUST_US = 30_000_000
 /** Like `TRUST_US`, for a session that no call has used yet. */
 const TRUST_UNUSED_US = 5_000_000
+/** Time after which a client that got no session asks again, in µs. The server may have been full, or replaced since. */
+const ASK_AGAIN_US = 30_000_000
 /** Longest deadline in ms, so that it cannot be mistaken for {@link NO_DEADLINE}. */
 const LONGEST_MS = 0xffff_fffe
 
@@ -40,6 +42,8 @@ export class RpcClientSession {
   private boot: number
   /** When the server last replied under this session, in µs. */
   private repliedAt = 0
+  /** When to ask again for a session that was denied, in µs. */
+  private askAgainAt = Number.POSITIVE_INFINITY
   private isUsed = false
   /** Whether the next request renews the current session. */
   private isRenewal = false
@@ -97,6 +101,7 @@ export class RpcClientSession {
     const handle = verifier?.flavor === AUTH_SHORT ? readSessionHandle(verifier.body) : null
     if (verifier === null || handle === null) {
       this.state = this.isRequired ? 'none' : 'without'
+      if (!this.isRequired) this.askAgainAt = now + ASK_AGAIN_US
       this.credentials = this.plain
       this.windowCalls = WINDOW_WITHOUT
       return
@@ -109,6 +114,13 @@ export class RpcClientSession {
   /** The session request got no reply; allows another request. */
   unanswered(): void {
     if (this.state === 'asking') this.state = 'none'
+  }
+
+  /** Called before each call. @param now - microseconds */
+  askAgainIfDue(now: number): void {
+    if (now < this.askAgainAt) return
+    this.askAgainAt = Number.POSITIVE_INFINITY
+    this.state = 'none'
   }
 
   /** A call got its results. @param now - microseconds */

@@ -17,13 +17,15 @@ import { clientSettings, type RpcConnectOptions } from './options.ts'
 const MAX_MESSAGE_BYTES = 4 * 1024 * 1024
 /** Longest time that an address of a name has to accept a connection, in ms, if the client's timeout is longer. */
 const CONNECT_MS_MAX = 120_000
-/** Time that each address of a name has to answer a NULL call over UDP, in ms. */
+/** Time that each address of a name has to answer a NULL call over UDP, in ms. It doubles while none answers. */
 const PROBE_MS = 1_000
+const PROBE_MS_MAX = 4_000
 
 /** @throws StackError `ERR_BAD_ARGUMENT` if the options do not say where the server is */
 export function channelSource(host: SocketHost, options: RpcConnectOptions): ChannelSource {
   const { address, port, program, version, lookup, transport } = options
   let opening: AbortController | undefined
+  const probe = { limitMs: PROBE_MS }
   const end = (): void => opening?.abort()
   const open = (at: number): RpcChannel | Promise<RpcChannel> => {
     if (isAddress(host, address)) return openChannel(host, options, address, at)
@@ -31,7 +33,7 @@ export function channelSource(host: SocketHost, options: RpcConnectOptions): Cha
     opening = new AbortController()
     const { signal } = opening
     // The name is resolved for each connection, so that a service that has moved is found.
-    return resolveName(host, address).then(found => openFirst(host, options, found, at, signal))
+    return resolveName(host, address).then(found => openFirst(host, options, found, at, probe, signal))
   }
   if (transport !== 'tcp' && transport !== 'udp')
     throw new StackError('ERR_BAD_ARGUMENT', `transport is 'tcp' or 'udp', not ${JSON.stringify(transport)}`)
@@ -49,7 +51,7 @@ export function channelSource(host: SocketHost, options: RpcConnectOptions): Cha
 }
 
 /** On a host without name lookup, every string is treated as an address, and refused if it is not one. */
-const isAddress = (host: SocketHost, address: string): boolean =>
+export const isAddress = (host: SocketHost, address: string): boolean =>
   host.findName === undefined || parseAddress(address.split('%')[0]!) !== null
 
 const limitsOf = ({ maxMessageBytes = MAX_MESSAGE_BYTES }: RpcConnectOptions) => ({
@@ -77,6 +79,7 @@ function openFirst(
   options: RpcConnectOptions,
   addresses: readonly string[],
   port: number,
+  probe: { limitMs: number },
   signal: AbortSignal,
 ): RpcChannel | Promise<RpcChannel> {
   const open = (address: string): RpcChannel => openChannel(host, options, address, port)
@@ -87,19 +90,21 @@ function openFirst(
     return StreamChannel.connectFirst(host, race, limitsOf(options), targetOf(options))
   }
   const attempt = async (address: string, lost: AbortSignal): Promise<string> => {
-    await expectReply(open(address), options, lost)
+    await expectReply(open(address), options, probe.limitMs, lost)
     return address
   }
   // A UDP client also opens while its server is away: then at the first address that has a route.
-  return callName(addresses, { attempt, wait: ms => delay(host.runtime, ms) }, signal).then(open, () =>
-    callName(addresses, { attempt: async address => open(address) }, signal),
-  )
+  return callName(addresses, { attempt, wait: ms => delay(host.runtime, ms) }, signal).then(open, () => {
+    probe.limitMs = Math.min(PROBE_MS_MAX, 2 * probe.limitMs)
+    return callName(addresses, { attempt: async address => open(address) }, signal)
+  })
 }
 
 /** UDP has no handshake, so a NULL call shows whether a server is there. @param channel - closed afterwards */
 async function expectReply(
   channel: RpcChannel,
   options: RpcConnectOptions,
+  limitMs: number,
   lost: AbortSignal,
 ): Promise<void> {
   const { runtime } = channel
@@ -116,7 +121,7 @@ async function expectReply(
   try {
     const call = makeProbe(runtime.arena, runtime.identity.int32(), options, AUTH_NONE)
     if (!channel.send(call)) freemsg(call)
-    await pause(runtime, PROBE_MS, AbortSignal.any([lost, decided.signal]))
+    await pause(runtime, limitMs, AbortSignal.any([lost, decided.signal]))
   } finally {
     channel.close()
   }

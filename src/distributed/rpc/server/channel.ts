@@ -47,6 +47,8 @@ export class ServerChannel<C extends Call<C>> {
   port = -1
   /** Whether any message has been received. On a stack with `trust`, only an admitted call counts. */
   hasSpoken = false
+  /** When the channel was last read, in µs. */
+  readAt = 0
   /** Whether the last call was a probe for TLS, or was refused by the rules. */
   isUnadmitted = false
   /** The signature that arrived for the next call, and that call's xid. */
@@ -127,6 +129,7 @@ export class ServerChannel<C extends Call<C>> {
   private read(): void {
     const { channel, owner } = this
     const { callsPerTurn, maxCallsPerConnection } = owner.settings
+    this.readAt = channel.runtime.recent[0]!
     for (let left = callsPerTurn; left > 0; left--) {
       if (this.isHeld || this.isOver || this.isStopping) return
       this.isBusy = this.isStream && this.calls >= maxCallsPerConnection

@@ -7,6 +7,10 @@ import type { CallChannel } from './call.ts'
  */
 const LATE_US = 1_000_000
 const RELIEF_US = 20_000
+/** Time without calls after which a connection must make room for a new one, in µs. Its client may have vanished. */
+const IDLE_US = 300_000_000
+/** Pause after a search that found no idle connection, in µs. */
+const SEARCH_US = 1_000_000
 
 export class ServerChannels implements Iterable<CallChannel> {
   private readonly runtime: Runtime
@@ -16,6 +20,7 @@ export class ServerChannels implements Iterable<CallChannel> {
   /** Connections that have sent no message yet, oldest first. */
   private readonly silent = new Set<CallChannel>()
   private relieveAt = 0
+  private searchAt = 0
 
   constructor(
     runtime: Runtime,
@@ -53,16 +58,27 @@ export class ServerChannels implements Iterable<CallChannel> {
 
   /**
    * Makes room for one more connection, if possible. Connections that send nothing, or only an occasional byte, must
-   * not lock out real callers: the oldest of them is closed.
+   * not lock out real callers: the oldest of them is closed. Otherwise one that has long been idle is.
    */
   makeRoom(): boolean {
     if (this.all.size < this.maxConnections) return true
-    for (const channel of this.silent) {
-      this.counters['connections-displaced']++
-      channel.abort()
-      return true
+    const [displaced = this.findIdle()] = this.silent
+    if (displaced === null) return false
+    this.counters['connections-displaced']++
+    displaced.abort()
+    return true
+  }
+
+  private findIdle(): CallChannel | null {
+    const now = this.runtime.clock.now()
+    if (now < this.searchAt) return null
+    for (const channel of this.all) {
+      const { isStream, calls, firstRunning, unsent, readAt } = channel
+      const isUnused = calls === 0 && firstRunning === null && unsent === 0
+      if (isStream && isUnused && now - readAt >= IDLE_US) return channel
     }
-    return false
+    this.searchAt = now + SEARCH_US
+    return null
   }
 
   /** Closes the connection with the most unread replies, so that it does not pin memory that other replies need. */

@@ -245,8 +245,8 @@ export class RpcServer {
   }
 
   /**
-   * Serves a channel. At the connection limit, it displaces the oldest connection that has sent no call. The new
-   * channel is reset if there is no such connection, or if the server is stopping.
+   * Serves a channel. At the connection limit, it displaces the oldest connection that has sent no call, or else
+   * one that has long been idle. The new channel is reset if there is no such connection, or if the server is stopping.
    * @param channel - owned by the server from now on
    * @param port - the listener's port, which selects the rule under `trust`
    * @kept

@@ -56,7 +56,7 @@ export interface RpcServerOptions {
   readonly authenticate?: Authenticate
   /**
    * Maximum concurrent connections. Default: 10,000. A further one displaces the oldest connection that has sent no
-   * call, or is reset if there is none.
+   * call, or else one that has been idle for 5 minutes. It is reset if there is none.
    */
   readonly maxConnections?: number
   /** Limits on a connection's unsent replies. Default: 1,024 replies and 4 MiB. Beyond them, its calls are not read. */
@@ -209,7 +209,7 @@ export const SERVER_COUNTERS = [
   'no-buffers',
   'connections',
   'connections-refused',
-  /** Connections closed to make room for a new one, because they had sent no call. */
+  /** Connections closed to make room for a new one, because they had sent no call, or none for 5 minutes. */
   'connections-displaced',
   /** Connections closed because they read no reply for `stallMs`. */
   'connections-stalled',
