@@ -90,4 +90,10 @@ export const MISTAKES: readonly Found[] = [
     wrong: '(turn + 3) * heartbeatMs',
     run: 'runDeath',
   },
+  {
+    name: 'a member that was slow once counts as slow for ever',
+    file: 'src/distributed/cluster/health.ts',
+    right: ' || next <= -BETTER_AFTER',
+    wrong: '',
+  },
 ]

@@ -75,6 +75,13 @@ export class PlannedCounts {
       }
   }
 
+  /** Runs one more job to its end. @throws Error if it does not succeed */
+  async complete(): Promise<void> {
+    const job = `count${this.expected.size + 1}`
+    await this.count(job)
+    if (this.record.told.get(job) !== 'done') throw new Error(`${job} is ${this.record.told.get(job)}`)
+  }
+
   /** Cancels the latest job. It may have published its output already. */
   async cancel(): Promise<void> {
     const job = `count${this.expected.size}`

@@ -86,14 +86,28 @@ export class PlannedJobs {
     const { random, jobs } = this
     const name = `job ${jobs.size + 1}`
     if (jobs.size >= JOBS_MAX) return name
-    const job: Submitted = {
-      ...{ ms: 200 + random.below(5_000), exitCode: pick(random, [0, 0, 0, 3]) },
-      ...{ id: null, startMs: 0, isRunning: false, isComplete: false, isCancelled: null },
-    }
-    jobs.set(name, job)
+    const job = this.add(name, 200 + random.below(5_000), pick(random, [0, 0, 0, 3]))
     const accepted = await this.record.call(name, () => this.anyNode.submit(order({ name }), '', `k/${name}`))
     job.id = accepted?.result ?? null
     return name
+  }
+
+  private add(name: string, ms: number, exitCode: number): Submitted {
+    const unstarted = { id: null, startMs: 0, isRunning: false, isComplete: false, isCancelled: null }
+    return this.jobs.set(name, { ms, exitCode, ...unstarted }).get(name)!
+  }
+
+  /** Submits a job through a node, and waits until that node shows its end. @throws Error unless it is done */
+  async complete(through: string): Promise<void> {
+    const name = `job ${this.jobs.size + 1}`
+    const node = this.site.jobNodes.get(through)!
+    this.add(name, 200, 0)
+    const id = await node.submit(order({ name }), '')
+    for (let job = node.board.jobs.get(id); ; job = node.board.jobs.get(id)) {
+      if (job !== undefined && stateOf(job) === 'done') return
+      if (job !== undefined && hasJobEnded(job)) throw new Error(`${name} is ${stateOf(job)}`)
+      await this.site.world.delay(200)
+    }
   }
 
   /** Submits a job, and cancels it a moment later through any node. */

@@ -146,7 +146,15 @@ export class PlannedOwners {
       if (BigInt(number) >= (highest.get(of) ?? 0n)) highest.set(of, BigInt(number))
       else record.problems.push(`a former owner of ${of} has written after its successor: ${key}`)
     }
+  }
+
+  /** Calls the service with the client that has lived through the operations. */
+  sell(): Promise<number> {
+    return this.office.call(SELL, ++this.calls)
+  }
+
+  async close(): Promise<void> {
     this.office.close()
-    await site.wait('the names do not close', this.names.close())
+    await this.site.wait('the names do not close', this.names.close())
   }
 }

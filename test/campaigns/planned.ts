@@ -10,6 +10,7 @@ import { PlannedJobs } from './planned-jobs.ts'
 import { judged, type PlannedRun } from './planned-judge.ts'
 import { OPERATIONS, PlannedOperator, type Shop } from './planned-operations.ts'
 import { PlannedOwners } from './planned-owners.ts'
+import { settle } from './planned-settling.ts'
 import { PlannedSite, SUNDRY, WORKERS } from './planned-site.ts'
 
 export function runPlanned(seed: number): Promise<PlannedRun> {
@@ -45,12 +46,14 @@ async function play(shop: Shop, seed: number, random: Prng): Promise<void> {
   await site.wait('a caller never gets its answer', work)
   await jobs.judge()
   await owners.judge()
-  counts.judge()
   const isHealthy = (name: string): boolean => site.centre.status(name)!.problems.length === 0
   await site.until('a node stays unhealthy', () => site.centre.names.every(isHealthy))
   await site.until('a worker is not in the cluster', () =>
     site.members.every(({ view }) => `${view?.members.map(({ name }) => name).sort()}` === `${WORKERS}`),
   )
+  await settle(shop, random)
+  counts.judge()
+  await owners.close()
 }
 
 async function operate(shop: Shop, seed: number, random: Prng): Promise<void> {

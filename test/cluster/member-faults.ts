@@ -1,13 +1,17 @@
 /** What happens to members of a cluster by chance, and what has to hold then. */
 import '../../src/entry/with-plugins.ts'
+import { doIf, put } from '../../src/distributed/cluster/steps.ts'
+import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
+import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import { MemberWorld, type Process } from './member-world.ts'
 
 const MEMBERS = ['a', 'b', 'c', 'd', 'e']
 const PIECES = Array.from({ length: 11 }, (_, at) => `p${at}`)
 /** Clocks differ from the store's by 1 % at the most. */
 const SPEEDS = [0.99, 0.995, 1, 1.005, 1.01]
-/** Who dropped out too often comes back after a minute. */
-const CALM_MS = 90_000
+const STEPS_MS = [0, -86_400_000, 86_400_000]
+/** A member that dropped out too often comes back after a minute. The cluster must then rest for a while. */
+const RECOVERY_MS = 110_000
 const LEAVING_MS = 15_000
 const STEADY_MS = 20_000
 
@@ -17,7 +21,7 @@ export interface MemberRun {
   readonly views: number
 }
 
-/** @param seconds - with faults; then comes a calm time */
+/** @param seconds - with faults; then the world settles */
 export async function runMembers(seed: number, seconds: number): Promise<MemberRun> {
   const w = await MemberWorld.open(seed)
   const { random } = w
@@ -47,12 +51,7 @@ export async function runMembers(seed: number, seconds: number): Promise<MemberR
   const [helper] = w.processes.values()
   await w.world.until(helper!.member.add('w', PIECES))
   for (const name of MEMBERS) if (!w.processes.has(name)) begin(name)
-  await w.run(CALM_MS)
-  const before = w.views.size
-  const work = JSON.stringify(w.work)
-  await w.run(STEADY_MS)
-  if (w.views.size !== before || JSON.stringify(w.work) !== work) w.fail('the cluster does not come to rest')
-  checkCalm(w)
+  await settle(w)
   return report()
 }
 
@@ -117,15 +116,51 @@ function mend({ machine, link }: Process): void {
   link.delayMs = 1
 }
 
-/** Everybody is in the view, one is the master, and all work is done, in equal parts. */
-function checkCalm(w: MemberWorld): void {
-  const members = [...w.processes.values()].map(({ member }) => member)
-  const [view] = members.map(member => member.view)
-  if (view?.members.length !== MEMBERS.length) w.fail(`the view has ${view?.members.map(({ name }) => name)}`)
-  if (members.filter(({ isMaster }) => isMaster).length !== 1) w.fail('there is no master')
-  const counts = Object.values(w.work).map(({ length }) => length)
-  if (counts.reduce((sum, count) => sum + count, 0) !== PIECES.length) w.fail(`work: ${counts}`)
-  if (Math.max(...counts) - Math.min(...counts) > 1) w.fail(`work is not shared: ${counts}`)
+/**
+ * The last phase. All links get a new delay, wall clocks step, a newcomer dies while it joins, and one member may lose
+ * its link for good. The members that lived through the faults must then share the work as fresh ones would.
+ */
+async function settle(w: MemberWorld): Promise<void> {
+  const { random, world } = w
+  const delayMs = pick(random, [1, 1, 30, 300])
+  w.start('f')
+  for (const { link, machine } of w.processes.values()) {
+    link.delayMs = delayMs
+    machine.wallErrorMs = pick(random, STEPS_MS)
+  }
+  world.machine('n1').wallErrorMs = pick(random, STEPS_MS)
+  await w.run(random.below(12 * delayMs))
+  w.kill('f')
+  const lost = pick(random, [null, pick(random, MEMBERS)])
+  if (lost !== null) w.processes.get(lost)!.link.isCut = [true, random.below(2) === 0]
+  const names = MEMBERS.filter(name => name !== lost)
+  const survivors = names.map(name => ({ name: `the member ${name}`, use: () => useMember(w, name, names) }))
+  const bounds = { withinMs: RECOVERY_MS, pauseMs: 1_000 }
+  const rest = { name: 'the cluster', use: restOf(w, names) }
+  for (const problem of await judgeRecovery(w, [...survivors, rest], bounds)) w.fail(problem)
+}
+
+/** @throws Error unless the member knows all that are connected, and can write */
+async function useMember(w: MemberWorld, name: string, names: readonly string[]): Promise<void> {
+  const member = w.member(name)
+  const listed = `${member.view?.members.map(seat => seat.name).sort()}`
+  if (listed !== `${names}`) throw new Error(`its view has ${listed}`)
+  await member.act('write', ({ store }) => doIf(store, [], [put(`settled/${name}`, new Uint8Array(0))]))
+}
+
+/** Returns a check that one member is the master, all work is done in equal parts, and nothing has changed for a while. */
+function restOf(w: MemberWorld, names: readonly string[]): () => void {
+  let [before, sinceMs] = ['', 0]
+  return () => {
+    const { work } = w
+    const state = JSON.stringify([w.views.size, work])
+    if (state !== before) [before, sinceMs] = [state, w.nowMs]
+    const counts = names.map(name => work[name]!.length)
+    if (names.filter(name => w.member(name).isMaster).length !== 1) throw new Error('there is no master')
+    if (counts.reduce((sum, count) => sum + count) !== PIECES.length) throw new Error(`work: ${counts}`)
+    if (Math.max(...counts) - Math.min(...counts) > 1) throw new Error(`work is not shared: ${counts}`)
+    if (w.nowMs - sinceMs < STEADY_MS) throw new Error('it does not come to rest')
+  }
 }
 
 const HEARTBEAT_MS = 500

@@ -21,6 +21,7 @@ const TIMEOUT_MS = 10_000
 /** What is cut off is sent again so often. */
 const RESEND_MS = 200
 const WORK_MS = 50
+const LOOK_MS = 20
 
 /** The way between a member and the store. */
 export interface Link {
@@ -188,12 +189,31 @@ export class MemberWorld {
   }
 
   /** Lets time pass, and looks often. */
-  async run(ms: number, everyMs = 20): Promise<void> {
+  async run(ms: number, everyMs = LOOK_MS): Promise<void> {
     for (let left = ms; left > 0; left -= everyMs) {
       if (this.stopsAtProblem && this.problems.length > 0) return
       await this.world.run(Math.min(left, everyMs))
       this.check()
     }
+  }
+
+  get nowMs(): number {
+    return this.world.nowMs
+  }
+
+  delay(ms: number): Promise<void> {
+    return this.world.delay(ms)
+  }
+
+  /** As `World.until`, with the checks of {@link run}. */
+  async until<T>(promise: Promise<T>, limitMs?: number): Promise<T> {
+    let isOver = false
+    const look = (): void => {
+      this.check()
+      if (!isOver) this.world.at(this.nowMs + LOOK_MS, look)
+    }
+    look()
+    return this.world.until(promise, limitMs).finally(() => (isOver = true))
   }
 
   /** Who does which piece. */

@@ -16,6 +16,7 @@ import {
   VERSION,
   WAIT_THEN_ADD,
 } from './counter-service.ts'
+import { SETTLING_CALLS, settle } from './settling.ts'
 import { World } from './world.ts'
 
 export interface AtMostOnceOptions {
@@ -63,6 +64,8 @@ export interface AtMostOnceResult {
 }
 
 const LIMIT_MS = 6 * 3_600_000
+/** Two deadlines of 10 s, then a new connection, a session and a call at a round trip of 2 s. */
+const RECOVERY_MS = 30_000
 const PROBLEMS_TOLD = 5
 /** Of a thousand calls: with a deadline that many miss, and cancelled by their caller. */
 const HASTY = 40
@@ -86,7 +89,7 @@ class Campaign {
     this.options = options
     this.random = new Prng(seed ^ 0x0a57)
     this.world = new World({ seed, impair: BAD_WIRE })
-    this.state = new CounterState(calls)
+    this.state = new CounterState(calls + SETTLING_CALLS)
     const waitMs = () => this.random.below(40)
     this.server = new CounterServer(this.world, this.state, transport === 'tcp', waitMs, options.server)
   }
@@ -99,6 +102,7 @@ class Campaign {
     for (const client of this.clients) for (let i = 0; i < callersPerClient; i++) this.next(client)
     const isDone = await world.pass(LIMIT_MS, () => this.ended === options.calls)
     if (!isDone) this.problem(`${options.calls - this.ended} calls never ended`)
+    for (const problem of await this.settle()) this.problem(problem)
     // Packets that are still on their way must not do anything any more, either.
     await world.pass(30_000)
     for (const client of this.clients) client.close()
@@ -126,6 +130,18 @@ class Campaign {
       // With `lazy` nothing is waited for.
       this.clients.push(await made)
     }
+  }
+
+  /** A server with few or short sessions limits fresh clients too: in their number, and in their distance. */
+  private settle(): Promise<string[]> {
+    const { world, state, random, clients } = this
+    const { maxSessions = clients.length, sessionIdleMs = 300_000 } = this.options.server?.atMostOnce ?? {}
+    return settle({
+      ...{ world, state, random, delayMsMax: Math.floor(sessionIdleMs / 8), pauseMs: 1 },
+      callers: clients.slice(0, maxSessions).map(client => call => client.call(ADD, call)),
+      // The sessions of the other clients must first have been idle for a while.
+      withinMs: RECOVERY_MS + (maxSessions < clients.length ? sessionIdleMs / 4 : 0),
+    })
   }
 
   // ---- calls

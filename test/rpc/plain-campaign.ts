@@ -6,6 +6,7 @@ import { BAD_WIRE } from './at-most-once.ts'
 import { CounterServer, PORT } from './counter-server.ts'
 import { ADD, ADD_THEN_WAIT, CounterState, WAIT_THEN_ADD } from './counter-service.ts'
 import { PlainClient, type PlainOutcome } from './plain-client.ts'
+import { SETTLING_CALLS, settle } from './settling.ts'
 import { World } from './world.ts'
 
 export interface PlainResult {
@@ -21,6 +22,11 @@ const CLIENTS = 32
 /** Shorter than the way there and back now and then, so that a call often comes again that was answered. */
 const RETRY_MS = 25
 const TRIES = 12
+/** Clients that the last phase judges, and their tries, which outlast a round trip of 600 ms. */
+const SURVIVORS = 4
+const FAR_TRIES = 30
+/** A full cache has room again after 60 s. */
+const SETTLING = { delayMsMax: 300, withinMs: 65_000, pauseMs: 2_000 }
 const LIMIT_MS = 3_600_000
 const PROBLEMS_TOLD = 5
 
@@ -33,7 +39,7 @@ export async function plainCampaign(
 ): Promise<PlainResult> {
   const world = new World({ seed, impair: BAD_WIRE })
   const random = new Prng(seed ^ 0xc11e)
-  const state = new CounterState(calls)
+  const state = new CounterState(calls + SETTLING_CALLS)
   const server = new CounterServer(world, state, false, () => random.below(40), options)
   server.start()
   const clients = Array.from({ length: CLIENTS }, () => new PlainClient(world, PORT, RETRY_MS))
@@ -57,6 +63,11 @@ export async function plainCampaign(
   for (const client of clients) next(client)
   if (!(await world.pass(LIMIT_MS, () => ended === calls)))
     problems.push(`${calls - ended} calls never ended`)
+  const callers = clients.slice(0, SURVIVORS).map(client => async (call: number) => {
+    const outcome = await new Promise<PlainOutcome>(done => client.call(ADD, call, FAR_TRIES, done))
+    if (outcome !== 'ok') throw new Error(`the outcome is ${outcome}`)
+  })
+  problems.push(...(await settle({ world, state, random, callers, ...SETTLING })))
   await world.pass(5_000)
   for (const client of clients) client.close()
   await server.close()
