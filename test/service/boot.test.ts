@@ -93,6 +93,22 @@ describe('boot: DHCP', () => {
     ])
   })
 
+  it('a step of the clock neither ends nor extends a lease', async () => {
+    const head = await startHead({ dhcp: DHCP })
+    await startClient()
+    await world.run(10_000)
+    const leftMs = (): number => {
+      const { leases, nowMs } = head.boot!.list()
+      return leases[0]!.untilMs! - nowMs
+    }
+    const before = leftMs()
+    expect(before).toBeGreaterThan(0)
+    for (const stepMs of [86_400_000, -86_400_000, 0]) {
+      world.machine('head').wallErrorMs = stepMs
+      expect(leftMs()).toBe(before)
+    }
+  })
+
   it('gives out no address that it cannot save', async () => {
     await startHead({ dhcp: DHCP })
     const { settings } = world.machine('head').disk

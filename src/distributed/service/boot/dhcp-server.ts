@@ -22,6 +22,9 @@ import { PXE_PORT } from './settings.ts'
 /** Most replies that wait for the disk. Further messages are dropped, and their clients repeat them. */
 const WAITING_MAX = 1_024
 
+/** Smallest change of the wall clock that counts as a step, in ms. */
+const STEP_MS = 1_000
+
 export class DhcpServer {
   readonly counters = {
     offers: 0,
@@ -41,6 +44,8 @@ export class DhcpServer {
   private readonly save: () => Promise<void>
   private readonly ports = new Map<number, DatagramPort>()
   private waiting = 0
+  /** The wall clock minus the monotonic clock, in ms. It changes if the wall clock steps. */
+  private offsetMs: number
 
   /** @param save - makes the leases durable */
   constructor(runtime: Runtime, setup: DhcpSetup, links: ServedLinks, save: () => Promise<void>) {
@@ -48,6 +53,18 @@ export class DhcpServer {
     this.setup = setup
     this.links = links
     this.save = save
+    this.offsetMs = runtime.wallMs() - runtime.clock.now() / 1_000
+  }
+
+  /** Reads the wall clock. Clients count their leases on steady clocks, so a step must not end or extend any. */
+  nowMs(): number {
+    const nowMs = this.runtime.wallMs()
+    const stepMs = Math.round(nowMs - this.runtime.clock.now() / 1_000 - this.offsetMs)
+    if (Math.abs(stepMs) < STEP_MS) return nowMs
+    this.offsetMs += stepMs
+    for (const subnet of this.setup.subnets) subnet.followStep(stepMs, nowMs)
+    this.afterSaving(() => {})
+    return nowMs
   }
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
@@ -73,7 +90,7 @@ export class DhcpServer {
       own: link.own,
       isBroadcast,
       isForProxy,
-      nowMs: this.runtime.wallMs(),
+      nowMs: this.nowMs(),
     })
     if (typeof reply === 'string') {
       counters[reply]++

@@ -121,6 +121,18 @@ export class SubnetLeases {
     return true
   }
 
+  /**
+   * Follows a step of the clock, so that each lease keeps the time that it had left. A lease that was loaded under the
+   * wrong clock keeps no more than it can have been given.
+   */
+  followStep(stepMs: number, nowMs: number): void {
+    for (const lease of [...this.byAddress.values()]) {
+      const longestMs = { offered: OFFER_MS, bound: this.config.lease, declined: DECLINED_MS }[lease.state]
+      this.enter({ ...lease, untilMs: Math.min(lease.untilMs + stepMs, nowMs + longestMs) })
+    }
+    this.changes++
+  }
+
   private enter(lease: AddressLease): void {
     const isHeld = lease.state !== 'declined'
     this.remove(this.byAddress.get(lease.address))

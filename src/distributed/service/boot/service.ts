@@ -48,6 +48,7 @@ export class BootService {
   private readonly context: ServiceContext
   private readonly machines: BootMachines
   private readonly links: ServedLinks
+  private dhcp: DhcpServer | null = null
   private leases: StateFile<LeaseTables> | null = null
   /** The servers, by the prefix of their counters. */
   private readonly parts: [
@@ -114,6 +115,7 @@ export class BootService {
     if (config.dhcp === false) return
     const setup = { subnets: this.leases?.state.subnets ?? [], machines, port: config.port, warn: this.warn }
     const dhcp = new DhcpServer(runtime, setup, links, async () => this.leases?.save())
+    this.dhcp = dhcp
     this.parts.push(['dhcp', dhcp])
     dhcp.listen()
   }
@@ -150,7 +152,7 @@ export class BootService {
 
   list(): BootListing {
     const { machines, config } = this
-    const nowMs = this.context.host.runtime.wallMs()
+    const nowMs = this.dhcp?.nowMs() ?? this.context.host.runtime.wallMs()
     const rowOf = (mac: string): BootLeaseRow => {
       const [machine, seen] = [machines.find(mac), machines.seen.get(mac)]
       return {
