@@ -259,4 +259,26 @@ events: [at 0s: stop b2, at 4s: start b2, ${events}]
     expect(turns).toHaveLength(2)
     await lab.end()
   })
+
+  it('a balancer whose front link is removed gives way, and its node reports that it is unhealthy', async () => {
+    const lab = await labOf(`${web}, ${gateway}`, '10.6.0.100', 'at 1s: join b1--front')
+    await lab.runTo(8_000)
+    const [b1, b2] = [lab.world.node('b1'), lab.world.node('b2')]
+    b1.removeLink('eth0')
+    await lab.runTo(9_500)
+    expect([b1, b2].map(node => [node.balancer!.status().serves, node.status().unhealthyServices])).toEqual([
+      [false, { balancer: 'the link eth0 of 10.5.0.100 is gone, or has lost its subnet' }],
+      [true, undefined],
+    ])
+    await lab.end()
+  })
+
+  it('a balancer without a link to its backends is unhealthy', async () => {
+    const lab = await labOf(web, '10.6.0.11', 'at 10s: cut b2--back')
+    await lab.runTo(11_000)
+    expect(lab.world.node('b2').status().unhealthyServices).toEqual({
+      balancer: 'the link eth1 to the backends is down',
+    })
+    await lab.end()
+  })
 })

@@ -1,4 +1,5 @@
 /** Services that move while nodes die, stand still and are cut off: one instance runs at a time, and no call runs twice. */
+import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { RpcError } from '../../src/distributed/rpc/outcome.ts'
@@ -10,12 +11,21 @@ import { listServices, moveService } from '../../src/distributed/service/moving/
 import type { ServiceContext, ServiceModule } from '../../src/distributed/service/moving/service.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { readEvent } from '../../src/lab/file/events/events.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
+import { clockStep, type Fault, faultText, lastingDelay } from '../../src/lab/sim/fault-kinds.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
+import { currentAddresses } from '../../src/node/network/live-addresses.ts'
+import { lostLinkCheck } from '../../src/node/network/served-address.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { lateLink } from '../store/lease/late-link.ts'
 import { seedsOf } from '../support/run-size.ts'
 
+/** `PUTNEXT_MOVING_SEEDS=1-300` runs these seeds. */
+const [FIRST, LAST = FIRST] = process.env['PUTNEXT_MOVING_SEEDS']?.split('-').map(Number) ?? []
+const SEEDS =
+  FIRST === undefined ? seedsOf(6) : Array.from({ length: LAST! - FIRST + 1 }, (_, at) => FIRST + at)
 const NODES = ['a', 'b', 'c'] as const
 type Name = (typeof NODES)[number]
 const LAB = `version: 1
@@ -27,6 +37,20 @@ nodes:
   c: *able
   caller: *able
 links: [{ segment: lan, members: [keeper, a, b, c, caller] }]
+`
+/** The store is on the back network. Instances register their front address first. */
+const twoNetworks = (more = ''): string => `version: 1
+name: moving
+ethernet: true
+nodes:
+  front: { kind: switch }
+  back: { kind: switch }
+  keeper: { addresses: [10.6.0.9/24], services: { store: { directory: /store } } }
+  a: { addresses: [10.5.0.1/24, 10.6.0.1/24], services: &able { names: { store: keeper }${more} } }
+  b: { addresses: [10.5.0.2/24, 10.6.0.2/24], services: *able }
+  c: { addresses: [10.5.0.3/24, 10.6.0.3/24], services: *able }
+  caller: { addresses: [10.5.0.4/24, 10.6.0.4/24], services: { names: { store: keeper } } }
+links: [${[...NODES, 'caller'].map(name => `${name} -- front, ${name} -- back`).join(', ')}, keeper -- back]
 `
 const PROGRAM = { program: 0x2000_0206, version: 1 }
 const RUN = {
@@ -68,6 +92,7 @@ async function host(name: Name, module = tally(), latest = () => module): Promis
     new HostedService({
       ...{ name: 'tally', node: name, module, latest },
       ...{ host: node, store: own, names: node.names! },
+      nodeHealth: lostLinkCheck(node.network, () => currentAddresses(node)),
     }),
   )
 }
@@ -80,13 +105,14 @@ async function kill(name: Name): Promise<void> {
 
 const runsOn = async (): Promise<string | null> => (await until(listServices(store)))[0]!.node
 
-beforeEach(async () => {
+async function begin(text: string): Promise<void> {
   ran = []
-  lab = await Simulation.start(parseLab('f', LAB, { mode: 'sim' }), { say: () => {}, isSilent: true })
+  lab = await Simulation.start(parseLab('f', text, { mode: 'sim' }), { say: () => {}, isSilent: true })
   const caller = lab.lab.node('caller')
   store = await until(connectStore(caller, { address: caller.config.services.names!.store[0]! }))
   client = callByName(caller, caller.names!, 'tally', { ...PROGRAM, atMostOnce: 'required' })
-})
+}
+
 afterEach(async () => {
   client.close()
   for (const service of hosted.values()) await until(service.close())
@@ -95,6 +121,8 @@ afterEach(async () => {
 })
 
 describe('services that move, and faults', () => {
+  beforeEach(() => begin(LAB))
+
   it('the new node dies before it has begun: another one goes on with the state', async () => {
     await host('a')
     expect(await until(client.call(RUN, 1))).toBe(1)
@@ -375,10 +403,75 @@ describe('services that move, and faults', () => {
     expect(await until(client.call(RUN, 2))).toBe(2)
     expect((await until(listServices(store)))[0]).toMatchObject({ node: 'a', candidates: ['a', 'b'] })
   })
+})
 
-  it.each(seedsOf(6))(
-    'whatever happens, calls run once, and by one instance after the other (seed %i)',
+describe('services that move, and their health', () => {
+  const setLink = (name: string, state: 'up' | 'down'): void => lab.lab.setLink(`${name}--front`, state)
+  const healthOf = (name: string): string | undefined =>
+    lab.lab.node(name).status().unhealthyServices?.['programs']
+
+  it('a node that has lost a link says so, gives way, and runs the service only if no healthy node can', async () => {
+    await begin(twoNetworks(`, programs: { idle: ${join(import.meta.dirname, 'idle-program.mjs')} }`))
+    await until(lab.lab.stopNode('c'))
+    await lab.world.run(3_000)
+    await until(moveService(store, 'idle', 'a'))
+    setLink('a', 'down')
+    await lab.world.run(4_000)
+    expect([await runsOn(), healthOf('a'), healthOf('b')]).toEqual([
+      'b',
+      'idle: the link eth0 is down',
+      undefined,
+    ])
+    await expect(until(moveService(store, 'idle', 'a'))).rejects.toThrow(
+      'idle runs on b: the link eth0 is down',
+    )
+    setLink('b', 'down')
+    await lab.world.run(15_000)
+    expect(await runsOn()).toBe('b')
+    await until(lab.lab.stopNode('b'))
+    await lab.world.run(1_000)
+    expect(await runsOn()).toBe('a')
+    setLink('a', 'up')
+    await lab.world.run(2_000)
+    expect([healthOf('a'), (await until(listServices(store)))[0]!.troubles]).toEqual([undefined, {}])
+  })
+
+  it('an instance whose health() keeps failing moves with its state', async () => {
+    await begin(LAB)
+    let problem: string | null = null
+    const ailing: ServiceModule = {
+      start: async context => ({ ...(await tally().start(context)), health: () => problem }),
+    }
+    await host('a', ailing)
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    problem = 'its disk is gone'
+    await lab.world.run(15_000)
+    expect([await runsOn(), hosted.get('a')!.health()]).toEqual(['a', 'tally: its disk is gone'])
+    await host('b')
+    await lab.world.run(2_000)
+    expect([await runsOn(), await until(client.call(RUN, 2))]).toEqual(['b', 2])
+  })
+
+  it('the name of a lone instance follows its links, and so does a client that is connected', async () => {
+    await begin(twoNetworks())
+    await host('a')
+    const addresses = async () =>
+      (await until(lab.lab.node('caller').names!.find('tally')))[0]!.addresses.filter(
+        each => !each.includes(':'),
+      )
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    setLink('a', 'down')
+    expect(await until(client.call(RUN, 2, { timeoutMs: 5_000 }))).toBe(2)
+    expect(await addresses()).toEqual(['10.6.0.1'])
+    setLink('a', 'up')
+    await lab.world.run(4_000)
+    expect(await addresses()).toEqual(['10.5.0.1', '10.6.0.1'])
+  })
+
+  it.each(SEEDS)(
+    'whatever happens, calls run once, by one instance after the other, and all works again (seed %i)',
     async seed => {
+      await begin(twoNetworks())
       const random = new Prng(seed)
       const oneOf = <T>(things: readonly T[]): T => things[random.below(things.length)]!
       for (const name of NODES) await host(name)
@@ -397,24 +490,43 @@ describe('services that move, and faults', () => {
         }
       }
       const callers = [caller(), caller(), caller()]
-      for (let step = 0; step < 12; step++) {
+      const play = (fault: Fault) => lab.playPlain(readEvent('at 0s', faultText(fault), lab.topology))
+      for (let step = 0; step < 16; step++) {
         await lab.world.run(random.below(8_000))
         const name = oneOf(NODES)
-        const what = random.below(4)
+        const what = random.below(7)
         if (what < 2) void moveService(store, 'tally', name).catch(() => {})
+        else if (what === 4) setLink(name, random.below(4) === 0 ? 'up' : 'down')
+        else if (what === 5) {
+          const link = lab.lab.impairment(`${name}--${oneOf(['front', 'back'])}`)
+          await play(lastingDelay(random, link, 300))
+        } else if (what === 6)
+          await play(clockStep(random, oneOf([name, 'keeper', 'caller']), 86_400_000).step)
         else if (what === 2 && hosted.has(name)) {
           await kill(name)
           await lab.lab.startNode(name)
           await host(name)
         } else {
-          lab.lab.setPartition([[name], ['keeper', 'caller', ...NODES.filter(one => one !== name)]])
+          lab.lab.setLink(`${name}--back`, 'down')
           await lab.world.run(random.below(20_000))
-          lab.lab.setPartition(null)
+          lab.lab.setLink(`${name}--back`, 'up')
         }
       }
-      await lab.world.run(60_000)
+      const survivors = [
+        { name: 'the client', use: () => client.call(RUN, ++call) },
+        ...NODES.map(name => ({
+          name: `the candidate ${name}`,
+          async use() {
+            const view = (await listServices(store))[0]!
+            expect(view.candidates).toContain(name)
+            expect(view.troubles[name] !== undefined).toBe(hosted.get(name)!.health() !== null)
+          },
+        })),
+      ]
+      expect(await judgeRecovery(lab.world, survivors, { withinMs: 45_000, pauseMs: 1_000 })).toEqual([])
+      await lab.world.run(20_000)
       const before = answered
-      await lab.world.run(1_000)
+      await lab.world.run(2_000)
       expect(answered).toBeGreaterThan(before)
       isOver = true
       await until(Promise.all(callers))

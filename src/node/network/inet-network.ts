@@ -15,6 +15,7 @@ import { checkForwarding } from '../../stack/transport/rpc-transport.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import { prefixOf } from '../config/network.ts'
+import type { AddressLink } from './address-link.ts'
 import { openDatagramEndpoint } from './datagram-endpoint.ts'
 import { EchoClient } from './echo-client.ts'
 import type { FrameSwitch } from './frame-switch.ts'
@@ -122,6 +123,16 @@ export class InetNetwork implements Network {
 
   releaseAddress(address: string): void {
     this.stack.releaseAddress(address)
+  }
+
+  /** @internal */
+  linkOf(address: string): AddressLink | null {
+    return this.stack.linkOf(address)
+  }
+
+  /** @internal */
+  describeInterfaces(): ReturnType<InetStack['describeInterfaces']> {
+    return this.stack.describeInterfaces()
   }
 
   makeLan(link: string, length: number): void {

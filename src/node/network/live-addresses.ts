@@ -35,8 +35,11 @@ export function ownAddress(node: {
 }
 
 /** All addresses at which other hosts reach the node, without prefix lengths. */
-export function currentAddresses({ network }: { readonly network: Pick<Network, 'describe'> }): string[] {
-  const { interfaces } = network.describe() as InterfacesView
+export function currentAddresses(node: {
+  readonly network: Pick<Network, 'describe' | 'describeInterfaces'>
+}): string[] {
+  const { network } = node
+  const interfaces = network.describeInterfaces?.() ?? (network.describe() as InterfacesView).interfaces
   const found = interfaces.flatMap(({ addresses }) => addresses.filter(isReachable))
   return found.map(prefix => prefix.split('/')[0]!).filter(address => !isOwnAlone(address))
 }

@@ -2,12 +2,14 @@
  * The interface that a node needs from the network above its links; `inet-network.ts` implements it with the Internet
  * protocols.
  */
+
 import type { InetStack } from '../../stack/inet/stack.ts'
 import type { StreamNetwork, StreamSocket } from '../../stack/socket/stream-listener.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import type { ServicesConfig } from '../config/services.ts'
+import type { AddressLink } from './address-link.ts'
 import type { PacketBalancer } from './packet-balancer.ts'
 
 /** Counters of the parts of the network, by part and name. */
@@ -126,6 +128,10 @@ export interface Network extends StreamNetwork {
   /** Takes over a floating address (one that moves between nodes) until {@link releaseAddress}. @throws StackError */
   holdAddress?(address: string): void
   releaseAddress?(address: string): void
+  /** @internal */
+  linkOf?(address: string): AddressLink | null
+  /** See `InetStack.describeInterfaces`. @internal */
+  describeInterfaces?: InetStack['describeInterfaces']
   /** For the node's guard: see `InetStack.mirrorTo`. @kept */
   mirrorTo?: InetStack['mirrorTo']
   /** For a node with several processors: see `InetStack.share`. @kept */

@@ -1,6 +1,8 @@
 /** The interface that a service needs from the packet side of a stack; `stack/inet/balancer/balancer.ts` implements it. */
+
 import type { SharedFlow } from '../../stack/inet/balancer/sharing.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import type { AddressLink } from './address-link.ts'
 
 /** A backend, as the packet side sees it. */
 export interface PacketMember {
@@ -69,6 +71,8 @@ export interface PacketBalancer {
   release(address: string): void
   /** Returns the link that leads to an address, even if that link is down; null for an address of this node's own. */
   linkTo?(address: string): PacketLink | null
+  /** @internal */
+  linkOf?(address: string): AddressLink | null
   /** Resets the connections of removed backends in quick succession. Resolves when the last reset has been sent. */
   finishResets?(): Promise<void>
   /** Does periodic housekeeping; call it regularly. */

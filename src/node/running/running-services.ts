@@ -16,6 +16,7 @@ import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
 import { nodePlugins, type ServiceHooks } from '../plugin.ts'
+import { checkHealth } from '../services/check-health.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../services/declaration.ts'
 import type { ServicesHost } from './hooks.ts'
 
@@ -342,15 +343,10 @@ export class RunningServices {
 
 /** @param first - other use of the service, which may throw as well if it is a user's */
 function problemOf({ running }: Started, first?: () => void): string | null {
-  try {
+  return checkHealth(() => {
     first?.()
-    const problem: unknown = running.health?.() ?? null
-    return problem === null || typeof problem === 'string'
-      ? problem
-      : 'health() must return a sentence or null, at once'
-  } catch (error) {
-    return `health() threw: ${error instanceof Error ? error.message : error}`
-  }
+    return running.health?.()
+  })
 }
 
 /**

@@ -3,12 +3,14 @@
  * starts the service, collects its counters and closes it. Every node loads every declaration, so import the server
  * only in `start`.
  */
+
 import type * as v from 'valibot'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { StreamNetwork } from '../../stack/socket/stream-listener.ts'
 import type { Audit } from '../../stack/transport/audit.ts'
 import type { CodeGate } from '../base/code-source.ts'
+import type { AddressLink } from '../network/address-link.ts'
 import type { LimitReporter } from './service-limit.ts'
 
 export interface ServicePort {
@@ -29,7 +31,10 @@ export const onUdpAndTcp = ({ port }: { readonly port: number }): ServicePort[] 
 export interface RunningService {
   /** A managed node reports the counters `calls` and `errors`, from which an upgrade computes the error rate. */
   readonly counters?: Readonly<Record<string, number>>
-  /** Returns a sentence while the service is unhealthy. A managed node calls it for each report, so it must be quick. */
+  /**
+   * Returns a sentence while the service does not do its job, or could not if it stands by. A managed node calls it for
+   * each report, so it must be quick.
+   */
   health?(): string | null | undefined
   /** Stops the service gracefully. The node then waits until peers have received what it wrote. */
   close?(): unknown
@@ -44,6 +49,8 @@ export interface ServiceNetwork extends StreamNetwork {
   describe(): unknown
   holdAddress?(address: string): void
   releaseAddress?(address: string): void
+  /** @internal */
+  linkOf?(address: string): AddressLink | null
 }
 
 /** A user's file or package, after loading. */

@@ -23,7 +23,7 @@ import { RATE_LIMIT_DEFAULTS, type RateLimitOptions } from './icmp/rate-limit.ts
 import type { AddressRole, OwnAddress } from './ip/addresses/addresses.ts'
 import { groupsOf } from './ip/addresses/group-choice.ts'
 import { makeLan } from './ip/addresses/lan.ts'
-import { holdAddress, releaseAddress } from './ip/addresses/virtual-address.ts'
+import { holdAddress, type LinkOfAddress, linkOf, releaseAddress } from './ip/addresses/virtual-address.ts'
 import {
   addAddress,
   addRoute,
@@ -32,6 +32,7 @@ import {
   describeRoutes,
   doubtPath,
   hasRoute,
+  interfaceAddresses,
   isBroadcast,
   isOwnAddress,
   linkAddresses,
@@ -227,6 +228,16 @@ export class InetStack {
   /** Gives up an address that {@link holdAddress} took over. */
   releaseAddress(address: string): void {
     releaseAddress(this.ip, address)
+  }
+
+  /** Returns the link that has an address or leads to it, even if that link is down. @internal */
+  linkOf(address: string): LinkOfAddress | null {
+    return linkOf(this.ip, address)
+  }
+
+  /** The part of {@link describe} that is cheap enough to ask for regularly. @internal */
+  describeInterfaces(): { readonly name: string; readonly addresses: readonly string[] }[] {
+    return interfaceAddresses(this.ip)
   }
 
   /** Adds a route to the routing table. */

@@ -346,6 +346,7 @@ export const balancer = declareService({
       get counters() {
         return service.counters
       },
+      health: () => service.health(),
       close: () => service.close(),
     }
   },

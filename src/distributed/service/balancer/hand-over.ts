@@ -5,13 +5,13 @@
  */
 
 import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
-import { within } from '../../../stack/base/again.ts'
+import { anyAborted, within } from '../../../stack/base/again.ts'
 import { pause } from '../../../stack/base/delay.ts'
 import type { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import type { Lease, LeaseTime } from '../../store/lease/lease.ts'
 import { leaseMarkName } from '../../store/lease/marks.ts'
-import { takeTurns } from '../../store/lease/turns.ts'
+import { Standby } from '../standby.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'
 import { FarmLeases, Rivals } from './rivals.ts'
 
@@ -32,8 +32,6 @@ const PLACED_PAGES_AT_ONCE = 2
 const RETRY_MS = 500
 /** Longest wait for the last pages of a balancer that gives up its addresses, in ms. */
 const LAST_PAGES_MS = 1_000
-/** Number of calls of `tend` in a row for which a link must be down before its balancer gives way. */
-const DOWN_ROUNDS = 3
 
 const flowsPrefix = (list: string): string => `farm/${list}/flows/`
 
@@ -48,8 +46,10 @@ export interface HandOverOptions {
   /** Takes over a virtual address. */
   readonly hold: (address: string) => void
   readonly release: (address: string) => void
-  /** Returns a sentence while the link of a virtual address is down; otherwise null. */
-  readonly downLink: () => string | null
+  /** Takes the addresses again that are no longer on their links. */
+  readonly holdAgain: () => void
+  /** Returns a sentence while this balancer could not serve; otherwise null. */
+  readonly problem: () => string | null
   /** Lease duration in ms. Another balancer takes over if the lease is not renewed within it. */
   readonly ttlMs: number
   readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
@@ -63,12 +63,8 @@ export class HandOver {
   private readonly time: LeaseTime
   private readonly xdr: XdrBytes
   private readonly options: HandOverOptions
-  private readonly closing = new AbortController()
-  /** Ends the current turn, or the wait for it. Its reason is a sentence for the log. */
-  private turn = new AbortController()
+  private readonly standby: Standby
   private rivals: Rivals | null = null
-  private downRounds = 0
-  private readonly ended: Promise<void>
 
   constructor(
     packets: PacketBalancer,
@@ -82,7 +78,29 @@ export class HandOver {
     this.time = time
     this.xdr = xdr
     this.options = options
-    this.ended = this.run()
+    const { addresses, onEvent, ttlMs } = options
+    const leases = new FarmLeases(store, time)
+    const name = `farm/${addresses.join(',')}`
+    this.standby = new Standby(time, {
+      problem: options.problem,
+      acquire: signal => leases.acquire(name, { ttlMs, signal }),
+      serve: (lease, signal) => this.serve(lease, signal),
+      isServing: () => this.holds,
+      tend: () => {
+        options.holdAgain()
+        return null
+      },
+      hasSuccessor: async () => this.rivals!.lists.length > 0,
+      probe: () => store.get(name),
+      onHealth: problem =>
+        problem === null
+          ? onEvent('info', 'farm.healthy', `can serve ${addresses.join(', ')} again`)
+          : onEvent('warn', options.problem() === null ? 'farm.no-store' : 'farm.link', problem),
+      onTrouble: ({ message }) => {
+        onEvent('warn', 'farm.no-store', `no turn to serve ${addresses.join(', ')}: ${message}`)
+        return RETRY_MS
+      },
+    })
   }
 
   /** The addresses that this balancer holds, and for which no other balancer waits. */
@@ -91,47 +109,14 @@ export class HandOver {
     return this.holds ? this.options.addresses.filter(address => !awaited.includes(address)) : []
   }
 
-  /**
-   * Follows the links; call it regularly. A balancer whose link is down leaves the queue at once, so any rival is fit to
-   * serve. The active balancer gives way only to a rival, so nothing moves if the links of both fail.
-   */
-  tend(): void {
-    const down = this.options.downLink()
-    this.downRounds = down === null ? 0 : this.downRounds + 1
-    if (down === null) return
-    if (this.downRounds === 1) this.options.onEvent('warn', 'farm.link', down)
-    if (!this.holds || (this.downRounds >= DOWN_ROUNDS && this.rivals!.lists.length > 0))
-      this.turn.abort(down)
+  health(): string | null {
+    return this.standby.health()
   }
 
-  private run(): Promise<void> {
-    const { signal } = this.closing
-    const { addresses, downLink, onEvent, ttlMs } = this.options
-    const leases = new FarmLeases(this.store, this.time)
-    return takeTurns(this.time, {
-      isOver: () => signal.aborted,
-      acquire: async () => {
-        while (!signal.aborted && downLink() !== null) await pause(this.time, SHARE_MS, signal)
-        signal.throwIfAborted()
-        this.turn = new AbortController()
-        return leases.acquire(`farm/${addresses.join(',')}`, { ttlMs, signal: this.turn.signal })
-      },
-      serve: lease => this.serve(lease, this.turn),
-      onTrouble: error => {
-        if (error === this.turn.signal.reason) return 0
-        onEvent(
-          'warn',
-          'farm.no-store',
-          `no turn to serve ${addresses.join(', ')}: ${(error as Error).message}`,
-        )
-        return RETRY_MS
-      },
-    })
-  }
-
-  private async serve(lease: Lease, turn: AbortController): Promise<void> {
+  private async serve(lease: Lease, granted: AbortSignal): Promise<void> {
+    const turn = new AbortController()
     const { signal } = turn
-    if (signal.aborted) return
+    granted.addEventListener('abort', () => turn.abort(granted.reason))
     const rivals = new Rivals(lease, this.options.addresses)
     this.rivals = rivals
     const lost = (): void => {
@@ -139,11 +124,10 @@ export class HandOver {
       this.packets.forgetFlows()
     }
     lease.signal.addEventListener('abort', lost)
-    const over = new Promise<null>(resolve => signal.addEventListener('abort', () => resolve(null)))
+    const over = anyAborted(signal).then(() => null)
     try {
-      lease.check()
       const pages = await Promise.race([this.awaitTurn(lease, rivals, signal), over])
-      if (pages === null || signal.aborted || this.options.downLink() !== null) return
+      if (pages === null || signal.aborted || this.options.problem() !== null) return
       lease.check()
       this.begin(lease, pages, signal)
       void this.watch(rivals, turn)
@@ -221,7 +205,7 @@ export class HandOver {
       text: `no longer answers for ${addresses.join(', ')}`,
       role: ['balancer', null],
     })
-    if (!this.closing.signal.aborted)
+    if (!this.standby.isClosing)
       onEvent('warn', 'farm.lost', `answers no longer for ${addresses.join(', ')}: ${why}`)
   }
 
@@ -265,10 +249,8 @@ export class HandOver {
   }
 
   /** Releases the addresses, so that the next balancer can take over immediately. */
-  async close(): Promise<void> {
-    this.closing.abort()
-    this.turn.abort('it stops')
-    await this.ended
+  close(): Promise<void> {
+    return this.standby.close()
   }
 }
 

@@ -1,17 +1,19 @@
 /** Finds the links that keep a balancer of a pair from serving, or from taking over its connections. */
 
-import { isUnplugged } from '../../../node/links/carrier.ts'
 import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
+import { isDown } from '../../../node/network/served-address.ts'
 import type { BalancedFarm } from './balanced-farm.ts'
 
-/** @returns a sentence about the first virtual address whose link is down; null if there is none */
-export function downLink(packets: PacketBalancer, addresses: readonly string[]): string | null {
-  for (const address of addresses) {
-    const link = packets.linkTo?.(address) ?? null
-    if (link !== null && (!link.isUp || isUnplugged(link.stream)))
-      return `the link ${link.name} of ${address} is down`
-  }
-  return null
+/** @returns a sentence if the balancer has backends, and the links to all of them are down; otherwise null */
+export function noLinkToBackends(packets: PacketBalancer, farms: readonly BalancedFarm[]): string | null {
+  let name: string | null = null
+  for (const { backendAddresses } of farms)
+    for (const address of backendAddresses) {
+      const link = packets.linkOf?.(address) ?? null
+      if (link === null || link.isOwn || !isDown(link)) return null
+      name ??= link.name
+    }
+  return name === null ? null : `the link ${name} to the backends is down`
 }
 
 /**

@@ -1,6 +1,7 @@
 /** All farms that a node balances, and whether this node is the active balancer. */
 
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/network/packet-balancer.ts'
+import { problemOfAny, ServedAddress } from '../../../node/network/served-address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -10,7 +11,7 @@ import type { StoreClient } from '../../store/client/client.ts'
 import { lateStore, noStore, storeAt } from '../../store/client/late-store.ts'
 import { BalancedFarm, type FarmConfig, type FarmView } from './balanced-farm.ts'
 import { HandOver } from './hand-over.ts'
-import { downLink, fixedRoutes } from './links.ts'
+import { fixedRoutes, noLinkToBackends } from './links.ts'
 import type { NameWatcher } from './named.ts'
 import { httpFront } from './requests/http-front.ts'
 import type { RequestFront } from './requests/request-front.ts'
@@ -33,7 +34,7 @@ export interface BalancerStatus {
   readonly serves: boolean
   readonly farms: readonly FarmView[]
   readonly counters: Readonly<Record<string, number>>
-  /** Faults of the links or routes that keep a pair from serving; absent if there are none. */
+  /** Faults of the links, the routes or the store that keep this balancer from serving; absent if there are none. */
   readonly warnings?: readonly string[]
 }
 
@@ -82,6 +83,7 @@ export class BalancerService {
   /** The fronts of the farms whose requests are balanced, by their virtual addresses. */
   private readonly fronts: { readonly address: string; readonly front: RequestFront }[] = []
   private readonly addresses: readonly string[]
+  private readonly served: readonly ServedAddress[]
   /** The client of the store, if this service made it. */
   private readonly ownStore: StoreClient | null = null
   private readonly turn: HandOver | null = null
@@ -107,6 +109,7 @@ export class BalancerService {
     this.packets = packets
     const addresses = [...new Set(config.farms.map(({ address }) => address))].toSorted()
     this.addresses = addresses
+    this.served = addresses.map(address => new ServedAddress(packets, address))
     try {
       for (const farm of config.farms) {
         this.farms.push(new BalancedFarm(host, this.serviceOf(farm), farm, names))
@@ -129,7 +132,8 @@ export class BalancerService {
           onEvent,
           hold: each => this.hold(each),
           release: each => this.release(each),
-          downLink: () => downLink(packets, addresses),
+          holdAgain: () => this.holdAgain(),
+          problem: () => this.problem(),
         })
       }
     } catch (error) {
@@ -166,10 +170,26 @@ export class BalancerService {
     this.packets.release(address)
   }
 
+  private holdAgain(): void {
+    for (const { address } of this.served.filter(each => each.isMisplaced)) {
+      this.release(address)
+      this.hold(address)
+    }
+  }
+
+  private problem(): string | null {
+    return problemOfAny(this.served) ?? noLinkToBackends(this.packets, this.farms)
+  }
+
+  /** Returns a sentence while this balancer cannot serve, or could not take over. @internal */
+  health(): string | null {
+    return this.turn === null ? this.problem() : this.turn.health()
+  }
+
   private tend(): void {
     const { clock, timers } = this.host.runtime
     this.packets.tend()
-    this.turn?.tend()
+    if (this.turn === null && this.problem() === null) this.holdAgain()
     if (this.rounds++ % ROUTE_ROUNDS === 0) this.warnOfRoutes()
     timers.arm(this.tending, after(clock.now(), milliseconds(TEND_MS)))
   }
@@ -198,8 +218,8 @@ export class BalancerService {
 
   /** Returns the state of each pool and of its backends. */
   status(): BalancerStatus {
-    const down = this.turn === null ? null : downLink(this.packets, this.addresses)
-    const warnings = [...(down === null ? [] : [down]), ...this.routeWarnings]
+    const problem = this.health()
+    const warnings = [...(problem === null ? [] : [problem]), ...this.routeWarnings]
     return {
       serves: this.turn?.holds ?? true,
       farms: this.farms.map(farm => farm.describe()),

@@ -90,10 +90,13 @@ export class ServiceBoard implements Mirrored {
  */
 export type Duty = 'begin' | 'hand-over' | 'keep' | 'none'
 
-/** @param runs - whether this node runs the service */
-export function dutyOf(board: ServiceBoard, node: string, runs: boolean): Duty {
+/**
+ * @param runs - whether this node runs the service
+ * @param isLastResort - whether this node is unhealthy, but can start the service. That is better than no instance.
+ */
+export function dutyOf(board: ServiceBoard, node: string, runs: boolean, isLastResort: boolean): Duty {
   const { home, running, next } = board
-  if (!runs) return running === null && next === node ? 'begin' : 'none'
+  if (!runs) return running === null && (next === node || (next === null && isLastResort)) ? 'begin' : 'none'
   if (home === null || home.node === node) return 'none'
   if (!board.candidates.has(home.node)) return 'keep'
   return board.isReady(home.node) ? 'hand-over' : 'none'

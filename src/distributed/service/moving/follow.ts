@@ -72,18 +72,19 @@ class Way {
     const { names, service } = this
     this.stop()
     if (this.channel?.isOpen === false) this.tries++
-    let at: bigint | null = null
+    let at: { readonly number: bigint; readonly address: string } | null = null
     return new Promise((resolve, reject) => {
       this.stop = names.watch(service, instances => {
         if (at !== null) {
-          if (!instances.some(({ number }) => number === at)) this.gone()
+          const { number, address } = at
+          if (!instances.some(each => each.number === number && each.addresses.includes(address))) this.gone()
           return
         }
         const found = newest(instances)
         if (found === undefined) return
-        at = found.number
+        at = { number: found.number, address: found.addresses[this.tries % found.addresses.length]! }
         try {
-          resolve(this.connect(found))
+          resolve(this.connect(at.address, found.port))
         } catch (error) {
           reject(error)
         }
@@ -91,15 +92,14 @@ class Way {
     })
   }
 
-  private connect({ addresses, port }: Instance): StreamChannel {
-    const address = addresses[this.tries % addresses.length]!
+  private connect(address: string, port: number): StreamChannel {
     this.channel = StreamChannel.connect(this.host, { address, port }, this.limits, {
       serverRule: this.serverRule,
     })
     return this.channel
   }
 
-  /** Reports the connection as reset, since a dead node does not close its connections. */
+  /** Reports the connection as reset, since neither a dead node nor one that has lost the link closes it. */
   private gone(): void {
     this.stop()
     const why = `this instance of ${this.service} is gone`

@@ -18,6 +18,7 @@ import type { StoreClient } from '../../store/client/client.ts'
 import { KeptLease } from '../../store/lease/lease.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import type { Operation, TxnDone } from '../../store/protocol/store-types.ts'
+import { HealthWatch } from '../health-watch.ts'
 import { checkLabel, checkServiceName } from '../naming/instance.ts'
 import { TTL_MS } from '../naming/limits.ts'
 import { dutyOf, ServiceBoard } from './board.ts'
@@ -38,6 +39,8 @@ export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
    * starting.
    */
   readonly latest?: () => Awaitable<ServiceModule>
+  /** Returns a sentence while clients may not reach this node. @internal */
+  readonly nodeHealth?: () => string | null
   /** Called with events to log, which include the module's exceptions. By default, those become process warnings. */
   readonly onEvent?: InstancePlace['onEvent']
 }
@@ -46,6 +49,8 @@ export interface HostOptions extends Omit<InstancePlace, 'port' | 'onEvent'> {
 const RETRY_MS = 500
 /** How long a node that failed to start a service is not a candidate, in ms. */
 const FAILED_MS = 10_000
+/** Interval between health checks, in ms. */
+const CHECK_MS = 1_000
 /** Timeout for closing when the node stops, in ms. Running calls get five seconds of it. */
 const CLOSE_MS = 10_000
 
@@ -70,6 +75,13 @@ export class HostedService {
   private readonly board: ServiceBoard
   private readonly mirror: Mirror
   private readonly again: Again
+  private readonly watch: HealthWatch
+  /** The trouble in this node's candidacy; empty if there is none. */
+  private trouble = ''
+  /** Whether the store has confirmed the last candidacy. */
+  private isReported = false
+  /** The time before which this node does not give way again, so that a problem of all nodes causes few moves. */
+  private staysUntil: Instant | null = null
   /** The lease under which this node is a candidate. */
   private seat: KeptLease | null = null
   private instance: ServiceInstance | null = null
@@ -87,7 +99,7 @@ export class HostedService {
 
   /** @throws StackError `ERR_BAD_ARGUMENT` */
   constructor(options: HostOptions) {
-    const { store, ttlMs = TTL_MS, port = 0, onEvent = warnOfFailure, latest, ...place } = options
+    const { store, ttlMs = TTL_MS, port = 0, onEvent = warnOfFailure, latest, nodeHealth, ...place } = options
     checkServiceName(place.name)
     checkLabel(place.node, 'a node')
     this.place = { ...place, port, onEvent: (...event) => callGuarded(() => onEvent(...event)) }
@@ -100,6 +112,17 @@ export class HostedService {
       this.acting = this.act()
       return this.acting
     })
+    this.watch = new HealthWatch(this.time, {
+      everyMs: CHECK_MS,
+      check: () => nodeHealth?.() ?? this.instance?.health() ?? null,
+      onChange: problem =>
+        problem === null
+          ? this.place.onEvent('info', 'service.healthy', `${place.name} has no problem here any more`)
+          : this.place.onEvent('warn', 'service.unhealthy', `${place.name}: ${problem}`),
+      onCheck: () => {
+        if (this.watch.lastingProblem !== null || this.trouble !== '') this.again.now()
+      },
+    })
     this.mirror.listen(() => this.again.now())
     void this.mirror.run()
     this.again.now()
@@ -108,6 +131,13 @@ export class HostedService {
   /** Whether this node runs the service. */
   get isRunning(): boolean {
     return this.instance !== null
+  }
+
+  /** Returns a sentence while the service is unhealthy here, or could not run here. @internal */
+  health(): string | null {
+    const failure = this.retryAt === null ? null : `it does not start here: ${this.trouble}`
+    const problem = this.watch.problem ?? failure
+    return problem === null ? null : `${this.place.name}: ${problem}`
   }
 
   private get time() {
@@ -132,10 +162,30 @@ export class HostedService {
     if (instance !== null && board.runningLease !== this.seat!.grant.lease) return this.seat!.lose()
     if (this.retryAt !== null) await this.comeBack(this.retryAt)
     await this.repairKeys()
-    const duty = dutyOf(board, place.node, instance !== null)
+    if (this.retryAt === null) await this.followHealth()
+    const duty = dutyOf(board, place.node, instance !== null, this.retryAt === null && this.trouble !== '')
     if (duty === 'begin') await this.begin()
     else if (duty === 'hand-over') await this.move()
     else if (duty === 'keep') await this.keep(`${board.home!.node} is gone`)
+  }
+
+  /** An unhealthy node is no ready candidate. It gives the service to a ready one, and refuses a move to itself. */
+  private async followHealth(): Promise<void> {
+    const { board, place, watch } = this
+    if (!this.isReported || this.trouble !== (watch.lastingProblem ?? '')) await this.reportHealth()
+    const { home, homeRevision, keys, next, running } = board
+    const problem = watch.lastingProblem
+    if (problem === null || home?.node !== place.node || running === null) return
+    if (running.node !== place.node) return this.refuse(problem)
+    const now = this.time.clock.now()
+    if (this.instance === null || next === null || next === place.node || now < (this.staysUntil ?? now))
+      return
+    this.staysUntil = after(now, milliseconds(FAILED_MS))
+    await doIf(
+      this.store,
+      [unchanged(keys.home, homeRevision)],
+      [put(keys.home, storedPlace(this.xdr, next))],
+    )
   }
 
   /** Repairs what foreign writes and lost replies have done to keys, which would keep the service from starting. */
@@ -149,7 +199,7 @@ export class HostedService {
     )
       await doIf(this.store, [madeAt(keys.running, runningSince)], [remove(keys.running)])
     const isMissing = revision >= this.reportedRevision && !candidates.has(this.place.node)
-    if (isMissing && this.retryAt === null) await this.reportTrouble('')
+    if (isMissing && this.retryAt === null) await this.reportHealth()
   }
 
   /** Registers this node as a candidate for the service. */
@@ -161,7 +211,11 @@ export class HostedService {
     this.seat = seat
     seat.signal.addEventListener('abort', () => this.lost(seat))
     this.retryAt = null
-    await this.reportTrouble('')
+    await this.reportHealth()
+  }
+
+  private reportHealth(): Promise<void> {
+    return this.reportTrouble(this.watch.lastingProblem ?? '')
   }
 
   private async reportTrouble(trouble: string): Promise<void> {
@@ -169,7 +223,10 @@ export class HostedService {
     const { grant } = this.seat!
     const value = storedPlace(this.xdr, node, trouble)
     const options = { lease: grant.lease, holder: grant }
+    this.isReported = false
+    this.trouble = trouble
     this.reportedRevision = await this.store.put(this.board.keys.at + node, value, options)
+    this.isReported = true
   }
 
   /** Handles the loss of the lease: another node may run the service from now on. */
@@ -201,7 +258,7 @@ export class HostedService {
       }
     } else if (leftMs > 0) return this.again.in(leftMs)
     this.retryAt = null
-    await this.reportTrouble('')
+    await this.reportHealth()
   }
 
   private async refuse(why: string): Promise<void> {
@@ -405,6 +462,7 @@ export class HostedService {
 
   private stopLooking(): void {
     this.isOver = true
+    this.watch.end()
     this.mirror.end()
     this.again.end()
   }

@@ -1,5 +1,6 @@
 /** One instance of a service on a node: starts from its predecessor's state, and saves state for its successor. */
 
+import { checkHealth } from '../../../node/services/check-health.ts'
 import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
@@ -180,6 +181,10 @@ export class ServiceInstance {
       timers.arm(late, after(clock.now(), milliseconds(SAVE_MS)))
       saving.then(resolve, reject).finally(() => timers.cancel(late))
     })
+  }
+
+  health(): string | null {
+    return checkHealth(() => this.started.health?.())
   }
 
   /** Tells the service to stop, as soon as it is certain that it will not go on here. */

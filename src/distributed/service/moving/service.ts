@@ -32,6 +32,11 @@ export interface StartedService {
    * 8 seconds, during which the service cannot be called.
    */
   readonly save?: () => Awaitable<Uint8Array>
+  /**
+   * Returns a sentence while the service does not do its job, or else null. The node calls it every second, so it must
+   * be quick. If the problem lasts, the service moves to a healthy node.
+   */
+  readonly health?: () => string | null | undefined
   /** Stops anything else that the service started. After a move, the next instance waits up to 5 seconds for it. */
   readonly close?: () => Awaitable<void>
 }

@@ -1,4 +1,5 @@
 /** Starts the user services that a node can run. */
+import { lostLinkCheck } from '../../../node/network/served-address.ts'
 import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
 import { names as naming } from '../naming/declaration.ts'
 import { HostedService } from './hosted-service.ts'
@@ -15,7 +16,7 @@ export type ProgramsConfig = Readonly<Record<string, ProgramConfig>>
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
 export async function startPrograms(
   programs: ProgramsConfig,
-  { host, find, importFile, forService }: ServiceContext,
+  { host, find, importFile, forService, network, addresses }: ServiceContext,
 ): Promise<RunningService> {
   const { options, running } = find(naming)!
   const place = {
@@ -23,6 +24,7 @@ export async function startPrograms(
     names: running.names,
     node: running.label,
     ttlMs: options.ttlMs,
+    nodeHealth: lostLinkCheck(network, addresses),
   }
   const loaded: [name: string, port: number, file: ProgramFile][] = []
   for (const [name, { module, port }] of Object.entries(programs))
@@ -40,6 +42,10 @@ export async function startPrograms(
       }),
   )
   return {
+    health() {
+      const problems = services.flatMap(service => service.health() ?? [])
+      return problems.length === 0 ? null : problems.join('; ')
+    },
     close: () => Promise.all(services.map(service => service.close())),
     abandon() {
       for (const service of services) service.abandon()

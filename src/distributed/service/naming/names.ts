@@ -14,7 +14,7 @@ import { KeptRegistration, type Registration } from './registration.ts'
 export interface NamesOptions {
   /** Default name for instances. */
   readonly name?: string
-  /** Default addresses of an instance. */
+  /** Default addresses of an instance. It is called again three times per `ttlMs`, and the instance follows it. */
   readonly addresses?: () => readonly string[]
   /** How long an instance stays registered after its program has died, in ms. Default: 10 seconds. */
   readonly ttlMs?: number
@@ -136,7 +136,9 @@ export class Names {
     const onLease = (): void => {
       if (!isMade) this.unconfirmed.add(making)
     }
-    const place = { store, time, ttlMs: this.options.ttlMs ?? TTL_MS, onEvent, onLease, onAgain }
+    const latestAddresses = options.addresses === undefined ? this.options.addresses : undefined
+    const ttlMs = this.options.ttlMs ?? TTL_MS
+    const place = { store, time, ttlMs, latestAddresses, onEvent, onLease, onAgain }
     const making = KeptRegistration.make(place, described)
     const made = await making.finally(() => {
       isMade = true

@@ -36,6 +36,8 @@ export interface RegistrationPlace {
   readonly store: StoreClient
   readonly time: LeaseTime
   readonly ttlMs: number
+  /** Returns the addresses at which clients can reach the instance now; undefined if they are fixed. */
+  readonly latestAddresses?: (() => readonly string[]) | undefined
   /** Called with the reason when the registration is lost. */
   readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
   /** Called when the store has granted a lease, before the name is written under it. */
@@ -122,6 +124,7 @@ export class KeptRegistration implements Registration {
         this.number = this.revision = await this.take(grant.lease)
         this.signal.throwIfAborted()
         this.kept = kept
+        kept.afterRenewal = () => this.followAddresses()
       } catch (error) {
         void kept.release().catch(() => {})
         throw error
@@ -144,6 +147,20 @@ export class KeptRegistration implements Registration {
     throw new StackError('ERR_CONFLICT', `another program has registered ${service}/${name}`, {
       hint: 'give each instance a name of its own',
     })
+  }
+
+  /** Keeps the former addresses while there are no usable ones, since an instance needs some. */
+  private followAddresses(): void {
+    const addresses = this.place.latestAddresses?.()
+    if (addresses === undefined || `${addresses}` === `${this.described.addresses}`) return
+    const described = { ...this.described, addresses }
+    try {
+      checkDescribed(described)
+    } catch {
+      return
+    }
+    this.described = described
+    void this.catchUp()
   }
 
   /** Registers again whenever the lease was lost. */
@@ -210,13 +227,16 @@ export class KeptRegistration implements Registration {
     return result.succeeded
   }
 
-  /** Repeats an update whose caller has had an error, since a lease can outlast a failed write. */
+  /** Writes the instance until the store has its latest form. A lease can outlast a failed write. */
   private async catchUp(): Promise<void> {
     if (this.isBehind) return
     this.isBehind = true
     const { signal } = this
     const rewrite = (): Promise<boolean> => this.inTurn(() => this.rewrite())
-    await untilAnswered(this.place.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
+    for (let written: InstanceFields | null = null; written !== this.described && !signal.aborted; ) {
+      written = this.described
+      await untilAnswered(this.place.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
+    }
     this.isBehind = false
   }
 

@@ -1,5 +1,6 @@
 /** Service naming for programs on a node. Names become available once their store is reachable. */
 
+import { onLinksThatWork } from '../../../node/network/served-address.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -26,7 +27,7 @@ export class NodeNames {
 
   constructor(
     { ttlMs, announce }: NamesConfig,
-    { host, name, addresses }: ServiceContext,
+    { host, name, network, addresses }: ServiceContext,
     store: StoreClient,
   ) {
     const { runtime } = host
@@ -35,7 +36,7 @@ export class NodeNames {
     this.names = new Names(this.store, runtime, {
       name: this.label,
       ttlMs,
-      addresses,
+      addresses: () => onLinksThatWork(network, addresses()),
       onEvent: (level, event, text) => runtime.event(level, event, text),
     })
     this.announced = Promise.all(

@@ -150,7 +150,7 @@ export class PatientCaller implements RpcCaller {
       {
         cause: error,
         mayHaveRun: false,
-        hint: 'look whether it runs and can be reached, then do it again, or wait longer (patienceMs, --wait)',
+        hint: 'look whether it runs and can be reached, then do it again, or wait longer (patienceMs, --wait); if it has another address now, connect again',
       },
     )
   }

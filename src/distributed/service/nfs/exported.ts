@@ -71,33 +71,10 @@ export class Exported {
     this.hasSnapshots = options.snapshots !== undefined
   }
 
-  /** @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` for the export's directory; `ERR_PERMISSION` */
+  /** @throws as {@link openTree} */
   static async open(name: string, options: ExportOptions): Promise<Exported> {
     const { directory } = options
-    if (process.platform !== 'linux')
-      throw new StackError('ERR_NOT_SUPPORTED', 'the file server needs Linux', { hint: linuxHint() })
-    const isHidden = (each: string): boolean =>
-      each.startsWith(KEY_FILE) || (each === SNAPSHOTS && options.snapshots !== undefined)
-    let tree: Tree
-    try {
-      tree = new Tree(directory, isHidden)
-    } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException
-      const hint = 'create it, or correct "directory" of the export'
-      if (code === 'ENOENT' || code === 'ENOTDIR')
-        throw new StackError('ERR_NOT_FOUND', `export ${name}: ${directory} is not a directory`, { hint })
-      throw new StackError('ERR_ACCESS', `export ${name}: ${message}`, { hint })
-    }
-    if (options.squash !== 'none' && !canActAsOthers(tree.root.fd) && isRootOfMachine()) {
-      tree.close()
-      throw new StackError(
-        'ERR_PERMISSION',
-        `export ${name}: the server cannot act as other users, so every client would be root`,
-        {
-          hint: 'give the node the native addon, CAP_SETUID and CAP_SETGID; or run it as an ordinary user; or write "squash: none"',
-        },
-      )
-    }
+    const tree = openTree(name, options)
     const key = await keyIn(directory)
     // Use kernel handles only if the key is secret: a forged kernel handle could reach any file on the file system.
     // Other handles are resolved by a search inside the export.
@@ -156,6 +133,39 @@ export class Exported {
   close(): void {
     this.tree.close()
   }
+}
+
+/**
+ * Opens an export's directory, and changes nothing in it.
+ * @throws StackError `ERR_NOT_FOUND`, `ERR_ACCESS` for the export's directory; `ERR_PERMISSION`
+ */
+export function openTree(name: string, options: ExportOptions): Tree {
+  const { directory } = options
+  if (process.platform !== 'linux')
+    throw new StackError('ERR_NOT_SUPPORTED', 'the file server needs Linux', { hint: linuxHint() })
+  const isHidden = (each: string): boolean =>
+    each.startsWith(KEY_FILE) || (each === SNAPSHOTS && options.snapshots !== undefined)
+  let tree: Tree
+  try {
+    tree = new Tree(directory, isHidden)
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    const hint = 'create it, or correct "directory" of the export'
+    if (code === 'ENOENT' || code === 'ENOTDIR')
+      throw new StackError('ERR_NOT_FOUND', `export ${name}: ${directory} is not a directory`, { hint })
+    throw new StackError('ERR_ACCESS', `export ${name}: ${message}`, { hint })
+  }
+  if (options.squash !== 'none' && !canActAsOthers(tree.root.fd) && isRootOfMachine()) {
+    tree.close()
+    throw new StackError(
+      'ERR_PERMISSION',
+      `export ${name}: the server cannot act as other users, so every client would be root`,
+      {
+        hint: 'give the node the native addon, CAP_SETUID and CAP_SETGID; or run it as an ordinary user; or write "squash: none"',
+      },
+    )
+  }
+  return tree
 }
 
 function isRootOfMachine(): boolean {

@@ -41,6 +41,8 @@ export interface NfsServerOptions {
   readonly address?: string | undefined
   /** A virtual address that other servers may have held before; see `shared-server`. */
   readonly virtualAddress?: string | undefined
+  /** Whether servers on other nodes take turns with this one. */
+  readonly isShared?: boolean
   /** How long a change waits for an unresponsive client that has the file cached, in ms. Default: 6,000. */
   readonly leaseMs?: number
 }
@@ -68,7 +70,7 @@ export class NfsServer {
     exports: readonly Exported[],
     guard: Guard,
     hosts: LockingHosts,
-    leaseMs?: number,
+    { leaseMs, isShared }: NfsServerOptions,
   ) {
     this.host = host
     this.exports = exports
@@ -83,7 +85,7 @@ export class NfsServer {
     this.clients = new FormerClients(host, join(exports[0]!.directory, CLIENTS_FILE))
     site.onPeer = peer => this.clients.remember(peer)
     this.transfer = new NfsTransfer(site)
-    this.leases = new CacheLeases(site, leaseMs)
+    this.leases = new CacheLeases(site, leaseMs, isShared)
     const procedures = this.leases.around(proceduresOf(site, this.transfer))
     this.rpc.add(nfsV3Service(procedures)).add(mountV3Service(new Mounting(site)))
     this.rpc.add(this.leases.service)
@@ -99,7 +101,7 @@ export class NfsServer {
       for (const [name, each] of Object.entries(options.exports))
         exports.push(await Exported.open(name, each))
       const hosts = await LockingHosts.read(join(exports[0]!.directory, LOCKS_FILE), host.runtime.wallMs())
-      const server = new NfsServer(forOtherSystems(host), exports, guard, hosts, options.leaseMs)
+      const server = new NfsServer(forOtherSystems(host), exports, guard, hosts, options)
       try {
         const { port = NFS_PORT, address } = options
         const place = address === undefined ? { port } : { port, address }

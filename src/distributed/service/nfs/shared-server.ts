@@ -10,9 +10,10 @@ import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { type Lease, Leases } from '../../store/lease/index.ts'
-import { takeTurns } from '../../store/lease/turns.ts'
+import { Standby } from '../standby.ts'
 import { NfsFailure } from './failure.ts'
 import { FileLocks } from './file/locks.ts'
+import type { ServerHealth } from './health.ts'
 import { Nfsstat3 } from './protocol/nfs3-types.ts'
 import { NfsServer, type NfsServerOptions } from './server.ts'
 import type { Guard } from './site.ts'
@@ -28,9 +29,11 @@ export interface SharedServerOptions extends NfsServerOptions {
   readonly onTurn: (isMine: boolean) => void
   /** Called when this node starts serving. The function it returns is called when serving stops. */
   readonly onServing: (server: NfsServer) => Promise<() => Promise<void>>
-  /** Called when this node loses the lease while it is still running. */
-  readonly onLost: (why: unknown) => void
-  readonly onTrouble: (error: unknown) => void
+  /** Called with the reason when this node stops serving while it is still running. */
+  readonly onLost: (why: string) => void
+  readonly onTrouble: (error: Error) => void
+  /** Called when this node can no longer serve, and with null when it can again. */
+  readonly onHealth: (problem: string | null) => void
   /** Called when another node is serving, or was until recently. */
   readonly onWaiting: () => void
 }
@@ -38,29 +41,28 @@ export interface SharedServerOptions extends NfsServerOptions {
 export class SharedNfsServer {
   private readonly host: SocketHost
   private readonly store: StoreClient
+  private readonly needs: ServerHealth
   private readonly options: SharedServerOptions
-  private readonly ending = new AbortController()
-  private readonly running: Promise<void>
+  private readonly standby: Standby
+  private server: NfsServer | null = null
 
-  constructor(host: SocketHost, store: StoreClient, options: SharedServerOptions) {
+  constructor(host: SocketHost, store: StoreClient, needs: ServerHealth, options: SharedServerOptions) {
     this.host = host
     this.store = store
+    this.needs = needs
     this.options = options
-    this.running = this.run()
-  }
-
-  async close(): Promise<void> {
-    this.ending.abort()
-    await this.running
-  }
-
-  private run(): Promise<void> {
-    const { host, store, options } = this
     const leases = new Leases(store, host.runtime)
-    return takeTurns(host.runtime, {
-      isOver: () => this.ending.signal.aborted,
-      acquire: () => this.turn(leases),
-      serve: lease => this.serve(lease),
+    const waiters = async (): Promise<number> =>
+      (await store.list(`lease/nfs%2F${options.name}/`, { keysOnly: true })).values.length
+    this.standby = new Standby(host.runtime, {
+      problem: () => needs.problem(),
+      acquire: signal => this.acquire(leases, signal),
+      serve: (lease, signal) => this.serve(lease, signal),
+      isServing: () => this.server !== null,
+      tend: () => this.tend(),
+      hasSuccessor: async () => (await waiters()) > 1,
+      probe: waiters,
+      onHealth: options.onHealth,
       onTrouble(error) {
         options.onTrouble(error)
         return RETRY_MS
@@ -68,40 +70,62 @@ export class SharedNfsServer {
     })
   }
 
-  private async turn(leases: Leases): Promise<Lease> {
+  health(): string | null {
+    return this.standby.health()
+  }
+
+  close(): Promise<void> {
+    return this.standby.close()
+  }
+
+  private async acquire(leases: Leases, signal: AbortSignal): Promise<Lease> {
     const { clock, timers } = this.host.runtime
     const waiting = new Timer(() => this.options.onWaiting())
     timers.arm(waiting, after(clock.now(), milliseconds(WAITING_MS)))
     try {
-      return await leases.acquire(`nfs/${this.options.name}`, { signal: this.ending.signal })
+      return await leases.acquire(`nfs/${this.options.name}`, { signal })
     } finally {
       timers.cancel(waiting)
     }
   }
 
-  private async serve(lease: Lease): Promise<void> {
-    const { host, store, options } = this
+  private tend(): string | null {
+    const { needs, options } = this
+    if (needs.virtualAddress?.isMisplaced) for (const isMine of [false, true]) options.onTurn(isMine)
+    return needs.directories.replaced(this.server!.exports)
+  }
+
+  private async serve(lease: Lease, signal: AbortSignal): Promise<void> {
+    const { host, store, needs, options, standby } = this
     const locks = new FileLocks(store, host.runtime, Object.keys(options.exports))
+    // In a graceful shutdown, this server notifies its clients first. Otherwise it leaves them to the next server.
+    const isLost = (): boolean => lease.signal.aborted || (signal.aborted && !standby.isClosing)
     try {
-      await Promise.race([locks.ready(), anyAborted(this.ending.signal, lease.signal)])
+      await Promise.race([locks.ready().then(() => needs.directories.examine()), anyAborted(signal)])
+      if (signal.aborted || needs.problem() !== null) return
       lease.check()
       options.onTurn(true)
       // Give up serving at once, before the stack handles packets that arrived during a stall. Another node may be
       // serving by now, and must not see its address as taken.
-      lease.signal.addEventListener('abort', () => options.onTurn(false), { once: true })
-      const server = await NfsServer.start(host, options, guardOf(lease, locks))
+      for (const each of [signal, lease.signal])
+        each.addEventListener('abort', () => isLost() && options.onTurn(false))
+      const server = await NfsServer.start(
+        host,
+        { ...options, isShared: true },
+        guardOf(lease, locks, isLost),
+      )
       locks.callers = () => server.callers
+      this.server = server
       try {
-        const stopped = await options.onServing(server)
-        await anyAborted(this.ending.signal, lease.signal)
-        // If the lease is lost, leave the clients to the node that may be serving by now. In a graceful shutdown, this
-        // server notifies its clients first.
-        if (lease.signal.aborted) {
+        const stopped = signal.aborted ? null : await options.onServing(server)
+        await anyAborted(signal)
+        if (isLost()) {
           server.forgetClients()
-          options.onLost(lease.signal.reason)
+          options.onLost(lease.signal.aborted ? lease.signal.reason.message : signal.reason)
         }
-        await stopped()
+        await stopped?.()
       } finally {
+        this.server = null
         await server.close()
       }
     } finally {
@@ -111,16 +135,17 @@ export class SharedNfsServer {
   }
 }
 
-function guardOf(lease: Lease, locks: FileLocks): Guard {
+function guardOf(lease: Lease, locks: FileLocks, isLost: () => boolean): Guard {
   return {
     changing: locks.changing,
     admit: () => {
       try {
         lease.check()
       } catch {
-        // Another node is serving by now. Clients retry and reach that node.
-        throw new NfsFailure(Nfsstat3.NFS3ERR_JUKEBOX)
+        // The check has aborted the lease's signal.
       }
+      // Another node may be serving by now. Clients retry and reach that node.
+      if (isLost()) throw new NfsFailure(Nfsstat3.NFS3ERR_JUKEBOX)
     },
     needsPaths: () => locks.isUsed,
     admitChange: (exported, path, isWhole, context) => locks.admit(exported, path, isWhole, context),

@@ -6,6 +6,7 @@ import { RpcbindClient, RpcRegistration } from '../../rpc/index.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { rpcbind } from '../rpcbind/declaration.ts'
 import type { ExportOptions } from './exported.ts'
+import { ServerHealth } from './health.ts'
 import { NfsServer } from './server.ts'
 import { SharedNfsServer } from './shared-server.ts'
 
@@ -23,14 +24,9 @@ export interface NfsConfig {
   readonly virtualAddress?: string | undefined
 }
 
-export async function startNfs(config: NfsConfig, context: ServiceContext): Promise<RunningService> {
-  const close = await serve(config, context)
-  return { close, abandon: close }
-}
-
 type Close = () => Promise<void>
 
-async function serve(config: NfsConfig, context: ServiceContext): Promise<Close> {
+export async function startNfs(config: NfsConfig, context: ServiceContext): Promise<RunningService> {
   const exports = Object.fromEntries(
     Object.entries(config.exports).map(([name, each]) => [
       name,
@@ -39,27 +35,44 @@ async function serve(config: NfsConfig, context: ServiceContext): Promise<Close>
   )
   const options = { ...config, exports }
   const { store, storePort: port } = config
-  if (store !== undefined)
-    return takeTurns(options, context, await context.store({ store, port }, 'nfs.no-store'))
-  const server = await NfsServer.start(context.host, options)
-  try {
-    const forget = await register(config, context, server)
-    return async () => {
-      await forget().finally(() => server.close())
-    }
-  } catch (error) {
-    await server.close()
-    throw error
-  }
+  if (store === undefined) return serveAlone(options, context)
+  return takeTurns(options, context, await context.store({ store, port }, 'nfs.no-store'))
 }
 
-function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClient): Close {
+/** With `kernel: true`, the addresses are the host's, whose links the node does not know. */
+const healthOf = (options: NfsConfig, { host, network }: ServiceContext): ServerHealth =>
+  new ServerHealth(host.runtime, options.kernel === true ? {} : network, options)
+
+function running(needs: ServerHealth, health: () => string | null, stop: Close): RunningService {
+  const close = (): Promise<void> => {
+    needs.end()
+    return stop()
+  }
+  return { health, close, abandon: close }
+}
+
+async function serveAlone(options: NfsConfig, context: ServiceContext): Promise<RunningService> {
+  const server = await NfsServer.start(context.host, options)
+  const forget = await register(options, context, server).catch(async error => {
+    await server.close()
+    throw error
+  })
+  const needs = healthOf(options, context)
+  const health = (): string | null => {
+    const replaced = needs.directories.replaced(server.exports)
+    return needs.problem() ?? (replaced && `${replaced}: restart the node to serve the new directory`)
+  }
+  return running(needs, health, () => forget().finally(() => server.close()))
+}
+
+function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClient): RunningService {
   const { host, network } = context
   const { runtime } = host
   const { virtualAddress } = options
   if (virtualAddress !== undefined && network.holdAddress === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node can have no virtual address')
-  const server = new SharedNfsServer(host, store, {
+  const needs = healthOf(options, context)
+  const server = new SharedNfsServer(host, store, needs, {
     ...options,
     onTurn: isMine => {
       if (virtualAddress === undefined) return
@@ -77,14 +90,19 @@ function takeTurns(options: NfsConfig, context: ServiceContext, store: StoreClie
         'nfs.waits',
         `another node serves ${options.name}, or did until it died: its lease ends after ten seconds`,
       ),
-    onLost: why => {
-      const text = `this node does not serve ${options.name} any more: ${(why as Error).message}`
-      runtime.event('warn', 'nfs.turn-lost', text)
-    },
-    onTrouble: error =>
-      runtime.event('warn', 'nfs.not-serving', `${options.name}: ${(error as Error).message}`),
+    onLost: why =>
+      runtime.event('warn', 'nfs.turn-lost', `this node does not serve ${options.name} any more: ${why}`),
+    onHealth: problem =>
+      problem === null
+        ? runtime.event('info', 'nfs.healthy', `this node can serve ${options.name} again`)
+        : runtime.event('warn', 'nfs.unhealthy', `this node cannot serve ${options.name}: ${problem}`),
+    onTrouble: ({ message }) => runtime.event('warn', 'nfs.not-serving', `${options.name}: ${message}`),
   })
-  return () => server.close()
+  return running(
+    needs,
+    () => server.health(),
+    () => server.close(),
+  )
 }
 
 /** @returns a function that removes the entries */

@@ -5,7 +5,6 @@
  * happens to a new connection while no backend is healthy, for example.
  */
 
-import { prefixContains, sameAddress } from '../../base/address/address.ts'
 import { i32 } from '../../base/bytes.ts'
 import { StackError } from '../../base/errors.ts'
 import {
@@ -24,7 +23,7 @@ import { type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { Quote } from '../icmp/quote.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
-import { holdAddress, releaseAddress } from '../ip/addresses/virtual-address.ts'
+import { holdAddress, type LinkOfAddress, linkOf, releaseAddress } from '../ip/addresses/virtual-address.ts'
 import { atFront } from '../ip/front.ts'
 import type { FrontEnd } from '../ip/front-end.ts'
 import type { Ip } from '../ip/ip.ts'
@@ -40,7 +39,7 @@ import { HOP_LIMIT, Openings, TTL } from './openings.ts'
 import { Passage } from './passage.ts'
 import { Resets } from './resets.ts'
 import { adoptFlows, type SharedFlow, sharedFlows, takeChangedPages } from './sharing.ts'
-import { readServiceAddress, VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
+import { VirtualService, type VirtualServiceOptions } from './virtual-service.ts'
 
 /** Default capacity of the flow table. A translated connection uses two flows. */
 export const FLOWS_DEFAULT = 131_072
@@ -179,17 +178,13 @@ export class Balancer implements FrontEnd {
 
   /** Returns the link that leads to an address, even if that link is down; null for an address of this stack's own. */
   linkTo(text: string): { readonly name: string; readonly isUp: boolean; readonly stream: Stream } | null {
-    const { addresses, interfaces, routes } = this.ip
-    const address = readServiceAddress(text)
-    if (addresses.all.some(({ prefix, role }) => role === 'own' && sameAddress(prefix.address, address)))
-      return null
-    const covering = routes.all.filter(({ prefix }) => prefixContains(prefix, address))
-    // A shorter prefix, such as a default route on another link, is no substitute.
-    const best = covering.filter(({ prefix }) => prefix.length === covering[0]!.prefix.length)
-    const link =
-      (best.find(route => route.interface.up) ?? best[0])?.interface ??
-      interfaces.find(each => each !== null && !each.loopback)
-    return link ? { name: link.name, isUp: link.up, stream: link.out.stream } : null
+    const link = this.linkOf(text)
+    return link === null || link.isOwn ? null : link
+  }
+
+  /** @internal */
+  linkOf(text: string): LinkOfAddress | null {
+    return linkOf(this.ip, text)
   }
 
   private noteHeld(): void {

@@ -311,6 +311,13 @@ export function describeIp(ip: Ip): Record<string, unknown> {
   }
 }
 
+const prefixesOf = (ip: Ip, link: IpInterface): string[] =>
+  ip.addresses.all.filter(own => own.interface === link).map(own => formatPrefix(own.prefix))
+
+/** Lists the addresses of each interface, with their prefix lengths. */
+export const interfaceAddresses = (ip: Ip): { name: string; addresses: string[] }[] =>
+  ip.interfaces.flatMap(link => (link === null ? [] : [{ name: link.name, addresses: prefixesOf(ip, link) }]))
+
 function describeInterface(ip: Ip, link: IpInterface): Record<string, unknown> {
   return {
     name: link.name,
@@ -319,7 +326,7 @@ function describeInterface(ip: Ip, link: IpInterface): Record<string, unknown> {
     mtu: link.mtu,
     loopback: link.loopback,
     capabilities: capabilityNames(link.capabilities),
-    addresses: ip.addresses.all.filter(own => own.interface === link).map(own => formatPrefix(own.prefix)),
+    addresses: prefixesOf(ip, link),
     packetsIn: link.packetsIn,
     packetsOut: link.packetsOut,
   }

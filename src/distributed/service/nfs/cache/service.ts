@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Stats } from 'node:fs'
 import { constants } from 'node:fs'
-import { open, stat } from 'node:fs/promises'
+import { open, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'
@@ -26,6 +26,10 @@ export class CacheLeases implements CacheV1Service {
   readonly service: RpcService = cacheV1Service(this)
   private readonly site: NfsSite
   private readonly termMs: number
+  private readonly isShared: boolean
+  /** Removes the marks of the previous server once its leases are over. */
+  private readonly unmarker = new Timer(() => this.unmark())
+  private unmarking: Promise<unknown> = Promise.resolve()
   private readonly table = new CacheLeaseTable()
   private readonly timer = new Timer(now => this.timeIsUp(now))
   private readonly markedAt = new Map<Exported, Instant>()
@@ -38,7 +42,9 @@ export class CacheLeases implements CacheV1Service {
   private quietUntil: Instant
   private isClosed = false
 
-  constructor(site: NfsSite, termMs = LEASE_MS) {
+  /** @param isShared - the previous server may have run on another node, by another clock */
+  constructor(site: NfsSite, termMs = LEASE_MS, isShared = false) {
+    this.isShared = isShared
     this.site = site
     this.termMs = termMs
     this.quietUntil = this.in(termMs)
@@ -54,16 +60,27 @@ export class CacheLeases implements CacheV1Service {
     )
     const now = this.site.runtime.wallMs()
     const isOld = (mark: Stats | null): boolean =>
-      mark === null || Math.abs(now - mark.mtimeMs) > 2 * this.termMs
-    if (!(await Promise.all(marks)).every(isOld)) return
-    this.quietUntil = this.in(0)
-    this.wakeAll()
+      mark === null || (!this.isShared && Math.abs(now - mark.mtimeMs) > 2 * this.termMs)
+    if ((await Promise.all(marks)).every(isOld)) {
+      this.quietUntil = this.in(0)
+      this.wakeAll()
+    } else if (this.isShared && !this.isClosed) this.site.runtime.timers.arm(this.unmarker, this.quietUntil)
+  }
+
+  private unmark(): void {
+    const unused = [...this.site.exports.values()].filter(exported => !this.markedAt.has(exported))
+    this.unmarking = Promise.allSettled(
+      unused.map(async exported => {
+        this.site.guard.admit(exported)
+        await rm(join(exported.directory, LEASES_FILE))
+      }),
+    )
   }
 
   /** Abandons waiting changes. Their clients retry them on the next server. */
   close(): void {
     this.isClosed = true
-    this.site.runtime.timers.cancel(this.timer)
+    for (const timer of [this.timer, this.unmarker]) this.site.runtime.timers.cancel(timer)
     for (const id of [...this.table.ids()]) this.table.end(id)
     this.wakeAll()
   }
@@ -231,6 +248,7 @@ export class CacheLeases implements CacheV1Service {
     const now = this.in(0)
     if (last !== undefined && now < after(last, milliseconds(this.termMs / 2))) return
     this.markedAt.set(exported, now)
+    await this.unmarking
     const { O_WRONLY, O_CREAT, O_TRUNC, O_NOFOLLOW, O_NONBLOCK } = constants
     // Only the file's time matters. Truncate in place so that it is never missing, and follow no symbolic link.
     await open(join(exported.directory, LEASES_FILE), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_NONBLOCK)

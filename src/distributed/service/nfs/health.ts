@@ -1,0 +1,44 @@
+/** What a file server needs to do its job: its directories, and the link of the address that its clients use. */
+import type { AddressLinks } from '../../../node/network/address-link.ts'
+import { problemOfAny, ServedAddress } from '../../../node/network/served-address.ts'
+import { Again } from '../../../stack/base/again.ts'
+import type { TimeSource } from '../../../stack/base/delay.ts'
+import { ExportHealth } from './export-health.ts'
+import type { NfsServerOptions } from './server.ts'
+
+/** Pause between two examinations of the directories, in ms. */
+const EXAMINE_MS = 250
+
+export class ServerHealth {
+  readonly directories: ExportHealth
+  readonly virtualAddress: ServedAddress | null
+  private readonly links: AddressLinks
+  private readonly addresses: ServedAddress[] = []
+  private readonly examining: Again
+
+  constructor(time: TimeSource, links: AddressLinks, { exports, address, virtualAddress }: NfsServerOptions) {
+    this.links = links
+    this.directories = new ExportHealth(exports)
+    this.virtualAddress = virtualAddress === undefined ? null : new ServedAddress(links, virtualAddress)
+    if (this.virtualAddress !== null) this.addresses.push(this.virtualAddress)
+    if (address !== undefined && !['0.0.0.0', '::'].includes(address) && !address.includes('%'))
+      this.addresses.push(new ServedAddress(links, address))
+    this.examining = new Again(time, async () => {
+      await this.directories.examine()
+      this.examining.in(EXAMINE_MS)
+    })
+    this.examining.now()
+  }
+
+  /** Returns a sentence while this node could not serve. */
+  problem(): string | null {
+    const virtual = this.virtualAddress?.address
+    if (virtual !== undefined && this.links.linkOf?.(virtual)?.isOwn)
+      return `the virtual address ${virtual} is a fixed address of this node: choose one that no node has`
+    return problemOfAny(this.addresses) ?? this.directories.problem
+  }
+
+  end(): void {
+    this.examining.end()
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * One of several servers, of which the holder of a lease serves and the others stand by. Health decides about the lease:
+ *
+ * - A standby that could not serve leaves the queue at once, and joins it again when it could. So every waiter is fit.
+ * - The active server gives way if its problem lasts, but only to a waiter. So nothing moves if all servers are
+ *   unhealthy, and a lone server keeps doing what it still can.
+ */
+import { anyAborted, within } from '../../stack/base/again.ts'
+import { pause } from '../../stack/base/delay.ts'
+import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
+import type { Lease, LeaseTime } from '../store/lease/lease.ts'
+import { takeTurns } from '../store/lease/turns.ts'
+import { HealthWatch } from './health-watch.ts'
+
+/** Interval between health checks, in ms. */
+const CHECK_MS = 250
+/** Interval at which a standby asks whether the store still answers, in ms. */
+const PROBE_MS = 3_000
+/** Time without an answer of the store after which a standby is unhealthy, in ms. */
+const SILENCE_MS = 15_000
+/** Time for which a failed turn counts as a problem, in ms. It is longer than the pause before the next attempt. */
+const FAILURE_MS = 5_000
+/** Longest time for which a server that gives way keeps its lease to finish its work, in ms. */
+const FINISH_MS = 10_000
+
+export interface StandbyOptions {
+  /** Returns a sentence while this node could not serve. */
+  problem(): string | null
+  acquire(signal: AbortSignal): Promise<Lease>
+  /**
+   * Serves until the signal aborts; its reason is a sentence for the log. A listener of the signal must release the
+   * virtual addresses, since another node may have the lease immediately afterwards.
+   */
+  serve(lease: Lease, signal: AbortSignal): Promise<void>
+  /** Whether {@link serve} has begun to answer clients. */
+  isServing(): boolean
+  /** Called after each check that the active server passes. @returns a reason to end the turn, or null */
+  tend(): string | null
+  /** Asks the store whether another server waits. */
+  hasSuccessor(): Promise<boolean>
+  /** Reads anything from the store. */
+  probe(): Promise<unknown>
+  /** Called when a problem appears or changes, and with null when it is over. */
+  onHealth(problem: string | null): void
+  /** Reports a failure of {@link acquire} or {@link serve}. @returns the pause before the next attempt, in ms */
+  onTrouble(error: Error): number
+}
+
+export class Standby {
+  private readonly time: LeaseTime
+  private readonly options: StandbyOptions
+  private readonly watch: HealthWatch
+  private readonly closing = new AbortController()
+  /** Ends the current turn, or the wait for it. */
+  private turn = new AbortController()
+  /** Settles when the last turn has ended, which can be after its lease. */
+  private finished: Promise<unknown> = Promise.resolve()
+  private failure: { readonly text: string; readonly until: Instant } | null = null
+  /** When the store was last known to answer. */
+  private heardAt: Instant
+  private isAsking = false
+  private readonly ended: Promise<void>
+
+  constructor(time: LeaseTime, options: StandbyOptions) {
+    this.time = time
+    this.options = options
+    this.heardAt = time.clock.now()
+    this.watch = new HealthWatch(time, {
+      everyMs: CHECK_MS,
+      check: () => this.problem(),
+      onChange: problem => options.onHealth(problem),
+      onCheck: () => this.decide(),
+    })
+    this.ended = takeTurns(time, {
+      isOver: () => this.isClosing,
+      acquire: () => this.acquire(),
+      serve: lease => this.serve(lease, this.turn),
+      onTrouble: error => (error === this.turn.signal.reason ? 0 : this.failed(error as Error)),
+    })
+  }
+
+  get isClosing(): boolean {
+    return this.closing.signal.aborted
+  }
+
+  /** Returns a sentence while this node does not serve as it should, or could not take over. */
+  health(): string | null {
+    const { failure, time } = this
+    return this.problem() ?? (failure !== null && time.clock.now() < failure.until ? failure.text : null)
+  }
+
+  private problem(): string | null {
+    const isSilent = this.silentMs >= SILENCE_MS
+    return this.options.problem() ?? (isSilent ? 'the store of its lease does not answer' : null)
+  }
+
+  /** The active server needs no probes, because its lease ends without the store. */
+  private get silentMs(): number {
+    return this.options.isServing() ? 0 : (this.time.clock.now() - this.heardAt) / 1_000
+  }
+
+  private decide(): void {
+    const { options, turn, watch } = this
+    if (!options.isServing()) {
+      const problem = options.problem()
+      if (problem !== null) turn.abort(problem)
+      if (this.silentMs >= PROBE_MS) void this.ask(() => options.probe())
+      return
+    }
+    this.heardAt = this.time.clock.now()
+    if (turn.signal.aborted) return
+    if (watch.problem === null) this.tend()
+    else if (watch.lastingProblem !== null)
+      void this.ask(async () => {
+        if ((await options.hasSuccessor()) && watch.problem !== null) turn.abort(watch.problem)
+      })
+  }
+
+  private tend(): void {
+    try {
+      const why = this.options.tend()
+      if (why !== null) this.turn.abort(why)
+    } catch (error) {
+      this.turn.abort((error as Error).message)
+    }
+  }
+
+  /** Has at most one question to the store outstanding. A later check repeats one that fails. */
+  private async ask(question: () => Promise<unknown>): Promise<void> {
+    if (this.isAsking) return
+    this.isAsking = true
+    try {
+      await question()
+      this.heardAt = this.time.clock.now()
+    } catch {
+      await pause(this.time, PROBE_MS / 3, this.closing.signal)
+    }
+    this.isAsking = false
+  }
+
+  private async acquire(): Promise<Lease> {
+    const { signal } = this.closing
+    await this.finished
+    while (!signal.aborted && this.options.problem() !== null) await pause(this.time, CHECK_MS, signal)
+    signal.throwIfAborted()
+    this.turn = new AbortController()
+    return this.options.acquire(this.turn.signal)
+  }
+
+  private async serve(lease: Lease, turn: AbortController): Promise<void> {
+    if (turn.signal.aborted) return
+    lease.check()
+    lease.signal.addEventListener('abort', () => turn.abort('its lease has ended'))
+    const serving = this.options.serve(lease, turn.signal).finally(() => turn.abort('its turn is over'))
+    this.finished = serving.catch(() => {})
+    await anyAborted(turn.signal)
+    if (this.isClosing) return serving
+    // A file system that hangs must not keep the lease from the next server.
+    let outcome: Promise<void> | undefined
+    await within(
+      this.time,
+      FINISH_MS,
+      this.finished.then(() => {
+        outcome = serving
+      }),
+    )
+    return outcome
+  }
+
+  private failed(error: Error): number {
+    const until = after(this.time.clock.now(), milliseconds(FAILURE_MS))
+    this.failure = { text: `it failed to take over: ${error.message}`, until }
+    return this.options.onTrouble(error)
+  }
+
+  /** Ends the turn and releases the lease, so that the next server can take over immediately. */
+  async close(): Promise<void> {
+    this.watch.end()
+    this.closing.abort()
+    this.turn.abort('it stops')
+    await this.ended
+  }
+}

@@ -1,0 +1,2 @@
+/** A movable service that offers nothing. */
+export const start = () => ({ services: [] })
