@@ -1,5 +1,6 @@
 /** An authority and its nodes in virtual time. */
 import { describe, expect, it } from 'vitest'
+import { credentialsOf } from '../../src/distributed/plugins/trust/in-node.ts'
 import { validateChallenge } from '../../src/distributed/service/authority/acme/challenges.ts'
 import { credulousTrust } from '../../src/distributed/service/authority/client/client-trust.ts'
 import { joinAuthority } from '../../src/distributed/service/authority/client/join.ts'
@@ -194,6 +195,51 @@ describe('an authority in virtual time', () => {
     open.close()
     await world.stop('n2')
     await pair.joined()
+    expect(await pair.echoes('n2')).toBe(true)
+    await world.end()
+  })
+
+  it('names a node that has not confirmed a revocation, also after a restart, until it has', async () => {
+    const pair = new Pair()
+    const { world } = pair
+    await world.start(pair.authorityConfig())
+    const n2 = await pair.joined()
+    await world.run(1_000)
+    await world.stop('n2')
+    await world.until(pair.authority.revoke(pair.ca.issue('person:alice').chain, 'retired', 'test'))
+    await world.run(1_000)
+    for (const _ of ['before', 'after']) {
+      expect(pair.authority.list().unconfirmed).toEqual([{ name: 'n2', sendsReceipts: true }])
+      expect(world.node('ca').services.unhealthy()).toEqual({})
+      await world.run(140_000)
+      expect(world.node('ca').services.unhealthy()['authority']).toMatch('is not confirmed by n2;')
+      await world.losePower('ca')
+      await world.start(pair.authorityConfig())
+    }
+    await world.start(n2)
+    await world.run(1_000)
+    expect(pair.authority.list().unconfirmed).toBeUndefined()
+    await world.end()
+  })
+
+  it('a CA that has lost its last number learns it from a node, whatever its clock says', async () => {
+    const pair = new Pair()
+    const { world } = pair
+    const machine = world.machine('ca')
+    await world.start(pair.authorityConfig())
+    await pair.joined()
+    const numberAtNode = () => [...credentialsOf(world.node('n2').runtime)!.state.lists.values()][0]!.number
+    machine.wallErrorMs = 400 * DAY_MS
+    await world.run(120_000)
+    const ahead = numberAtNode()
+    expect(ahead).toBeGreaterThan(machine.wallMs() - HOUR_MS)
+    expect([pair.count('n2 trust.clock-skew'), pair.count('n2 trust.renewed')]).toEqual([1, 0])
+    await world.stop('ca')
+    machine.wallErrorMs = 0
+    await world.start(pair.authorityConfig({ directory: '/standby' }))
+    await world.until(pair.authority.revoke(pair.ca.issue('person:alice').chain, 'retired', 'test'))
+    await world.run(65_000)
+    expect(numberAtNode()).toBe(ahead + 1n)
     expect(await pair.echoes('n2')).toBe(true)
     await world.end()
   })

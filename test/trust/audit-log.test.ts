@@ -124,6 +124,10 @@ describe('audit log: signed requests', () => {
     expect(ask('{}')).toThrow('is malformed')
     expect(ask(header)().by).toBe('person:alice')
     expect(ask(header)).toThrow('was sent before')
+    own.nowMs += 3_600_000
+    expect(ask(header)).toThrow('more than two minutes')
+    own.nowMs -= 3_600_000
+    expect(ask(header)).toThrow('was sent before')
     own.nowMs += 121_000
     expect(ask(late)).toThrow('more than two minutes')
     const stolen = new AuditSigner({ ...own.alice.own, key: own.authority.issue('person:eve').key })

@@ -246,11 +246,8 @@ export class Issuer {
     const nodes = new Set(valid.filter(({ kind }) => kind === 'node').map(({ name }) => name))
     const all = new Set([...valid, ...[...nodes].flatMap(name => records.certificatesOf('node', name))])
     const revoked = [...all].filter(one => one.revoked === null)
-    for (const name of nodes) {
-      records.withdraw(name)
-      recordAsRevoked(records, name)
-    }
-    for (const record of revoked) record.revoked = { atMs, reason }
+    for (const name of nodes) records.withdraw(name)
+    for (const record of revoked) recordAsRevoked(records, record, atMs, reason)
     records.changes++
     if (revoked.length > 0) {
       this.lists.outdate()

@@ -54,22 +54,31 @@ export function recordAsLast(records: AuthorityRecords, certificate: Certificate
   return node !== undefined
 }
 
-/** Call this when a node is revoked. */
-export function recordAsRevoked({ nodes }: AuthorityRecords, name: string): void {
-  const node = nodes.get(name)
-  if (node !== undefined) nodes.set(name, { ...node, earliestMs: undefined })
+/** Marks a certificate as revoked at `atMs`. */
+export function recordAsRevoked(
+  { nodes }: AuthorityRecords,
+  record: CertificateRecord,
+  atMs: number,
+  reason: number,
+): void {
+  record.revoked = { atMs, reason }
+  const node = record.kind === 'node' ? nodes.get(record.name) : undefined
+  if (node === undefined) return
+  nodes.set(node.name, { ...node, earliestMs: undefined })
+  const { latestMs = atMs } = node
+  // A list rounds its times down to a second.
+  if (latestMs > atMs) record.coversMs = latestMs + 1_000
 }
 
 /**
  * The time of a node's revocation in the list. Peers refuse all its certificates that were issued before that time, so
  * it must lie after the revoked ones and before those of a later join, whatever the clock said at each.
+ * @param rejoined - the node's record, if it has been admitted again
  */
-export function listedTimeOf(atMs: number, node: NodeRecord | undefined, hasRejoined: boolean): number {
-  const { earliestMs = atMs, latestMs = atMs } = node ?? {}
-  if (hasRejoined) return Math.min(atMs, earliestMs)
-  // A list rounds its times down to a second.
-  return latestMs > atMs ? latestMs + 1_000 : atMs
-}
+export const listedTimeOf = (
+  { revoked, coversMs }: CertificateRecord,
+  rejoined: NodeRecord | undefined,
+): number => Math.min(coversMs ?? revoked!.atMs, rejoined?.earliestMs ?? Number.POSITIVE_INFINITY)
 
 /** The revocation that covers a node's certificate which is not in the table, or null. */
 export function revocationByName(

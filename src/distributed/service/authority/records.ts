@@ -55,12 +55,17 @@ export interface CertificateRecord extends Omit<PeerIdentity, 'names'>, NodeGran
   revoked: { readonly atMs: number; readonly reason: number } | null
   /** The {@link AuthorityRecords.runMs} by which its whole lifetime has passed. Files up to 0.6.0 lack it. */
   endRunMs?: number
+  /** For a node that was revoked by a clock behind that of an earlier issue: a time after that issue, in ms since 1970. */
+  coversMs?: number
 }
 
 /** A record as commands show it. */
-export type ShownCertificate = Omit<CertificateRecord, 'account' | 'endRunMs'>
+export type ShownCertificate = Omit<CertificateRecord, 'account' | 'endRunMs' | 'coversMs'>
 
-export const shownOf = ({ account: _, endRunMs: __, ...shown }: CertificateRecord): ShownCertificate => shown
+export function shownOf(record: CertificateRecord): ShownCertificate {
+  const { account: _account, endRunMs: _end, coversMs: _covers, ...shown } = record
+  return shown
+}
 
 /** Whether a node has confirmed the latest revocation; `never` if it has not confirmed any list so far. */
 export type ReceiptState = 'given' | 'owed' | 'never'

@@ -70,7 +70,7 @@ export class RevocationLists {
       const { kind, name, serial, revoked } = record
       if (revoked === null) return []
       if (kind !== 'node') return records.isOver(record, nowMs) ? [] : { serial, ...revoked }
-      const atMs = listedTimeOf(revoked.atMs, records.nodes.get(name), admitted.has(name))
+      const atMs = listedTimeOf(record, admitted.has(name) ? records.nodes.get(name) : undefined)
       return { serial, ...revoked, atMs, holder: `putnext:node:${name}` }
     })
   }

@@ -10,6 +10,7 @@ import { issueCertificate, type KeyHolder, makeAuthority } from '../../../trust/
 import { keyPem, newKey } from '../../../trust/certificates/keys.ts'
 import { parseRevocationList } from '../../../trust/certificates/revocation-list.ts'
 import type { JoinCode } from '../issuer.ts'
+import { readReceipt, signReceipt } from '../receipts.ts'
 import { CERTIFICATES_PER_HOLDER_MAX, HOST_ACCOUNTS_MAX } from '../records.ts'
 import { jwkOf, keyOfJwk, signJws, thumbprintOf } from './jws.ts'
 import { NONCES_MAX, Nonces } from './nonces.ts'
@@ -411,5 +412,123 @@ describe('nodes', () => {
     const old = { certificate: Buffer.from(first.chain[0]!.der).toString('base64url') }
     expect(new AcmeTester(authority, first.key).post('revoke', old).problem).toMatch('alreadyRevoked')
     expect(show(new AcmeTester(authority), second).status).toBe(201)
+  })
+})
+
+describe('a CA whose clock is set', () => {
+  const YEAR_MS = 365 * 24 * HOUR_MS
+  const listOf = ({ issuer }: BareAuthority) => parseRevocationList(issuer.revocationList())
+  const certify = (
+    { issuer }: BareAuthority,
+    kind: 'node' | 'person',
+    name: string,
+    key = newKey(),
+  ): KeyHolder => ({
+    key,
+    chain: issuer.issue({ kind, name, publicKey: key }, 'test'),
+  })
+  const revoke = ({ issuer }: BareAuthority, { chain }: KeyHolder) =>
+    issuer.revoke([issuer.recordFor(chain[0]!)], 1, 'test')
+
+  it('RFC 5280 §5.2.3: numbers grow across restarts and signers, and above a reported one of any size', () => {
+    const authority = new BareAuthority()
+    const node = certify(authority, 'node', 'n1')
+    authority.step(YEAR_MS)
+    const ahead = listOf(authority).number
+    authority.step(-YEAR_MS)
+    authority.restart(
+      {},
+      makeAuthority(authority.ca.root, 'next', { nowMs: authority.nowMs, random: new HostRandom() }),
+    )
+    expect(listOf(authority).number).toBe(ahead + 1n)
+    authority.restart({ listNumber: undefined })
+    expect(listOf(authority).number).toBe(BigInt(authority.nowMs))
+    const report = (number: bigint, { key, chain } = node) => {
+      const numbers = {
+        [authority.ca.authority.chain[0]!.keyHash]: String(number),
+        other: String(number * 2n),
+      }
+      const sent = readReceipt(
+        Buffer.from(JSON.stringify(signReceipt({ key, chain }, { applied: null, numbers }))),
+      )
+      authority.issuer.acceptReceipt(sent.chain, sent.receipt)
+      return listOf(authority).number
+    }
+    expect([ahead, 1n, 1n << 127n, 1n << 159n].map(number => report(number))).toEqual([
+      ...[ahead + 1n, ahead + 1n],
+      ...[(1n << 127n) + 1n, (1n << 127n) + 1n],
+    ])
+    expect(() => report(1n, { ...node, key: newKey() })).toThrow('the signature of the receipt is wrong')
+    expect(() => report(1n, certify(authority, 'person', 'alice'))).toThrow('only a node')
+    revoke(authority, node)
+    expect(() => report(1n)).toThrow('only a node')
+  })
+
+  it('a node that holds a higher number still applies further revocations, and keeps the earlier ones', () => {
+    const authority = new BareAuthority()
+    const [first, second] = [certify(authority, 'node', 'n1'), certify(authority, 'person', 'alice')]
+    const backup = JSON.parse(JSON.stringify(authority.issuer.setup.records))
+    const peer = authority.ca.credentials('peer')
+    authority.step(HOUR_MS)
+    revoke(authority, first)
+    peer.replaceRevocations(listOf(authority))
+    authority.step(-HOUR_MS)
+    authority.restart(backup)
+    revoke(authority, second)
+    expect(peer.replaceRevocations(listOf(authority))).toBe(false)
+    for (const { chain } of [first, second])
+      expect(() => peer.verify(derOf(chain), 'client')).toThrow('was revoked')
+  })
+
+  it('forgets no certificate while it is ahead, but does when their time has passed', () => {
+    const authority = new BareAuthority()
+    const [alice, bob] = [certify(authority, 'person', 'alice'), certify(authority, 'person', 'bob')]
+    revoke(authority, alice)
+    authority.step(YEAR_MS)
+    authority.restart()
+    certify(authority, 'person', 'carol')
+    expect([...listOf(authority).revoked.keys()]).toEqual([alice.chain[0]!.serial])
+    authority.step(-YEAR_MS)
+    expect(authority.issuer.setup.records.certificates.has(bob.chain[0]!.serial)).toBe(true)
+    expect(listOf(authority).fromMs).toBeLessThan(authority.nowMs)
+    authority.nowMs += 25 * HOUR_MS
+    expect(listOf(authority).revoked.size).toBe(0)
+  })
+
+  it.each([72, -72])(
+    'a revocation at %i hours off covers forgotten certificates, and spares a later join',
+    hours => {
+      const authority = new BareAuthority()
+      const first = certify(authority, 'node', 'n1')
+      authority.nowMs += 48 * HOUR_MS
+      const last = [1, 2].map(() => certify(authority, 'node', 'n1', first.key))[1]!
+      const peer = authority.ca.credentials('peer')
+      authority.step(hours * HOUR_MS)
+      revoke(authority, last)
+      authority.step(-hours * HOUR_MS)
+      peer.replaceRevocations(listOf(authority))
+      expect(() => peer.verify(derOf(first.chain), 'client')).toThrow('was revoked')
+      expect(() => authority.issuer.admit(first.chain)).toThrow('was revoked')
+      authority.nowMs += 2_000
+      const joinedAnew = certify(authority, 'node', 'n1')
+      peer.replaceRevocations(listOf(authority))
+      expect(peer.verify(derOf(joinedAnew.chain), 'client').name).toBe('n1')
+      expect(() => peer.verify(derOf(first.chain), 'client')).toThrow('was revoked')
+      expect(() => authority.issuer.admit(first.chain)).toThrow(/was revoked|has a later certificate/)
+    },
+  )
+
+  it('certificates from the future do not keep a node from renewing, and tickets tolerate an hour', () => {
+    const authority = new BareAuthority()
+    const { key } = certify(authority, 'node', 'n1')
+    const { records } = authority.issuer.setup
+    const [record] = records.certificatesOf('node', 'n1')
+    for (let at = 1; at < CERTIFICATES_PER_HOLDER_MAX; at++)
+      records.certificates.set(`${at}`, { ...record!, serial: `${at}`, untilMs: record!.untilMs + YEAR_MS })
+    certify(authority, 'node', 'n1', key)
+    expect(records.certificates.size).toBe(CERTIFICATES_PER_HOLDER_MAX)
+    expect(certify(authority, 'person', 'alice').chain[0]!.fromMs).toBe(authority.nowMs - HOUR_MS)
+    authority.step(-2 * YEAR_MS)
+    expect(() => certify(authority, 'person', 'alice')).toThrow("the CA's clock reads")
   })
 })

@@ -80,7 +80,10 @@ it('a join that cannot write its results does not use the code; the joined node 
 it('revokes by name, serial number and file, and explains what it cannot', async () => {
   const { certificate } = ca.files(directory, 'person:alice')
   expect((await run('ca revoke alice')).stderr).toContain('knows no certificate or code of alice')
-  expect((await run(`ca revoke ${certificate}`)).stdout).toContain('revoked 1 certificate of person:alice')
+  const { stdout, stderr } = await run(`ca revoke ${certificate}`)
+  expect(stdout).toContain('revoked 1 certificate of person:alice')
+  // The node that joined has stopped.
+  for (const text of [stderr, (await run('ca list')).stderr]) expect(text).toMatch(/confirmed (yet )?by n2\b/)
   expect((await run(`ca revoke ${readCertificates(certificate)[0]!.serial.toLowerCase()}`)).stderr).toContain(
     'is revoked already',
   )
