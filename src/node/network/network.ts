@@ -7,9 +7,9 @@ import type { InetStack } from '../../stack/inet/stack.ts'
 import type { StreamNetwork, StreamSocket } from '../../stack/socket/stream-listener.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import type { AddressLink } from '../base/address-link.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import type { ServicesConfig } from '../config/services.ts'
-import type { AddressLink } from './address-link.ts'
 import type { PacketBalancer } from './packet-balancer.ts'
 
 /** Counters of the parts of the network, by part and name. */

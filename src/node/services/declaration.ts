@@ -9,8 +9,8 @@ import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { StreamNetwork } from '../../stack/socket/stream-listener.ts'
 import type { Audit } from '../../stack/transport/audit.ts'
+import type { AddressLink } from '../base/address-link.ts'
 import type { CodeGate } from '../base/code-source.ts'
-import type { AddressLink } from '../network/address-link.ts'
 import type { LimitReporter } from './service-limit.ts'
 
 export interface ServicePort {

@@ -1,7 +1,7 @@
 /** All farms that a node balances, and whether this node is the active balancer. */
 
+import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/network/packet-balancer.ts'
-import { problemOfAny, ServedAddress } from '../../../node/network/served-address.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

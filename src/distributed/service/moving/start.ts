@@ -1,5 +1,5 @@
 /** Starts the user services that a node can run. */
-import { lostLinkCheck } from '../../../node/network/served-address.ts'
+import { lostLinkCheck } from '../../../node/links/served-address.ts'
 import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
 import { names as naming } from '../naming/declaration.ts'
 import { HostedService } from './hosted-service.ts'

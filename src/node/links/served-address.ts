@@ -1,7 +1,8 @@
 /** Whether clients can reach an address at which a service of this node answers, or would answer after a failover. */
-import { isUnplugged } from '../links/carrier.ts'
-import { linkState } from '../links/link-status.ts'
-import type { AddressLink, AddressLinks } from './address-link.ts'
+
+import type { AddressLink, AddressLinks } from '../base/address-link.ts'
+import { isUnplugged } from './carrier.ts'
+import { linkState } from './link-status.ts'
 
 export const isDown = (link: AddressLink): boolean =>
   !link.isUp || isUnplugged(link.stream) || linkState(link) !== 'up'
