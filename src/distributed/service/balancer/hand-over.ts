@@ -59,7 +59,6 @@ export class HandOver {
   /** Whether this balancer holds the virtual addresses. */
   holds = false
   private readonly packets: PacketBalancer
-  private readonly store: StoreClient
   private readonly time: LeaseTime
   private readonly xdr: XdrBytes
   private readonly options: HandOverOptions
@@ -74,7 +73,6 @@ export class HandOver {
     options: HandOverOptions,
   ) {
     this.packets = packets
-    this.store = store
     this.time = time
     this.xdr = xdr
     this.options = options
