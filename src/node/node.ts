@@ -132,9 +132,9 @@ export class Node {
     this.directory = resolve(options.directory ?? '.')
     this.wires = options.wires ?? new Wires()
     this.events = options.events ?? new EventLog(() => machine.wallMs())
-    const arena =
-      options.arena ??
-      new Arena(this.memory === null ? { sizeBytes: config.arena.size } : { memory: this.memory.bytes })
+    const sizeBytes = config.arena.size
+    const memory = this.ownArena ? (this.memory?.bytes ?? options.takeMemory?.(sizeBytes & ~63)) : undefined
+    const arena = options.arena ?? new Arena(memory === undefined ? { sizeBytes } : { memory })
     this.loop = new NodeLoop({
       machine,
       life,
