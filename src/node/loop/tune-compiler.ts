@@ -19,6 +19,11 @@ const FLAGS: Readonly<Record<number, readonly [name: string, value: number]>> = 
  * rejects cached code.
  */
 export function tuneCompiler(version = process.versions.node): void {
-  const flag = FLAGS[Number.parseInt(version, 10)]
-  if (flag !== undefined) fixV8Flag(...flag)
+  const major = Number.parseInt(version, 10)
+  const flag = FLAGS[major]
+  if (flag === undefined) return
+  fixV8Flag(...flag)
+  // Some seconds after the start, V8 compacts the heap twice. The second time costs as much as the first, and frees
+  // next to nothing. Node 20 lacks the flag.
+  if (major > 20) fixV8Flag('memory-reducer-gc-count', 1)
 }
