@@ -28,8 +28,9 @@ const BUNDLED = new Map([
   ['valibot', 'LICENSE.md'],
   ['yaml', 'LICENSE'],
 ])
+const FOLDERS = [...BUNDLED.keys()].map(name => ({ name, folder: join(sep, 'node_modules', name, sep) }))
 /** @param {string} id @returns {string | undefined} the name of the bundled package that has this file */
-const packageOf = id => [...BUNDLED.keys()].find(name => id.includes(join(sep, 'node_modules', name, sep)))
+const packageOf = id => FOLDERS.find(({ folder }) => id.includes(folder))?.name
 /** These modules are in no planned chunk, so the bundler puts them into the one file that imports them. */
 const START = join(sep, 'src/entry/start', sep)
 /** Modules of Node that cost next to nothing to load. */
@@ -112,8 +113,9 @@ function dropGoBetweens(files) {
 
 /** Puts the licences of the packages in a chunk behind its code, so that source maps hold. @param {import('rolldown').OutputChunk} file @param {string} root */
 function addLicences(file, root) {
+  const packages = new Set(file.moduleIds.map(packageOf))
   for (const [name, licence] of BUNDLED) {
-    if (!file.moduleIds.some(id => packageOf(id) === name)) continue
+    if (!packages.has(name)) continue
     const text = readFileSync(join(root, 'node_modules', name, licence), 'utf8')
     file.code = file.code.replace(/(?=\/\/# sourceMappingURL=\S+\s*$)|$/, () => `/*! ${name}\n${text}*/\n`)
   }
