@@ -62,7 +62,7 @@ export const INTERNALS = [
 ]
 
 /** A hundred nodes restart in one process, in real time. With a small share of a processor their connections time out. */
-export const ALONE = ['test/interop/guide/hundred-nodes.test.ts']
+export const NEED_A_CORE = ['test/interop/guide/hundred-nodes.test.ts']
 
 const INSTALLERS = 'test/interop/package/installers.test.ts'
 

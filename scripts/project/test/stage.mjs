@@ -154,8 +154,10 @@ export async function runStages(stages) {
     for (let stage = waiting.shift(); stage !== undefined; stage = waiting.shift())
       outcomes.push(await runStage(stage, stages.length === 1))
   }
-  const together = stages.filter(stage => !stage.isAlone)
-  await Promise.all(Array.from({ length: atOnce() }, () => work(together)))
+  /** @param {Stage[]} waiting */
+  const together = waiting => Promise.all(Array.from({ length: atOnce() }, () => work(waiting)))
+  await together(stages.filter(stage => !stage.isLate && !stage.isAlone))
+  await together(stages.filter(stage => stage.isLate))
   await work(stages.filter(stage => stage.isAlone))
   for (const outcome of outcomes) await tryTimeoutsAgain(outcome)
   return outcomes

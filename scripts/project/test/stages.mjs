@@ -1,8 +1,8 @@
 // The stages of scripts/test. Several run at once, and start in this order. Those that wait much come first. The unit
-// tests then end the run, since they keep the CPUs busy without help.
+// tests then keep the CPUs busy without help. The late stages need less, so two of them share the machine.
 
 import { COMPILER_ENVIRONMENT } from '../build/types.mjs'
-import { ALONE, CORE, INTERNALS, PECULIAR_TO_22, projectOf } from './files.mjs'
+import { CORE, INTERNALS, NEED_A_CORE, PECULIAR_TO_22, projectOf } from './files.mjs'
 import { OLDEST_NODE, PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
 
 /**
@@ -13,6 +13,7 @@ import { OLDEST_NODE, PINNED_NODES, THIS_NODE } from './pinned-nodes.mjs'
  * @property {string} title
  * @property {readonly string[]} command
  * @property {Size} from the smallest run that has it
+ * @property {boolean} [isLate] it waits for the stages that have a worker for each core
  * @property {boolean} [isAlone] it runs after all others, with the machine to itself
  * @property {boolean} [isByName] it runs only if it is named, since other stages have its tests
  * @property {boolean} [usesRegistry] it fetches npm packages
@@ -95,7 +96,7 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
   {
     name: 'interop',
     title: 'tests with the kernel and real tools; labs in namespaces; the guides',
-    ...tests(files, file => projectOf(file) === 'interop' && !ALONE.includes(file)),
+    ...tests(files, file => projectOf(file) === 'interop' && !NEED_A_CORE.includes(file)),
     from: 'all',
   },
   ...[...PINNED_NODES.keys()]
@@ -132,26 +133,29 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
     title: 'the installed package',
     ...tests(files, file => projectOf(file) === 'install'),
     from: 'all',
+    isLate: true,
     usesRegistry: true,
+  },
+  {
+    name: 'hundred',
+    title: 'the guide to a hundred nodes, with a core to itself',
+    ...tests(files, file => NEED_A_CORE.includes(file)),
+    from: 'all',
+    isLate: true,
   },
   {
     name: 'fuzz',
     title: 'fuzzing: the kept inputs, and new ones from the seed; with --release 10 s for each parser',
     command: ['scripts/fuzz', `--seed=${seed}`, `--seconds=${size === 'release' ? 10 : 0.2}`],
     from: 'all',
+    isLate: true,
   },
   {
     name: 'shim',
     title: 'the native addon under the sanitizers',
     command: ['scripts/build-shim', '--sanitize'],
     from: 'all',
-  },
-  {
-    name: 'hundred',
-    title: 'the guide to a hundred nodes, with the machine to itself',
-    ...tests(files, file => ALONE.includes(file)),
-    from: 'all',
-    isAlone: true,
+    isLate: true,
   },
   {
     name: 'elsewhere',
