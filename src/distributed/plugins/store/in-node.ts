@@ -12,7 +12,7 @@ declare module '../../../node/status/node-status.ts' {
   interface NodeStatus {
     /** The parts whose last write found its disk full; left out if there are none. */
     readonly fullDisks?: readonly DiskUser[]
-    /** Only a member of a replicated store that knows no leader has it. */
+    /** Only a member of a replicated store that is unhealthy for lack of a leader has it. */
     readonly storeHasNoLeader?: true
   }
 }

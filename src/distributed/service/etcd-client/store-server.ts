@@ -33,6 +33,7 @@ import {
 import { weightOfResult } from '../../store/protocol/weight.ts'
 import { isReadOnly } from '../../store/state/execute.ts'
 import { EtcdApi } from './connect.ts'
+import { EtcdHealth } from './etcd-health.ts'
 
 /**
  * Time in ms after which a client gets the answer that etcd is unavailable. A command cannot repeat its change, so this
@@ -74,9 +75,11 @@ export interface EtcdStoreOptions {
 export class EtcdStoreServer {
   private readonly api: EtcdApi
   private readonly server: RpcServer
+  private readonly etcd: EtcdHealth
 
   private constructor(host: SocketHost, url: string) {
     this.api = new EtcdApi(host, url, TIMEOUT_MS)
+    this.etcd = new EtcdHealth(host.runtime, () => this.api.client.get(CENTRE_MARK))
     const onError = (error: unknown): void =>
       host.runtime.event('error', 'store.failed', (error as Error).message)
     this.server = new RpcServer(host, { onError })
@@ -102,13 +105,19 @@ export class EtcdStoreServer {
     }
   }
 
+  health(): string | null {
+    return this.etcd.problem
+  }
+
   async close(): Promise<void> {
+    this.etcd.end()
     await this.server.close()
     this.api.abandon()
   }
 
   /** Stops as if the process had died. */
   abandon(): void {
+    this.etcd.end()
     void this.server.close()
     this.api.abandon()
   }

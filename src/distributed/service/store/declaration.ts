@@ -172,9 +172,12 @@ export const store = declareService({
   check: addressNeedsKernel,
   async start(given, context) {
     const server = await open(given, context)
-    const health = (): string | null =>
-      'endReason' in server && server.endReason !== null ? `it is closed: ${server.endReason}` : null
-    return { server, health, close: () => server.close(), abandon: () => server.abandon() }
+    return {
+      server,
+      health: () => server.health(),
+      close: () => server.close(),
+      abandon: () => server.abandon(),
+    }
   },
   // With `kernel: true` the store still listens on the node too, where other members and commands reach it.
   listenAgain: ({ port }, { server }) => (server as StoreServer).listen(port),

@@ -17,6 +17,8 @@ import {
   type Member,
   type Members,
   type Piece,
+  RaftKind,
+  type RaftMessage,
   type RaftV1Service,
   type Said,
   type Say,
@@ -24,6 +26,7 @@ import {
 import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
 import { beginAgain, idOf } from './begin-again.ts'
 import { describeCommand } from './marks.ts'
+import type { MemberFacts } from './member-health.ts'
 import { NextLeader } from './next-leader.ts'
 import { clusterIn, type Restored, restore } from './restored.ts'
 import { Store, type StoreOptions } from './store.ts'
@@ -74,6 +77,8 @@ export class Replica implements RaftV1Service {
   private saved: Promise<void> = Promise.resolve()
   private savedAnew: Promise<void> | null = null
   private isClosed = false
+  /** The highest commit index in a leader's message. The core's own ends where this member's log does. */
+  private announced = 0
 
   private constructor(
     store: Store,
@@ -146,7 +151,7 @@ export class Replica implements RaftV1Service {
       disk: options.disk,
       // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
       cluster: () => restored.state.cluster || founded,
-      onAnswers: messages => replica.log.receive(messages),
+      onAnswers: messages => replica.receive(messages),
       onDamaged: () => replica.saveAnew(),
       onUnreachable: member => replica.log.unreachable(member),
     })
@@ -290,8 +295,27 @@ export class Replica implements RaftV1Service {
   say({ cluster, from, messages }: Say): Promise<Said> {
     if (this.isOther(cluster)) return Promise.resolve(said(Heard.OTHER_CLUSTER))
     const answer = this.links.receiveFrom(from, messages.length === 0)
-    this.log.receive(messages)
+    this.receive(messages)
     return answer
+  }
+
+  private receive(messages: readonly RaftMessage[]): void {
+    const last = messages[messages.length - 1]
+    if (last?.body.kind === RaftKind.RAFT_APPEND && last.to === this.id)
+      this.announced = Math.max(this.announced, last.body.append.commit)
+    this.log.receive(messages)
+  }
+
+  get facts(): MemberFacts {
+    const { members, leader, hasLost, commitIndex } = this.log.core
+    return {
+      isWaiting: this.isWaiting,
+      isListed: members.all.some(({ id }) => id === this.id),
+      hasLeader: leader !== null,
+      hasLost,
+      applied: this.store.applied.index,
+      committed: Math.max(commitIndex, this.announced),
+    }
   }
 
   private isOther(cluster: bigint): boolean {

@@ -19,12 +19,14 @@ import { RAFT, raftV1Service } from '../raft/raft-types.ts'
 import { canBootstrap } from './bootstrap.ts'
 import { CLIENT_LIMITS, type ClientLimits, ClientQuotas } from './client-limits.ts'
 import { type CallerOf, guarded } from './guarded.ts'
+import { MEMBER_TROUBLES, MemberHealth, type MemberTrouble } from './member-health.ts'
 import { ReplicaMembership } from './membership.ts'
-import { Replica, type ReplicaSettings } from './replica.ts'
+import { ELECTION_MS, Replica, type ReplicaSettings } from './replica.ts'
 import { Scrubber } from './scrubber.ts'
 import { ServedStore } from './served.ts'
 import type { CommitParts } from './service.ts'
 import { Store, type StoreOptions } from './store.ts'
+import { trialWrite } from './trial-write.ts'
 
 /** Interval between attempts to reopen a store after a disk error, in ms. */
 const REOPEN_MS = 1_000
@@ -75,6 +77,7 @@ export class StoreServer {
   private replica: Replica | null = null
   private readonly replicaSettings: ReplicaSettings | null
   private readonly membership: ReplicaMembership | null
+  private readonly memberHealth: MemberHealth | null
   /** Serializes opening and closing, so that one store is closed before the next is opened. */
   private last: Promise<void> = Promise.resolve()
   private isClosed = false
@@ -83,7 +86,7 @@ export class StoreServer {
   /** Index of the last durable entry when the store was opened. */
   private openedAt = 0
   /** The disk error after which the store is closed; null once it is open again. */
-  endReason: string | null = null
+  private endReason: string | null = null
   /** The store's id, once it is in this node's log of events. */
   private loggedId = 0n
 
@@ -102,6 +105,8 @@ export class StoreServer {
     const { clock, timers, identity: random } = host.runtime
     this.host = host
     this.replicaSettings = replicated === undefined ? null : { ...replicated, port }
+    this.memberHealth =
+      replicated === undefined ? null : new MemberHealth(replicated.electionMs ?? ELECTION_MS)
     const ended = (error: StackError): StoreRefusal => {
       this.ended(error)
       return this.refusal()
@@ -262,14 +267,36 @@ export class StoreServer {
     this.isStillFull = isDiskFull(error) ? watchFullDisk(disk, folder, segmentBytes) : null
   }
 
-  /** Whether this node is a member of a replicated store, and knows no leader. */
+  /** The reason why this store does not do its job; null if it does. */
+  health(): string | null {
+    if (this.endReason !== null) return `it is closed: ${this.endReason}`
+    const { trouble } = this
+    return trouble && MEMBER_TROUBLES[trouble]
+  }
+
+  private get trouble(): MemberTrouble | null {
+    return this.memberHealth?.troubleAt(this.replica?.facts ?? null, this.host.runtime.clock.now()) ?? null
+  }
+
+  /** Whether this node is a member of a replicated store, and is unhealthy because it knows no leader. */
   get hasNoLeader(): boolean {
-    return this.replica?.isWaiting === false && this.replica.log.core.leader === null
+    return this.trouble === 'no-leader'
+  }
+
+  /** Whether this node waits to be added to a replicated store. */
+  get isWaiting(): boolean {
+    return this.replica?.isWaiting === true
+  }
+
+  /** For a replicated store only. @throws StackError unless this member takes part in a write */
+  async trialWrite(): Promise<void> {
+    await trialWrite(this.host, this.member())
   }
 
   /** Periodically asks about undecided transactions, and announces decided ones. */
   private resolve(): void {
     this.logId()
+    this.memberHealth?.sample(this.replica?.facts ?? null, this.host.runtime.clock.now())
     if (this.store?.isLeading === true) {
       this.membership?.tend()
       this.parts.participant.askAgain()
@@ -291,6 +318,11 @@ export class StoreServer {
   private arm(timer: Timer, ms: number): void {
     const { clock, timers } = this.host.runtime
     if (!this.isClosed) timers.arm(timer, after(clock.now(), milliseconds(ms)))
+  }
+
+  /** The store's id; 0 until this node has learned it. */
+  get id(): bigint {
+    return this.loggedId
   }
 
   get isReplicated(): boolean {

@@ -75,7 +75,10 @@ export class FollowerState {
     this.settings = settings
     this.applied = { assignment: current, config: null, pending: [] }
     this.seen = failure?.id ?? current?.id ?? null
-    this.refused = failure?.reason ?? null
+    // A failed way out of an upgrade ends at the image before it, which may be the very assignment that failed.
+    const isInForce = failure?.id === current?.id
+    this.refused = isInForce ? null : (failure?.reason ?? null)
+    if (isInForce) return
     if (failure?.code === undefined ? this.refused?.includes(CUT_OFF) : failure.code === 'cut-off')
       this.wentBackAt = now
   }
@@ -92,9 +95,12 @@ export class FollowerState {
     if (failure !== null) this.problems = [`the services did not start: ${failure}`]
   }
 
-  /** The kind of the next poll. The answer to a proof ends the trial, and an urgent poll is answered at once. */
-  poll(isOnTrial: boolean): { isProof: boolean; isUrgent: boolean } {
-    const isProof = isOnTrial && this.phase === 'serving'
+  /**
+   * The kind of the next poll. The answer to a proof ends the trial, and an urgent poll is answered at once.
+   * @param lacksOnlyCentre - the node is on trial, and has passed all but the call to the centre
+   */
+  poll(lacksOnlyCentre: boolean): { isProof: boolean; isUrgent: boolean } {
+    const isProof = lacksOnlyCentre && this.phase === 'serving'
     return { isProof, isUrgent: isProof || this.unreachable !== null || this.phase === 'catching-up' }
   }
 
@@ -170,12 +176,19 @@ export class FollowerState {
     return null
   }
 
-  /** @returns the assignment whose trial is overdue, and the reason for refusing it */
-  takeOverdue(): { id: string; reason: string } {
+  /**
+   * @param unwritten - the reason why the node's member of a store took part in no write, if it had to
+   * @returns the assignment whose trial is overdue, and the reason for refusing it
+   */
+  takeOverdue(unwritten: string | null = null): { id: string; reason: string } {
     const { isOverdue, applied, settings } = this
     this.isOverdue = false
     assert(isOverdue && applied.assignment !== null, 'only the trial of an assignment is overdue')
-    const reason = `the node ${CUT_OFF} within ${settings.takeBackMs / 1_000} s of the change, and took it back`
+    const within = `within ${settings.takeBackMs / 1_000} s of the change`
+    const reason =
+      unwritten === null
+        ? `the node ${CUT_OFF} ${within}, and took it back`
+        : `the node's store took part in no write ${within} (${unwritten}), so the node took it back`
     return { id: applied.assignment.id, reason }
   }
 

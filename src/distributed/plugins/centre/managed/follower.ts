@@ -27,6 +27,7 @@ import type { FailureCode, Keeping } from './image.ts'
 import { changedKeys, withKeys } from './live-keys.ts'
 import { managedConfig } from './managed-config.ts'
 import type { FollowerStatus, ManagedNode, NodeFollower } from './node-parts.ts'
+import { VitalServices } from './vital-services.ts'
 
 /** Pause after a failed call, in ms. It doubles with each failure in a row, and a random half of it is left out. */
 const PAUSE_MS_MIN = 100
@@ -51,6 +52,7 @@ export class CentreFollower implements NodeFollower {
   private link: CentreLink
   private onServing: () => void = () => {}
   private readonly state: FollowerState
+  private readonly vital: VitalServices
   private failures = 0
   private isEnded = false
   /** Ends the current poll, download or pause. */
@@ -73,6 +75,15 @@ export class CentreFollower implements NodeFollower {
     this.host = host
     this.link = openCentreLink(host, this.settings.address, this.stores)
     this.state = new FollowerState(this.settings, keeper.images, node.runtime.clock.now())
+    this.vital = new VitalServices({
+      time: node.runtime,
+      services: parts.services,
+      toleratedMs: this.settings.takeBackMs / 2,
+      isUpgrading: () => keeper.images.current?.onTrial === true && !keeper.images.isOnTrial,
+      missesCentreOf: id => this.state.unreachable !== null && (this.stores.current ?? id) === id,
+      onWritten: () => this.waiting.abort(),
+      onBroken: reason => void this.restartBack(shortened(reason)),
+    })
     this.serving = new Promise(resolve => {
       this.onServing = resolve
     })
@@ -114,12 +125,16 @@ export class CentreFollower implements NodeFollower {
         'centre.waiting',
         `the services wait up to ${waitMs / 1_000} s (centre.catchUpMs) for the centre, which may have newer values`,
       )
-    if (this.keeper.images.isOnTrial) this.arm(this.trial, waitMs + takeBackMs)
+    if (this.keeper.images.isOnTrial) {
+      this.arm(this.trial, waitMs + takeBackMs)
+      this.vital.requireWrite()
+    } else this.vital.watchUpgrade()
     void this.run()
   }
 
   stop(): void {
     this.isEnded = true
+    this.vital.end()
     for (const timer of [this.catchUp, this.trial]) this.node.runtime.timers.cancel(timer)
     this.waiting.abort()
     this.link.close()
@@ -164,6 +179,11 @@ export class CentreFollower implements NodeFollower {
   private report(): Report {
     const { node, parts, state } = this
     const { assignment, pending } = this.state.applied
+    // As a problem, it also keeps a centre of an earlier release from going on to the next member.
+    const unwritten = assignment?.onTrial === true ? this.vital.unwritten : null
+    const problems = state.problems.concat(
+      unwritten === null ? [] : `the store has taken part in no write: ${unwritten}`,
+    )
     return {
       name: node.name,
       life: node.life,
@@ -177,7 +197,7 @@ export class CentreFollower implements NodeFollower {
       applied: assignment?.id ?? null,
       packages: Object.fromEntries((assignment?.packages ?? []).map(({ name, digest }) => [name, digest])),
       serving: this.state.phase === 'serving',
-      health: healthOf(node, parts, state.problems, this.keeper),
+      health: healthOf(node, parts, problems, this.keeper),
       crashes: recentCrashes(this.keeper.crashes ?? [], node.runtime.wallMs()),
     }
   }
@@ -203,7 +223,9 @@ export class CentreFollower implements NodeFollower {
     // Most services start at once, which aborts this pause and saves a report.
     if (this.state.phase === 'starting') await pause(this.node.runtime, PAUSE_MS_MIN, signal)
     signal.throwIfAborted()
-    const { isProof, isUrgent } = this.state.poll(this.keeper.images.isOnTrial)
+    const { isProof, isUrgent } = this.state.poll(
+      this.keeper.images.isOnTrial && this.vital.unwritten === null,
+    )
     const next = await this.link.follow({ ...this.report(), ...(isUrgent && { isUrgent }) }, signal)
     signal.throwIfAborted()
     if (this.state.unreachable !== null) this.log('info', 'centre.reached', this.settings.address.join(', '))
@@ -334,8 +356,11 @@ export class CentreFollower implements NodeFollower {
     if (this.isEnded) return
     state.beginTrial(next, running, wanted, keys)
     this.arm(this.trial, this.settings.takeBackMs)
+    // A member that was unhealthy before must still accept changes: one of them may be its repair.
+    const needsWrite = live.length > 0 && (this.vital.isHealthyMember || this.vital.unwritten !== null)
     try {
       await this.apply(live)
+      if (needsWrite) this.vital.requireWrite()
     } catch (error) {
       await this.takeBack(reasonOf(error))
       throw error
@@ -366,6 +391,7 @@ export class CentreFollower implements NodeFollower {
   private async confirm(): Promise<void> {
     this.node.runtime.timers.cancel(this.trial)
     await this.keeper.images.confirm(this.state.confirm())
+    this.vital.watchUpgrade()
   }
 
   private overdue(): void {
@@ -375,11 +401,13 @@ export class CentreFollower implements NodeFollower {
   }
 
   private async takeBackCutOff(): Promise<void> {
-    const { id, reason } = this.state.takeOverdue()
+    const { unwritten } = this.vital
+    const { id, reason } = this.state.takeOverdue(unwritten)
     if (!this.keeper.images.isOnTrial) return
-    await this.takeBack(reason, 'cut-off')
+    await this.takeBack(reason, unwritten === null ? 'cut-off' : 'other')
     this.refuse(id, reason)
-    this.state.wentBack(this.node.runtime.clock.now())
+    // A member does not try again by itself: the others might do so at the same moment.
+    if (unwritten === null) this.state.wentBack(this.node.runtime.clock.now())
   }
 
   /** Ends a trial: live if that is possible, and otherwise by a restart. */
@@ -387,12 +415,14 @@ export class CentreFollower implements NodeFollower {
     const { keeper } = this
     const undo = this.isEnded ? null : this.state.takeBack()
     if (undo === null) return this.restartBack(reason, code)
+    this.vital.cancelWrite()
     this.arm(this.trial, this.settings.takeBackMs)
     try {
       await this.apply(undo.keys)
       if (this.isEnded) return
       this.node.runtime.timers.cancel(this.trial)
       await keeper.images.goBack(reason, code)
+      this.vital.watchUpgrade()
     } catch {
       return this.restartBack(reason, code)
     }

@@ -8,7 +8,6 @@ import { type AuditAsker, networkAsker, recordedAskers } from '../../../../stack
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import { RpcServer } from '../../../rpc/server/server.ts'
 import type { Awaitable, RpcContext } from '../../../rpc/stub-types.ts'
-import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { readPublicKey } from '../../../trust/signatures/signed-files.ts'
 import type { TlsTrust } from '../../../trust/tls/enable.ts'
@@ -148,6 +147,10 @@ export class Centre implements RunningService {
     return this.totals
   }
 
+  health(): string | null {
+    return this.succession.health()
+  }
+
   /** Null on standby. */
   get term(): CentreTerm | null {
     return this.succession.term
@@ -172,8 +175,8 @@ export class Centre implements RunningService {
 
   /** Only people get this reason. For a node, such a centre is a standby. */
   private whyBroken(): CentreReply | null {
-    const { failure, other } = this.succession
-    return failure === null || other !== null || isAway(failure) ? null : refusedReply(failure)
+    const { fault } = this.succession
+    return fault && refusedReply(fault)
   }
 
   private get hasTrust(): boolean {

@@ -1,6 +1,7 @@
 /** Decides which of the centres of one store is active: the holder of a lease. */
 
 import { Again, anyAborted, within } from '../../../../stack/base/again.ts'
+import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { isAway } from '../../../store/client/away.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
@@ -21,6 +22,8 @@ const PAUSE_MS = 1_000
 const WAIT_MS = 2_000
 /** The same while another centre seems active, in ms. Its nodes arrive before its lease does when it is stopped. */
 const HAND_OVER_MS = 250
+/** Time without an answer of the store after which a standby is unhealthy, in ms. An election is over sooner. */
+const UNREAD_MS = 15_000
 
 export interface SuccessionOptions {
   readonly runtime: Runtime
@@ -42,6 +45,10 @@ export class Succession {
   /** All calls that wait for this centre share one promise. */
   private waiting: { readonly over: Promise<void>; readonly end: () => void } | null = null
   private acquiring: Promise<unknown> = Promise.resolve()
+  /** When the store last answered this centre; null if it never has. */
+  private readAt: Instant | null = null
+  /** The reason why the last read failed. */
+  private unread: Error | null = null
 
   constructor(options: SuccessionOptions) {
     this.options = options
@@ -54,6 +61,22 @@ export class Succession {
   get term(): CentreTerm | null {
     const { held } = this
     return held?.isOpen === true && held.lease.remainingMs > 0 ? held.term : null
+  }
+
+  /** The failure that keeps this centre from serving although no other does, and its store answers. */
+  get fault(): Error | null {
+    const { failure } = this
+    return failure === null || this.other !== null || isAway(failure) ? null : failure
+  }
+
+  /** The reason why this centre could not serve if it had to; null if it serves, or could. */
+  health(): string | null {
+    const { readAt, unread, fault } = this
+    if (this.term !== null) return null
+    if (fault !== null) return `it cannot become active: ${fault.message}`
+    if (readAt !== null && this.options.runtime.clock.now() < after(readAt, milliseconds(UNREAD_MS)))
+      return null
+    return `it cannot read its store: ${unread?.message ?? 'no answer yet'}`
   }
 
   /** Waits a moment for this centre to become active. */
@@ -76,16 +99,20 @@ export class Succession {
   }
 
   private async readOther(): Promise<void> {
-    if (this.held === null)
-      try {
-        const found = await this.options.store.get(ACTIVE_KEY)
-        const { node, address, port } = JSON.parse(Buffer.from(found?.value ?? []).toString()) as CentrePlace
-        const isOther = this.held === null && node !== this.options.place().node
-        this.other = isOther ? { node, address, port } : null
-        if (isOther) this.waiting?.end()
-      } catch {
-        this.other = null
+    const { store, runtime, place } = this.options
+    try {
+      const found = this.held === null ? await store.get(ACTIVE_KEY) : null
+      this.readAt = runtime.clock.now()
+      this.unread = this.other = null
+      if (found !== null && this.held === null) {
+        const { node, address, port } = JSON.parse(Buffer.from(found.value).toString()) as CentrePlace
+        if (node !== place().node) this.other = { node, address, port }
       }
+      if (this.other !== null) this.waiting?.end()
+    } catch (error) {
+      this.unread = error as Error
+      this.other = null
+    }
     this.reader.in(PAUSE_MS)
   }
 

@@ -1,5 +1,7 @@
 /** The centre's nodes as upgrades see them: which packages they use, and when they last reported. */
 import { delay } from '../../../../stack/base/delay.ts'
+import type { MemberAddress } from '../../../store/client/identity.ts'
+import { STORE_PORT } from '../../../store/protocol/port.ts'
 import { longForm, nodeFileOf, packagesIn } from '../config/node-file.ts'
 import { cached } from '../config/resolver.ts'
 import { isTree } from '../config/tree.ts'
@@ -16,6 +18,8 @@ const COUNT_EVERY_MS = 50
 interface FileFacts {
   readonly packages: readonly string[]
   readonly services: readonly string[]
+  /** Null unless the node has a replicated store. */
+  readonly memberPort: number | null
 }
 
 export type UpgradeConfig = Pick<ConfigPart, 'valuesOf' | 'labelsOf'>
@@ -27,6 +31,12 @@ function servicesIn(file: NodeFile): string[] {
     if (options === false || options === null) return []
     return name === 'own' && isTree(options) ? Object.keys(options).map(one => `own.${one}`) : [name]
   })
+}
+
+function memberPortIn(file: NodeFile): number | null {
+  const { services } = longForm(file)
+  const store = isTree(services) ? services['store'] : null
+  return isTree(store) && store['replicated'] === true ? Number(store['port'] ?? STORE_PORT) : null
 }
 
 /** Returns the part of a node's own file on which its {@link FileFacts} depend, as text. */
@@ -79,6 +89,17 @@ export class UpgradeFleet {
     return new Map(this.nodesWith(name).map(node => [node.name, this.userOf(node, name)]))
   }
 
+  /** The addresses of the replicated stores on these nodes, by the node's name. */
+  membersAmong(names: Iterable<string>): Map<string, MemberAddress> {
+    const members = new Map<string, MemberAddress>()
+    for (const name of names) {
+      const node = this.context.nodes.get(name)!
+      const [{ address }, port] = [node.report, this.factsOf(node).memberPort]
+      if (address !== null && port !== null) members.set(name, { address, port })
+    }
+    return members
+  }
+
   /** Asks the present nodes for a report. @returns the names of those that answered */
   async rollCall(): Promise<Set<string>> {
     const { context } = this
@@ -117,7 +138,8 @@ export class UpgradeFleet {
     if (!this.shapes.has(own)) this.shapes.set(own, shapeOf(own))
     return cached(this.facts.get(values)!, this.shapes.get(own)!, () => {
       const file = nodeFileOf(own, values)
-      return { packages: [...new Set([...packagesIn(file), PUTNEXT])].sort(), services: servicesIn(file) }
+      const packages = [...new Set([...packagesIn(file), PUTNEXT])].sort()
+      return { packages, services: servicesIn(file), memberPort: memberPortIn(file) }
     })
   }
 }

@@ -7,6 +7,7 @@ import { counted } from '../../../../stack/base/text/counted.ts'
 import { chooseBatch, isVital, vitalRolesOf } from './batches.ts'
 import { BASELINE_CALLS_MIN, ERRORS_MIN, judgeRates, type RateSample } from './error-rates.ts'
 import { MemoryTrend } from './memory-trend.ts'
+import { isSighted, isWorking, memberFault, NO_SIGHTINGS, quorumLack, type StoreSightings } from './quorum.ts'
 import { BusyNodes, silentPartOf } from './traffic.ts'
 import {
   type NodeBaseline,
@@ -33,6 +34,8 @@ const DOUBT_FACTOR = 3
 /** Share of the upgraded nodes that may vanish in the last stage, at least one: in a large fleet some always do. */
 const LOST_SHARE = 0.02
 const POWERING_MAX = 16
+/** Shortest watch of a store's member, in ms. A fault that shows only after all members have it ends the store. */
+const MEMBER_WATCH_MS = 10_000
 /** A probe has no baseline: it is expected to succeed. */
 const UNPROBED = { calls: 0, errors: 0, failure: '', before: { calls: 0, errors: 0 } }
 
@@ -57,11 +60,11 @@ interface RollCall {
 
 const seconds = (ms: number): string => `${ms / 1_000} s`
 
+/** Turns an upgrade round. No node changes yet: each batch goes back in a step of its own. */
 export const goBack = (upgrade: Upgrade, reason: string): Upgrade => ({
   ...upgrade,
   state: upgrade.given === 0 ? 'taken-back' : 'going-back',
   reason,
-  given: Math.max(0, upgrade.given - 1),
 })
 
 export class Rollout {
@@ -71,6 +74,7 @@ export class Rollout {
   /** Times at which nodes missed a roll call. They are chosen again after their next report. */
   private readonly missed = new Map<string, number>()
   private rollCall: RollCall | null = null
+  private stores = NO_SIGHTINGS
   private phase = ''
   private phaseMs = 0
 
@@ -87,7 +91,13 @@ export class Rollout {
     return [...namesIn(close), ...(this.rollCall?.names ?? [])]
   }
 
-  step(upgrade: Upgrade, nodes: PackageUsers, nowMs: number): RolloutStep {
+  step(
+    upgrade: Upgrade,
+    nodes: PackageUsers,
+    nowMs: number,
+    stores: StoreSightings = NO_SIGHTINGS,
+  ): RolloutStep {
+    this.stores = stores
     const { state, given, passed, powering } = upgrade
     const phase = `${state} ${given} ${passed}`
     if (phase !== this.phase) [this.phase, this.phaseMs, this.rollCall] = [phase, nowMs, null]
@@ -139,7 +149,8 @@ export class Rollout {
       if (isPresent && node.isCurrent && refused !== null && !runs(node, to))
         return back(`${name} refused it: ${refused}`)
       const isUp = isPresent && node.serving && runs(node, to)
-      const isHealthy = health.problems.length <= baseline.problems
+      const fault = baseline.isMember === true ? memberFault(this.stores, name) : null
+      const isHealthy = health.problems.length <= baseline.problems && fault === null
       const { condition, sinceMs, memory } = this.observe(
         node,
         isUp ? (isHealthy ? 'healthy' : 'unhealthy') : 'missing',
@@ -150,7 +161,7 @@ export class Rollout {
       if (condition === 'healthy') continue
       unready.push(name)
       if (condition === 'unhealthy' && nowMs - sinceMs >= Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS)))
-        return back(`${name} fails its checks: ${health.problems.join('; ')}`)
+        return back(`${name} fails its checks: ${health.problems.concat(fault ?? []).join('; ')}`)
       if (condition === 'unhealthy' || nowMs - sinceMs < timeoutMs) continue
       if (isPresent) return back(`${name} does not serve with it after ${seconds(timeoutMs)}`)
       if (!this.isReconnecting(nowMs)) silent.push(node)
@@ -187,7 +198,8 @@ export class Rollout {
         ? []
         : batch.map(([{ name }]) => ({ name, ...UNPROBED, ...this.probed.get(name) }))
     const doubt = doubtAbout(samples, probes)
-    const neededMs = upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR)
+    const leastMs = batch.some(([, { isMember }]) => isMember === true) ? MEMBER_WATCH_MS : 0
+    const neededMs = Math.max(leastMs, upgrade.watchMs * (doubt === null ? 1 : DOUBT_FACTOR))
     const ageOf = (node: PackageUser): number => node.reportedAtMs - this.observed.get(node.name)!.sinceMs
     const isWatched = batch.every(([node]) => ageOf(node) >= neededMs)
     const back = (reason: string): RolloutStep => ({ next: goBack(upgrade, reason) })
@@ -231,8 +243,10 @@ export class Rollout {
       const isRepair = 2 * left.filter(isBroken).length > Math.min(upgrade.expected, nodes.size)
       const waiting = left.filter(node => this.isReady(node, isRepair))
       if (waiting.length === 0) return this.finish(upgrade, nodes, nowMs)
-      const batch = chooseBatch(stage, waiting, present, isAllAtOnce)
-      const partner = absentPartnerOf(batch[0]!, nodes)
+      const free = waiting.filter(({ name }) => quorumLack(this.stores, [name]) === null)
+      if (free.length === 0) return this.awaitQuorum(upgrade, [waiting[0]!.name], nowMs)!
+      const batch = chooseBatch(stage, free, present, isAllAtOnce)
+      const partner = this.absentPartnerOf(batch[0]!, nodes)
       if (partner !== undefined && nowMs - this.phaseMs < upgrade.timeoutMs)
         return { waiting: `waiting for ${partner.name} to be back before ${batch[0]!.name} restarts` }
       this.rollCall = {
@@ -251,14 +265,41 @@ export class Rollout {
     if (undecided.length > 0 && nowMs - sinceMs < listenMs)
       return this.unlessOverdue(upgrade, `counting the calls of ${namesText(names)}`, nowMs)
     this.rollCall = null
+    // A member may have failed during the roll call.
+    const held = this.awaitQuorum(upgrade, names, nowMs)
+    if (held !== null) return held
     for (const name of names) this.missed.set(name, sinceMs)
     const baselines = answered
       .filter(node => this.isReady(node, isRepair))
-      .map(node => baselineOf(node, traffic))
+      .map(node => ({
+        ...baselineOf(node, traffic),
+        ...(isWorking(this.stores, node.name) && { isMember: true }),
+      }))
     if (baselines.length === 0) return waiting
     return {
       next: { ...upgrade, batches: [...batches, { stage, nodes: baselines }], given: batches.length + 1 },
     }
+  }
+
+  /** Waits until these nodes can restart without stopping a store, and gives up after the timeout. @returns null if they can */
+  private awaitQuorum(upgrade: Upgrade, names: readonly string[], nowMs: number): RolloutStep | null {
+    const lack = quorumLack(this.stores, names)
+    if (lack === null) return null
+    const { timeoutMs } = upgrade
+    const quorum = `quorum of the store without ${namesText(names)}`
+    if (nowMs - this.phaseMs < timeoutMs) return { waiting: `waiting for a ${quorum}: ${lack}` }
+    return { next: goBack(upgrade, `there was no ${quorum} in ${seconds(timeoutMs)}: ${lack}`) }
+  }
+
+  /**
+   * Finds a centre that is absent or less healthy than `node`, so that none might be left if `node` restarted too. The same
+   * goes for the members of a store that the centre cannot ask.
+   */
+  private absentPartnerOf(node: PackageUser, nodes: PackageUsers): PackageUser | undefined {
+    const vital = vitalRolesOf(node).filter(role => role !== 'store' || !isSighted(this.stores, node.name))
+    const isOut = ({ isPresent, health }: PackageUser): boolean =>
+      !isPresent || health.problems.length > node.health.problems.length
+    return [...nodes.values()].find(other => vital.some(role => other.roles.includes(role)) && isOut(other))
   }
 
   /**
@@ -283,8 +324,10 @@ export class Rollout {
     )
     const isVitalLeft = left.filter(isVital).length > 1
     if (left.length > 0 && (mayReconnect || (isInTime && (isStarting || isVitalLeft)))) return { waiting }
-    if (2 * given.size >= Math.min(upgrade.expected, nodes.size))
-      return { next: { ...upgrade, state: 'done' } }
+    if (2 * given.size >= Math.min(upgrade.expected, nodes.size)) {
+      const members = left.map(({ name }) => name).filter(name => isWorking(this.stores, name))
+      return this.awaitQuorum(upgrade, members, nowMs) ?? { next: { ...upgrade, state: 'done' } }
+    }
     if (isInTime) return { waiting }
     const reason = `only ${given.size} of ${counted(upgrade.expected, 'node')} could take it; the others are absent, or refuse their configuration`
     return { next: goBack(upgrade, reason) }
@@ -300,7 +343,14 @@ export class Rollout {
     const isInTime = nowMs - this.phaseMs < timeoutMs || (silent.length > 0 && this.isReconnecting(nowMs))
     if (pending.length > 0 && isInTime)
       return { waiting: `waiting for ${namesText(pending.map(({ name }) => name))} to go back` }
-    return { next: powerCycle(upgrade, silent) ?? goBack(upgrade, upgrade.reason!) }
+    const cycle = powerCycle(upgrade, silent)
+    if (cycle !== null || given === 0) return { next: cycle ?? { ...upgrade, state: 'taken-back' } }
+    const members = baselinesOf(batches.slice(given - 1, given), nodes, upgrade)
+      .filter(([node]) => runs(node, to) && memberFault(this.stores, node.name) === null)
+      .map(([{ name }]) => name)
+    const held = this.awaitQuorum(upgrade, members, nowMs)
+    // After the timeout a short stop of the store is better than a version that was given up.
+    return held !== null && 'waiting' in held ? held : { next: { ...upgrade, given: given - 1 } }
   }
 }
 
@@ -359,12 +409,4 @@ function powerCycle(upgrade: Upgrade, silent: readonly PackageUser[]): Upgrade |
   const cycled = new Set(upgrade.cycled)
   const powering = silent.map(({ name }) => name).filter(name => !cycled.has(name))
   return powering.length === 0 ? null : { ...upgrade, powering: powering.slice(0, POWERING_MAX) }
-}
-
-/** Finds an absent member of the store, or an absent centre, whose work would stop if `node` restarted too. */
-function absentPartnerOf(node: PackageUser, nodes: PackageUsers): PackageUser | undefined {
-  const vital = vitalRolesOf(node)
-  return [...nodes.values()].find(
-    ({ isPresent, roles }) => !isPresent && vital.some(role => roles.includes(role)),
-  )
 }

@@ -8,6 +8,7 @@ import type { UpgradeFleet } from './fleet.ts'
 import { summaryOf, type UpgradeLedger } from './ledger.ts'
 import { UpgradeProbe } from './probe.ts'
 import { Rollout } from './rollout.ts'
+import { StoreSurvey } from './store-survey.ts'
 import { isOver, namesIn, namesText, runs, type Upgrade, versionText } from './upgrade.ts'
 
 /** Interval between the steps of the core, in ms. */
@@ -43,7 +44,12 @@ export class UpgradeRunner {
   private waiting: string | null = null
   private queue: Promise<unknown> = Promise.resolve()
   private isLooping = false
-  private rollout: { readonly id: number; readonly core: Rollout; readonly probe: UpgradeProbe } | null = null
+  private rollout: {
+    readonly id: number
+    readonly core: Rollout
+    readonly probe: UpgradeProbe
+    readonly survey: StoreSurvey
+  } | null = null
   private watch = { names: '', end: (): void => {} }
   /** Nodes that the last centre may have left switched off. */
   private leftOff: readonly string[]
@@ -148,7 +154,12 @@ export class UpgradeRunner {
   private coreOf({ id }: Upgrade): Rollout {
     if (this.rollout?.id === id) return this.rollout.core
     const probe = new UpgradeProbe(this.context)
-    this.rollout = { id, core: new Rollout(this.openedMs, probe.results), probe }
+    this.rollout = {
+      id,
+      core: new Rollout(this.openedMs, probe.results),
+      probe,
+      survey: new StoreSurvey(this.context.host),
+    }
     return this.rollout.core
   }
 
@@ -162,7 +173,8 @@ export class UpgradeRunner {
       const up = batch.filter(node => node.isPresent && node.serving && runs(node, running.to))
       void this.rollout!.probe.call(running.probe, up, this.fleet.nowMs)
     }
-    const step = core.step(running, users, this.fleet.nowMs)
+    const stores = this.rollout!.survey.look(this.fleet.membersAmong(users.keys()), this.fleet.nowMs)
+    const step = core.step(running, users, this.fleet.nowMs, stores)
     this.watchOnly(core.watched(running))
     if ('next' in step) await this.save(step.next)
     else this.waiting = step.waiting

@@ -15,6 +15,8 @@ export interface NodeBaseline extends CallCounts {
   readonly life: number
   /** Number of checks that failed. */
   readonly problems: number
+  /** True if it was a working member of a replicated store, and the centre reached that member. */
+  readonly isMember?: boolean | undefined
   readonly memoryBytes?: number | undefined
   /** Time without a call that shows that its calls have stopped, in ms. Missing if it was not busy. */
   readonly silenceMs?: number | undefined

@@ -3,15 +3,12 @@ import type { NodeStatus } from '../../../../node/status/node-status.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import type { StatusText } from '../../../cli/plugin.ts'
 
-const NO_LEADER = 'the store has no leader: "putnext cluster members" shows which members answer'
-
 export function statusText(status: NodeStatus): StatusText {
-  const { certificateProblem, fullDisks = [], storeHasNoLeader, centre } = status
+  const { certificateProblem, fullDisks = [], centre } = status
   return {
     warnings: [
       ...(certificateProblem === undefined ? [] : [certificateProblem]),
       ...fullDisks.map(part => ({ message: `the ${part} disk is full: its last write failed` })),
-      ...(storeHasNoLeader ? [{ message: NO_LEADER }] : []),
     ],
     lines: centre === undefined ? [] : centreLines(centre),
   }

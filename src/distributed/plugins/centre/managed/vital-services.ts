@@ -1,0 +1,119 @@
+/**
+ * Watches the services without which no centre can roll a change back: the node's member of a store, and its centre.
+ * A member's trial needs a write that it took part in. After the trial, and for as long as the upgrade runs, the node
+ * goes back by itself if such a service stops working.
+ */
+import type { StartContext } from '../../../../node/steps.ts'
+import { Again } from '../../../../stack/base/again.ts'
+import type { TimeSource } from '../../../../stack/base/delay.ts'
+import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
+import { centre } from '../../../service/centre/declaration.ts'
+import { store } from '../../../service/store/declaration.ts'
+import type { StoreServer } from '../../../store/server/server.ts'
+
+/** Pause between two attempts at the write, and between two checks during an upgrade, in ms. */
+const WRITE_PAUSE_MS = 250
+const CHECK_PAUSE_MS = 500
+
+export interface VitalOptions {
+  readonly time: TimeSource
+  readonly services: Pick<StartContext['services'], 'find'>
+  /** Time for which a service may fail during an upgrade, in ms. */
+  readonly toleratedMs: number
+  /** Whether the node runs a package whose upgrade may still be rolled back. */
+  isUpgrading(): boolean
+  /** Whether the node reaches no active centre, and its centres may use the store with this id. */
+  missesCentreOf(store: bigint): boolean
+  onWritten(): void
+  onBroken(reason: string): void
+}
+
+export class VitalServices {
+  /** The reason why the member has not taken part in a write yet; null if the trial needs none. */
+  unwritten: string | null = null
+  private readonly options: VitalOptions
+  private readonly writer: Again
+  private readonly checker: Again
+  /** Counts the trials, so that a write which began in an earlier one confirms no later one. */
+  private trial = 0
+  /** Since when a service has been unhealthy during the upgrade, and since when no centre has been active. */
+  private unhealthyAt: Instant | null = null
+  private missedAt: Instant | null = null
+
+  constructor(options: VitalOptions) {
+    this.options = options
+    this.writer = new Again(options.time, () => this.write())
+    this.checker = new Again(options.time, async () => this.check())
+  }
+
+  private get server(): StoreServer | null {
+    const server = this.options.services.find(store)?.running.server
+    return server !== undefined && 'trialWrite' in server ? server : null
+  }
+
+  /** Whether the node is a healthy member of a replicated store. */
+  get isHealthyMember(): boolean {
+    const { server } = this
+    return server?.isReplicated === true && server.health() === null
+  }
+
+  /** Begins a trial. It needs no write unless the node is a member of a replicated store. */
+  requireWrite(): void {
+    this.trial++
+    this.unwritten = this.server?.isReplicated === true ? 'no answer yet' : null
+    this.writer.now()
+  }
+
+  /** The trial has been taken back. */
+  cancelWrite(): void {
+    this.trial++
+    this.unwritten = null
+  }
+
+  private async write(): Promise<void> {
+    const { trial } = this
+    if (this.unwritten === null) return
+    const failure = await this.server?.trialWrite().catch((error: Error) => error.message)
+    if (trial !== this.trial) return
+    this.unwritten = failure ?? null
+    if (this.unwritten === null) this.options.onWritten()
+    else this.writer.in(WRITE_PAUSE_MS)
+  }
+
+  /** Call it when a trial is confirmed, and after a start without a trial. It ends with the upgrade. */
+  watchUpgrade(): void {
+    if ((this.server ?? this.options.services.find(centre)) !== null) this.checker.now()
+  }
+
+  private check(): void {
+    const { time, toleratedMs, isUpgrading, missesCentreOf, onBroken } = this.options
+    const [{ server }, now] = [this, time.clock.now()]
+    const problem = isUpgrading() ? this.problem() : null
+    const isMissed = isUpgrading() && server !== null && missesCentreOf(server.id)
+    this.unhealthyAt = problem === null ? null : (this.unhealthyAt ?? now)
+    this.missedAt = isMissed ? (this.missedAt ?? now) : null
+    const hasLasted = (since: Instant | null): boolean =>
+      since !== null && now >= after(since, milliseconds(toleratedMs))
+    const left = `after ${toleratedMs / 1_000} s of that, the node left the upgrade by itself`
+    if (hasLasted(this.unhealthyAt)) onBroken(`${problem}; ${left}`)
+    // Only the leader answers clients. If they cannot reach it, it looks healthy, and no centre can stay active. The
+    // time as a follower counts too, or each member with the same fault would stop the store for as long again.
+    else if (hasLasted(this.missedAt) && server?.leadership.isLeader === true)
+      onBroken(`the node leads the store, and reaches no active centre; ${left}`)
+    else if (isUpgrading()) this.checker.in(CHECK_PAUSE_MS)
+  }
+
+  private problem(): string | null {
+    const { server, options } = this
+    const ofStore = server?.isWaiting === false ? server.health() : null
+    if (ofStore !== null) return `the service store is unhealthy: ${ofStore}`
+    const ofCentre = options.services.find(centre)?.running.health() ?? null
+    return ofCentre && `the service centre is unhealthy: ${ofCentre}`
+  }
+
+  end(): void {
+    this.cancelWrite()
+    this.writer.end()
+    this.checker.end()
+  }
+}

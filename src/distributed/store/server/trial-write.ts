@@ -1,0 +1,51 @@
+/** The write by which a member proves that it takes part in its store. It grants a lease, so it changes no key. */
+import { delay } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import { ASK_MEMBER_MS, askMember } from '../client/ask-member.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
+import type { Replica } from './replica.ts'
+
+/** Interval at which the member looks for the write in its own copy, in ms. */
+const POLL_MS = 20
+
+/**
+ * Writes through the leader as a client does, and resolves when this member has applied the write and the leader hears
+ * it. Also resolves if the member has no part in a store: it waits to be added, or was removed.
+ * @throws StackError with the reason why it took no part
+ */
+export async function trialWrite(host: SocketHost, replica: Replica): Promise<void> {
+  const { leader, store } = replica
+  if (replica.isWaiting) return
+  if (leader === null) {
+    if (await wasRemoved(host, replica)) return
+    throw new StackError('ERR_BUSY', 'it has no leader')
+  }
+  await askMember(host, leader, async api => {
+    const reply = await api.grant({ ttlMs: 2 * ASK_MEMBER_MS, savepoint: false })
+    if (!reply.isGranted) throw new StoreRefusal(reply.refusal)
+    for (let ms = 0; store.leasesById.logged(reply.grant.lease) === null; ms += POLL_MS) {
+      if (ms >= ASK_MEMBER_MS)
+        throw new StackError('ERR_TIMED_OUT', `${leader.name} does not send it the write`)
+      await delay(host.runtime, POLL_MS)
+    }
+    const [{ members }] = await Promise.all([api.members(), api.release(reply.grant)])
+    if (members.some(({ id, silent }) => id === replica.id && silent))
+      throw new StackError('ERR_TIMED_OUT', `its answers do not reach ${leader.name}`)
+  })
+}
+
+/** A leader sends nothing to a member that it has removed, so that member has to ask. */
+async function wasRemoved(host: SocketHost, replica: Replica): Promise<boolean> {
+  const own = replica.describeMembers()
+  const isLeaderWithout = ({ cluster, stage, term, members }: MembersTold): boolean =>
+    cluster === own.cluster &&
+    stage === MemberStage.LEADING &&
+    term >= own.term &&
+    members.every(({ id }) => id !== own.self)
+  const answers = own.members
+    .filter(({ id }) => id !== own.self)
+    .map(member => askMember(host, member, api => api.members()).then(isLeaderWithout, () => false))
+  return (await Promise.all(answers)).includes(true)
+}
