@@ -73,7 +73,11 @@ export class Centre implements RunningService {
     )
     const runsPower = options.power ?? !context.signedCode
     let opened: Promise<SocketHost> | undefined
-    const outside = () => (opened ??= outsideOf(options, context))
+    const outside = (): Promise<SocketHost> =>
+      (opened ??= outsideOf(options, context).catch(error => {
+        opened = undefined
+        throw error
+      }))
     const centre = new Centre(
       options,
       { ...context, keys, runsPower, outside, ...(await context.loadFileCheck()) },

@@ -29,7 +29,7 @@ interface Follower {
   answer: ((reply: CentreReply) => void) | null
   /** The life before the current one. If it reports again, two nodes have this name. */
   formerLife: number | null
-  twinUntilMs: number
+  twinUntil: Instant | null
 }
 
 export interface TableCounters {
@@ -71,7 +71,7 @@ export class NodeTable {
   }
 
   hasTwin(name: string): boolean {
-    return (this.followers.get(name)?.twinUntilMs ?? 0) > this.runtime.wallMs()
+    return (this.followers.get(name)?.twinUntil ?? 0) > this.runtime.clock.now()
   }
 
   /** @throws StackError `ERR_BUSY` if the table is full */
@@ -120,14 +120,14 @@ export class NodeTable {
       if (follower.answer !== null) this.answer(follower, UNCHANGED)
       else this.set({ ...this.nodes.get(name)!, isPresent: false })
     })
-    const follower: Follower = { timer, answer: null, formerLife: null, twinUntilMs: 0 }
+    const follower: Follower = { timer, answer: null, formerLife: null, twinUntil: null }
     this.followers.set(name, follower)
     return follower
   }
 
   /** The former life gets an error, so that it pauses if it is still alive. */
   private changeLife(follower: Follower, before: KnownNode, { name, life }: Report): void {
-    if (follower.formerLife === life) follower.twinUntilMs = this.runtime.wallMs() + TWIN_MS
+    if (follower.formerLife === life) follower.twinUntil = this.in(TWIN_MS)
     follower.formerLife = before.report.life
     if (follower.answer === null) return
     const hint = 'give each node its own name'
