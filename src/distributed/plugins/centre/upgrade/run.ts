@@ -1,5 +1,7 @@
 /** One run of the campaign for upgrades: a site, an upgrade, the faults of a seed during it, and the verdict. */
 
+import { judgeRecovery } from '../../../../lab/sim/checkers/recovery.ts'
+import { clockStep, lastingDelay } from '../../../../lab/sim/fault-kinds.ts'
 import type { LabEvent } from '../../../../lab/topology/topology.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import type { UpgradeStatus, UpgradeSummary } from '../../../service/centre/upgrade/answers.ts'
@@ -36,6 +38,11 @@ const DEATHS_MS = 50_000
 const DEAD_MS = 8_000
 /** A keeper gives up an image during whose trial the node ends three times. */
 const DEATHS_PER_CENTRE = 2
+/** Longest lasting delay of a link, one way, and the largest step of a clock, in ms. */
+const DELAY_MS_MAX = 100
+const STEP_MS_MAX = 48 * 3_600_000
+/** Time from the end of the upgrade in which all that lived through it must work again, in ms. */
+const RECOVERY = { withinMs: 30_000, pauseMs: 500 }
 
 /** Aims the faults at the nodes on which the first stage depends: among a hundred nodes, most would miss them. */
 function faultsFor({ topology, names }: UpgradeSite, seed: number): LabEvent[] {
@@ -67,6 +74,17 @@ function deathsOfCentres(seed: number): LabEvent[] {
   )
 }
 
+/** Faults that stay: the link of a member or a centre has another delay, and the clock of one is wrong. */
+function lastingFaults({ topology }: UpgradeSite, seed: number, ms: number): LabEvent[] {
+  const random = new Prng(seed + 1)
+  const vital = [...MEMBERS, ...CENTRES]
+  const links = topology.links.filter(({ ends }) => ends.some(({ node }) => vital.includes(node)))
+  return [
+    lastingDelay(random, links[random.below(links.length)]!, DELAY_MS_MAX),
+    clockStep(random, vital[random.below(vital.length)]!, STEP_MS_MAX).step,
+  ].map(fault => ({ ...fault, atMs: random.below(ms) }))
+}
+
 /** Plays the faults from now on, and mends the site after them. @returns the upgrade once it has ended */
 async function play(site: UpgradeSite, faults: readonly LabEvent[], ms: number): Promise<UpgradeSummary> {
   for (const fault of faults) site.simulation.plan({ ...fault, atMs: site.world.nowMs + fault.atMs })
@@ -80,9 +98,9 @@ async function play(site: UpgradeSite, faults: readonly LabEvent[], ms: number):
   return upgrade
 }
 
-/** Requires that all nodes come to run one version, that the centre says so, and that their disks have it too. */
+/** Requires that all nodes come to run one version, and that the centre says so. */
 async function requireAllOn(site: UpgradeSite, version: string): Promise<void> {
-  const { simulation, names, answers } = site
+  const { names } = site
   await site
     .until(`all nodes run ${version}`, () => site.notSettledOn(version).length === 0)
     .catch(error => {
@@ -93,6 +111,11 @@ async function requireAllOn(site: UpgradeSite, version: string): Promise<void> {
     const [group] = packages.find(({ name }) => name === 'shop')!.groups
     return group!.runs === version && group!.assigned === version && group!.nodes.length === names.length
   })
+}
+
+/** Requires that the disks have the version too. It ends all managed nodes. */
+async function requireOnDisks(site: UpgradeSite, version: string): Promise<void> {
+  const { simulation, names, answers } = site
   const first = names[MEMBERS.length + CENTRES.length]!
   const tested = new Set([first, ...[...site.touched].slice(0, 1)])
   await site.killAll()
@@ -113,17 +136,21 @@ export async function runUpgrade(
 ): Promise<UpgradeRunResult> {
   const flaw = kind === 'good' ? null : SHOP_FLAWS[seed % SHOP_FLAWS.length]!
   const site = await UpgradeSite.open(options.nodes, seed, options.say ?? (() => {}))
-  const faults = flaw === null ? deathsOfCentres(seed) : faultsFor(site, seed)
+  const [version, faultsMs] = flaw === null ? [NEW, DEATHS_MS + DEAD_MS] : [OLD, FAULTS_MS]
+  const passing = flaw === null ? deathsOfCentres(seed) : faultsFor(site, seed)
+  const faults = [...passing, ...lastingFaults(site, seed, faultsMs)]
   const problems: string[] = []
   const note = (error: Error): void => void problems.push(error.message)
   let upgrade: UpgradeSummary | null = null
   try {
     await site.start(NEW, flaw, flaw === null ? GOOD_STAGES : BAD_STAGES)
-    upgrade = await play(site, faults, flaw === null ? DEATHS_MS + DEAD_MS : FAULTS_MS)
+    upgrade = await play(site, faults, faultsMs)
     const { state, stage, reason } = upgrade
     if (state !== (flaw === null ? 'done' : 'taken-back'))
       throw new Error(`the upgrade is ${state}: ${reason}`)
-    await requireAllOn(site, flaw === null ? NEW : OLD)
+    await requireAllOn(site, version)
+    problems.push(...(await judgeRecovery(site.world, site.survivors(version), RECOVERY)))
+    await requireOnDisks(site, version)
     if (flaw !== null && (stage > 1 || site.touched.size > 1))
       problems.push(`it reached stage ${stage}, and started on ${[...site.touched].join(', ')}`)
     if (flaw === null && upgrade.reached < site.names.length)

@@ -4,6 +4,7 @@
  */
 
 import { parseLab } from '../../../../lab/file/lab-file.ts'
+import type { Survivor } from '../../../../lab/sim/checkers/recovery.ts'
 import { Simulation } from '../../../../lab/sim/lab.ts'
 import type { Platter } from '../../../../lab/sim/platter.ts'
 import { World } from '../../../../lab/sim/world.ts'
@@ -13,9 +14,11 @@ import type { NodeEvent } from '../../../../node/base/event-log.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { RpcClient } from '../../../rpc/client/client.ts'
 import { sendCommand } from '../../../service/centre/client/command.ts'
+import type { CentreOverview } from '../../../service/centre/protocol/overview.ts'
 import { CENTRE_PORT } from '../../../service/centre/protocol/settings.ts'
 import { sendPackage, type UpgradeRequest } from '../../../service/centre/upgrade/send-package.ts'
 import { foundGroup } from '../../../store/client/group.ts'
+import { type WayToStore, wayToStore } from '../../../store/client/remote.ts'
 import { STORE_PORT } from '../../../store/protocol/port.ts'
 import { publicKeyWord, type SigningKey } from '../../../trust/signatures/minisign.ts'
 import { newSigningKey } from '../../../trust/signatures/secret-key.ts'
@@ -80,7 +83,9 @@ export class UpgradeSite {
   readonly answers = new Map<string, string | null>()
   simulation!: Simulation
   private readonly key: SigningKey
-  private readonly clients: RpcClient[] = []
+  /** The client of each shop, by the name of its node. */
+  private readonly clients = new Map<string, RpcClient>()
+  private store: WayToStore | null = null
   private readonly crashing = new Set<string>()
   private readonly say: (text: string) => void
   private isCalling = true
@@ -102,6 +107,8 @@ export class UpgradeSite {
     for (const [name, platter] of installed.disks) site.world.machine(name).disk.platter.restore(platter)
     await site.boot()
     await site.until('all nodes serve the old version', () => site.notSettledOn(OLD).length === 0)
+    const address = site.addressOf(MEMBERS[0]!)
+    site.store = await site.world.until(wayToStore(site.world.node(DESK), { address }))
     return site
   }
 
@@ -155,7 +162,7 @@ export class UpgradeSite {
   private async keepCalling(name: string, delayMs: number, everyMs: number): Promise<void> {
     const { world } = this
     const client = await world.until(this.connect(name, SHOP_PORT, 'udp'))
-    this.clients.push(client)
+    this.clients.set(name, client)
     const call = (): void => {
       if (!this.isCalling) return
       world.at(world.nowMs + everyMs, call)
@@ -229,6 +236,29 @@ export class UpgradeSite {
     })
   }
 
+  /** The clients from before the upgrade, and the nodes, members and centres as the active centre sees them. */
+  survivors(version: string): Survivor[] {
+    const callShop = async (client: RpcClient): Promise<void> => {
+      const answer = await client.call(SHOP.version, undefined, { timeoutMs: CALL_MS })
+      if (answer !== version) throw new Error(`it answers with ${answer}`)
+    }
+    const askCentre = async (): Promise<void> => {
+      const { troubles, standbys } = await this.send<CentreOverview>('centre.status', {}, 'alice')
+      // A crash is shown for an hour.
+      const found = troubles.find(({ trouble }) => trouble !== 'crashed')
+      if (found !== undefined) throw new Error(`${found.nodes.join(', ')}: ${found.trouble} ${found.reason}`)
+      if (standbys !== CENTRES.length - 1) throw new Error(`the centre has ${standbys} standbys`)
+    }
+    return [
+      { name: 'the client of the store', use: () => this.store!.client.put('desk', version) },
+      { name: 'the fleet', use: askCentre },
+      ...[...this.clients].map(([name, client]) => ({
+        name: `the client of ${name}`,
+        use: () => callShop(client),
+      })),
+    ]
+  }
+
   /** Kills the managed nodes; the hubs stay. */
   async killAll(): Promise<void> {
     const { lab } = this.simulation
@@ -238,7 +268,8 @@ export class UpgradeSite {
   /** @throws Error if a node has leaked memory */
   async end(): Promise<void> {
     this.isCalling = false
-    await this.world.until(Promise.all(this.clients.map(client => client.close())))
+    this.store?.abandon()
+    await this.world.until(Promise.all([...this.clients.values()].map(client => client.close())))
     await this.killAll()
     await this.simulation.lab.close()
     await this.world.end()
