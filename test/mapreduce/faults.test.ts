@@ -256,6 +256,7 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
 
   it('a worker whose disk is full is unhealthy before any task comes, and healthy once it has room', async () => {
     const world = await JobWorld.open(4, words)
+    await world.simulation.world.run(1_000)
     const [place, service] = [world.places.get('n2')!, world.services.get('n2')!]
     place.isFull = true
     await world.simulation.world.run(10_000)
