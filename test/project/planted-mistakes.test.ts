@@ -4,6 +4,7 @@ import { expect, it } from 'vitest'
 import { MISTAKES as OF_MEMBERS } from '../campaigns/member-mistakes.ts'
 import { MISTAKES as OF_STORES } from '../campaigns/mistakes.ts'
 import { MISTAKES as OF_SERVICES } from '../campaigns/planned-mistakes.ts'
+import { MISTAKES as OF_TRUST } from '../campaigns/trust-mistakes.ts'
 import { MISTAKES as OF_RAFT } from '../store/raft/mistakes.ts'
 import { ROOT } from './tree.ts'
 
@@ -12,6 +13,7 @@ it('the text that each planted mistake replaces stands exactly once in its file'
     ...OF_STORES,
     ...OF_MEMBERS,
     ...OF_SERVICES,
+    ...OF_TRUST,
     ...OF_RAFT.map(one => ({ ...one, file: `src/distributed/store/raft/${one.file}` })),
   ]
   const lost = all.filter(
