@@ -149,6 +149,21 @@ describe('a store of three', () => {
     })
   })
 
+  it('a replacement that dies while both groups count is replaced in turn', async () => {
+    await world.kill('n3')
+    await start(3, { directory: '/new' })
+    await world.until(group.addLearner(place(3)))
+    world.machine('n2').isPaused = true
+    await world.run(1_200)
+    expect((await members()).slice(2).map(({ votes }) => votes)).toEqual([false, true])
+    await world.kill('n3')
+    world.machine('n2').isPaused = false
+    await start(3, { directory: '/newer' })
+    await world.until(group.add(place(3)))
+    expect(await roll()).toBe('n1 n2 n3')
+    await world.until(group.lead('n3'))
+  })
+
   it("a new name at a dead member's address joins, and the address then fits two", async () => {
     await world.kill('n3')
     await start(3, { directory: '/new', name: 'other' })

@@ -39,7 +39,7 @@ export function whyNotJoined(members: readonly MemberTold[], member: MemberTold)
   const because = (message: string, remedy: string): Obstacle => ({
     code: 'ERR_TIMED_OUT',
     message,
-    hint: `it stays a member, and gets its vote when it has caught up: ${remedy}, or remove it with "putnext cluster remove NODE ${memberIdText(id)}"`,
+    hint: `it stays a member, and gets its vote when it has caught up: ${remedy}. To give it up, run "putnext cluster remove NODE ${memberIdText(id)}"`,
   })
   if (votes)
     return {
