@@ -64,6 +64,8 @@ export interface EtcdStore {
   readonly membership: EtcdMembership | null
   /** Whether this member was taken out of its store. Null if one node has the store alone. */
   readonly removal: MemberRemoval | null
+  /** Why this member of a replicated store does not do its job; null if it does. */
+  memberTrouble(): string | null
   readonly revision: bigint
   readonly compactedRevision: bigint
   /** The last log command that this member has applied. */
@@ -211,6 +213,10 @@ export class SingleStore implements EtcdStore {
 
   get leases(): readonly bigint[] {
     return this.current().leasesById.ids
+  }
+
+  memberTrouble(): string | null {
+    return null
   }
 
   savepoints(known: UndoCounts): SavepointsSeen {

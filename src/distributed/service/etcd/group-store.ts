@@ -91,6 +91,10 @@ export class GroupStore extends SingleStore {
     return this.options.server.members()!
   }
 
+  override memberTrouble(): string | null {
+    return this.options.server.health()
+  }
+
   override get member(): bigint {
     return this.options.server.memberId
   }

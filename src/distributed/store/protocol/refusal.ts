@@ -257,7 +257,7 @@ const HINTS = new Map([
   ['member-taken', 'stop it, remove its directory, if its data may be deleted, and start it again'],
   [
     'not-leader',
-    'start members, or repair the network between them: "putnext cluster members" lists the members',
+    'start members, or repair the network between them: "putnext cluster members" lists the members, and the event store.no-leader in their logs says why',
   ],
   ['leader-lost', 'read whether it was done, and do it again if not: another member leads in a moment'],
   ['reopening', 'read whether it was done, and do it again if not, in a moment'],

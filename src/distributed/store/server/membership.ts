@@ -76,7 +76,7 @@ export class ReplicaMembership implements MembershipService {
   private readonly host: SocketHost
   private readonly replica: () => Replica
   private readonly ended: (error: StackError) => StoreRefusal
-  private readonly askMs: number
+  private readonly electionMs: number
   private raising: Promise<void> | null = null
   /** Learners that are being asked whether they can take a vote. */
   private readonly promoting = new Set<bigint>()
@@ -94,7 +94,7 @@ export class ReplicaMembership implements MembershipService {
     ended: (error: StackError) => StoreRefusal,
     electionMs = 0,
   ) {
-    this.askMs = Math.max(ASK_MS, ASK_TIMEOUTS * electionMs)
+    this.electionMs = electionMs
     this.host = host
     this.replica = replica
     this.ended = ended
@@ -173,8 +173,8 @@ export class ReplicaMembership implements MembershipService {
     const { clock } = this.host.runtime
     const began = clock.now()
     const trouble = await replica.tryDevice(place)
-    // A distant device needs about the time of this probe again.
-    const waitMs = DEVICE_MS + (clock.now() - began) / 1_000
+    // A new leader first waits for half an election timeout. A distant device needs the time of this probe again.
+    const waitMs = Math.max(DEVICE_MS, this.electionMs) + (clock.now() - began) / 1_000
     if (trouble === 'witness-unreachable') refuseUnreachable(trouble, rpcTransportOf(this.host))
     if (trouble !== null) refuse(trouble)
     await this.enter(replica, { witness: place })
@@ -221,7 +221,7 @@ export class ReplicaMembership implements MembershipService {
         address,
         port,
         transport: 'tcp',
-        timeoutMs: this.askMs,
+        timeoutMs: Math.max(ASK_MS, ASK_TIMEOUTS * this.electionMs),
         serverRule: RAFT_RULE,
       })
       return await question(rpc)
