@@ -63,7 +63,7 @@ async function connect(options: Partial<RpcConnectOptions>): Promise<RpcClient> 
   return clients.at(-1)!
 }
 
-const call = (client: RpcClient, argument = 0): Promise<number> =>
+const call = (client: RpcClient, argument = 0): Promise<unknown> =>
   world.outcome(client.call(QUICK.procedure, argument))
 
 async function expectRecovery(client: RpcClient, withinMs: number, timeoutMs = 10_000): Promise<void> {
@@ -76,6 +76,8 @@ function loseAddress(): void {
   const isV4 = (mp: Mblk): boolean => mp.type === M_DATA && mp.dblk.arena.bytes[mp.rptr]! >> 4 === 4
   world.client.link!.push({
     name: 'drop-v4',
+    hiwat: 65_536,
+    lowat: 16_384,
     open: () => ({}),
     close: () => {},
     read: { put: putnext },
