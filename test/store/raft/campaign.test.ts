@@ -23,6 +23,11 @@ describe('raft', () => {
     },
   )
 
+  it('a fresh group keeps the bounds of the last phase, on the slowest links', () => {
+    const outcomes = seedsOf(400).map(seed => runCampaign(seed, { isFresh: true, hasDevice: seed % 4 === 0 }))
+    expect(outcomes.flatMap(({ problem }) => problem ?? [])).toEqual([])
+  })
+
   it('one seed is one run', () => {
     expect(runCampaign(7)).toEqual(runCampaign(7))
   })

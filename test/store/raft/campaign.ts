@@ -1,6 +1,5 @@
-/** One group under faults that a seed draws, and then a quiet time, in which it has to work. */
+/** One group under faults that a seed draws, and then a settled world, in which it has to work. */
 
-import { mayVote } from '../../../src/distributed/store/raft/members.ts'
 import { assert } from '../../../src/stack/base/assert.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { milliseconds } from '../../../src/stack/base/time.ts'
@@ -8,13 +7,11 @@ import { Device } from './device.ts'
 import { Events } from './events.ts'
 import { type FaultName, Faults } from './faults.ts'
 import { History } from './history.ts'
-import type { Member, World } from './member.ts'
+import type { World } from './member.ts'
 import { Network } from './network.ts'
+import { Recovery } from './recovery.ts'
 
 const FAULTS_US = 400_000
-/** In this time, without new faults, somebody leads, and all who are connected have what is written then. */
-const RECOVERY_US = 300_000
-const LOOK_US = 10_000
 const STEPS_MAX = 200_000
 
 export interface Outcome {
@@ -33,9 +30,12 @@ export interface CampaignOptions {
   readonly faults?: readonly FaultName[] | undefined
   /** Two or four voters have a quorum device. */
   readonly hasDevice?: boolean
+  /** The group has no faults, and begins with the longest delay in which a world may settle. */
+  readonly isFresh?: boolean
 }
 
-export function runCampaign(seed: number, { faults, hasDevice = false }: CampaignOptions = {}): Outcome {
+export function runCampaign(seed: number, options: CampaignOptions = {}): Outcome {
+  const { faults, hasDevice = false, isFresh = false } = options
   const random = new Prng(seed)
   const events = new Events()
   const network = new Network(events, random)
@@ -52,51 +52,18 @@ export function runCampaign(seed: number, { faults, hasDevice = false }: Campaig
   }
   try {
     const plan = new Faults(world, faults, hasDevice)
-    plan.begin(FAULTS_US)
-    runUntil(FAULTS_US)
-    plan.end()
-    const recovery = new Recovery(world)
-    while (recovery.missing !== null) {
-      assert(events.now < FAULTS_US + RECOVERY_US, recovery.missing)
-      runUntil(events.now + LOOK_US)
-      recovery.look()
+    if (!isFresh) {
+      plan.begin(FAULTS_US)
+      runUntil(FAULTS_US)
     }
+    plan.end(isFresh)
+    const recovery = new Recovery(world, runUntil)
+    recovery.judge()
+    recovery.judgeFailover()
   } catch (error) {
     problem = `seed ${seed}: ${(error as Error).message}`
   }
   const { writes, reads } = world.history
   const terms = Math.max(...[...world.members.values()].map(({ log }) => log.vote.term))
   return { problem, steps, writes, reads, terms, helped: world.device.helped }
-}
-
-/** Liveness. */
-class Recovery {
-  missing: string | null = 'nobody leads, although a majority is connected'
-  private readonly world: World
-  private readonly committedBefore: number
-
-  constructor(world: World) {
-    this.world = world
-    this.committedBefore = world.history.committed.length
-  }
-
-  look(): void {
-    const { members, history } = this.world
-    const leaders = [...members.values()].filter(({ raft }) => raft?.role === 'leader')
-    const [leader] = leaders.sort((one, other) => other.raft!.term - one.raft!.term)
-    if (leader === undefined) return
-    leader.write(1)
-    if (history.committed.length <= this.committedBefore)
-      this.missing = 'nothing is committed, although a majority is connected'
-    else this.missing = this.late(leader)
-  }
-
-  private late(leader: Member): string | null {
-    const { members, network } = this.world
-    if (!mayVote(leader.raft!.members, leader.id)) return 'who leads has no vote'
-    for (const { id } of leader.raft!.members.all)
-      if (network.isWhole(id, leader.id) && members.get(id)!.raft!.commitIndex < this.committedBefore)
-        return `member ${id} does not get what is committed`
-    return null
-  }
 }

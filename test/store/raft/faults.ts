@@ -6,7 +6,7 @@ import type { Witness } from '../../../src/distributed/store/raft/raft-types.ts'
 import { DEVICE } from './device.ts'
 import { isBehind } from './disk-log.ts'
 import { Member, type World } from './member.ts'
-import { GOOD_NETWORK } from './network.ts'
+import { DELAY_US_MAX, GOOD_NETWORK } from './network.ts'
 
 const MEMBERS_MAX = 7
 const CHANGE_ATTEMPTS = 20
@@ -73,11 +73,13 @@ export class Faults {
     for (const _ of ids) this.join(founders)
   }
 
-  join(members: Members): void {
+  /** @param isDead - it dies before it has heard of the group */
+  join(members: Members, isDead = false): void {
     const { random } = this.world
     const rate = this.mayTrustClocks ? 0.996 + random.unit() * 0.008 : 0.7 + random.unit() * 0.8
     const member = new Member(this.world, this.nextId++, members, rate)
     this.world.members.set(member.id, member)
+    member.isDead = isDead
     member.start()
   }
 
@@ -114,9 +116,14 @@ export class Faults {
     }
   }
 
-  /** No new faults: everybody runs, and a majority is connected. Others may stay cut off, in one direction or both. */
-  end(): void {
-    const { network } = this.world
+  /**
+   * No new faults: all voters run, and a majority is connected. Others may stay cut off, in one direction or both. The
+   * delay may have changed for good.
+   */
+  end(isSlowest: boolean): void {
+    const { network, random } = this.world
+    if (isSlowest || this.isLucky(0.25)) network.delayUs = DELAY_US_MAX
+    else if (this.isLucky(0.3)) network.delayUs = random.below(DELAY_US_MAX)
     network.heal()
     network.faults = GOOD_NETWORK
     this.world.reignSteps = 0
@@ -231,7 +238,7 @@ const changeAt = (faults: Faults, leader: Member, done: () => void): void => {
   }
   leader.change(wanted, () => {
     done()
-    if (isGrowing) faults.join(NOBODY)
+    if (isGrowing) faults.join(NOBODY, faults.isLucky(0.1))
   })
 }
 

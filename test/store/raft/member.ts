@@ -73,6 +73,8 @@ export class Member {
   private timerAt = Number.POSITIVE_INFINITY
   private reads: Read[] = []
   private writes: Write[] = []
+  /** It never starts again. */
+  isDead = false
   /** Steps until it crashes by itself. */
   crashIn = Number.POSITIVE_INFINITY
 
@@ -93,8 +95,13 @@ export class Member {
     return Math.floor(this.origin + this.world.events.now * this.rate) as Instant
   }
 
+  /** Time until its next timer, by its own clock. */
+  get waitsUs(): number {
+    return this.raft!.pollAt - this.now
+  }
+
   start(mayHaveForgotten = false): void {
-    if (this.raft !== null) return
+    if (this.raft !== null || this.isDead) return
     const { log, now } = this
     const { index } = log.snapshot
     const changes: MembersAt[] = []

@@ -203,4 +203,11 @@ export const MISTAKES: readonly Found[] = [
     right: 'this.probe(next)',
     wrong: '',
   },
+  {
+    name: 'an election timeout that has grown stays long under the next leader',
+    file: 'election-clock.ts',
+    right: 'this.round = NO_ROUND\n    this.elections = 0',
+    wrong: 'this.round = NO_ROUND',
+    stoppedBy: 'still waits',
+  },
 ]

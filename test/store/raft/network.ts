@@ -13,12 +13,14 @@ export interface NetworkFaults {
 }
 
 export const GOOD_NETWORK: NetworkFaults = { loss: 0, double: 0, stale: 0, early: 0 }
-const DELAY_US = 100
 const JITTER_US = 400
+/** With it, a round trip takes at most a fifth of the election timeout. */
+export const DELAY_US_MAX = 2_000 - JITTER_US
 const STALE_US = 200_000
 
 export class Network {
   faults: NetworkFaults = GOOD_NETWORK
+  delayUs = 100
   /** Directions in which nothing gets through. */
   private readonly cut = new Set<number>()
   /** When the last message of each direction arrives. */
@@ -41,7 +43,7 @@ export class Network {
 
   private deliver(link: number, arrive: () => void): void {
     const { events, random, faults } = this
-    const at = events.now + DELAY_US + random.below(JITTER_US)
+    const at = events.now + this.delayUs + random.below(JITTER_US)
     if (this.chance(faults.stale)) return events.plan(at + random.below(STALE_US), arrive)
     if (this.chance(faults.early)) return events.plan(at, arrive)
     const inOrder = Math.max(at, this.lastAt.get(link) ?? 0)
