@@ -5,7 +5,7 @@ import type { StoreServer } from '../../src/distributed/store/server/server.ts'
 import { chance, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { type CallRecord, type Moment, ttlMsIn, WORK_MS } from './clients-programs.ts'
-import { BANK, type ClientSite, PROGRAMS, SPARE } from './clients-site.ts'
+import { BANK, type ClientSite, DOOMED, PROGRAMS, SPARE } from './clients-site.ts'
 
 /** Longest wait for the moment at which a fault is aimed, in ms. */
 const MOMENT_MS = 4_000
@@ -37,11 +37,12 @@ export class ClientFaults {
     // After two replacements, a program that was cut off might know no living member.
     if (!site.members.includes(SPARE)) faults.push(this.replace, this.replace)
     if (site.lost.length === 0) faults.push(this.restore)
-    await pick(random, faults).call(this)
+    const isDoomedDue = site.layout.hasDoomed && site.isUp(DOOMED) && chance(random, 0.6)
+    await (isDoomedDue && !site.members.includes(SPARE) ? this.replaceTwice : pick(random, faults)).call(this)
     await site.world.run(random.below(1_000))
   }
 
-  private note(text: string): void {
+  note(text: string): void {
     this.log.push(`${Math.round(this.site.world.nowMs)} ms: ${text}`)
   }
 
@@ -141,8 +142,21 @@ export class ClientFaults {
     if (when === 'after') await takeOver()
   }
 
+  /** The first replacement dies during its join. The operator may remove it, before or after the second one joins. */
+  private async replaceTwice(): Promise<void> {
+    const { site, random } = this
+    const removal = pick(random, ['before', 'after', 'never', 'never'] as const)
+    this.note(`${DOOMED} dies while it joins; its removal: ${removal}`)
+    await site.addDying(DOOMED)
+    if (removal === 'before') await site.remove(DOOMED)
+    await this.replace()
+    if (removal === 'after') await site.remove(DOOMED)
+  }
+
   private async restore(): Promise<void> {
     const { site, random } = this
+    // Fencing numbers grow across a restore only if the clocks are correct.
+    for (const { name } of site.lab.topology.nodes) site.world.machine(name).wallErrorMs = 0
     this.note('save a backup')
     const backup = await site.save()
     await site.world.run(random.below(1_000))

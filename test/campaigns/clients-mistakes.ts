@@ -38,7 +38,7 @@ export const MISTAKES: readonly Found[] = [
     right: 'const some = places.filter(place => place.cluster === cluster)',
     wrong: 'const some = places.length === 1 ? places : []',
     seed: 3,
-    shows: /bank keeps keys locked|does not recover/,
+    shows: /bank keeps keys locked|does not work again/,
   },
   {
     name: 'a member has 250 ms to name the leader, however far it is',
@@ -46,6 +46,22 @@ export const MISTAKES: readonly Found[] = [
     right: 'const reply = await api.members()',
     wrong: 'const reply = await api.members({ timeoutMs: 250 })',
     seed: 2,
-    shows: /cannot connect|does not recover/,
+    shows: /cannot connect|does not work again/,
+  },
+  {
+    name: 'a call between members times out after 500 ms, however slow their link has become',
+    file: 'src/distributed/store/raft/links.ts',
+    right: 'dial: () => this.clientOf(member, Number.POSITIVE_INFINITY)',
+    wrong: 'dial: () => this.clientOf(member, 500)',
+    seed: 5,
+    shows: /does not (work again|keep working)/,
+  },
+  {
+    name: 'only the first learner is ever given a vote',
+    file: 'src/distributed/store/server/membership.ts',
+    right: 'for (const learner of learnersOf(members)) {',
+    wrong: 'for (const learner of learnersOf(members).slice(0, 1)) {',
+    seed: 2,
+    shows: /n4 is not added/,
   },
 ]

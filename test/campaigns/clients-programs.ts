@@ -1,7 +1,9 @@
 /** The programs of the clients' campaign. They use the public API, and note all that they are told. */
+import { StandingWatch } from '../../src/distributed/plugins/store/campaign/survivors.ts'
 import { commitAmong, transactTogether } from '../../src/distributed/store/commit/index.ts'
 import { connectStore, type StoreClient, type Transaction } from '../../src/distributed/store/index.ts'
 import { type Lease, Leases } from '../../src/distributed/store/lease/index.ts'
+import type { Survivor } from '../../src/lab/sim/checkers/recovery.ts'
 import { chance, pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { Node } from '../../src/node/node.ts'
 import { delay } from '../../src/stack/base/delay.ts'
@@ -46,7 +48,8 @@ export class CallRecord implements ToldCalls {
 }
 
 /** A lease lasts several round trips of the farthest program. */
-export const ttlMsIn = ({ layout }: ClientSite): number => 1_500 + 4 * layout.roundTripMs['ben']!
+export const ttlMsIn = ({ layout }: ClientSite): number =>
+  1_500 + 4 * (layout.roundTripMs['ben']! + 2 * layout.memberRoundTripMs)
 
 export class ClientProgram {
   readonly name: string
@@ -59,6 +62,8 @@ export class ClientProgram {
   private store!: StoreClient
   private bank!: StoreClient
   private loops: Promise<void>[] = []
+  private readonly standing: Survivor[] = []
+  private lease: Promise<Lease> | null = null
   private isStopped = false
 
   constructor(name: string, site: ClientSite, record: CallRecord, random: Random) {
@@ -72,11 +77,12 @@ export class ClientProgram {
 
   async connect(): Promise<void> {
     const { site, random, node } = this
-    const { roundTripMs } = site.layout
+    const { roundTripMs, memberRoundTripMs } = site.layout
     const address = site.address(pick(random, site.members))
     const others = chance(random, 0.5) ? site.members.map(name => site.address(name)) : []
     // A short time-out ends calls during an outage, and a long one lets them outlast it.
-    const timeoutMs = pick(random, [1_000, 20_000]) + 12 * (roundTripMs[this.name]! + roundTripMs[BANK]!)
+    const timeoutMs =
+      pick(random, [1_000, 20_000]) + 12 * (roundTripMs[this.name]! + roundTripMs[BANK]! + memberRoundTripMs)
     ;[this.store, this.bank] = await Promise.all([
       connectStore(node, { address, others, timeoutMs }),
       connectStore(node, { address: site.address(BANK), timeoutMs }),
@@ -90,12 +96,49 @@ export class ClientProgram {
     if (chance(random, 0.3)) void this.repeat(() => this.watch())
   }
 
-  /** Ends the calls in progress. Then each kind of call must succeed again, through the same clients. */
-  async recover(): Promise<void> {
+  /** Begins a watch and takes a lease, which the program keeps through all faults. */
+  stand(): void {
+    const { name, store } = this
+    const take = (): void => {
+      this.lease = new Leases(store, this.node.runtime).acquire(`scanner of ${name}`, {
+        ttlMs: 2 * ttlMsIn(this.site),
+      })
+      this.lease.catch(() => {})
+    }
+    take()
+    let hasEnded = false
+    const use = async (): Promise<void> => {
+      hasEnded = true
+      const lease = await this.lease!
+      await lease.store.put(`scanned/${name}`, '').finally(() => {
+        hasEnded = lease.signal.aborted
+      })
+    }
+    this.standing.push(new StandingWatch(`the watch of ${name}`, Promise.resolve(store), `watched/${name}`), {
+      name: `the lease of ${name}`,
+      use,
+      // Only a lease that was never granted, or whose signal has aborted, may be replaced.
+      replacement: { isAskedBy: () => hasEnded, make: take },
+    })
+  }
+
+  /** Begins no more calls. @returns what must work again, through the same clients */
+  stop(): Survivor[] {
+    const { name } = this
     this.isStopped = true
-    await Promise.all(this.loops)
-    const kinds = [() => this.put().then(() => this.list()), () => this.hold(), () => this.commit()]
-    await Promise.all(kinds.map(act => this.site.persist(act)))
+    const ended = Promise.all(this.loops)
+    return [
+      { name: `a call in progress of ${name}`, use: () => ended },
+      { name: `a write of ${name}`, use: () => this.put() },
+      { name: `a read of ${name}`, use: () => this.list() },
+      { name: `hold() of ${name}`, use: () => this.hold() },
+      { name: `a commit of ${name}`, use: () => this.commit() },
+      ...this.standing,
+    ]
+  }
+
+  release(): void {
+    this.lease?.then(lease => lease.abandon()).catch(() => {})
   }
 
   private async repeat(act: () => Promise<void>): Promise<void> {
@@ -152,7 +195,7 @@ export class ClientProgram {
     return bytes
   }
 
-  private put(): Promise<void> {
+  put(): Promise<void> {
     const { given, key } = this.drawKey()
     return this.write({ kind: 'single', key }, value => this.store.put(given, value))
   }

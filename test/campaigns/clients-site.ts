@@ -25,10 +25,12 @@ import type { StoreChange, StoreHistory } from './clients-judge.ts'
 export const PROGRAMS = ['anna', 'ben'] as const
 export const BANK = 'bank'
 export const SPARE = 'n4'
+/** A newcomer that dies while it joins. */
+export const DOOMED = 'n5'
 const FOUNDERS = ['n1', 'n2', 'n3']
 /** The router between all nodes, on which the operator works. */
-const DESK = 'desk'
-const ROUND_TRIP_MS_MAX = 600
+export const DESK = 'desk'
+export const ROUND_TRIP_MS_MAX = 600
 /** Longest time for anything that must succeed while a majority is up, in ms. */
 export const PATIENCE_MS = 60_000
 const RETRY_MS = 200
@@ -46,22 +48,32 @@ const SILENT = {
 export interface Layout {
   readonly hasTrust: boolean
   readonly electionMs: number
-  /** Round trip from the members to each program and to the bank, in ms. */
+  /** Longest round trip from the members to each program and to the bank, in ms. */
   readonly roundTripMs: Readonly<Record<string, number>>
+  /** Longest round trip between members, in ms. It begins at 0. If this is 0 too, no delay changes. */
+  readonly memberRoundTripMs: number
+  /** Whether the lab has the node {@link DOOMED}. */
+  readonly hasDoomed: boolean
 }
 
-export function drawLayout(random: Random): Layout {
+/** @param lasting - decides what concerns the faults that last */
+export function drawLayout(random: Random, lasting: Random): Layout {
   // TLS makes a run five times as costly. Its handshakes matter most at a distance.
   const hasTrust = chance(random, 0.06)
   const far = (): number =>
     chance(random, 0.2) ? ROUND_TRIP_MS_MAX : logarithmic(random, hasTrust ? 150 : 20, ROUND_TRIP_MS_MAX)
+  // Heartbeats take most of a run's CPU time, and their interval follows from this.
+  const electionMs = pick(random, [1_500, 3_000, 3_000])
   return {
     hasTrust,
-    // Heartbeats take most of a run's CPU time, and their interval follows from this.
-    electionMs: pick(random, [1_500, 3_000, 3_000]),
+    electionMs,
     roundTripMs: { anna: logarithmic(random, 16, 150), ben: far(), bank: chance(random, 0.3) ? far() : 30 },
+    memberRoundTripMs: chance(lasting, 0.25) ? electionMs / 5 : 0,
+    hasDoomed: chance(lasting, 0.2),
   }
 }
+
+const machinesIn = ({ hasDoomed }: Layout): string[] => [...FOUNDERS, SPARE, ...(hasDoomed ? [DOOMED] : [])]
 
 const storeIn = (directory: string, electionMs: number | null): object => ({
   directory,
@@ -70,8 +82,9 @@ const storeIn = (directory: string, electionMs: number | null): object => ({
   ...(electionMs !== null && { replicated: true, electionMs }),
 })
 
-function labFile(seed: number, { hasTrust, electionMs, roundTripMs }: Layout): object {
-  const machines = [...FOUNDERS, SPARE]
+function labFile(seed: number, layout: Layout): object {
+  const { hasTrust, electionMs, roundTripMs } = layout
+  const machines = machinesIn(layout)
   const link = (one: string, other: string, ms = 0): object => ({
     endpoints: [one, other],
     ...(ms > 0 && { impair: { delay: `${ms / 2}ms` } }),
@@ -115,10 +128,16 @@ export class ClientSite {
     this.layout = layout
   }
 
-  static async start(seed: number, layout: Layout): Promise<ClientSite> {
+  /** @param faults - happen before the store is founded */
+  static async start(
+    seed: number,
+    layout: Layout,
+    faults: (lab: InprocLab) => readonly string[] = () => [],
+  ): Promise<ClientSite> {
     const { world, lab } = await startLab(labFile(seed, layout))
     const site = new ClientSite(world, lab, layout)
-    for (const name of [...FOUNDERS, SPARE]) site.noteLeaders(name)
+    for (const name of machinesIn(layout)) site.noteLeaders(name)
+    for (const fault of faults(lab)) await lab.happen(fault)
     await site.found(FOUNDERS)
     return site
   }
@@ -197,7 +216,7 @@ export class ClientSite {
     const once = async (): Promise<T> => {
       const name = node ?? this.leader
       if (!this.isUp(name) || (node === null && name === this.stranger)) throw new Error(`${name} is down`)
-      const timeoutMs = 1_000 + 8 * (this.layout.roundTripMs[name] ?? 0)
+      const timeoutMs = 1_000 + 8 * ((this.layout.roundTripMs[name] ?? 0) + this.layout.memberRoundTripMs)
       const options = { ...this.place(name), transport: 'tcp', timeoutMs } as const
       const client = this.connections.get(name) ?? (await RpcClient.connect(this.lab.node(DESK), options))
       this.connections.set(name, client)
@@ -214,20 +233,28 @@ export class ClientSite {
     this.connections.delete(name)
   }
 
-  private changeMembers(wish: MemberWish, name: string): Promise<void> {
+  private changeMembers(wish: MemberWish, name: string, needsVote = true): Promise<void> {
     const adds = wish === MemberWish.ADD_MEMBER
     const request = adds ? { wish, name: '', ...this.place(name) } : { wish, name, address: '', port: 0 }
     return this.ask(`${name} is not ${adds ? 'added' : 'removed'}`, null, async api => {
       const { stage, members } = await api.members()
       const member = members.find(one => one.name === name)
-      if (stage === MemberStage.LEADING && (adds ? member?.votes : member === undefined)) return
-      throw new Error(await api.changeMembers(request))
+      const isIn = member !== undefined && (member.votes || !needsVote)
+      if (stage === MemberStage.LEADING && (adds ? isIn : member === undefined)) return
+      throw new Error((await api.changeMembers(request)) || 'the change was accepted, but is not complete')
     })
   }
 
   async add(name: string): Promise<void> {
     await this.changeMembers(MemberWish.ADD_MEMBER, name)
     this.members = [...new Set([...this.members, name])]
+  }
+
+  /** Adds a node whose disk hangs, so that it cannot catch up, and then kills it. */
+  async addDying(name: string): Promise<void> {
+    this.world.machine(name).disk.settings.fault = () => ({ kind: 'stall', ms: PATIENCE_MS })
+    await this.changeMembers(MemberWish.ADD_MEMBER, name, false)
+    await this.kill(name)
   }
 
   async remove(name: string): Promise<void> {

@@ -138,4 +138,12 @@ export const MISTAKES: readonly Found[] = [
     wrong: 'journal.read(restored.applied + 2)',
     faults: eachStore(OFTEN, store => `kill ${store} for=20ms`),
   },
+  {
+    name: 'a call between members times out after 500 ms, however slow their link has become',
+    file: 'src/distributed/store/raft/links.ts',
+    right: 'dial: () => this.clientOf(member, Number.POSITIVE_INFINITY)',
+    wrong: 'dial: () => this.clientOf(member, 500)',
+    lab: 'far-members',
+    seed: 2,
+  },
 ]

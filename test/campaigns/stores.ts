@@ -6,9 +6,10 @@ import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts
 import { readLab } from '../../src/lab/file/lab-file.ts'
 import type { Topology } from '../../src/lab/topology/topology.ts'
 
-const fileOf = (lab: string): string => `docs/examples/labs/${lab}.yaml`
-export const labOf = (lab: string): Topology =>
-  readLab(fileURLToPath(new URL(`../../${fileOf(lab)}`, import.meta.url)))
+const fileOf = (lab: string): string =>
+  `${lab === 'far-members' ? 'test/campaigns' : 'docs/examples/labs'}/${lab}.yaml`
+export const labOf = (lab: string, variables: Readonly<Record<string, string>> = {}): Topology =>
+  readLab(fileURLToPath(new URL(`../../${fileOf(lab)}`, import.meta.url)), { variables })
 export const LAB = labOf('stores')
 /** Virtual time with faults. */
 const SECONDS = 2

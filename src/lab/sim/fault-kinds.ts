@@ -95,7 +95,7 @@ export function lastingDelay(random: Random, { name, ends }: LabLink, mostMs: nu
 
 /**
  * Draws the loss of one link, in both directions or in one.
- * @param spare - links of which the system can do without any one. A lab's routes do not lead around a lost link.
+ * @param spare - links of which the system can do without any one. A lab's default routes do not avoid a lost link.
  */
 export function lastingCut(random: Random, spare: readonly LabLink[]): Fault {
   const { name, ends } = pick(random, spare)

@@ -25,12 +25,22 @@ export interface ClientsOptions {
   readonly stores: readonly CampaignStore[]
   readonly recorder: Recorder
   readonly random: Random
+  /** How long a change is tried before its client gives up, in ms. Default: {@link TIMEOUT_MS}. */
+  readonly timeoutMs?: number
   /** Called with the index of each event of the history, after its mark. */
   readonly onHistory?: ((index: number) => void) | undefined
 }
 
-/** How long a change is tried before its client gives up. */
-const TIMEOUT_MS = 1_000
+/** The clients and programs of one life of a node. */
+export interface NodeClients {
+  /** By the store's name. Each resolves when it has connected. */
+  readonly stores: ReadonlyMap<string, Promise<StoreClient>>
+  /** Resolves when the programs have ended their last operations. */
+  readonly ended: Promise<unknown>
+}
+
+/** Short, so that calls end during an outage. */
+export const TIMEOUT_MS = 1_000
 
 /** Average pause between a program's operations, in ms. */
 const PAUSE_MS = 20
@@ -47,7 +57,7 @@ const PROGRAMS = [[useLease], [useLease], [useRegister], [changeLists], [useRegi
 export class Clients {
   private readonly options: ClientsOptions
   private readonly shared = new Shared()
-  private readonly programs = new Map<SocketHost, Promise<unknown>>()
+  private readonly users = new Map<SocketHost, NodeClients>()
   private isOver = false
   /** Replicated stores that not all of their members have joined yet. */
   private readonly unfounded: Set<CampaignStore>
@@ -58,12 +68,19 @@ export class Clients {
   }
 
   /** Starts the client programs on a node; call it each time the node starts. The programs end with the node. */
-  begin(node: SocketHost): void {
+  begin(node: SocketHost): NodeClients {
     for (const store of this.unfounded) void this.found(node, store)
-    const programs = this.connect(node).then(stores =>
-      Promise.all(PROGRAMS.map(work => this.run(this.worker(node, stores), work))),
+    const stores = new Map(this.options.stores.map(store => [store.name, this.connect(node, store)]))
+    const ended = Promise.all(stores.values()).then(all =>
+      Promise.all(PROGRAMS.map(work => this.run(this.worker(node, all), work))),
     )
-    this.programs.set(node, programs)
+    this.users.set(node, { stores, ended })
+    return { stores, ended }
+  }
+
+  /** Whether all members have joined their store. */
+  get isFounded(): boolean {
+    return this.unfounded.size === 0
   }
 
   /** Joins several nodes into one store, retrying through any faults. */
@@ -91,15 +108,10 @@ export class Clients {
     return { node, stores, random, recorder: { client }, client: client(), shared: this.shared }
   }
 
-  private async connect(node: SocketHost): Promise<StoreClient[]> {
-    const clients: StoreClient[] = []
-    for (const store of this.options.stores) clients.push(await this.connectTo(node, store))
-    return clients
-  }
-
-  private async connectTo(node: SocketHost, { name, places }: CampaignStore): Promise<StoreClient> {
+  private async connect(node: SocketHost, { name, places }: CampaignStore): Promise<StoreClient> {
     const [{ address, port }, ...others] = places as [MemberAddress, ...MemberAddress[]]
-    const options = { address, port, others: others.map(other => other.address), timeoutMs: TIMEOUT_MS }
+    const { timeoutMs = TIMEOUT_MS } = this.options
+    const options = { address, port, others: others.map(other => other.address), timeoutMs }
     for (;;)
       try {
         const client = await connectStore(node, options)
@@ -123,15 +135,15 @@ export class Clients {
   }
 
   /**
-   * Waits for the last operations, then runs every kind of operation once more on each node, retrying until it
-   * succeeds.
+   * Waits for the last operations, then runs every kind of operation once more through each node's clients, retrying
+   * until it succeeds.
    * @param nodes - the running nodes
    */
   async finish(nodes: readonly SocketHost[]): Promise<void> {
-    const users = nodes.filter(node => this.programs.has(node))
-    await Promise.all(users.map(node => this.programs.get(node)))
+    const users = nodes.filter(node => this.users.has(node))
+    await Promise.all(users.map(node => this.users.get(node)!.ended))
     for (const node of users) {
-      const stores = await this.connect(node)
+      const stores = await Promise.all(this.users.get(node)!.stores.values())
       for (const work of [readLists, count, useRegister]) await this.succeed(work, this.worker(node, stores))
       for (const store of stores) await store.close()
     }

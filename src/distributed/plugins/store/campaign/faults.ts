@@ -1,11 +1,13 @@
 /**
- * Draws the faults of a run from its seed. Each fault is temporary, and is an event of a lab file. So a run can be
- * repeated without some faults, and a user can read, change and replay them.
+ * Draws the faults of a run from its seed. Each is an event of a lab file. So a run can be repeated without some
+ * faults, and a user can read, change and replay them.
  */
 
 import { chance, FAULT_KINDS, logarithmic, pick } from '../../../../lab/sim/fault-kinds.ts'
-import type { LabEvent, LabNode, Topology } from '../../../../lab/topology/topology.ts'
+import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
+import { membersOf } from './lab-stores.ts'
+import { drawLastingFaults } from './lasting-faults.ts'
 
 const FAULTS_MIN = 6
 const FAULTS_MAX = 24
@@ -20,8 +22,14 @@ const KINDS: typeof FAULT_KINDS = {
   rot: (_, topology) => ({ action: 'rot', targets: [membersOf(topology)[0]!.name], options: {} }),
 }
 
+/** All faults of a seed's run: those that pass, and then those that last. */
+export const faultsOfRun = (topology: Topology, seed: number, ms: number): LabEvent[] => [
+  ...drawFaults(topology, seed, ms),
+  ...drawLastingFaults(topology, seed, ms),
+]
+
 /**
- * Generates random faults for a lab from a seed.
+ * Generates random faults for a lab from a seed. A run of `runCampaign` has these, and may add some that last.
  * @returns faults in time order, all of which are over by `ms`
  */
 export function drawFaults(topology: Topology, seed: number, ms: number): LabEvent[] {
@@ -46,7 +54,3 @@ function isPossible(kind: string, topology: Topology): boolean {
   if (kind === 'rot') return membersOf(topology).length >= MEMBERS_MIN
   return kind !== 'partition' || nodes.length > 1
 }
-
-/** The members of the one replicated store. */
-const membersOf = ({ nodes }: Topology): LabNode[] =>
-  nodes.filter(({ services: { store } }) => typeof store === 'object' && store['replicated'] === true)

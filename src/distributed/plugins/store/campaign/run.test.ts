@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { eventText, readEvent } from '../../../../lab/file/events/events.ts'
 import { parseLab, readLab } from '../../../../lab/file/lab-file.ts'
 import { drawFaults } from './faults.ts'
+import { drawLastingFaults } from './lasting-faults.ts'
 import { runCampaign } from './run.ts'
 
 const STORES = readLab(
@@ -22,6 +23,43 @@ describe('sim/campaign', () => {
     expect(result.history.length).toBeGreaterThan(20)
     expect(await runCampaign(STORES, 1, { seconds: 1 })).toEqual(result)
     expect((await runCampaign(STORES, 1, { seconds: 1, faults: [] })).trace).not.toBe(result.trace)
+  })
+
+  describe('faults that last', () => {
+    const MESH = 'links: [a -- b, b -- c, c -- a, x -- a, x -- b, x -- c]'
+    const labWith = (rest: string, electionMs = 500) => {
+      const member = `{ services: { store: { directory: /s, replicated: true, electionMs: ${electionMs} } } }`
+      const text = `version: 1\nname: x\nnodes: { a: ${member}, b: ${member}, c: ${member}, x: }\n${rest}`
+      return parseLab('f', text, { mode: 'sim' })
+    }
+    const drawnFor = (lab: typeof STORES) =>
+      Array.from({ length: 150 }, (_, seed) => drawLastingFaults(lab, seed, 1_000)).flat()
+
+    it.each([
+      [MESH, 500, 50, ['a--b', 'b--c', 'c--a']],
+      [MESH, 60_000, 300, ['a--b', 'b--c', 'c--a']],
+      ['links: [a -- b, b -- c, c -- a, x -- a]', 500, 25, ['b--c']],
+      ['links: [x -- a, a -- b, b -- c]', 3_000, 100, []],
+      [`${MESH}\ndefaults: { link: { impair: { delay: 51ms } } }`, 500, 0, ['a--b', 'b--c', 'c--a']],
+      [`${MESH}\ndefaults: { link: { impair: { loss: 5% } } }`, 500, 0, []],
+    ])('stay within what a store must bear: %s, electionMs %i', (rest, electionMs, delayMs, cuts) => {
+      const lab = labWith(rest, electionMs)
+      const faults = drawnFor(lab)
+      const delays = faults.map(({ options }) => Number.parseFloat(options['delay'] ?? '0'))
+      expect(Math.max(...delays)).toBe(delayMs)
+      const cut = faults.flatMap(({ action, targets }) => (action === 'cut' ? targets : []))
+      expect([...new Set(cut)].sort()).toEqual(cuts)
+      for (const fault of faults) {
+        const [when = '', what = ''] = eventText(fault).split(/: (.*)/)
+        expect(readEvent(when, what, lab)).toEqual(fault)
+      }
+    })
+
+    it('leave no clock wrong in a lab with trust', () => {
+      const stepsClocks = (rest: string): boolean =>
+        drawnFor(labWith(rest)).some(one => one.action === 'clock')
+      expect([stepsClocks(MESH), stepsClocks(`${MESH}\ntrust: true`)]).toEqual([true, false])
+    })
   })
 
   it('a run waits for the workloads of the file', async () => {

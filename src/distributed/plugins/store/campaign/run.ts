@@ -1,23 +1,24 @@
 /**
- * One run of a campaign: a lab with faults, clients that use its stores, a fault-free period in which everything must
+ * One run of a campaign: a lab with faults, clients that use its stores, a settled world in which everything must
  * recover, and the verdict.
  */
 
 import type { LabWatch } from '../../../../lab/inproc/lab-watch.ts'
 import type { HistoryEvent } from '../../../../lab/sim/checkers/history.ts'
 import { Recorder } from '../../../../lab/sim/checkers/recorder.ts'
+import { judgeRecovery, type Survivor } from '../../../../lab/sim/checkers/recovery.ts'
 import { Simulation } from '../../../../lab/sim/lab.ts'
 import { World } from '../../../../lab/sim/world.ts'
-import { cidrAddress } from '../../../../lab/topology/cidr-address.ts'
-import type { LabEvent, LabNode, Topology } from '../../../../lab/topology/topology.ts'
+import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
 import type { Node } from '../../../../node/node.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
-import type { MemberAddress } from '../../../store/client/leader-link.ts'
-import { STORE_PORT } from '../../../store/protocol/port.ts'
 import { membersOn } from '../rot.ts'
-import { type CampaignStore, Clients } from './clients.ts'
-import { drawFaults } from './faults.ts'
+import { Clients, TIMEOUT_MS } from './clients.ts'
+import { faultsOfRun } from './faults.ts'
 import { judgeHistory } from './judge.ts'
+import { electionTimesOf, membersOf, roundTripMsMax, storeNodesOf, storesOf } from './lab-stores.ts'
+import { bearableCut } from './lasting-faults.ts'
+import { memberSurvivors, survivorsOn } from './survivors.ts'
 
 /** The options of one fault-injection run (a campaign) against a simulated store. */
 export interface CampaignOptions {
@@ -49,35 +50,19 @@ export interface CampaignResult {
 const SECONDS = 10
 /** Maximum delay with which a link delivers packets queued while it was clogged, in ms. */
 const LATE_MS = 5_000
-/** Virtual time within which everything must recover, in ms. */
+/** Least virtual time within which everything must recover, in ms. */
 const RECOVERY_MS = 120_000
-
-/** A node's store as the file declares it; null if it has none. */
-function storeOf({ name, services, addresses }: LabNode): StoreOfNode | null {
-  const { store } = services
-  if (typeof store !== 'object') return null
-  const port = typeof store['port'] === 'number' ? store['port'] : STORE_PORT
-  return { name, address: cidrAddress(addresses[0]!), port, isReplicated: store['replicated'] === true }
-}
-
-interface StoreOfNode extends MemberAddress {
-  readonly name: string
-  readonly isReplicated: boolean
-}
-
-/** The stores of a lab; a replicated store has one name for all its members. */
-function storesOf(topology: Topology): CampaignStore[] {
-  const all = topology.nodes.map(storeOf).filter(store => store !== null)
-  const own = all
-    .filter(({ isReplicated }) => !isReplicated)
-    .map(({ name, ...place }) => ({ name, places: [place] }))
-  const members = all.filter(({ isReplicated }) => isReplicated)
-  return members.length === 0 ? own : [{ name: 'shared', places: members, isWaiting: true }, ...own]
-}
+/** Election timeouts within which it must recover, if that is longer. A timeout may have grown to 32 of them. */
+const RECOVERY_ELECTIONS = 40
+/** Pause between two uses of a client or member that is judged, in ms. */
+const PAUSE_MS = 500
+/** Round trips that a call may take, and calls that a lease must last. */
+const CALL_ROUND_TRIPS = 10
+const LEASE_CALLS = 4
 
 /** Whether the other members' disks show that they form a majority, which is needed to repair the corrupted member. */
-function othersHaveStore({ nodes }: Topology, { targets }: LabEvent, world: World): boolean {
-  const others = nodes.filter(node => storeOf(node)?.isReplicated === true && !targets.includes(node.name))
+function othersHaveStore(topology: Topology, { targets }: LabEvent, world: World): boolean {
+  const others = membersOf(topology).filter(({ name }) => !targets.includes(name))
   return others.every(({ name }) => {
     const members = membersOn(world.machine(name).disk.platter)
     return members !== null && members.leaving.length === 0 && members.voters.length === others.length + 1
@@ -85,7 +70,8 @@ function othersHaveStore({ nodes }: Topology, { targets }: LabEvent, world: Worl
 }
 
 /**
- * Runs a lab with a store in virtual time, injects faults while clients use it, and checks the clients' history.
+ * Runs a lab with a store in virtual time, injects faults while clients use it, and checks the clients' history. After
+ * the faults, the same clients, their watches and leases, and all members must work again.
  * @throws StackError if the lab cannot be started
  */
 export async function runCampaign(
@@ -94,7 +80,7 @@ export async function runCampaign(
   options: CampaignOptions = {},
 ): Promise<CampaignResult> {
   const { seconds = SECONDS, say = () => {}, watch, onHistory } = options
-  const faults = options.faults ?? drawFaults(topology, seed, seconds * 1_000)
+  const faults = options.faults ?? faultsOfRun(topology, seed, seconds * 1_000)
   const world: World = new World({
     seed,
     onEvent: (name, event) =>
@@ -103,8 +89,10 @@ export async function runCampaign(
   const recorder = new Recorder(() => Math.round(world.nowMs * 1_000))
   const stores = storesOf(topology)
   const hosts = topology.nodes.filter(({ kind }) => kind !== 'switch')
-  const holders = hosts.filter(node => storeOf(node) !== null).length
-  const clients = new Clients({ recorder, stores, onHistory, random: new Prng(~seed) })
+  const holders = storeNodesOf(topology).length
+  const timeoutMs = Math.max(TIMEOUT_MS, CALL_ROUND_TRIPS * roundTripMsMax(topology))
+  const clients = new Clients({ recorder, stores, onHistory, timeoutMs, random: new Prng(~seed) })
+  const survivors = new Map<string, readonly Survivor[]>()
   // Clients run on the nodes without a store, if there are any.
   const isClient = ({ config }: Node): boolean =>
     holders > 0 && config.kind !== 'switch' && (config.services.store === null || holders === hosts.length)
@@ -115,13 +103,17 @@ export async function runCampaign(
       say,
       watch,
       isSilent: true,
-      onStarted: node => void (isClient(node) && clients.begin(node)),
+      onStarted: node => {
+        if (isClient(node))
+          survivors.set(node.name, survivorsOn(node, clients.begin(node), LEASE_CALLS * timeoutMs))
+      },
       mayPlay: event => event.action !== 'rot' || othersHaveStore(topology, event, world),
     },
   )
   await simulation.runTo(Math.max(simulation.lastMs, seconds * 1_000))
-  say('all faults have ended')
-  const problems = await recover(simulation, clients)
+  say('the world has settled')
+  const found = await recover(simulation, clients, survivors, bearableCut(topology, faults))
+  const problems = found.map(problem => `after the faults: ${problem}`)
   const trace = await simulation.end().then(
     report => report.trace,
     error => void problems.push((error as Error).message),
@@ -131,18 +123,38 @@ export async function runCampaign(
   return { seed, problems, faults, history, seconds: world.nowMs / 1_000, trace: trace ?? '' }
 }
 
-/** Lets the lab recover after the faults. @returns the problems that remain */
-async function recover(simulation: Simulation, clients: Clients): Promise<string[]> {
-  const { world, lab, traffic } = simulation
+/**
+ * Lets the lab recover after the faults.
+ * @param survivors - by node, of its latest life
+ * @param cut - stays while the clients are judged
+ * @returns the problems that remain
+ */
+async function recover(
+  simulation: Simulation,
+  clients: Clients,
+  survivors: ReadonlyMap<string, readonly Survivor[]>,
+  cut: LabEvent | undefined,
+): Promise<string[]> {
+  const { world, lab, traffic, topology } = simulation
+  const withinMs = Math.max(RECOVERY_MS, RECOVERY_ELECTIONS * Math.max(...electionTimesOf(topology)))
+  const bounds = { withinMs, pauseMs: PAUSE_MS }
   const problems: string[] = []
-  const note = (error: Error): void => void problems.push(`after the faults: ${error.message}`)
+  const note = (error: Error): void => void problems.push(error.message)
   await simulation.mend().catch(note)
-  clients.stop()
-  await world.run(LATE_MS)
+  const lateEndMs = world.nowMs + LATE_MS
   const nodes = lab.names.map(name => lab.node(name))
-  await world.until(clients.finish(nodes), RECOVERY_MS).catch(note)
+  // A member cannot join without its link to the leader.
+  const lostLink = clients.isFounded ? cut?.targets[0] : undefined
+  if (lostLink !== undefined) await lab.play(cut!)
+  clients.stop()
+  const used = nodes.flatMap(({ name }) => survivors.get(name) ?? [])
+  problems.push(...(await judgeRecovery(world, used, bounds)))
+  if (lostLink !== undefined) lab.setLink(lostLink, 'up')
+  const members = nodes.filter(node => membersOf(topology).some(({ name }) => name === node.name))
+  problems.push(...(await judgeRecovery(world, memberSurvivors(members), bounds)))
+  await world.run(Math.max(0, lateEndMs - world.nowMs))
+  if (problems.length === 0) await world.until(clients.finish(nodes), withinMs).catch(note)
   await simulation.runWorkloads()
-  for (const pair of await world.until(traffic.silence()))
-    problems.push(`after the faults: no ping from ${pair} is answered`)
+  for (const pair of await world.until(traffic.silence())) problems.push(`no ping from ${pair} is answered`)
   return problems
 }

@@ -44,6 +44,8 @@ export interface CampaignWorker {
 const REGISTERS = 3
 const LISTS = ['x', 'y', 'z']
 const STEPS_MAX = 4
+/** One lease for all clients, so that there is always contention. */
+export const LEASE = 'job'
 const LEASE_MS_MIN = 100
 const LEASE_MS_MAX = 1_000
 const LEASE_WAIT_MS = 3_000
@@ -174,10 +176,9 @@ export async function readLists({ stores, client }: CampaignWorker): Promise<voi
  */
 export async function useLease(worker: CampaignWorker): Promise<void> {
   const { node, stores, client, recorder, random, shared } = worker
-  // One lease for all clients, so that there is always contention.
   const [store] = stores as readonly [StoreClient]
   const ttlMs = LEASE_MS_MIN + random.below(LEASE_MS_MAX - LEASE_MS_MIN)
-  const lease = await new Leases(store, node.runtime).acquire('job', { ttlMs, waitMs: LEASE_WAIT_MS })
+  const lease = await new Leases(store, node.runtime).acquire(LEASE, { ttlMs, waitMs: LEASE_WAIT_MS })
   const value = Number(lease.number)
   const use = (what: string): Intent => ({ f: 'use', key: `${nameOf(store)}/${what}`, value })
   let isHeld = true

@@ -26,8 +26,10 @@ const simRun: CommandSpec = {
     '- Links lose, delay or duplicate packets, or are cut in one or both directions.\n' +
     '- Nodes are killed, lose power or are paused.\n' +
     '- Clocks and disks misbehave.\n\n' +
-    'After the faults end, everything must work again. The replies that the clients received must ' +
-    'also show that:\n\n' +
+    'Some faults may last: other delays, a lost link between two members, or wrong wall clocks. In ' +
+    'that settled state, the same clients, their watches and leases, and all members must work ' +
+    'again within 120 s, or within 40 times electionMs if that is longer. The replies that the ' +
+    'clients received must also show that:\n\n' +
     '- operations on keys are linearizable\n' +
     '- transactions over one or two stores are serializable\n' +
     '- each change is applied only once\n' +

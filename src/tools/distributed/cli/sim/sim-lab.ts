@@ -1,7 +1,7 @@
 /** `putnext sim run LAB`, `sim replay`, `sim shrink`: campaigns of faults over a simulated lab. */
 
 import { setImmediate } from 'node:timers/promises'
-import { drawFaults } from '../../../../distributed/plugins/store/campaign/faults.ts'
+import { faultsOfRun } from '../../../../distributed/plugins/store/campaign/faults.ts'
 import { type CampaignResult, runCampaign } from '../../../../distributed/plugins/store/campaign/run.ts'
 import { eventText } from '../../../../lab/file/events/events.ts'
 import { readLab } from '../../../../lab/file/lab-file.ts'
@@ -116,7 +116,7 @@ function faultsOf(
   seed: number,
   only: string | undefined,
 ): readonly LabEvent[] {
-  const faults = drawFaults(topology, seed, seconds * 1_000)
+  const faults = faultsOfRun(topology, seed, seconds * 1_000)
   if (only === undefined) return faults
   const numbers = only
     .split(',')
@@ -191,7 +191,7 @@ export const simShrink: CommandRun = async invocation => {
   const campaign = campaignOf(invocation, args.required('LAB'))
   const seed = seedOf(args.required('SEED'))
   const { topology, seconds } = campaign
-  const all = drawFaults(topology, seed, seconds * 1_000)
+  const all = faultsOfRun(topology, seed, seconds * 1_000)
   let problems: readonly string[] = []
   const isBad = async (faults: readonly LabEvent[]): Promise<boolean> => {
     out.progress(`seed ${seed}: trying ${faults.length} of ${counted(all.length, 'fault')}`)
