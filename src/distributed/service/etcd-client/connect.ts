@@ -175,7 +175,7 @@ export class EtcdApi implements StoreApi {
     return STORES
   }
 
-  delay(attempt: number): Promise<void> {
+  pause(attempt: number): Promise<void> {
     const { runtime } = this.link.host
     return delay(runtime, 1 + runtime.random.below(backoff(1, PAUSE_MS_MAX, attempt)))
   }

@@ -25,7 +25,7 @@ import { holderKey } from './reserved.ts'
  * dead one. Other failures leave it short: a follower silently loses what it forwards to a leader that has just died.
  */
 const PATIENCE_MS = 3_000
-/** Time that a member has to accept a connection, in ms. It doubles, up to the maximum, when a member accepts late. */
+/** Time that a member has to accept a connection, in ms. It is twice what the last one took, within this range. */
 const CONNECT_MS = 1_000
 const CONNECT_MS_MAX = 8_000
 /** Delay between attempts, in ms. */
@@ -48,7 +48,7 @@ export class EtcdLink {
   private at = 0
   private current: Promise<GrpcClient> | null = null
   private connected: GrpcClient | null = null
-  private connectMs = CONNECT_MS
+  private readonly connectMs = new Map<EtcdEndpoint, number>()
   private watching = 0
   private isLooking = false
   isClosed = false
@@ -247,11 +247,13 @@ export class EtcdLink {
         isLate = true
         reject(new StackError('ERR_TIMED_OUT', `${endpoint.address} port ${endpoint.port} does not answer`))
       })
-      timers.arm(timer, after(clock.now(), milliseconds(this.connectMs)))
+      const began = clock.now()
+      timers.arm(timer, after(began, milliseconds(this.connectMs.get(endpoint) ?? CONNECT_MS)))
       GrpcClient.connect(this.host, endpoint).then(
         client => {
           timers.cancel(timer)
-          if (isLate) this.connectMs = Math.min(CONNECT_MS_MAX, 2 * this.connectMs)
+          const tookMs = (clock.now() - began) / 1_000
+          this.connectMs.set(endpoint, Math.max(CONNECT_MS, Math.min(CONNECT_MS_MAX, 2 * tookMs)))
           if (isLate || this.isClosed) client.close()
           resolve(client)
         },

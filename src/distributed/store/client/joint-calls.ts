@@ -122,7 +122,7 @@ export class JointCalls implements JointApi {
         const isUnsent = error instanceof RpcError && error.outcome === 'refused' && link.places.length > 1
         const isElsewhere = isUnsent || (error instanceof StoreRefusal && error.reason === NOT_LEADER)
         if (!isElsewhere || !this.mayGoOn(end))
-          throw inWordsOfStore(link.isClosed ? error : withCause(error, link.isLeaderless), 'change')
+          throw inWordsOfStore(link.isClosed ? error : withCause(error, link.leaderLack), 'change')
         await link.backOff(moves)
       }
     }

@@ -12,6 +12,7 @@ import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { MemberStage, type MembersTold, type StoreV1Client } from '../protocol/store-types.ts'
 import { type MemberAddress, OtherStore, usedAfterMove } from './identity.ts'
+import { type LeaderLack, Leaderless } from './leaderless.ts'
 import { keyOfPlace, type LineOwner, MemberLine } from './member-line.ts'
 import { SuccessorSearch } from './successor-search.ts'
 import { inWordsOfStore } from './unanswered.ts'
@@ -31,6 +32,8 @@ const ASK_AGAIN_MS = 4
 const RETRY_MS = 100
 /** Interval at which the leader is asked for the members, so that an idle client keeps up with their changes, in ms. */
 const REFRESH_MS = 2_000
+/** Delay of an answer after which the round trip to a store on one node is measured again, in ms. */
+const LATE_MS = 100
 /** Most addresses besides the given ones. */
 const LEARNED_MAX = 128
 
@@ -66,8 +69,7 @@ export class LeaderLink implements LineOwner {
   private repliedAt: Instant
   /** Timeout multiplier. Doubles each time the member is slow to answer but is still the leader. */
   private slowness = 1
-  /** When a member last answered that it knows no leader; null if any member has named a leader after that. */
-  private leaderlessAt: Instant | null = null
+  private leaderless = new Leaderless()
   /** Whether the current member has led since the last refresh. */
   private isConfirmed = true
   private readonly timer = new Timer(() => this.look())
@@ -139,9 +141,9 @@ export class LeaderLink implements LineOwner {
     return this.current.roundTripMs
   }
 
-  /** Whether the members that answer have no leader. */
-  get isLeaderless(): boolean {
-    return this.leaderlessAt !== null && this.now < after(this.leaderlessAt, milliseconds(2 * SILENCE_MS_MAX))
+  /** Why the store has no leader; null if it may have one. */
+  get leaderLack(): LeaderLack | null {
+    return this.leaderless.lackAt(this.now)
   }
 
   /** True if the last query of each address found no member of the store. */
@@ -185,11 +187,18 @@ export class LeaderLink implements LineOwner {
       this.slowness = 1
       this.search.end()
       current.missedAt = null
-      current.roundTripMs = Math.min(current.roundTripMs, (this.repliedAt - began + 1) / 1_000)
+      this.noteTime(current, waitsFor, (this.repliedAt - began + 1) / 1_000)
       return answer
     } finally {
       this.waiting[waitsFor]--
     }
+  }
+
+  /** A call's time includes the store's work, so only a query can show that the round trip has grown. */
+  private noteTime(line: MemberLine, waitsFor: WaitsFor, tookMs: number): void {
+    line.roundTripMs = Math.min(line.roundTripMs, tookMs)
+    const isLate = waitsFor === 'answer' && tookMs > LATE_MS + 2 * line.roundTripMs
+    if (isLate && !this.refreshing.armed) void line.ask()
   }
 
   private get patienceMs(): number {
@@ -253,8 +262,7 @@ export class LeaderLink implements LineOwner {
     this.search.end()
     if (this.used.length === 0 && reply.cluster !== 0n) this.recognize(reply.cluster, line)
     if (line === this.current) this.isWaiting = stage === MemberStage.WAITING
-    if (stage !== MemberStage.ALONE)
-      this.leaderlessAt = stage === MemberStage.WAITING || members.some(one => one.leads) ? null : this.now
+    this.leaderless.note(reply, this.now)
     if (this.used.length > 0 && this.isOther(reply) === null) return
     const leads = stage === MemberStage.ALONE || (stage === MemberStage.LEADING && term >= this.term)
     if (leads || (this.members.length === 0 && reply.cluster !== 0n)) this.members = members
@@ -294,7 +302,7 @@ export class LeaderLink implements LineOwner {
     this.used = usedAfterMove(this.used, heir.stranger!.cluster)
     this.term = 0
     this.members = []
-    this.leaderlessAt = null
+    this.leaderless = new Leaderless()
     this.follow(heir)
     for (const line of this.lines.values()) line.reset()
     this.host.runtime.event(

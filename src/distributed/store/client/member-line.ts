@@ -1,4 +1,5 @@
 /** A client's connection to one address of a store, and its queries for the members there. */
+import { parseAddress } from '../../../stack/base/address/address.ts'
 import { backoff } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -17,6 +18,8 @@ const REST_MS = 100
 const REST_MS_MAX = 1_000
 /** Longest time without a query that does not interrupt an absence, in ms. A member may have run meanwhile. */
 const UNASKED_MS = 6_000
+/** Interval at which a name is resolved again while the member there knows no leader, in ms. */
+const RESOLVE_MS = 5_000
 
 /** The link that a line belongs to. */
 export interface LineOwner {
@@ -34,6 +37,7 @@ export interface LineOwner {
 interface Connection {
   readonly client: RpcClient
   readonly api: StoreV1Client
+  readonly openedAt: Instant
   /** The answer that passed the last check. */
   greeting: MembersTold | null
 }
@@ -65,6 +69,8 @@ export class MemberLine {
   private refusedAt = 0 as Instant
   /** Number of TCP connections so far. Each may lead to another process. */
   private connects = 0
+  /** The time that the previous query took, in ms. */
+  private queryMs = Number.POSITIVE_INFINITY
   private isClosed = false
 
   constructor(host: SocketHost, place: MemberAddress, owner: LineOwner) {
@@ -123,7 +129,7 @@ export class MemberLine {
       this.connects++
       if (this.owner.used.length > 0) made.greeting = await this.check(new StoreV1Client(server))
     })
-    const made: Connection = { client, api: new StoreV1Client(client), greeting: null }
+    const made: Connection = { client, api: new StoreV1Client(client), openedAt: this.now, greeting: null }
     if (this.isClosed) client.close()
     return (this.connection = made)
   }
@@ -165,9 +171,11 @@ export class MemberLine {
     const began = this.now
     const reply = await api.members()
     const ms = Math.max(1, this.now - began) / 1_000
-    // A member holds its answer back during an election, and one late answer must not delay the next failover.
-    const isHeld = reply.stage === MemberStage.FOLLOWING && !reply.members.some(one => one.leads)
-    if (this.roundTripMs === 0 || !isHeld) this.roundTripMs = Math.min(ms, 2 * (this.roundTripMs || ms) + 1)
+    // A member holds its answer back during an election.
+    if (this.roundTripMs > 0 && lacksLeader(reply)) return reply
+    // One late answer must not delay the next failover, but two show that the link has become slow.
+    this.roundTripMs = Math.min(ms, this.queryMs)
+    this.queryMs = ms
     return reply
   }
 
@@ -211,6 +219,13 @@ export class MemberLine {
     if (isOther === true) return this.drop()
     this.noteAnswer(isOther === false || reply.cluster !== 0n)
     this.owner.onReply(this, reply)
+    if (lacksLeader(reply) && this.mayHaveMoved(connection)) this.drop()
+  }
+
+  /** Whether to resolve the name again. The server may be a removed member, and the name that of its replacement. */
+  private mayHaveMoved({ client, openedAt }: Connection): boolean {
+    const isOld = this.now > after(openedAt, milliseconds(RESOLVE_MS))
+    return isOld && client.outstanding === 0 && parseAddress(this.place.address) === null
   }
 
   private failed(connection: Connection, error: unknown, askedAt: Instant): void {
@@ -254,6 +269,9 @@ export class MemberLine {
 }
 
 export const keyOfPlace = ({ address, port }: MemberAddress): string => `${address} ${port}`
+
+const lacksLeader = ({ stage, members }: MembersTold): boolean =>
+  stage === MemberStage.FOLLOWING && !members.some(one => one.leads)
 
 /** Marks the failure of a check that has recorded its result. */
 const REFUSED = new Error('not a member of this store')

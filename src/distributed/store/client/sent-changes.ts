@@ -256,7 +256,7 @@ export class SentChanges {
           throw inWordsOfStore(
             this.link.isClosed || gone !== null
               ? (unsure ?? error)
-              : withCause(unsure ?? error, this.link.isLeaderless),
+              : withCause(unsure ?? error, this.link.leaderLack),
             asked,
           )
         await this.link.backOff(moves)

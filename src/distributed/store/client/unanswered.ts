@@ -1,7 +1,8 @@
 /** Rewords the errors of failed remote calls in terms of keys and leases, rather than RPC procedures. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { hintFor, REFUSALS, StoreRefusal } from '../protocol/refusal.ts'
+import { hintFor, REFUSALS, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
+import type { LeaderLack } from './leaderless.ts'
 
 const HINTS = {
   refused: 'nothing was done: look at address and port, and whether the node there runs and has a store',
@@ -22,22 +23,38 @@ const OWN = new Map<ErrorCode, string>([
 
 export type AskedFor = keyof typeof UNSURE | 'read'
 
+const TOO_SLOW =
+  'no member leads this store for long: its members reach each other, but too slowly for services.store.electionMs'
+const RAISE_TIMEOUT =
+  'set services.store.electionMs to five round trips between the members, which their logs show; or make their links and disks faster'
+
+/** A member's refusal, with the reason why none leads. */
+class TooSlow extends StoreRefusal {
+  override readonly hint: string
+
+  constructor({ told, mayHaveRun }: StoreRefusal) {
+    super(told, mayHaveRun)
+    this.message = TOO_SLOW
+    this.hint = hintFor(mayHaveRun === true, RAISE_TIMEOUT)
+  }
+}
+
+const LACKS: Record<LeaderLack, string> = { 'no-majority': REFUSALS['not-leader'][1], 'too-slow': TOO_SLOW }
+const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies RefusalReason[]
+
 /**
  * Explains why an attempt got no reply. The client must still be open, so a closed connection means that it switched to
  * another member.
- * @param isLeaderless - the members that answer have no leader
  */
-export function withCause(error: unknown, isLeaderless: boolean): unknown {
+export function withCause(error: unknown, lack: LeaderLack | null): unknown {
+  if (lack === 'too-slow' && error instanceof StoreRefusal && NOT_LEADING.includes(error.reason))
+    return new TooSlow(error)
   if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
   const hasMoved = error.code === 'ERR_STREAM_CLOSED'
-  if (!hasMoved && !isLeaderless) return error
-  const why = isLeaderless
-    ? REFUSALS['not-leader'][1]
-    : 'its leader changed, and the next one did not answer in time'
-  const cause = new StackError('ERR_BUSY', why, {
-    cause: error,
-    hint: 'nothing was done: start members, or repair the network between them',
-  })
+  if (!hasMoved && lack === null) return error
+  const why = lack === null ? 'its leader changed, and the next one did not answer in time' : LACKS[lack]
+  const todo = lack === 'too-slow' ? RAISE_TIMEOUT : 'start members, or repair the network between them'
+  const cause = new StackError('ERR_BUSY', why, { cause: error, hint: `nothing was done: ${todo}` })
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
 }
 
@@ -57,6 +74,7 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
   if (!(error instanceof StackError) || error.mayHaveRun === mayHaveRun) return error
   if (error instanceof StoreRefusal) {
     const copy = new StoreRefusal(error.told, mayHaveRun)
+    if (error instanceof TooSlow) return new TooSlow(copy)
     // A subclass has a more specific message.
     if (error.constructor === StoreRefusal) return copy
     return Object.assign(copy, { message: error.message, hint: hintFor(mayHaveRun, error.hint) })

@@ -18,15 +18,14 @@ import type {
 import { addressesText, STORES_MAX } from './address-book.ts'
 import type { StorePeer } from './store-peer.ts'
 
-/** Timeout for connecting to another store, and for one call, in ms. */
+/** Timeout for connecting to another store, in ms. A call also gets the round trips of a new connection with TLS. */
 export const TIMEOUT_MS = 5_000
+const CALL_ROUND_TRIPS = 5
 /** Time for finding a new leader: an election, in ms, and the round trips of two connections with TLS. */
 const ELECTION_MS = 5_000
 const SEARCH_ROUND_TRIPS = 10
 /** Time after its last use for which a link keeps looking for a store that is gone, in ms. */
 const UNUSED_MS = 30_000
-
-const TIMED = { timeoutMs: TIMEOUT_MS }
 
 export interface PeerAddresses {
   /** All addresses that are known of this peer. */
@@ -57,6 +56,10 @@ export class LinkedPeer implements StorePeer {
 
   get places(): readonly MemberAddress[] {
     return this.link.places
+  }
+
+  private get timed(): { readonly timeoutMs: number } {
+    return { timeoutMs: TIMEOUT_MS + CALL_ROUND_TRIPS * this.link.roundTripMs }
   }
 
   learn(places: readonly MemberAddress[]): void {
@@ -92,7 +95,7 @@ export class LinkedPeer implements StorePeer {
     const all = await this.addresses.introduction(clusters)
     const stores = all.filter(places => introduced.get(places[0]!.cluster) !== textOf(places))
     if (stores.length === 0) return
-    const reply = await this.ask(api => api.introduce(stores.flat(), TIMED))
+    const reply = await this.ask(api => api.introduce(stores.flat(), this.timed))
     if (reply.refusal !== '') throw new StoreRefusal(reply.refusal)
     for (const places of stores) introduced.set(places[0]!.cluster, textOf(places))
   }
@@ -106,28 +109,28 @@ export class LinkedPeer implements StorePeer {
 
   async prepare(prepare: Prepare): Promise<string> {
     await this.introduceForVote([prepare.coordinator, ...prepare.others])
-    return this.ask(api => api.prepare(prepare, TIMED))
+    return this.ask(api => api.prepare(prepare, this.timed))
   }
 
   check(prepare: Prepare): Promise<string> {
-    return this.ask(api => api.check(prepare, TIMED))
+    return this.ask(api => api.check(prepare, this.timed))
   }
 
   decide(decide: Decide): Promise<string> {
-    return this.ask(api => api.decide(decide, TIMED))
+    return this.ask(api => api.decide(decide, this.timed))
   }
 
   outcome(request: OutcomeRequest): Promise<Outcome> {
-    return this.ask(api => api.outcome(request, TIMED))
+    return this.ask(api => api.outcome(request, this.timed))
   }
 
   async site(message: SiteMessage): Promise<string> {
     if (message.change !== null) await this.introduceForVote(message.sites)
-    return this.ask(api => api.site(message, TIMED))
+    return this.ask(api => api.site(message, this.timed))
   }
 
   status(): Promise<unknown> {
-    return this.ask(api => api.status(TIMED))
+    return this.ask(api => api.status(this.timed))
   }
 
   close(): void {

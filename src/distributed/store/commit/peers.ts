@@ -33,6 +33,9 @@ export interface CommitPeersOptions {
 const PAUSE_TURNS = 2
 const PAUSE_TURNS_MAX = 60
 
+/** Timeout of the second attempt to reach a store that did not answer in time, in ms. No caller waits for it. */
+const DISTANT_MS = 20_000
+
 interface Announcement {
   failures: number
   /** The turn of the next attempt; infinite while one is under way, and after it has succeeded. */
@@ -44,6 +47,8 @@ export class CommitPeers {
   private readonly options: CommitPeersOptions
   private readonly book: AddressBook
   private readonly peers = new Map<bigint, Promise<LinkedPeer>>()
+  /** The stores for which such a second attempt is under way. */
+  private readonly distant = new Set<bigint>()
   /** The announcements of the current members, by store. */
   private announced = { members: '', to: new Map<bigint, Announcement>() }
   private turns = 0
@@ -79,21 +84,42 @@ export class CommitPeers {
 
   private connect(cluster: bigint): Promise<LinkedPeer> {
     if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'this store is closed')
-    const peer = LeaderLink.connect(this.host, this.placesOf(cluster), {
-      cluster,
-      timeoutMs: TIMEOUT_MS,
-    }).then(
-      link =>
-        new LinkedPeer(link, this.host.runtime, {
-          hints: () => this.placesOf(cluster),
-          introduction: clusters => this.introduction(cluster, clusters),
-        }),
-    )
+    const peer = this.open(cluster, TIMEOUT_MS)
+    this.add(cluster, peer)
+    peer.catch(error => {
+      if (this.peers.get(cluster) === peer) this.peers.delete(cluster)
+      if (error instanceof StackError && error.code === 'ERR_TIMED_OUT') void this.connectDistant(cluster)
+    })
+    return peer
+  }
+
+  /** A store that is silent may be far away. If so, later transactions use this link. */
+  private async connectDistant(cluster: bigint): Promise<void> {
+    if (this.isClosed || this.distant.has(cluster)) return
+    this.distant.add(cluster)
+    const peer = await this.open(cluster, DISTANT_MS).catch(() => null)
+    this.distant.delete(cluster)
+    if (peer === null) return
+    if (this.isClosed) return peer.close()
+    const preferOther = (other: LinkedPeer): LinkedPeer => {
+      peer.close()
+      return other
+    }
+    this.add(cluster, this.peers.get(cluster)?.then(preferOther, () => peer) ?? Promise.resolve(peer))
+  }
+
+  private async open(cluster: bigint, timeoutMs: number): Promise<LinkedPeer> {
+    const link = await LeaderLink.connect(this.host, this.placesOf(cluster), { cluster, timeoutMs })
+    return new LinkedPeer(link, this.host.runtime, {
+      hints: () => this.placesOf(cluster),
+      introduction: clusters => this.introduction(cluster, clusters),
+    })
+  }
+
+  private add(cluster: bigint, peer: Promise<LinkedPeer>): void {
     this.peers.set(cluster, peer)
-    peer.catch(() => this.peers.get(cluster) === peer && this.peers.delete(cluster))
     const [oldest] = this.peers.keys()
     if (this.peers.size > STORES_MAX) this.drop(oldest!)
-    return peer
   }
 
   private placesOf(cluster: bigint): readonly StorePlace[] {

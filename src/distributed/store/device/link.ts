@@ -1,7 +1,7 @@
 /** A member's link to its group's quorum device. It never throws: null means no answer. */
 import { splitHostPort } from '../../../stack/base/address/hosts.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import type { SocketHost } from '../../rpc/index.ts'
+import { RpcError, type SocketHost } from '../../rpc/index.ts'
 import type { QuorumDevice } from './device.ts'
 import { DeviceFolder } from './folder.ts'
 import { WITNESS_PORT } from './port.ts'
@@ -16,9 +16,12 @@ export interface DevicePlace {
   readonly number: number
 }
 
+const IF_FAR = 'If it is running and far away, set services.store.electionMs to five round trips'
+
 export class DeviceLink {
   private readonly host: SocketHost
   private readonly disk: Disk
+  private readonly electionMs: number
   private device: { readonly key: string; readonly open: Promise<QuorumDevice> } | null = null
   /** Key of the device that was asked last. */
   private key = ''
@@ -28,9 +31,10 @@ export class DeviceLink {
   private seen = 0
   private isSilent = false
 
-  constructor(host: SocketHost, disk: Disk) {
+  constructor(host: SocketHost, disk: Disk, electionMs: number) {
     this.host = host
     this.disk = disk
+    this.electionMs = electionMs
   }
 
   async ask({ cluster, place, number }: DevicePlace, question: Question): Promise<Answer | null> {
@@ -44,7 +48,8 @@ export class DeviceLink {
       )
       return answer
     } catch (error) {
-      this.reportTrouble((error as Error).message, place)
+      const isLate = error instanceof RpcError && error.code === 'ERR_TIMED_OUT'
+      this.reportTrouble(`${(error as Error).message}${isLate ? `. ${IF_FAR}` : ''}`, place)
       // Drop the connection. If its host is dead it would back off for minutes, while a new connection reaches the
       // device as soon as the host is back.
       this.close()
@@ -75,7 +80,7 @@ export class DeviceLink {
   private async open(place: string): Promise<QuorumDevice> {
     if (place.startsWith('/')) return new DeviceFolder(this.disk, place, this.host.runtime.identity)
     const [address = place, port = WITNESS_PORT] = splitHostPort(place)
-    return RemoteWitness.at(this.host, address, Number(port))
+    return RemoteWitness.at(this.host, address, Number(port), this.electionMs)
   }
 
   /** Logs each change of the device's health once, so that a failure is known before the device is needed. */

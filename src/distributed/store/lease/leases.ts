@@ -112,7 +112,7 @@ export class Leases {
     // Escape slashes in names, so that "a/b" is not in the queue for "a".
     const queue = `${this.root}${name.replace(/[%/]/g, encodeURIComponent)}/`
     const { api } = this.store
-    const silenceMs = api.silenceMs ?? silenceMsOf(waitMs, api.roundTripMs?.())
+    const silenceMs = (): number => api.silenceMs ?? silenceMsOf(waitMs, api.roundTripMs?.())
     const limits = new WaitLimits(this.time, {
       waitMs,
       signal,

@@ -28,8 +28,8 @@ export function silenceMsOf(waitMs: number, roundTripMs: number | undefined): nu
 export interface WaitSettings {
   readonly waitMs: number
   readonly signal: AbortSignal | undefined
-  /** Time without any answer after which the store counts as down, in ms. */
-  readonly silenceMs: number
+  /** Time without any answer after which the store counts as down, in ms. It follows the round trip. */
+  readonly silenceMs: () => number
   /** A cheap read. It resolves if the store is up. */
   readonly probe: () => Promise<unknown>
 }
@@ -72,7 +72,7 @@ export class WaitLimits {
     const timer = new Timer(now => {
       silentMs += PROBE_MS
       waitedMs += PROBE_MS
-      if (now >= this.end && (silentMs >= silenceMs || waitedMs >= silenceMs + WRITE_MS)) {
+      if (now >= this.end && (silentMs >= silenceMs() || waitedMs >= silenceMs() + WRITE_MS)) {
         this.isSilent = true
         return silent.abort(noAnswer())
       }
@@ -84,7 +84,7 @@ export class WaitLimits {
       timers.arm(timer, after(now, milliseconds(PROBE_MS)))
     })
     if (Number.isFinite(this.leftMs))
-      timers.arm(timer, after(clock.now(), milliseconds(Math.max(PROBE_MS, this.leftMs - silenceMs))))
+      timers.arm(timer, after(clock.now(), milliseconds(Math.max(PROBE_MS, this.leftMs - silenceMs()))))
     try {
       return await unlessAborted([signal, lost, silent.signal], call)
     } finally {
@@ -101,7 +101,7 @@ export class WaitLimits {
 
   /** Gives a store that is up a moment to remove the entry. The release goes on in the background afterwards. */
   async leave(release: Promise<void>): Promise<void> {
-    if (!this.isSilent) await within(this.time, Math.max(LEAVE_MS, this.settings.silenceMs / 4), release)
+    if (!this.isSilent) await within(this.time, Math.max(LEAVE_MS, this.settings.silenceMs() / 4), release)
   }
 }
 

@@ -2,6 +2,7 @@
 import type { ErrorCode } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
+import type { RpcChannel } from '../../rpc/channel/channel.ts'
 import { channelSource } from '../../rpc/client/source.ts'
 import { RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { DeviceLink } from '../device/link.ts'
@@ -12,7 +13,7 @@ import { isDamage } from '../journal/recover.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { HeldCalls } from './held-calls.ts'
 import { Lasting } from './lasting.ts'
-import { MemberLink } from './member-link.ts'
+import { type Dialed, MemberLink } from './member-link.ts'
 import type { Others } from './member-log.ts'
 import {
   Heard,
@@ -115,7 +116,7 @@ export class Links implements Others {
   constructor(host: SocketHost, options: LinksOptions) {
     this.host = host
     this.options = options
-    this.device = new DeviceLink(host, options.disk)
+    this.device = new DeviceLink(host, options.disk, options.electionMs)
     this.held = new HeldCalls(host.runtime)
   }
 
@@ -201,8 +202,8 @@ export class Links implements Others {
   reportLeader(isLeaderless: boolean, members: Members): void {
     const { runtime } = this.host
     if (isLeaderless)
-      runtime.event('warn', 'store.no-leader', `the store has no leader: ${this.whyNoLeader(members)}`)
-    else runtime.event('info', 'store.has-leader', 'the store has a leader again')
+      runtime.event('warn', 'store.no-leader', `this member has no leader: ${this.whyNoLeader(members)}`)
+    else runtime.event('info', 'store.has-leader', 'this member has a leader again')
   }
 
   /** Explains the lack of a leader by what this member knows of its links. */
@@ -248,7 +249,7 @@ export class Links implements Others {
     known?.line.drop()
     const line = new MemberLink({
       clock: this.host.runtime.clock,
-      dial: () => this.clientOf(member, Number.POSITIVE_INFINITY),
+      dial: () => this.dial(member, Number.POSITIVE_INFINITY),
       firstAnswerMs: this.longWaitMs,
       onSilent: () => this.options.onUnreachable(member.id),
     })
@@ -258,7 +259,7 @@ export class Links implements Others {
   }
 
   /** The client connects at its first call. */
-  private clientOf({ address, port }: Member, timeoutMs: number): RpcClient {
+  private dial({ address, port }: Member, timeoutMs: number): Dialed {
     if (this.isClosed) throw new Error('closed')
     const options = {
       address,
@@ -268,17 +269,29 @@ export class Links implements Others {
       persistent: false,
       serverRule: RAFT_RULE,
     } as const
-    return RpcClient.over(this.host, channelSource(this.host, options), true, options)
+    const source = channelSource(this.host, options)
+    let channel: RpcChannel | undefined
+    const keep = (made: RpcChannel): RpcChannel => (channel = made)
+    const open = (): RpcChannel | Promise<RpcChannel> => {
+      const made = source()
+      return made instanceof Promise ? made.then(keep) : keep(made)
+    }
+    const client = RpcClient.over(this.host, Object.assign(open, source), true, options)
+    const abort = (): void => {
+      channel?.abort()
+      client.close()
+    }
+    return { client, abort }
   }
 
   async sendSnapshot(to: bigint, members: Members, term: number): Promise<number | null> {
     const { journal, self, cluster } = this.options
     const member = members.all.find(one => one.id === to)
     if (member === undefined) return null
-    let client: RpcClient | null = null
+    let dialed: Dialed | null = null
     try {
       // Use a separate connection, so that heartbeats do not wait behind the snapshot.
-      client = this.clientOf(member, this.longWaitMs)
+      dialed = this.dial(member, this.longWaitMs)
       this.host.runtime.watcher?.mark({
         kind: 'entry',
         text: `sends ${member.address} its snapshot: the log no longer has the entries that it lacks`,
@@ -286,12 +299,13 @@ export class Links implements Others {
       })
       const who = { cluster: cluster(), from: self.id, to, term }
       const pace = { clock: this.host.runtime.clock, timeoutMs: this.longWaitMs }
-      return await sendSnapshot(new RaftV1Client(client), journal, who, pace)
+      return await sendSnapshot(new RaftV1Client(dialed.client), journal, who, pace)
     } catch (error) {
+      dialed?.abort()
       if (isDamage(error)) this.options.onDamaged()
       return null
     } finally {
-      client?.close()
+      dialed?.client.close()
     }
   }
 
@@ -303,7 +317,7 @@ export class Links implements Others {
     for (const other of all)
       if (other !== member && other.id !== this.options.self.id) void this.linkTo(other).line.open()
     try {
-      const client = this.clientOf(member, Math.max(PROBE_MS, this.options.electionMs))
+      const { client } = this.dial(member, Math.max(PROBE_MS, this.options.electionMs))
       await client.ready().finally(() => client.close())
       return false
     } catch (error) {

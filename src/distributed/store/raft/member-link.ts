@@ -8,13 +8,19 @@
 import type { Clock, Instant } from '../../../stack/base/time.ts'
 import type { RpcClient } from '../../rpc/index.ts'
 import { HELD_MS } from './held-calls.ts'
-import { Patience } from './patience.ts'
+import { longestMsOf, Patience } from './patience.ts'
 import { RaftV1Client, type Said, type Say } from './raft-types.ts'
+
+export interface Dialed {
+  readonly client: RpcClient
+  /** Closes the client, and discards what it has not sent yet. */
+  readonly abort: () => void
+}
 
 export interface MemberLinkOptions {
   readonly clock: Clock
   /** Makes a client that connects at its first call, and has no timeout. */
-  readonly dial: () => RpcClient
+  readonly dial: () => Dialed
   /** How long the first answer on a connection is awaited, in ms. */
   readonly firstAnswerMs: number
   /** Called when messages may have been lost. */
@@ -26,8 +32,7 @@ interface Call {
   readonly at: Instant
 }
 
-interface Connection {
-  readonly client: RpcClient
+interface Connection extends Dialed {
   readonly api: RaftV1Client
   /** The unanswered calls, the oldest first. */
   readonly calls: Set<Call>
@@ -96,10 +101,11 @@ export class MemberLink {
   private connection(): Connection {
     if (this.current !== null && this.isSilent(this.current)) this.setAside(this.current)
     if (this.current === null || this.current.client.isClosed) {
-      const client = this.options.dial()
+      const { client, abort } = this.options.dial()
       const silentSince = this.options.clock.now()
       this.current = {
         client,
+        abort,
         api: new RaftV1Client(client),
         calls: new Set(),
         silentSince,
@@ -114,18 +120,22 @@ export class MemberLink {
     return this.msSince(connection.silentSince) > this.patience.limitMs(oldestBytesOf(connection))
   }
 
-  /** Keeps the connection that has the best chance of an answer: one that worked, or else the older one. */
+  /** Only one silent connection is kept. What the other has not sent would take bandwidth from the next one. */
   private setAside(silent: Connection): void {
-    const { overdue, options } = this
+    const { overdue } = this
+    const keepsOlder = overdue !== null && this.mayAnswerFirst(overdue, silent)
     this.patience.missed(oldestBytesOf(silent))
     this.current = null
-    if (overdue !== null && !silent.hasAnswered && this.msSince(overdue.silentSince) < options.firstAnswerMs)
-      silent.client.close()
-    else {
-      this.overdue = silent
-      overdue?.client.close()
-    }
-    options.onSilent()
+    this.overdue = keepsOlder ? overdue : silent
+    const other = keepsOlder ? silent : overdue
+    other?.abort()
+    this.options.onSilent()
+  }
+
+  /** A connection that has worked more recently has the better chance, unless the older one is amid a large call. */
+  private mayAnswerFirst(older: Connection, newer: Connection): boolean {
+    const firstAnswerMs = newer.hasAnswered ? 0 : this.options.firstAnswerMs
+    return this.msSince(older.silentSince) < firstAnswerMs + longestMsOf(oldestBytesOf(older))
   }
 
   private begin(connection: Connection, bytes: number): Call {

@@ -10,6 +10,9 @@ const LARGE_BYTES = 16 * 1024
 const MS_PER_BYTE = 1 / 128
 const MS_PER_BYTE_MAX = 1 / 2
 
+/** The longest time that a call of this size may need for its bytes alone, in ms. */
+export const longestMsOf = (bytes: number): number => (bytes < LARGE_BYTES ? 0 : bytes * MS_PER_BYTE_MAX)
+
 export class Patience {
   private silenceMs = SILENCE_MS
   private msPerByte = MS_PER_BYTE
@@ -28,9 +31,9 @@ export class Patience {
     else this.silenceMs = Math.max(SILENCE_MS, ROUND_TRIPS * tookMs)
   }
 
-  /** A large call that is sent again competes with its earlier copy, so it gets twice the time. */
+  /** A large call that is sent again competes with its earlier copy, so it gets much more time. */
   missed(bytes: number): void {
-    if (bytes >= LARGE_BYTES) this.assume(2 * this.msPerByte)
+    if (bytes >= LARGE_BYTES) this.assume(4 * this.msPerByte)
   }
 
   private assume(msPerByte: number): void {
