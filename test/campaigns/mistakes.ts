@@ -141,8 +141,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a call between members times out after 500 ms, however slow their link has become',
     file: 'src/distributed/store/raft/links.ts',
-    right: 'dial: () => this.clientOf(member, Number.POSITIVE_INFINITY)',
-    wrong: 'dial: () => this.clientOf(member, 500)',
+    right: 'dial: () => this.dial(member, Number.POSITIVE_INFINITY)',
+    wrong: 'dial: () => this.dial(member, 500)',
     lab: 'far-members',
     seed: 2,
   },

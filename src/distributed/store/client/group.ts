@@ -62,7 +62,7 @@ export class Group {
         return answer
       } catch (error) {
         mayHaveRun ||= error instanceof RpcError && error.mayHaveRun
-        throw link.otherStore(answeredAt, false, mayHaveRun) ?? withCause(error, link.isLeaderless)
+        throw link.otherStore(answeredAt, false, mayHaveRun) ?? withCause(error, link.leaderLack)
       }
     }
     const backOff = async (): Promise<void> => {

@@ -67,7 +67,9 @@ export class CommitPeers {
       return await this.peerOf(place.cluster)
     } catch (error) {
       const address = parseAddress(place.address)
-      const hasNoRoute = (error as StackError).code === 'ERR_NETWORK_UNREACHABLE'
+      const { code } = error as StackError
+      const hasNoRoute = code === 'ERR_NETWORK_UNREACHABLE'
+      if (code === 'ERR_TIMED_OUT') void this.connectDistant(place.cluster)
       refuseIf(
         this.options.isOnKernel && (hasNoRoute || (address !== null && isLoopback(address))),
         'no-link',
@@ -86,10 +88,7 @@ export class CommitPeers {
     if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'this store is closed')
     const peer = this.open(cluster, TIMEOUT_MS)
     this.add(cluster, peer)
-    peer.catch(error => {
-      if (this.peers.get(cluster) === peer) this.peers.delete(cluster)
-      if (error instanceof StackError && error.code === 'ERR_TIMED_OUT') void this.connectDistant(cluster)
-    })
+    peer.catch(() => this.peers.get(cluster) === peer && this.peers.delete(cluster))
     return peer
   }
 
