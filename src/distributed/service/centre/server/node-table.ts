@@ -89,8 +89,10 @@ export class NodeTable {
     const isSameLife = before?.report.life === report.life
     if (own === undefined && !isSameLife) return { outcome: CentreOutcome.NEEDS_OWN }
     const isNew = before?.isPresent !== true
+    // A life that is known only from the store has not called this centre, so it is no sign of a twin.
+    const hasCalled = this.hasCalled(name)
     const follower = this.followerOf(name)
-    if (before !== undefined && !isSameLife) this.changeLife(follower, before, report)
+    if (before !== undefined && hasCalled && !isSameLife) this.changeLife(follower, before, report)
     this.answer(follower, UNCHANGED)
     this.counters.reports++
     const file = own === undefined || JSON.stringify(own) === JSON.stringify(before?.own) ? before!.own : own
