@@ -245,6 +245,12 @@ export class StoreSite {
   async end(): Promise<void> {
     await this.stopWriting()
     if (this.writes.failures.length > 0) throw this.failure(`a write failed: ${this.writes.failures[0]}`)
+    await this.close()
+  }
+
+  /** Like {@link end}, for a test in which writes may fail. */
+  async close(): Promise<void> {
+    await this.stopWriting()
     const { lab } = this.simulation
     for (const name of lab.names) await lab.killNode(name)
     await lab.close()

@@ -288,9 +288,9 @@ export class StoreServer {
     return this.replica?.isWaiting === true
   }
 
-  /** For a replicated store only. @throws StackError unless this member takes part in a write */
-  async trialWrite(): Promise<void> {
-    await trialWrite(this.host, this.member())
+  /** For a replicated store only. See {@link trialWrite}. */
+  async trialWrite(): Promise<boolean> {
+    return trialWrite(this.host, this.member())
   }
 
   /** Periodically asks about undecided transactions, and announces decided ones. */

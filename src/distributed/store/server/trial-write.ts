@@ -12,14 +12,15 @@ const POLL_MS = 20
 
 /**
  * Writes through the leader as a client does, and resolves when this member has applied the write and the leader hears
- * it. Also resolves if the member has no part in a store: it waits to be added, or was removed.
+ * it.
+ * @returns false if the member has no part in a store: it waits to be added, or was removed
  * @throws StackError with the reason why it took no part
  */
-export async function trialWrite(host: SocketHost, replica: Replica): Promise<void> {
+export async function trialWrite(host: SocketHost, replica: Replica): Promise<boolean> {
   const { leader, store } = replica
-  if (replica.isWaiting) return
+  if (replica.isWaiting) return false
   if (leader === null) {
-    if (await wasRemoved(host, replica)) return
+    if (await wasRemoved(host, replica)) return false
     throw new StackError('ERR_BUSY', 'it has no leader')
   }
   await askMember(host, leader, async api => {
@@ -34,6 +35,7 @@ export async function trialWrite(host: SocketHost, replica: Replica): Promise<vo
     if (members.some(({ id, silent }) => id === replica.id && silent))
       throw new StackError('ERR_TIMED_OUT', `its answers do not reach ${leader.name}`)
   })
+  return true
 }
 
 /** A leader sends nothing to a member that it has removed, so that member has to ask. */

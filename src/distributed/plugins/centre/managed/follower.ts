@@ -79,8 +79,9 @@ export class CentreFollower implements NodeFollower {
       time: node.runtime,
       services: parts.services,
       toleratedMs: this.settings.takeBackMs / 2,
-      isUpgrading: () => keeper.images.current?.onTrial === true && !keeper.images.isOnTrial,
-      missesCentreOf: id => this.state.unreachable !== null && (this.stores.current ?? id) === id,
+      isUpgrading: () => keeper.images.current?.onTrial === true,
+      missesCentreOf: id =>
+        !keeper.images.isOnTrial && this.state.unreachable !== null && (this.stores.current ?? id) === id,
       onWritten: () => this.waiting.abort(),
       onBroken: reason => void this.restartBack(shortened(reason)),
     })
@@ -128,7 +129,8 @@ export class CentreFollower implements NodeFollower {
     if (this.keeper.images.isOnTrial) {
       this.arm(this.trial, waitMs + takeBackMs)
       this.vital.requireWrite()
-    } else this.vital.watchUpgrade()
+    }
+    this.vital.watchUpgrade()
     void this.run()
   }
 

@@ -1,6 +1,6 @@
 /**
  * Watches the services without which no centre can roll a change back: the node's member of a store, and its centre.
- * A member's trial needs a write that it took part in. After the trial, and for as long as the upgrade runs, the node
+ * A member's trial needs a write that it took part in. For as long as the upgrade runs, the node
  * goes back by itself if such a service stops working.
  */
 import type { StartContext } from '../../../../node/steps.ts'
@@ -22,7 +22,7 @@ export interface VitalOptions {
   readonly toleratedMs: number
   /** Whether the node runs a package whose upgrade may still be rolled back. */
   isUpgrading(): boolean
-  /** Whether the node reaches no active centre, and its centres may use the store with this id. */
+  /** Whether the node has passed its trial but reaches no active centre, and its centres may use the store with this id. */
   missesCentreOf(store: bigint): boolean
   onWritten(): void
   onBroken(reason: string): void
@@ -36,6 +36,8 @@ export class VitalServices {
   private readonly checker: Again
   /** Counts the trials, so that a write which began in an earlier one confirms no later one. */
   private trial = 0
+  /** False if the last trial found that the member has no part in a store, so that its health says nothing. */
+  private hasPart = true
   /** Since when a service has been unhealthy during the upgrade, and since when no centre has been active. */
   private unhealthyAt: Instant | null = null
   private missedAt: Instant | null = null
@@ -73,14 +75,15 @@ export class VitalServices {
   private async write(): Promise<void> {
     const { trial } = this
     if (this.unwritten === null) return
-    const failure = await this.server?.trialWrite().catch((error: Error) => error.message)
+    const outcome = await this.server?.trialWrite().catch((error: Error) => error.message)
     if (trial !== this.trial) return
-    this.unwritten = failure ?? null
+    this.unwritten = typeof outcome === 'string' ? outcome : null
+    this.hasPart = outcome !== false
     if (this.unwritten === null) this.options.onWritten()
     else this.writer.in(WRITE_PAUSE_MS)
   }
 
-  /** Call it when a trial is confirmed, and after a start without a trial. It ends with the upgrade. */
+  /** Call it after a start, and whenever a trial ends. It ends with the upgrade. */
   watchUpgrade(): void {
     if ((this.server ?? this.options.services.find(centre)) !== null) this.checker.now()
   }
@@ -105,7 +108,7 @@ export class VitalServices {
 
   private problem(): string | null {
     const { server, options } = this
-    const ofStore = server?.isWaiting === false ? server.health() : null
+    const ofStore = this.hasPart && server?.isWaiting === false ? server.health() : null
     if (ofStore !== null) return `the service store is unhealthy: ${ofStore}`
     const ofCentre = options.services.find(centre)?.running.health() ?? null
     return ofCentre && `the service centre is unhealthy: ${ofCentre}`
