@@ -117,23 +117,30 @@ describe('a store of three', () => {
     expect(await roll()).toBe('n1 n2 n3 n4')
   })
 
-  it('a learner that answers and cannot store the log gets no vote until it can', async () => {
-    await deadLearner(4, {}, 300)
-    const store = await world.until(connectStore(router, place(1)))
-    await world.until(store.put('k', 'v'))
-    await world.until(store.close())
-    await world.run(2_000)
-    const { settings } = world.machine('n4').disk
-    await start(4)
-    settings.fault = operation => (operation === 'write' ? { kind: 'full' } : null)
-    await start(5)
-    await world.until(group.add(place(5)))
-    await world.run(5_000)
-    expect(await roll()).toBe('(n4) n1 n2 n3 n5')
-    settings.fault = () => null
-    await world.run(10_000)
-    expect(await roll()).toBe('n1 n2 n3 n4 n5')
-  })
+  it.each([{ kind: 'full' }, { kind: 'stall', ms: 10_000 }] as const)(
+    'a live learner that cannot store the log ($kind) gets no vote until it can',
+    async fault => {
+      await start(4)
+      await world.until(group.addLearner(place(4)))
+      await world.run(300)
+      const machine = world.machine('n4')
+      const { settings } = machine.disk
+      machine.isPaused = true
+      settings.fault = operation => (operation === 'write' ? fault : null)
+      const store = await world.until(connectStore(router, place(1)))
+      await world.until(store.put('k', 'v'))
+      await world.until(store.close())
+      await world.run(5_000)
+      machine.isPaused = false
+      await start(5)
+      await world.until(group.add(place(5)))
+      await world.run(5_000)
+      expect(await roll()).toBe('(n4) n1 n2 n3 n5')
+      settings.fault = () => null
+      await world.run(10_000)
+      expect(await roll()).toBe('n1 n2 n3 n4 n5')
+    },
+  )
 
   it("an add outlives the leader's death; without a majority, calls end", async () => {
     await start(4)
