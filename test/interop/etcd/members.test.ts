@@ -221,7 +221,7 @@ describe.skipIf(reason !== '')(titled('etcdctl and three nodes', reason), () => 
   })
 
   it('"cluster members" shows the IDs of etcdctl, and "cluster transfer" takes them', () => {
-    const { members } = JSON.parse(putnext('cluster', 'members', 'n1', '--json')) as {
+    const { members } = JSON.parse(putnext('cluster', 'members', 'n1', '--json')).result as {
       members: { id: string; name: string }[]
     }
     const known = numbers.get(OURS)!
