@@ -187,12 +187,7 @@ describe('clients', () => {
     await world.until(foundGroup(node, [at(1)]))
     let { address } = at(1)
     const lookup: SocketHost['lookup'] = (_name, _options, done) => done(null, [{ address, family: 4 }])
-    const host = {
-      runtime: node.runtime,
-      service: node.service,
-      findName: node.findName,
-      lookup,
-    } as SocketHost
+    const host: SocketHost = Object.create(node, { lookup: { value: lookup } })
     const store = await world.until(connectStore(host, { address: 'store.example' }))
     await lab.happen('partition c n1,n2,n3')
     const group = await world.until(Group.at(lab.node('n3'), at(1)))
