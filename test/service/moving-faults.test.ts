@@ -8,7 +8,11 @@ import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 import { callByName } from '../../src/distributed/service/moving/follow.ts'
 import { HostedService } from '../../src/distributed/service/moving/hosted-service.ts'
 import { listServices, moveService } from '../../src/distributed/service/moving/move.ts'
-import type { ServiceContext, ServiceModule } from '../../src/distributed/service/moving/service.ts'
+import type {
+  ServiceContext,
+  ServiceModule,
+  StartedService,
+} from '../../src/distributed/service/moving/service.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
@@ -452,6 +456,34 @@ describe('services that move, and their health', () => {
     expect([await runsOn(), await until(client.call(RUN, 2))]).toEqual(['b', 2])
   })
 
+  it('a service that is unhealthy everywhere moves more and more rarely', async () => {
+    await begin(LAB)
+    let starts = 0
+    const ailing: ServiceModule = {
+      start(context) {
+        starts++
+        return { ...(tally().start(context) as StartedService), health: () => 'its database is gone' }
+      },
+    }
+    for (const name of ['a', 'b'] as const) await host(name, ailing)
+    await lab.world.run(170_000)
+    // Each node gives way at once, and then after 20, 40 and 80 seconds.
+    expect(starts).toBe(9)
+  })
+
+  it('a link that all nodes lose and get back together moves nothing', async () => {
+    await begin(twoNetworks())
+    for (const name of ['b', 'a', 'c'] as const) {
+      await host(name)
+      await lab.world.run(1_300)
+    }
+    for (const state of ['down', 'up', 'down', 'up', 'down', 'up', 'down', 'up'] as const) {
+      for (const name of NODES) setLink(name, state)
+      await lab.world.run(6_150)
+      expect(await runsOn()).toBe('b')
+    }
+  })
+
   it('the name of a lone instance follows its links, and so does a client that is connected', async () => {
     await begin(twoNetworks())
     await host('a')
@@ -478,9 +510,11 @@ describe('services that move, and their health', () => {
       let call = 0
       let answered = 0
       let isOver = false
+      /** Calls are dense around each fault, and sparse in between. */
+      let faultAtMs = 0
       const caller = async (): Promise<void> => {
         while (!isOver) {
-          await lab.world.delay(50)
+          await lab.world.delay(Math.abs(lab.world.nowMs - faultAtMs) < 600 ? 50 : 550)
           try {
             await client.call(RUN, ++call)
             answered++
@@ -492,7 +526,9 @@ describe('services that move, and their health', () => {
       const callers = [caller(), caller(), caller()]
       const play = (fault: Fault) => lab.playPlain(readEvent('at 0s', faultText(fault), lab.topology))
       for (let step = 0; step < 16; step++) {
-        await lab.world.run(random.below(8_000))
+        const calmMs = random.below(8_000)
+        faultAtMs = lab.world.nowMs + calmMs
+        await lab.world.run(calmMs)
         const name = oneOf(NODES)
         const what = random.below(7)
         if (what < 2) void moveService(store, 'tally', name).catch(() => {})

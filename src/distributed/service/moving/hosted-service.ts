@@ -22,6 +22,7 @@ import { HealthWatch } from '../health-watch.ts'
 import { checkLabel, checkServiceName } from '../naming/instance.ts'
 import { TTL_MS } from '../naming/limits.ts'
 import { dutyOf, ServiceBoard } from './board.ts'
+import { GivingWay } from './giving-way.ts'
 import { errorText, type InstancePlace, ServiceInstance } from './instance.ts'
 import type { State } from './moving-types.ts'
 import type { ServiceModule } from './service.ts'
@@ -80,8 +81,8 @@ export class HostedService {
   private trouble = ''
   /** Whether the store has confirmed the last candidacy. */
   private isReported = false
-  /** The time before which this node does not give way again, so that a problem of all nodes causes few moves. */
-  private staysUntil: Instant | null = null
+  private readonly nodeHealth: () => string | null
+  private readonly givingWay = new GivingWay()
   /** The lease under which this node is a candidate. */
   private seat: KeptLease | null = null
   private instance: ServiceInstance | null = null
@@ -106,6 +107,7 @@ export class HostedService {
     this.latest = latest ?? (() => place.module)
     this.store = store
     this.ttlMs = ttlMs
+    this.nodeHealth = nodeHealth ?? (() => null)
     this.board = new ServiceBoard(serviceKeys(place.name), this.xdr)
     this.mirror = new Mirror(store, this.time, this.board)
     this.again = new Again(this.time, () => {
@@ -114,13 +116,14 @@ export class HostedService {
     })
     this.watch = new HealthWatch(this.time, {
       everyMs: CHECK_MS,
-      check: () => nodeHealth?.() ?? this.instance?.health() ?? null,
+      check: () => this.nodeHealth() ?? this.instance?.health() ?? null,
       onChange: problem =>
         problem === null
           ? this.place.onEvent('info', 'service.healthy', `${place.name} has no problem here any more`)
           : this.place.onEvent('warn', 'service.unhealthy', `${place.name}: ${problem}`),
       onCheck: () => {
-        if (this.watch.lastingProblem !== null || this.trouble !== '') this.again.now()
+        this.givingWay.checked(this.instance !== null && this.watch.problem === null, this.time.clock.now())
+        if (this.unfitness !== '' || this.trouble !== '') this.again.now()
       },
     })
     this.mirror.listen(() => this.again.now())
@@ -138,6 +141,11 @@ export class HostedService {
     const failure = this.retryAt === null ? null : `it does not start here: ${this.trouble}`
     const problem = this.watch.problem ?? failure
     return problem === null ? null : `${this.place.name}: ${problem}`
+  }
+
+  /** Why this node is no ready candidate; empty if it is. Only a node that runs the service sits out a brief problem. */
+  private get unfitness(): string {
+    return (this.instance === null ? this.watch.problem : this.watch.lastingProblem) ?? ''
   }
 
   private get time() {
@@ -172,15 +180,15 @@ export class HostedService {
   /** An unhealthy node is no ready candidate. It gives the service to a ready one, and refuses a move to itself. */
   private async followHealth(): Promise<void> {
     const { board, place, watch } = this
-    if (!this.isReported || this.trouble !== (watch.lastingProblem ?? '')) await this.reportHealth()
+    if (!this.isReported || this.trouble !== this.unfitness) await this.reportHealth()
     const { home, homeRevision, keys, next, running } = board
     const problem = watch.lastingProblem
     if (problem === null || home?.node !== place.node || running === null) return
     if (running.node !== place.node) return this.refuse(problem)
-    const now = this.time.clock.now()
-    if (this.instance === null || next === null || next === place.node || now < (this.staysUntil ?? now))
-      return
-    this.staysUntil = after(now, milliseconds(FAILED_MS))
+    if (this.instance === null || next === null || next === place.node) return
+    // Check again: a link that all nodes had lost may be back, and another node may have noticed it first.
+    const source = this.nodeHealth() !== null ? 'node' : this.instance.health() !== null ? 'instance' : null
+    if (source === null || !this.givingWay.admit(source, this.time.clock.now())) return
     await doIf(
       this.store,
       [unchanged(keys.home, homeRevision)],
@@ -215,7 +223,7 @@ export class HostedService {
   }
 
   private reportHealth(): Promise<void> {
-    return this.reportTrouble(this.watch.lastingProblem ?? '')
+    return this.reportTrouble(this.unfitness)
   }
 
   private async reportTrouble(trouble: string): Promise<void> {
