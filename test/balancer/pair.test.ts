@@ -273,6 +273,27 @@ events: [at 0s: stop b2, at 4s: start b2, ${events}]
     await lab.end()
   })
 
+  it('a pair whose round trip to the store rises to 600 ms stays as it is, and still fails over', async () => {
+    const lab = await labOf(web, '10.6.0.11', 'at 30s: cut b1--front')
+    await lab.runTo(8_000)
+    lab.lab.impair('keeper--back', { delay: '300ms' })
+    const turns = (): number[] =>
+      ['b1', 'b2'].map(
+        node =>
+          lab.world
+            .node(node)
+            .events.since()
+            .filter(({ name }) => name === 'farm.serves').length,
+      )
+    await lab.runTo(29_000)
+    expect(turns()).toEqual([1, 0])
+    await lab.runTo(45_000)
+    expect(turns()).toEqual([1, 1])
+    const { serves, warnings } = lab.world.node('b2').balancer!.status()
+    expect([serves, warnings?.join() ?? '']).toEqual([true, expect.not.stringContaining('store')])
+    await lab.end()
+  })
+
   it('a balancer without a link to its backends is unhealthy', async () => {
     const lab = await labOf(web, '10.6.0.11', 'at 10s: cut b2--back')
     await lab.runTo(11_000)

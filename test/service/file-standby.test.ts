@@ -14,10 +14,12 @@ import { stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
+import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { LEASES_FILE } from '../../src/distributed/service/nfs/export-key.ts'
 import { Files } from '../../src/distributed/service/nfs-client/index.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
+import { milliseconds } from '../../src/stack/base/time.ts'
 import type { Impair } from '../../src/stack/module/impair/impair.ts'
 import { HANG_MS } from '../support/until.ts'
 
@@ -36,28 +38,30 @@ const front = (n: number) =>
   wire('front', `front${n}`, { ethernet: true, addresses: [family.at(n)], modules: ['impair'] })
 
 /** Each server reaches the shared directory by its own path, and the store by its own link. */
-async function startServer(n: number): Promise<void> {
+async function startServer(n: number, hasFront = true): Promise<void> {
   const nfs = {
     exports: { data: { directory: join(folder, `path${n}`), squash: 'none' } },
     store: `10.0.${n}.9`,
     virtualAddress: family.virtual,
   }
-  const back = wire('back', `back${n}`, { addresses: [`10.0.${n}.1/24`] })
-  await start(`s${n}`, { links: [back, front(n)], services: { nfs } })
+  const back = wire('back', `back${n}`, { addresses: [`10.0.${n}.1/24`], modules: ['impair'] })
+  await start(`s${n}`, { links: hasFront ? [back, front(n)] : [back], services: { nfs } })
 }
 
 const linkOf = (node: string, link: string) => world.node(node).links.get(link)!
 const mount = (n: number): void => symlinkSync('data', join(folder, `path${n}`))
 const unmount = (n: number): void => rmSync(join(folder, `path${n}`))
 
-function setCut(n: number, partition: boolean): void {
-  const { queue } = linkOf(`s${n}`, 'front')
+function setImpairment(n: number, link: string, inward: object, outward = inward): void {
+  const { queue } = linkOf(`s${n}`, link)
     .stream.instances()
     .find(each => each.queue.info.name === 'impair')!
   const impair = queue.state as Impair
   const { options } = impair
-  impair.change({ ...options, in: { ...options.in, partition }, out: { ...options.out, partition } })
+  impair.change({ ...options, in: { ...options.in, ...inward }, out: { ...options.out, ...outward } })
 }
+
+const setCut = (n: number, partition: boolean): void => setImpairment(n, 'front', { partition })
 
 const said = (n: number, event: string): string[] =>
   world
@@ -197,6 +201,52 @@ describe('file servers and their links', () => {
     node.addLink(config)
     await expectServing(1)
     expect(said(1, 'nfs.turn-lost')).toEqual([])
+  })
+
+  it('a server without its link takes a free lease, serves at its other address, and announces itself later', async () => {
+    await beginPair()
+    setCut(1, true)
+    await expectServing(2)
+    await done(world.node('s2').close())
+    await until(() => said(1, 'nfs.serving').length === 2)
+    const near = await done(Files.connect(world.node('keeper'), 'nfs://10.0.1.1:2049/data'))
+    await done(near.write('near', 'by'))
+    near.close()
+    setCut(1, false)
+    await run(500)
+    // The client last heard of the address from the other server.
+    const place = { address: family.virtual, port: 2049, transport: 'tcp' } as const
+    const rpc = await world.until(RpcClient.connect(world.node('client'), place), 500)
+    rpc.close()
+    await expectServing(1)
+    expect(said(1, 'nfs.turn-lost')).toHaveLength(1)
+  })
+
+  it('a server that starts without the subnet of the virtual address says so, and keeps the lease from nobody', async () => {
+    await begin()
+    mount(2)
+    await startServer(2, false)
+    await run(2_000)
+    expect(healthOf(2)).toContain('no link has the subnet of 10.9.0.100')
+    await done(world.node('s1').close())
+    await until(() => holders() === 's2')
+    await world.stop('s1')
+    await startServer(1)
+    await expectServing(1)
+  })
+
+  it('a link that is cut one way moves the service, also at a round trip of 600 ms to the store', async () => {
+    await beginPair()
+    for (const n of [1, 2]) setImpairment(n, 'back', { delay: milliseconds(300) })
+    await run(20_000)
+    expect([holders(), healthOf(1), healthOf(2)]).toEqual(['s1', undefined, undefined])
+    setImpairment(1, 'front', { partition: true }, {})
+    await expectServing(2)
+    setImpairment(2, 'front', {}, { partition: true })
+    await run(5_000)
+    expect([holders(), said(2, 'nfs.turn-lost')]).toEqual(['s2', []])
+    setCut(1, false)
+    await expectServing(1)
   })
 
   it('a standby without its store is unhealthy', async () => {

@@ -4,6 +4,7 @@
  * - A standby that could not serve leaves the queue at once, and joins it again when it could. So every waiter is fit.
  * - The active server gives way if its problem lasts, but only to a waiter. So nothing moves if all servers are
  *   unhealthy, and a lone server keeps doing what it still can.
+ * - An unhealthy server that is of some use takes a lease that nobody holds or awaits. It never waits in the queue.
  */
 import { anyAborted, within } from '../../stack/base/again.ts'
 import { pause } from '../../stack/base/delay.ts'
@@ -27,6 +28,13 @@ export interface StandbyOptions {
   /** Returns a sentence while this node could not serve. */
   problem(): string | null
   acquire(signal: AbortSignal): Promise<Lease>
+  /** For a server that can serve some clients despite a problem. */
+  readonly lastResort?: {
+    /** Whether the present problem leaves it of some use. */
+    isUseful(): boolean
+    /** Takes the lease without waiting. Returns null, or throws, if another server holds it or waits for it. */
+    acquire(signal: AbortSignal): Promise<Lease | null>
+  }
   /**
    * Serves until the signal aborts; its reason is a sentence for the log. A listener of the signal must release the
    * virtual addresses, since another node may have the lease immediately afterwards.
@@ -59,6 +67,8 @@ export class Standby {
   /** When the store was last known to answer. */
   private heardAt: Instant
   private isAsking = false
+  /** Whether this node had a problem already when it asked for the current turn. */
+  private isLastResort = false
   private readonly ended: Promise<void>
 
   constructor(time: LeaseTime, options: StandbyOptions) {
@@ -103,7 +113,7 @@ export class Standby {
     const { options, turn, watch } = this
     if (!options.isServing()) {
       const problem = options.problem()
-      if (problem !== null) turn.abort(problem)
+      if (problem !== null && !(this.isLastResort && options.lastResort?.isUseful())) turn.abort(problem)
       if (this.silentMs >= PROBE_MS) void this.ask(() => options.probe())
       return
     }
@@ -140,11 +150,17 @@ export class Standby {
 
   private async acquire(): Promise<Lease> {
     const { signal } = this.closing
+    const { options } = this
     await this.finished
-    while (!signal.aborted && this.options.problem() !== null) await pause(this.time, CHECK_MS, signal)
-    signal.throwIfAborted()
-    this.turn = new AbortController()
-    return this.options.acquire(this.turn.signal)
+    for (; ; await pause(this.time, CHECK_MS, signal)) {
+      signal.throwIfAborted()
+      this.turn = new AbortController()
+      this.isLastResort = options.problem() !== null
+      if (!this.isLastResort) return options.acquire(this.turn.signal)
+      if (!options.lastResort?.isUseful()) continue
+      const lease = await options.lastResort.acquire(this.turn.signal).catch(() => null)
+      if (lease !== null) return lease
+    }
   }
 
   private async serve(lease: Lease, turn: AbortController): Promise<void> {

@@ -32,10 +32,23 @@ export class ServerHealth {
 
   /** Returns a sentence while this node could not serve. */
   problem(): string | null {
+    const lostLink = problemOfAny(this.addresses)
+    return this.obstacle() ?? lostLink ?? this.missingSubnet()
+  }
+
+  /** Returns a sentence while this node could not even serve clients at its other addresses. */
+  obstacle(): string | null {
     const virtual = this.virtualAddress?.address
     if (virtual !== undefined && this.links.linkOf?.(virtual)?.isOwn)
       return `the virtual address ${virtual} is a fixed address of this node: choose one that no node has`
-    return problemOfAny(this.addresses) ?? this.directories.problem
+    return this.directories.problem
+  }
+
+  /** Clients find the virtual address by ARP or neighbour discovery, so no gateway leads them to it. */
+  private missingSubnet(): string | null {
+    const virtual = this.virtualAddress?.address
+    if (virtual === undefined || this.links.linkOf?.(virtual)?.isOnLink !== false) return null
+    return `no link has the subnet of ${virtual}: give the clients' link an address in it, or a route to it without a gateway`
   }
 
   end(): void {

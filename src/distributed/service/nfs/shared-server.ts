@@ -45,6 +45,8 @@ export class SharedNfsServer {
   private readonly options: SharedServerOptions
   private readonly standby: Standby
   private server: NfsServer | null = null
+  /** Whether the virtual address was taken while its link did not work, so that the clients have not heard of it. */
+  private isUnannounced = false
 
   constructor(host: SocketHost, store: StoreClient, needs: ServerHealth, options: SharedServerOptions) {
     this.host = host
@@ -57,6 +59,14 @@ export class SharedNfsServer {
     this.standby = new Standby(host.runtime, {
       problem: () => needs.problem(),
       acquire: signal => this.acquire(leases, signal),
+      lastResort: {
+        isUseful: () => needs.obstacle() === null,
+        async acquire(signal) {
+          // Even a brief entry in the queue would make an unhealthy holder give way.
+          const isFree = (await Promise.race([waiters(), anyAborted(signal)])) === 0
+          return isFree ? leases.acquire(`nfs/${options.name}`, { signal, waitMs: 0 }) : null
+        },
+      },
       serve: (lease, signal) => this.serve(lease, signal),
       isServing: () => this.server !== null,
       tend: () => this.tend(),
@@ -91,7 +101,9 @@ export class SharedNfsServer {
 
   private tend(): string | null {
     const { needs, options } = this
-    if (needs.virtualAddress?.isMisplaced) for (const isMine of [false, true]) options.onTurn(isMine)
+    if (this.isUnannounced || needs.virtualAddress?.isMisplaced)
+      for (const isMine of [false, true]) options.onTurn(isMine)
+    this.isUnannounced = false
     return needs.directories.replaced(this.server!.exports)
   }
 
@@ -102,8 +114,9 @@ export class SharedNfsServer {
     const isLost = (): boolean => lease.signal.aborted || (signal.aborted && !standby.isClosing)
     try {
       await Promise.race([locks.ready().then(() => needs.directories.examine()), anyAborted(signal)])
-      if (signal.aborted || needs.problem() !== null) return
+      if (signal.aborted || needs.obstacle() !== null) return
       lease.check()
+      this.isUnannounced = needs.problem() !== null
       options.onTurn(true)
       // Give up serving at once, before the stack handles packets that arrived during a stall. Another node may be
       // serving by now, and must not see its address as taken.
