@@ -2,9 +2,15 @@
 import { describe, expect, it } from 'vitest'
 import { credentialsOf } from '../../src/distributed/plugins/trust/in-node.ts'
 import { validateChallenge } from '../../src/distributed/service/authority/acme/challenges.ts'
-import { credulousTrust } from '../../src/distributed/service/authority/client/client-trust.ts'
+import { credulousTrust, undatedTrust } from '../../src/distributed/service/authority/client/client-trust.ts'
 import { joinAuthority } from '../../src/distributed/service/authority/client/join.ts'
-import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
+import {
+  authorityUrl,
+  RemoteAuthority,
+} from '../../src/distributed/service/authority/client/remote-authority.ts'
+import { type CertificateSource, Renewal } from '../../src/distributed/service/authority/client/renewal.ts'
+import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
+import { certifiedKeyOf, issueCertificate } from '../../src/distributed/trust/certificates/issue.ts'
 import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig, type NodeConfig } from '../../src/node/config/config.ts'
@@ -17,7 +23,7 @@ import { parseRequestHead, WholeMessageReader } from '../../src/node/services/ht
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { trustOf } from '../../src/stack/transport/trust.ts'
-import { TestAuthority } from '../support/trust.ts'
+import { derOf, TestAuthority } from '../support/trust.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -208,17 +214,78 @@ describe('an authority in virtual time', () => {
     await world.stop('n2')
     await world.until(pair.authority.revoke(pair.ca.issue('person:alice').chain, 'retired', 'test'))
     await world.run(1_000)
-    for (const _ of ['before', 'after']) {
+    for (const warnings of [1, 2]) {
       expect(pair.authority.list().unconfirmed).toEqual([{ name: 'n2', sendsReceipts: true }])
+      expect(world.node('ca').status().overdueRevocation).toBeUndefined()
+      await world.run(180_000)
+      expect(world.node('ca').status().overdueRevocation?.message).toMatch(/is not confirmed by n2$/)
       expect(world.node('ca').services.unhealthy()).toEqual({})
-      await world.run(140_000)
-      expect(world.node('ca').services.unhealthy()['authority']).toMatch('is not confirmed by n2;')
+      expect(pair.count('ca authority.unconfirmed')).toBe(warnings)
       await world.losePower('ca')
       await world.start(pair.authorityConfig())
     }
     await world.start(n2)
     await world.run(1_000)
     expect(pair.authority.list().unconfirmed).toBeUndefined()
+    await world.end()
+  })
+
+  it('a server with an expired certificate cannot put off the next fetch of the list', async () => {
+    const pair = new Pair()
+    const { world } = pair
+    await world.start(pair.authorityConfig({ refresh: '12h' }))
+    await world.start(pair.config('n2'))
+    const machine = world.machine('n2')
+    const credentials = new HeldCredentials({ roots: pair.ca.roots, wallMs: () => machine.wallMs() })
+    const trust = undatedTrust(world.node('n2'), credentials, () => remote.doubt())
+    const remote: RemoteAuthority = new RemoteAuthority(world.node('n2'), authorityUrl('10.0.0.1'), trust)
+    const pauses: number[] = []
+    for (const days of [400, 0]) {
+      machine.wallErrorMs = days * DAY_MS
+      pauses.push((await world.until(remote.revocations())).refreshMs)
+    }
+    expect(pauses).toEqual([60_000, 12 * HOUR_MS])
+    const { chain } = pair.ca.holder('host:www.lab.test', { names: ['10.0.0.1'] })
+    machine.wallErrorMs = 400 * DAY_MS
+    expect(() => credentials.verifyUndated(derOf(chain), 'server', '10.0.0.1')).toThrow('expired')
+    await world.end()
+  })
+
+  it('a node refuses a certificate for its key that names another holder', async () => {
+    const pair = new Pair()
+    const { world, ca } = pair
+    await world.start(pair.config('n2'))
+    const { runtime } = world.node('n2')
+    const credentials = ca.credentials('n2', { nowMs: runtime.wallMs() - 2 * DAY_MS, lifetimeMs: DAY_MS })
+    const { own } = credentials
+    const options = { nowMs: runtime.wallMs(), random: runtime.identity }
+    const source: CertificateSource = {
+      renew: async ({ key }) => issueCertificate(ca.authority, key, { kind: 'node', name: 'n3' }, options),
+      revocations: () => new Promise(() => {}),
+      register: async () => {},
+      confirm: async () => {},
+    }
+    const renewal = new Renewal(runtime, credentials, source, null)
+    void renewal.start()
+    await world.run(5_000)
+    renewal.stop()
+    expect(credentials.own).toBe(own)
+    expect(pair.count('n2 trust.not-renewed the CA certified node:n3')).toBe(1)
+    await world.end()
+  })
+
+  it('a CA that starts with a clock before its own certificate is unhealthy until the clock is set', async () => {
+    const pair = new Pair()
+    const { world } = pair
+    world.machine('ca').wallErrorMs = -400 * DAY_MS
+    await world.start(pair.authorityConfig())
+    expect(world.node('ca').services.unhealthy()['authority']).toMatch('before its own certificate begins')
+    expect((await pair.authority.revocations()).pem).toContain('X509 CRL')
+    world.machine('ca').wallErrorMs = 0
+    await world.run(60_000)
+    expect(world.node('ca').services.unhealthy()).toEqual({})
+    await pair.joined()
+    expect(await pair.echoes('n2')).toBe(true)
     await world.end()
   })
 

@@ -178,6 +178,17 @@ it('without the store there is no login, and tickets stay valid', async () => {
   await login('alice')
 })
 
+it("a removal revokes a ticket that only the authority's wrong clock takes for expired", async () => {
+  await add('gone', 'shop')
+  await login('gone', { lifetimeMs: 120_000 })
+  await change({ kind: Kind.REMOVE_USER, removedUser: 'gone' })
+  expect(ticketsOf(false)).toContain('gone')
+  world.machine('n1').wallErrorMs = 600_000
+  await world.run(6_000)
+  world.machine('n1').wallErrorMs = 0
+  expect(ticketsOf(true)).toContain('gone')
+})
+
 it("an authority uses its own node's store, if it has one", async () => {
   await world.stop('n1')
   await start(1, { services: { ...AUTHORITY.services, store: { directory: '/own', replicated: true } } })

@@ -313,13 +313,18 @@ describe('a revocation', () => {
     const star = await Star.open()
     const server = await star.start(1, ['echo'])
     const node = await star.start(2, {}, { lifetimeMs: MINUTE_MS })
-    const { runtime } = await star.start(3, {}, { as: null })
+    const caller = await star.start(3, {}, { as: null })
+    const { runtime } = caller
     const tcp = TcpConnection.connect(node.runtime, ECHO)
     borrowTrust(runtime, [])
     const port = { runtime, ioctl: (_: string, options: unknown) => sealForProgram(tcp, options) }
     const seal = trustOf(runtime)!.seal(port as never, { role: 'client' })
     await star.world.run(20_000)
     expect([seal.isSealed, seal.isStale]).toEqual([true, false])
+    const machine = star.world.machine(caller.name)
+    machine.wallErrorMs = -MINUTE_MS
+    expect(seal.isStale).toBe(true)
+    machine.wallErrorMs = 0
     await star.world.run(20_000)
     expect([seal.isStale, await star.talk(tcp, 'a')]).toEqual([true, 'a'])
     revoke(star, server, node)

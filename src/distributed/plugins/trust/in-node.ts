@@ -26,6 +26,8 @@ declare module '../../../node/node.ts' {
 declare module '../../../node/status/node-status.ts' {
   interface NodeStatus {
     readonly certificateProblem?: CertificateProblem
+    /** Present on the CA's node while other nodes are late in confirming a revocation. */
+    readonly overdueRevocation?: { readonly message: string; readonly hint: string }
   }
 }
 
@@ -107,7 +109,11 @@ export const trustInNode: Partial<NodePlugin> = {
   },
   status(node) {
     const certificateProblem = node.certificateProblem()
-    return certificateProblem === null ? {} : { certificateProblem }
+    const overdueRevocation = node.authority?.overdueRevocation()
+    return {
+      ...(certificateProblem && { certificateProblem }),
+      ...(overdueRevocation && { overdueRevocation }),
+    }
   },
   gauges,
   security,

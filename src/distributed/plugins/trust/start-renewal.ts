@@ -87,7 +87,9 @@ async function remoteSource(
       : node
   const ending = new AbortController()
   runtime.ends.add(() => ending.abort())
-  return new RemoteAuthority(host, url, undatedTrust(host, credentials), ending.signal)
+  const trust = undatedTrust(host, credentials, () => remote.doubt())
+  const remote: RemoteAuthority = new RemoteAuthority(host, url, trust, ending.signal)
+  return remote
 }
 
 /** Also applies the revocation list of the last run. @returns null if the certificate is PEM text */

@@ -272,9 +272,13 @@ export class Issuer {
    */
   acceptReceipt(chain: readonly Certificate[], receipt: ListReceipt): void {
     const { roots, records, wallMs } = this.setup
-    const certificate = trustedPath(chain, roots)[0]!
+    const [certificate, ...authorities] = trustedPath(chain, roots) as [Certificate, ...Certificate[]]
+    const { keyHash } = this.setup.signer.chain[0]!
+    // As for a renewal, an earlier authority counts only while it is valid.
+    const hasLapsed =
+      authorities[0]?.keyHash !== keyHash && authorities.some(({ untilMs }) => untilMs < wallMs())
     const { kind, name, revoked } = this.findRecord(certificate)
-    if (kind !== 'node' || revoked !== null || isReplaced(records, certificate, wallMs()))
+    if (kind !== 'node' || revoked !== null || hasLapsed || isReplaced(records, certificate, wallMs()))
       throw new StackError(
         'ERR_ACCESS',
         'only a node with its current certificate can confirm a revocation list',

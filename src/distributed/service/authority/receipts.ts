@@ -18,7 +18,7 @@ const WHAT = 'the receipt'
 const RECEIPT = v.object({
   version: v.literal(RECEIPT_VERSION),
   applied: v.nullable(v.string()),
-  numbers: v.record(v.string(), v.pipe(v.string(), v.regex(/^-?\d{1,64}$/))),
+  held: v.nullable(v.string()),
 })
 
 export const x5cOf = (chain: readonly Certificate[]): string[] =>

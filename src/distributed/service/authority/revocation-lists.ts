@@ -1,20 +1,27 @@
 /**
  * An authority's revocation list (RFC 5280 §5). Nodes refuse a list with a lower number than the one that they hold, so
- * the number is above the last one saved, above each one that a node reports, and at least the time of day: a release
+ * the number is above the last one saved, above that of each list that a node shows, and at least the time of day: a release
  * up to 0.6.0 uses only the time, and may run on these tables again.
  */
 import { createHash } from 'node:crypto'
-import { certificatesPem } from '../../trust/certificates/certificate.ts'
+import { certificatesPem, parseCertificates } from '../../trust/certificates/certificate.ts'
 import type { KeyHolder } from '../../trust/certificates/issue.ts'
+import { isOlderList } from '../../trust/certificates/issuer-lists.ts'
 import { toPem } from '../../trust/certificates/pem.ts'
-import { makeRevocationList, type Revocation } from '../../trust/certificates/revocation-list.ts'
+import {
+  isListOf,
+  makeRevocationList,
+  parseRevocationList,
+  type Revocation,
+  type RevocationList,
+} from '../../trust/certificates/revocation-list.ts'
 import { listedTimeOf } from './last-certificate.ts'
 import type { AuthorityRecords } from './records.ts'
 
 /** Age at which the list is signed again, in ms. It is valid for a day. */
 const LIST_MS = 3_600_000
-/** Highest number that a node may report. It leaves room to count on within the 20 bytes of RFC 5280 §5.2.3. */
-const REPORTED_MAX = 1n << 152n
+/** Largest list in a receipt. It is encoded twice, and a request has at most 64 KiB. */
+const HELD_BYTES_MAX = 32 * 1024
 
 export interface SignedList {
   readonly der: Uint8Array
@@ -28,11 +35,23 @@ export interface SignedList {
 export interface ListReceipt {
   /** Digest of the list that the node has just applied; null if it refused that list. */
   readonly applied: string | null
-  /** The number of each list in force, in decimal, by the hash of its signer's key. */
-  readonly numbers: Readonly<Record<string, string>>
+  /** After a refusal, the list that the node holds, in base64. A bare number could be made up; a list is signed. */
+  readonly held: string | null
 }
 
-export const digestOfList = (pem: string): string => createHash('sha256').update(pem).digest('base64url')
+const digestOfList = (pem: string): string => createHash('sha256').update(pem).digest('base64url')
+
+/** @param pem - the list that the node has fetched @param lists - those in force, by the hash of their signer's key */
+export function receiptFor(
+  pem: string,
+  isApplied: boolean,
+  lists: ReadonlyMap<string, RevocationList>,
+): ListReceipt {
+  if (isApplied) return { applied: digestOfList(pem), held: null }
+  const der = lists.get(parseCertificates(pem)[0]!.keyHash)?.der
+  const fits = der !== undefined && der.length <= HELD_BYTES_MAX
+  return { applied: null, held: fits ? Buffer.from(der).toString('base64') : null }
+}
 
 export class RevocationLists {
   private readonly signer: KeyHolder
@@ -76,12 +95,14 @@ export class RevocationLists {
   }
 
   /** Makes the next list newer than the node's. @returns whether the node has applied the current list */
-  accept({ applied, numbers }: ListReceipt): boolean {
+  accept({ applied, held }: ListReceipt): boolean {
     const { signer, records } = this
     if (applied === this.list?.digest) return true
-    const number = BigInt(numbers[signer.chain[0]!.keyHash] ?? -1)
-    if (number < records.listNumber || number > REPORTED_MAX) return false
-    records.listNumber = number
+    if (held === null) return false
+    const list = parseRevocationList(Buffer.from(held, 'base64'), 'the list in the receipt')
+    if (list.number < records.listNumber || !isListOf(list, signer.chain[0]!)) return false
+    if (this.list !== null && !isOlderList(parseRevocationList(this.list.der), list)) return false
+    records.listNumber = list.number
     this.outdate()
     return false
   }

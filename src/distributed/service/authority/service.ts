@@ -12,6 +12,8 @@ import { KERNEL_ADDRESS } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { timeText } from '../../../stack/base/text/timestamp.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { holderFiles, readAuthority } from '../../trust/certificates/authority-files.ts'
@@ -52,6 +54,8 @@ export type RevocationReason = keyof typeof REVOCATION_REASONS
 const WARNING_MS = 60 * DAY_MS
 /** Time beyond `refresh` after which a node's receipt is overdue, in ms. A node retries at least once a minute. */
 const RECEIPT_MS = 75_000
+/** Pause between two looks for overdue receipts, in ms. */
+const RECEIPT_REVIEW_MS = 15_000
 const PEM = { 'content-type': 'application/x-pem-file' }
 
 export class AuthorityService implements CertificateSource {
@@ -71,6 +75,8 @@ export class AuthorityService implements CertificateSource {
   /** The last list that was published, and the write of its number. */
   private published: { readonly list: SignedList; readonly saving: Promise<void> } | null = null
   private warnedMs = Number.NEGATIVE_INFINITY
+  private readonly receiptTimer = new Timer(() => this.reviewReceipts())
+  private loggedOverdue: string | null = null
   private readonly closing = new AbortController()
   private readonly counted = { code: 0, joined: 0, issued: 0, revoked: 0, acmeProblems: 0 }
 
@@ -110,7 +116,9 @@ export class AuthorityService implements CertificateSource {
         if (entry !== undefined) this.entries.push(entry)
         entry?.catch(() => {})
         if (action === 'issued') this.warnOfEnd(signer.chain[0]!.untilMs)
-        if (action === 'revoked') callGuarded(() => this.onRevoked?.())
+        if (action !== 'revoked') return
+        this.reviewReceiptsLater()
+        callGuarded(() => this.onRevoked?.())
       },
     })
     const { signal } = this.closing
@@ -136,6 +144,7 @@ export class AuthorityService implements CertificateSource {
     this.route('/login', request => this.logins.login(request))
     this.route('/logout', request => this.logins.logout(request))
     this.route(RECEIPT_PATH, request => this.answerReceipt(request))
+    this.reviewReceiptsLater()
   }
 
   /** @throws StackError `ERR_BAD_CONFIG`, or the error of a file or of the port */
@@ -168,14 +177,35 @@ export class AuthorityService implements CertificateSource {
     return { ...this.web.counters, codes, ...others }
   }
 
-  /** Returns a sentence while the authority cannot issue certificates, or a revocation is overdue at a node. @internal */
+  /** Returns a sentence while the authority cannot issue certificates. @internal */
   health(): string | null {
+    const fault = this.issuer.clockFault()
+    return fault === null ? null : `${fault.message}; ${fault.hint}`
+  }
+
+  /** The warning while a revocation is overdue at a node. The authority itself still does its job. @internal */
+  overdueRevocation(): { readonly message: string; readonly hint: string } | null {
     const { issuer, config } = this
-    const fault = issuer.clockFault()
-    if (fault !== null) return `${fault.message}; ${fault.hint}`
     const late = issuer.uptake.overdue(config.refresh + RECEIPT_MS, issuer.readClocks())
     if (late.length === 0) return null
-    return `a revocation is not confirmed by ${namesText(late)}; look for trust.no-revocations in the log there, or revoke a node that is gone`
+    return {
+      message: `a revocation is not confirmed by ${namesText(late)}`,
+      hint: 'look for trust.no-revocations in the log there, or revoke a node that is gone',
+    }
+  }
+
+  private reviewReceiptsLater(): void {
+    const { clock, timers } = this.context.host.runtime
+    if (this.closing.signal.aborted || this.receiptTimer.armed || this.issuer.uptake.isComplete) return
+    timers.arm(this.receiptTimer, after(clock.now(), milliseconds(RECEIPT_REVIEW_MS)))
+  }
+
+  private reviewReceipts(): void {
+    const overdue = this.overdueRevocation()
+    const text = overdue && `${overdue.message}; ${overdue.hint}`
+    if (text !== null && text !== this.loggedOverdue) this.context.warn('authority.unconfirmed', text)
+    this.loggedOverdue = text
+    this.reviewReceiptsLater()
   }
 
   get refreshMs(): number {
@@ -379,6 +409,7 @@ export class AuthorityService implements CertificateSource {
 
   close(): Promise<void> {
     this.closing.abort()
+    this.context.host.runtime.timers.cancel(this.receiptTimer)
     this.logins.close()
     this.web.close()
     return this.file.close()

@@ -8,8 +8,9 @@ import { hasIssued } from './chain.ts'
 import { HeldCredentials } from './held-credentials.ts'
 import { certifiedKeyOf, type KeyHolder } from './issue.ts'
 import { isSamePair, parseKey } from './keys.ts'
+import { isSameName } from './names.ts'
 import { isPem } from './pem.ts'
-import { parseRevocationLists } from './revocation-list.ts'
+import { parseRevocationLists, type RevocationList } from './revocation-list.ts'
 
 const FILE_BYTES_MAX = 2 * 1024 * 1024
 
@@ -82,15 +83,15 @@ export function applyRevocationFile(credentials: HeldCredentials, source: string
   const data = readPemOrDer(source)
   const hasAuthorities = typeof data === 'string' && data.includes('BEGIN CERTIFICATE')
   const authorities = hasAuthorities ? parseCertificates(data, nameOf(source)) : []
-  for (const list of parseRevocationLists(data, nameOf(source)))
-    if (!credentials.replaceRevocations(list, authorities))
-      throw new StackError(
-        'ERR_BAD_ARGUMENT',
-        `${nameOf(source)} is older than the revocation list in force`,
-        {
-          hint: 'get the current list from the CA',
-        },
-      )
+  const lists = parseRevocationLists(data, nameOf(source))
+  // A node saves lists with lower numbers behind the newest one of their issuer.
+  const isAddition = (list: RevocationList): boolean =>
+    list.namesNodes && lists.find(({ issuer }) => isSameName(issuer, list.issuer)) !== list
+  const older = lists.filter(list => !credentials.replaceRevocations(list, authorities))
+  if (!older.every(isAddition))
+    throw new StackError('ERR_BAD_ARGUMENT', `${nameOf(source)} is older than the revocation list in force`, {
+      hint: 'get the current list from the CA',
+    })
 }
 
 /**

@@ -9,8 +9,9 @@ import type { CertifiedKey, Credentials } from '../credentials.ts'
 import { type Certificate, certificatesPem, holderOf, identityOf, parseCertificates } from './certificate.ts'
 import { type CertificatePath, CHAIN_LENGTH_MAX, checkUse, trustedPath, validityError } from './chain.ts'
 import { certificateError } from './faults.ts'
+import { type IssuerLists, isOlderList, listInForce, withList } from './issuer-lists.ts'
 import { OfferedChains } from './offered-chains.ts'
-import { isListOf, type RevocationList, revocationOfHolder, withRevocationsOf } from './revocation-list.ts'
+import { isListOf, type RevocationList, revocationOfHolder } from './revocation-list.ts'
 
 /** Number of verified chains that are remembered. The least recently used one is forgotten first. */
 export const VERIFIED_CHAINS_MAX = 1_024
@@ -49,6 +50,8 @@ export class HeldCredentials implements Credentials {
   onRevocations: (() => void) | null = null
   /** Called after the key, the roots or a revocation list was replaced. */
   onChange: (() => void) | null = null
+  /** The lists from which those in force are made, by the hash of their issuer's key. @internal */
+  readonly issuerLists = new Map<string, IssuerLists>()
   private ownKey: CertifiedKey | null
   private readonly wallMs: () => number
   private parsedOwn: (VerifiedChain & { readonly own: CertifiedKey }) | null = null
@@ -115,7 +118,7 @@ export class HeldCredentials implements Credentials {
           hint: "get the list again, or put its CA's certificate into the same file",
         },
       )
-    trustedPath([signer, ...known.slice(0, CHAIN_LENGTH_MAX - 1)], this.rootCertificates)
+    const path = trustedPath([signer, ...known.slice(0, CHAIN_LENGTH_MAX - 1)], this.rootCertificates)
     const last = this.lists.get(signer.keyHash)
     // RFC 5280 §5.2.5: a list for another part would cancel the revocations in force.
     if (last !== undefined && list.scope !== '' && list.scope !== last.scope)
@@ -126,12 +129,14 @@ export class HeldCredentials implements Credentials {
           hint: "give the CA's complete list; or restart, if its distribution point has changed",
         },
       )
-    const isOlder =
-      last !== undefined &&
-      (list.number === last.number ? list.fromMs < last.fromMs : list.number < last.number)
-    const next = isOlder ? withRevocationsOf(last, list) : list
-    if (isOlder && next === last) return false
-    this.lists.set(signer.keyHash, next)
+    const isOlder = last !== undefined && isOlderList(list, last)
+    if (isOlder && !(list.namesNodes && [...list.revoked.keys()].some(one => !last.revoked.has(one))))
+      return false
+    // Credentials that follow others have only the list in force.
+    const held = this.issuerLists.get(signer.keyHash) ?? (last && withList(undefined, last, []))
+    const next = withList(held, list, path.slice(0, -1))
+    this.issuerLists.set(signer.keyHash, next)
+    this.lists.set(signer.keyHash, listInForce(next))
     callGuarded(() => this.onRevocations?.())
     callGuarded(() => this.onChange?.())
     return !isOlder
@@ -177,9 +182,14 @@ export class HeldCredentials implements Credentials {
     return identity
   }
 
-  /** As {@link verify}, but accepts a chain that is not valid yet, and a holder's certificate that has expired. @internal */
+  /**
+   * As {@link verify}, but accepts a node's chain that is not valid yet, or whose first certificate has expired. Other
+   * holders are not exempt, since a list drops their revocations when they expire.
+   * @internal
+   */
   verifyUndated(chain: readonly Uint8Array[], role: 'client' | 'server', name?: string): PeerIdentity {
     const { path, identity } = this.verifiedChain(chain)
+    if (identity.kind !== 'node') return this.verify(chain, role, name)
     const authorities = path.slice(1)
     const nowMs = Math.max(this.wallMs(), ...authorities.map(({ fromMs }) => fromMs))
     const error = this.withdrawalOf(path) ?? validityError(authorities, nowMs)

@@ -62,6 +62,8 @@ export interface RevocationList {
   /** Time of the latest revocation, in ms since 1970; 0 if there is none. */
   readonly latestMs: number
   readonly signed: SignedBytes
+  /** @internal */
+  readonly der: Uint8Array
 }
 
 export interface RevocationListOptions {
@@ -120,7 +122,7 @@ function scopeOf(all: readonly x509.Extension[]): string {
   return point === null ? '' : encode(point).toString('hex')
 }
 
-const holdersOf = (entries: readonly Revocation[]): Map<string, Revocation> =>
+export const holdersOf = (entries: readonly Revocation[]): Map<string, Revocation> =>
   new Map(
     entries
       .toSorted((a, b) => a.atMs - b.atMs)
@@ -156,6 +158,7 @@ export function parseRevocationList(der: Uint8Array, source = 'the data'): Revoc
       ).uris.includes(NAMES_NODES),
       latestMs: entries.reduce((latest, { atMs }) => Math.max(latest, atMs), 0),
       signed: signedBytes(whole.tbsCertListRaw!, whole.signatureAlgorithm, whole.signature),
+      der: Uint8Array.from(der),
     }
   })
 }
@@ -188,22 +191,6 @@ export function revocationOfHolder(list: RevocationList, leaf: Certificate): Rev
     if (named !== undefined && leaf.fromMs + BACKDATE_MS < named.atMs) first ??= named
   }
   return first
-}
-
-/**
- * Adds to the list in force the revocations that only a list with a lower number has. A Putnext authority never takes a
- * revocation back, so a number that came from a wrong clock is no reason to ignore one.
- * @returns `last` if there are none
- */
-export function withRevocationsOf(last: RevocationList, lower: RevocationList): RevocationList {
-  const added = [...lower.revoked.values()].filter(({ serial }) => !last.revoked.has(serial))
-  if (!lower.namesNodes || added.length === 0) return last
-  const entries = [...last.revoked.values(), ...added]
-  return {
-    ...last,
-    revoked: new Map(entries.map(entry => [entry.serial, entry])),
-    holders: holdersOf(entries),
-  }
 }
 
 export const isListOf = (list: RevocationList, authority: Certificate): boolean =>

@@ -6,9 +6,11 @@ import { derOf } from '../../../../../test/support/trust.ts'
 import { HostRandom } from '../../../../stack/base/host-random.ts'
 import { revokedFromMs } from '../../../trust/audit/revoked.ts'
 import { type Certificate, identityOf, parseCertificates } from '../../../trust/certificates/certificate.ts'
+import { applyRevocationFile } from '../../../trust/certificates/files.ts'
 import { issueCertificate, type KeyHolder, makeAuthority } from '../../../trust/certificates/issue.ts'
+import { listsPem } from '../../../trust/certificates/issuer-lists.ts'
 import { keyPem, newKey } from '../../../trust/certificates/keys.ts'
-import { parseRevocationList } from '../../../trust/certificates/revocation-list.ts'
+import { makeRevocationList, parseRevocationList } from '../../../trust/certificates/revocation-list.ts'
 import type { JoinCode } from '../issuer.ts'
 import { readReceipt, signReceipt } from '../receipts.ts'
 import { CERTIFICATES_PER_HOLDER_MAX, HOST_ACCOUNTS_MAX } from '../records.ts'
@@ -430,7 +432,7 @@ describe('a CA whose clock is set', () => {
   const revoke = ({ issuer }: BareAuthority, { chain }: KeyHolder) =>
     issuer.revoke([issuer.recordFor(chain[0]!)], 1, 'test')
 
-  it('RFC 5280 §5.2.3: numbers grow across restarts and signers, and above a reported one of any size', () => {
+  it('RFC 5280 §5.2.3: numbers grow across restarts and signers, and above a list that a node shows, if the CA signed it', () => {
     const authority = new BareAuthority()
     const node = certify(authority, 'node', 'n1')
     authority.step(YEAR_MS)
@@ -443,41 +445,47 @@ describe('a CA whose clock is set', () => {
     expect(listOf(authority).number).toBe(ahead + 1n)
     authority.restart({ listNumber: undefined })
     expect(listOf(authority).number).toBe(BigInt(authority.nowMs))
-    const report = (number: bigint, { key, chain } = node) => {
-      const numbers = {
-        [authority.ca.authority.chain[0]!.keyHash]: String(number),
-        other: String(number * 2n),
-      }
+    const { nowMs } = authority
+    const report = (number: bigint, { key, chain } = node, signer = authority.ca.authority) => {
+      const held = Buffer.from(makeRevocationList(signer, [], { nowMs, number })).toString('base64')
       const sent = readReceipt(
-        Buffer.from(JSON.stringify(signReceipt({ key, chain }, { applied: null, numbers }))),
+        Buffer.from(JSON.stringify(signReceipt({ key, chain }, { applied: null, held }))),
       )
       authority.issuer.acceptReceipt(sent.chain, sent.receipt)
       return listOf(authority).number
     }
-    expect([ahead, 1n, 1n << 127n, 1n << 159n].map(number => report(number))).toEqual([
-      ...[ahead + 1n, ahead + 1n],
-      ...[(1n << 127n) + 1n, (1n << 127n) + 1n],
+    expect([ahead, 1n, ahead + 1n].map(number => report(number))).toEqual([
+      ahead + 1n,
+      ahead + 1n,
+      ahead + 1n,
     ])
+    expect(report(1n << 127n, node, new BareAuthority().ca.authority)).toBe(ahead + 1n)
+    expect(report(1n << 127n)).toBe((1n << 127n) + 1n)
     expect(() => report(1n, { ...node, key: newKey() })).toThrow('the signature of the receipt is wrong')
     expect(() => report(1n, certify(authority, 'person', 'alice'))).toThrow('only a node')
     revoke(authority, node)
     expect(() => report(1n)).toThrow('only a node')
   })
 
-  it('a node that holds a higher number still applies further revocations, and keeps the earlier ones', () => {
+  it('a node that holds a higher number still applies further revocations, and neither a replay nor a restart cancels any', () => {
     const authority = new BareAuthority()
     const [first, second] = [certify(authority, 'node', 'n1'), certify(authority, 'person', 'alice')]
     const backup = JSON.parse(JSON.stringify(authority.issuer.setup.records))
     const peer = authority.ca.credentials('peer')
     authority.step(HOUR_MS)
     revoke(authority, first)
-    peer.replaceRevocations(listOf(authority))
+    const higher = listOf(authority)
+    peer.replaceRevocations(higher)
     authority.step(-HOUR_MS)
     authority.restart(backup)
     revoke(authority, second)
     expect(peer.replaceRevocations(listOf(authority))).toBe(false)
-    for (const { chain } of [first, second])
-      expect(() => peer.verify(derOf(chain), 'client')).toThrow('was revoked')
+    expect(peer.replaceRevocations(higher)).toBe(true)
+    const restarted = authority.ca.credentials(null)
+    applyRevocationFile(restarted, listsPem(peer.issuerLists.values()))
+    for (const one of [peer, restarted])
+      for (const { chain } of [first, second])
+        expect(() => one.verify(derOf(chain), 'client')).toThrow('was revoked')
   })
 
   it('forgets no certificate while it is ahead, but does when their time has passed', () => {

@@ -15,11 +15,24 @@ export function anonymousTrust({ runtime }: SocketHost, credentials: Omit<Creden
 /**
  * Verifies a server in all but the dates of its own certificate, so that a wrong clock on either side keeps neither a
  * revocation nor a renewal from a node. Only for calls that send no secret, and whose results are signed.
+ * @param onOutOfDate - called for a server that is accepted only for that reason
  */
-export const undatedTrust = (host: SocketHost, credentials: HeldCredentials): Trust =>
+export const undatedTrust = (
+  host: SocketHost,
+  credentials: HeldCredentials,
+  onOutOfDate: () => void,
+): Trust =>
   anonymousTrust(host, {
     roots: credentials.roots,
-    verify: (...asked) => credentials.verifyUndated(...asked),
+    verify(...asked) {
+      try {
+        return credentials.verify(...asked)
+      } catch {
+        const peer = credentials.verifyUndated(...asked)
+        onOutOfDate()
+        return peer
+      }
+    },
     lapseOf: () => null,
   })
 

@@ -32,6 +32,13 @@ export function authorityUrl(text: string): URL {
 }
 
 export class RemoteAuthority extends AcmeClient implements CertificateSource {
+  private isDoubted = false
+
+  /** Notes a server whose certificate is out of date. It may be an impostor, and must not put off the next fetch. */
+  doubt(): void {
+    this.isDoubted = true
+  }
+
   /** @returns the certificate of `key`, followed by the authority's */
   async join({ id, key: secret }: CodeBinding, key: KeyObject): Promise<Certificate[]> {
     return this.order(
@@ -50,13 +57,15 @@ export class RemoteAuthority extends AcmeClient implements CertificateSource {
 
   async revocations(): Promise<FetchedList> {
     const { body, fields } = await this.get('/crl.pem')
+    const refreshMsMax = this.isDoubted ? REFRESH_MS : REFRESH_MS_MAX
+    this.isDoubted = false
     const seconds = Number(/max-age=([0-9]+)/.exec(httpField(fields, 'cache-control'))?.[1])
     const pem = body.toString()
     // Any other text would be taken for the path of a file.
     if (!isPem(pem)) throw new StackError('ERR_PROTOCOL', 'the CA sent no revocation list')
     return {
       pem,
-      refreshMs: Math.min(seconds * 1_000 || REFRESH_MS, REFRESH_MS_MAX),
+      refreshMs: Math.min(seconds * 1_000 || REFRESH_MS, refreshMsMax),
       wantsReceipt: httpField(fields, RECEIPT_FIELD) !== '',
       nowMs: Date.parse(httpField(fields, 'date')) || null,
     }

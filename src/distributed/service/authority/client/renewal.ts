@@ -3,14 +3,15 @@
 import { StackError } from '../../../../stack/base/errors.ts'
 import { timeText } from '../../../../stack/base/text/timestamp.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
-import type { Certificate } from '../../../trust/certificates/certificate.ts'
+import { type Certificate, identityOf } from '../../../trust/certificates/certificate.ts'
 import { trustedPath } from '../../../trust/certificates/chain.ts'
 import { applyRevocationFile, readKeyHolder } from '../../../trust/certificates/files.ts'
 import type { HeldCredentials } from '../../../trust/certificates/held-credentials.ts'
 import { BACKDATE_MS, certifiedKeyOf, type KeyHolder } from '../../../trust/certificates/issue.ts'
+import { listsPem } from '../../../trust/certificates/issuer-lists.ts'
 import { isSamePair } from '../../../trust/certificates/keys.ts'
 import type { CertifiedKey } from '../../../trust/credentials.ts'
-import { digestOfList, type ListReceipt } from '../revocation-lists.ts'
+import { type ListReceipt, receiptFor } from '../revocation-lists.ts'
 import { RepeatedJob } from './repeated-job.ts'
 import { type Clocks, Succession } from './succession.ts'
 
@@ -80,6 +81,7 @@ export class Renewal {
   private authorityOffsetMs: number | null = null
   private isSkewed = false
   private lastList = ''
+  private savedLists = ''
   private confirmedList = ''
 
   constructor(
@@ -163,11 +165,15 @@ export class Renewal {
 
   private async order(own: CertifiedKey, holder: KeyHolder): Promise<void> {
     const ordered = await this.source.renew(holder)
-    const { publicKey } = trustedPath(ordered, this.credentials.rootCertificates)[0]!
-    if (!isSamePair(publicKey, holder.key))
-      throw new StackError('ERR_PROTOCOL', 'the CA certified another key')
-    const { waiting, succession, clocks } = this
+    const next = trustedPath(ordered, this.credentials.rootCertificates)[0]!
     const current = holder.chain[0]!
+    if (!isSamePair(next.publicKey, holder.key))
+      throw new StackError('ERR_PROTOCOL', 'the CA certified another key')
+    // An impostor could pass the node's request on to the real authority, as its own.
+    const [was, is] = [identityOf(current), identityOf(next)]
+    if (is.kind !== was.kind || is.name !== was.name)
+      throw new StackError('ERR_PROTOCOL', `the CA certified ${is.kind}:${is.name} in place of this node`)
+    const { waiting, succession, clocks } = this
     const keeps = waiting !== null && succession.isSooner(current, waiting.chain[0]!, ordered[0]!, clocks)
     const chain = keeps ? waiting.chain : ordered
     this.waiting = { chain, follows: own, orderedMs: this.monotonicMs, skewMs: this.skewMs }
@@ -196,17 +202,26 @@ export class Renewal {
     const { pem, refreshMs, wantsReceipt, nowMs } = await this.source.revocations()
     this.noteAuthorityTime(nowMs)
     try {
-      if (pem !== this.lastList) {
-        applyRevocationFile(this.credentials, pem)
-        this.lastList = pem
-        this.save(files => files.saveRevocations(pem))
-      }
+      if (pem !== this.lastList) this.applyList(pem)
     } finally {
       // Also for a list that was refused as too old: the authority then makes one with a higher number.
       if (wantsReceipt && pem !== this.confirmedList) await this.confirm(pem)
     }
     const pauseMs = this.isSkewed ? Math.min(refreshMs, SKEWED_REFRESH_MS) : refreshMs
     return pauseMs * (1 - this.runtime.random.unit() / 4)
+  }
+
+  private applyList(pem: string): void {
+    const { credentials } = this
+    try {
+      applyRevocationFile(credentials, pem)
+      this.lastList = pem
+    } finally {
+      // A list that is refused as too old may still have added revocations.
+      const lists = listsPem(credentials.issuerLists.values()) || this.lastList
+      if (lists !== this.savedLists) this.save(files => files.saveRevocations(lists))
+      this.savedLists = lists
+    }
   }
 
   private noteAuthorityTime(nowMs: number | null): void {
@@ -224,8 +239,7 @@ export class Renewal {
 
   private async confirm(pem: string): Promise<void> {
     const isApplied = pem === this.lastList
-    const numbers = [...this.credentials.state.lists].map(([signer, { number }]) => [signer, String(number)])
-    const receipt = { applied: isApplied ? digestOfList(pem) : null, numbers: Object.fromEntries(numbers) }
+    const receipt = receiptFor(pem, isApplied, this.credentials.state.lists)
     await this.source.confirm(this.holder, receipt).catch((error: StackError) => {
       // A node that is revoked still follows the list.
       if (error.code !== 'ERR_ACCESS') throw error

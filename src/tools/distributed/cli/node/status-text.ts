@@ -4,10 +4,10 @@ import { counted } from '../../../../stack/base/text/counted.ts'
 import type { StatusText } from '../../../cli/plugin.ts'
 
 export function statusText(status: NodeStatus): StatusText {
-  const { certificateProblem, fullDisks = [], centre } = status
+  const { certificateProblem, overdueRevocation, fullDisks = [], centre } = status
   return {
     warnings: [
-      ...(certificateProblem === undefined ? [] : [certificateProblem]),
+      ...[certificateProblem, overdueRevocation].filter(one => one !== undefined),
       ...fullDisks.map(part => ({ message: `the ${part} disk is full: its last write failed` })),
     ],
     lines: centre === undefined ? [] : centreLines(centre),
