@@ -162,7 +162,7 @@ describe.each(['tcp', 'udp'] as const)('an old client over %s', transport => {
   it('lets a long call end on its replaced channel, and run once', async () => {
     await serve()
     const client = await connect({ transport })
-    const slow = client.call(SLOW.procedure, 1, { timeoutMs: 3 * SLOW_MS })
+    const slow = client.call(SLOW.procedure, 1, { timeoutMs: 3 * SLOW_MS, stepsAside: true })
     await world.pass(100)
     world.impair({ loss: '100%' })
     for (const argument of [2, 3, 4]) await expect(call(client, argument)).rejects.toThrow('in time')
@@ -183,6 +183,64 @@ it('the calls that a silent connection could not deliver do not arrive after lat
   await call(client, 5)
   await world.pass(300_000)
   expect(begun).toEqual([1, 5])
+})
+
+it.each([false, true])(
+  'no call overtakes one that waits in a silent connection; session: %s',
+  async atMostOnce => {
+    await serve()
+    const client = await connect({ atMostOnce })
+    await call(client, 1)
+    world.impair({ loss: '100%' })
+    const patient = client.call(QUICK.procedure, 2, { timeoutMs: SLOW_MS })
+    for (const argument of [3, 4]) await expect(call(client, argument)).rejects.toThrow('in time')
+    world.impair({ loss: '0%' })
+    await world.outcome(Promise.all([patient, client.call(QUICK.procedure, 5, { timeoutMs: SLOW_MS })]))
+    expect(begun.filter(one => one === 2 || one === 5)).toEqual([2, 5])
+  },
+)
+
+it('no call overtakes a slow one at a server that reads one call at a time', async () => {
+  await serve({ maxCallsPerConnection: 1 })
+  const client = await connect({})
+  const slow = client.call(SLOW.procedure, 1, { timeoutMs: 2 * SLOW_MS })
+  for (const argument of [2, 3, 4]) await expect(call(client, argument)).rejects.toThrow('in time')
+  expect(begun).toEqual([1])
+  await world.outcome(Promise.all([slow, client.call(QUICK.procedure, 5, { timeoutMs: SLOW_MS })]))
+  expect([begun.at(-1), client.counters.connections]).toEqual([5, 1])
+})
+
+it('a client with overlapping calls leaves a lost address once they have ended', async () => {
+  await serve()
+  const client = await connect({})
+  await call(client)
+  addresses.push(world.server.address6)
+  loseAddress()
+  for (let second = 0; second < 26; second++) {
+    client.call(QUICK.procedure, second).catch(() => {})
+    await world.pass(1_000)
+  }
+  expect(begun.at(-1)).toBe(25)
+})
+
+it('a late refusal does not make a datagram run twice at a server that has just started', async () => {
+  world.impair({ delay: '300ms' })
+  const client = await connect({ transport: 'udp', retransmitMs: 200 })
+  const called = client.call(QUICK.procedure, 1)
+  await world.pass(350)
+  await serve()
+  await world.outcome(called)
+  await world.pass(5_000)
+  expect(begun).toEqual([1])
+})
+
+it('a connection whose long call has just ended is not displaced', async () => {
+  const server = await serve({ maxConnections: 2 })
+  const [busy, fresh] = [await connect({}), await connect({})]
+  await world.outcome(busy.call(SLOW.procedure, 1, { timeoutMs: 2 * SLOW_MS }))
+  await world.pass(250_000)
+  await expect(call(fresh)).rejects.toThrow()
+  expect(server.counters['connections-displaced']).toBe(0)
 })
 
 it('a server whose connections all belong to vanished clients admits new ones after 5 minutes', async () => {

@@ -9,7 +9,7 @@ import type { RpcCaller, RpcCallOptions, RpcProcedure } from '../stub-types.ts'
 import { CLIENT_PROCEDURE_COUNTERS, type ClientCall } from './call.ts'
 import type { ChannelSource } from './connection.ts'
 import { ASIDE_MAX, FREE } from './core.ts'
-import { ClientEngine } from './engine.ts'
+import { ClientEngine, type LookedUp } from './engine.ts'
 import {
   type AtMostOnce,
   type ClientSettings,
@@ -46,7 +46,7 @@ export class RpcClient implements RpcCaller {
     source: ChannelSource,
     options: RpcClientOptions,
     isStream: boolean,
-    isLookedUp: boolean,
+    lookedUp: LookedUp,
     place: string,
   ) {
     const { runtime } = host
@@ -60,7 +60,7 @@ export class RpcClient implements RpcCaller {
       source,
       this.settings,
       isStream,
-      isLookedUp,
+      lookedUp,
       options.decoder,
       tracer,
     )
@@ -86,7 +86,7 @@ export class RpcClient implements RpcCaller {
       source,
       options,
       options.transport === 'tcp',
-      options.port === undefined || !isAddress(host, options.address),
+      options.port === undefined ? 'port' : isAddress(host, options.address) ? 'nothing' : 'name',
       options.port === undefined ? options.address : `${options.address} port ${options.port}`,
     )
     if (options.lazy !== true) await client.ready()
@@ -104,7 +104,7 @@ export class RpcClient implements RpcCaller {
     isStream: boolean,
     options: RpcClientOptions = {},
   ): RpcClient {
-    return new RpcClient(host, source, options, isStream, false, source.place ?? '')
+    return new RpcClient(host, source, options, isStream, 'nothing', source.place ?? '')
   }
 
   /** Whether calls run at most once: `atMostOnce` was set and the server granted a session. */

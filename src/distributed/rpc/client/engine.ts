@@ -32,6 +32,9 @@ import type { ClientTracer } from './tracer.ts'
  */
 const REJECTIONS_MAX = 4
 
+/** What is looked up for each channel, so that a new channel may reach a different server. */
+export type LookedUp = 'nothing' | 'name' | 'port'
+
 /** Notified when the server can be called, or when connecting fails. */
 interface ReadyWaiter {
   resolve(): void
@@ -49,8 +52,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   private readonly runtime: Runtime
   private readonly settings: ClientSettings
   private readonly isStream: boolean
-  /** Whether the server is looked up for each channel, so a new channel may reach a different server. */
-  private readonly isLookedUp: boolean
+  private readonly lookedUp: LookedUp
   private readonly replies: ReplyReader
   private readonly watch: ChannelWatch
   private retired: RetiredChannels | null = null
@@ -70,7 +72,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     source: ChannelSource,
     settings: ClientSettings,
     isStream: boolean,
-    isLookedUp: boolean,
+    lookedUp: LookedUp,
     decoder: XdrDecoderOptions | undefined,
     tracer: ClientTracer | null,
   ) {
@@ -80,7 +82,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.runtime = runtime
     this.settings = settings
     this.isStream = isStream
-    this.isLookedUp = isLookedUp
+    this.lookedUp = lookedUp
     this.watch = new ChannelWatch(isStream)
     this.tracer = tracer
     this.connection = connection
@@ -102,13 +104,26 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   /** Sends the calls that may be sent, and wakes the callers waiting for the client to be ready. */
   private flowOn(): void {
+    let isHeld = false
     if (this.core.waiting > 0 && this.connection.isUp) {
       const hasFailed = this.runtime.recent[0]! >= this.watch.replaceAt
-      if (hasFailed || this.connection.isStale) this.retire(hasFailed)
+      isHeld = hasFailed && this.isStream && this.hasCallInOrder()
+      if (!isHeld && (hasFailed || this.connection.isStale)) this.retire(hasFailed)
     }
-    if (this.sender.flow() && this.waiters.length > 0)
+    if ((isHeld || this.sender.flow()) && this.waiters.length > 0)
       for (const { resolve } of this.waiters.splice(0)) resolve()
     this.setTimer()
+  }
+
+  /** Whether a call is in flight that calls on a new connection must not overtake. */
+  private hasCallInOrder(): boolean {
+    return this.hasSent(call => !call.isAside && !call.procedure.isIdempotent)
+  }
+
+  private hasSent(matches: (call: ClientCall) => boolean): boolean {
+    for (let call = this.core.firstSent(); call !== null; call = call.behind as ClientCall | null)
+      if (matches(call)) return true
+    return false
   }
 
   private retire(hasFailed: boolean): void {
@@ -203,7 +218,20 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     this.connection.lastError = error
     if (error.code !== 'ERR_CONN_REFUSED' || this.isStream) return
     if (!this.settings.persistent) this.failUnheard(error)
-    if (this.isLookedUp) this.connection.renew(error)
+    if (this.lookedUp === 'nothing') return
+    if (this.lookedUp === 'name' && this.mayRunTwice()) this.watch.refused()
+    else this.connection.renew(error)
+  }
+
+  /**
+   * Whether a datagram in flight could run again if it came from another port. The server may have started since it
+   * refused an earlier datagram, and recognises a duplicate by its port.
+   */
+  private mayRunTwice(): boolean {
+    const isAlone = this.core.inFlight === 1
+    return this.hasSent(
+      call => !call.inSession && !call.procedure.isIdempotent && (!isAlone || call.transmissions > 1),
+    )
   }
 
   /** No server is listening. If the only call in flight was sent just once, it cannot have run, so it is refused. */
@@ -278,7 +306,8 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
     if (refusal !== null) return !this.watch.hasWorked
     const { program, version } = this.settings
     const isAbsent = reply !== MSG_DENIED && (status === PROG_UNAVAIL || status === PROG_MISMATCH)
-    return isAbsent && this.isLookedUp && procedure.program === program && procedure.version === version
+    const isOwn = procedure.program === program && procedure.version === version
+    return isAbsent && isOwn && this.lookedUp !== 'nothing'
   }
 
   /** @param verifier - the reply's verifier; null if no session is available */

@@ -53,8 +53,6 @@ import type { ProcedureCounter, ServerCounter, ServerSettings } from './settings
 
 /** A queued message whose blocks are this many times its size is copied, to release the excess memory. */
 const LOOSE_RATIO = 4
-/** Longest wait for a call whose caller does not state its timeout, in µs. */
-const UNSAID_WAIT_US = 5_000_000
 
 export class CallIntake {
   /** Called when a call is queued. */
@@ -368,7 +366,7 @@ export class CallIntake {
    * overload every call waits this long, so with the whole timeout, neither replies nor refusals would arrive in time.
    */
   private patience(call: ServerCall, now: number): number {
-    return this.auth.session === null ? UNSAID_WAIT_US : (call.deadlineAt - now) / 2
+    return this.auth.session === null ? this.settings.maxPlainWaitMs * 1_000 : (call.deadlineAt - now) / 2
   }
 
   /** Strips the header and returns the arguments in tightly fitting blocks. @param mp - consumed */

@@ -47,8 +47,8 @@ export class ServerChannel<C extends Call<C>> {
   port = -1
   /** Whether any message has been received. On a stack with `trust`, only an admitted call counts. */
   hasSpoken = false
-  /** When the channel was last read, in µs. */
-  readAt = 0
+  /** When the channel was last read or a call of it ended, in µs. */
+  usedAt = 0
   /** Whether the last call was a probe for TLS, or was refused by the rules. */
   isUnadmitted = false
   /** The signature that arrived for the next call, and that call's xid. */
@@ -129,7 +129,7 @@ export class ServerChannel<C extends Call<C>> {
   private read(): void {
     const { channel, owner } = this
     const { callsPerTurn, maxCallsPerConnection } = owner.settings
-    this.readAt = channel.runtime.recent[0]!
+    this.usedAt = channel.runtime.recent[0]!
     for (let left = callsPerTurn; left > 0; left--) {
       if (this.isHeld || this.isOver || this.isStopping) return
       this.isBusy = this.isStream && this.calls >= maxCallsPerConnection
@@ -269,6 +269,7 @@ export class ServerChannel<C extends Call<C>> {
   /** Called when one of this channel's calls is answered or abandoned. */
   callEnded(): void {
     this.calls--
+    this.usedAt = this.channel.runtime.recent[0]!
     if (!this.isBusy) return
     this.isBusy = false
     if (!this.isHeld && !this.isOver && !this.isStopping) this.channel.onReadable = this.readMore

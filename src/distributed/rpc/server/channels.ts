@@ -73,9 +73,9 @@ export class ServerChannels implements Iterable<CallChannel> {
     const now = this.runtime.clock.now()
     if (now < this.searchAt) return null
     for (const channel of this.all) {
-      const { isStream, calls, firstRunning, unsent, readAt } = channel
+      const { isStream, calls, firstRunning, unsent, usedAt } = channel
       const isUnused = calls === 0 && firstRunning === null && unsent === 0
-      if (isStream && isUnused && now - readAt >= IDLE_US) return channel
+      if (isStream && isUnused && now - usedAt >= IDLE_US) return channel
     }
     this.searchAt = now + SEARCH_US
     return null

@@ -158,6 +158,22 @@ describe('rpc/server: cancelled work stops', () => {
     await bench.end()
   })
 
+  it.each([
+    [{}, [1]],
+    [{ maxWaitMs: 30_000 }, [1, 2]],
+    [{ maxWaitMs: Number.POSITIVE_INFINITY }, [1, 2]],
+  ])('with %o, a wait of 20 s without a session lets the calls %o run', async (options, begun) => {
+    const { gate, bench } = gated({ mode: 'one-at-a-time' }, options)
+    const a = bench.connect()
+    a.call(1, 1)
+    a.call(1, 2)
+    await bench.rest()
+    bench.advance(milliseconds(20_000))
+    await gate.openAll(bench)
+    expect(gate.begun).toEqual(begun)
+    await bench.end()
+  })
+
   it('a call that waited longer than a server lets it is refused, not run', async () => {
     const { gate, bench } = gated({ mode: 'one-at-a-time' }, { maxWaitMs: 50 })
     const a = bench.connect()

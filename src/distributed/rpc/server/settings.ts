@@ -65,8 +65,8 @@ export interface RpcServerOptions {
   /** Time after which a connection that reads none of its pending replies is closed, in ms. Default: 30,000. */
   readonly stallMs?: number
   /**
-   * Maximum time a call may be queued before it is shed, in ms, whatever the caller's timeout. Default: half the
-   * caller's timeout in a session, otherwise 5,000.
+   * Maximum time a call may be queued before it is shed, in ms. Default: 5,000 for a call without a session. A call in
+   * a session is also shed after half of its caller's timeout.
    */
   readonly maxWaitMs?: number
   /**
@@ -105,6 +105,8 @@ export interface ServerSettings {
   readonly stallMs: number
   /** Maximum queueing time in ms; Infinity if not configured. */
   readonly maxWaitMs: number
+  /** The same for a call without a session, whose deadline is unknown. @internal */
+  readonly maxPlainWaitMs: number
   readonly maxCallsPerConnection: number
   readonly callsPerTurn: number
   readonly measureEvery: number
@@ -118,7 +120,9 @@ export interface ServerSettings {
   readonly remembersStreams: boolean
 }
 
-const DEFAULTS: Omit<ServerSettings, 'remembersStreams'> = {
+const PLAIN_WAIT_MS = 5_000
+
+const DEFAULTS: Omit<ServerSettings, 'remembersStreams' | 'maxPlainWaitMs'> = {
   maxConnections: 10_000,
   maxWaitingReplies: 1_024,
   maxWaitingReplyBytes: 4 * 1024 * 1024,
@@ -152,7 +156,8 @@ export function serverSettings(options: RpcServerOptions): ServerSettings {
     settings[name] = value
   }
   const remembersStreams = options.atMostOnce?.streams ?? false
-  return { ...settings, remembersStreams } as unknown as ServerSettings
+  const maxPlainWaitMs = options.maxWaitMs ?? PLAIN_WAIT_MS
+  return { ...settings, remembersStreams, maxPlainWaitMs } as unknown as ServerSettings
 }
 
 /** A server's counters, in addition to those for each procedure. */
