@@ -31,6 +31,7 @@ import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import type { Node } from '../../src/node/node.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
+import { impairModule } from '../../src/stack/driver/index.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { FaultyFolder, FaultyPlace } from './faulty-place.ts'
 
@@ -382,6 +383,20 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
     await simulation.world.run(10_000)
     process.off('warning', warn)
     expect(warnings).toEqual([])
+  })
+
+  it.each([300, 3_000])('all workers take part if the delay between them rises to %i ms', async delayMs => {
+    const world = await JobWorld.open(1, words, 10_000)
+    load(world)
+    for (const name of NODES)
+      for (const link of world.simulation.lab.node(name).runtime.streams)
+        if (NODES.includes(link.name)) link.push(impairModule, { direction: 'out', delay: `${delayMs}ms` })
+    const mappers = new Set<string>()
+    const state = await world.run({ ...SPEC, files: FILES, maps: 24, timeoutMs: 60_000 }, () => {
+      for (const { worker } of world.state?.maps ?? []) mappers.add(worker)
+    })
+    await check(world, state)
+    expect([...mappers].filter(name => name !== '').sort()).toEqual(NODES)
   })
 
   it('an empty folder gives empty outputs', async () => {

@@ -3,10 +3,9 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
 import { type Chunk, type Made, MapreduceV1Client, type Order } from './mapreduce-types.ts'
+import { ReplyTimeout, WORKER_CLIENT } from './reply-timeout.ts'
 import { WorkerTrouble } from './worker-trouble.ts'
 import type { Work, Workplace } from './workplace.ts'
-
-const TIMEOUT_MS = 5_000
 
 /** Sorted lines in a file of this worker. */
 export interface FilePart {
@@ -21,30 +20,29 @@ interface ShufflePlace {
   readonly port?: number
 }
 
+interface Peer {
+  readonly rpc: Promise<RpcClient>
+  readonly timeout: ReplyTimeout
+}
+
 export class Shuffle {
   private readonly given: ShufflePlace
   /** Clients of other workers, by address. They stay connected for the next task. */
-  private readonly clients = new Map<string, Promise<RpcClient>>()
+  private readonly peers = new Map<string, Peer>()
 
   constructor(given: ShufflePlace) {
     this.given = given
   }
 
-  private connect(address: string): Promise<RpcClient> {
+  private connect(address: string): Peer {
     const { host, port = MAPREDUCE_PORT } = this.given
-    let client = this.clients.get(address)
-    if (client === undefined) {
-      client = RpcClient.connect(host, {
-        address,
-        port,
-        transport: 'tcp',
-        lazy: true,
-        timeoutMs: TIMEOUT_MS,
-        serverRule: 'mapreduce',
-      })
-      this.clients.set(address, client)
+    let peer = this.peers.get(address)
+    if (peer === undefined) {
+      const rpc = RpcClient.connect(host, { address, port, ...WORKER_CLIENT })
+      peer = { rpc, timeout: new ReplyTimeout(host.runtime) }
+      this.peers.set(address, peer)
     }
-    return client
+    return peer
   }
 
   /**
@@ -57,9 +55,11 @@ export class Shuffle {
     name: string,
     { signal, onProgress }: Pick<Work, 'signal' | 'onProgress'>,
   ): Promise<FilePart[]> {
-    const client = new MapreduceV1Client(await this.connect(address))
+    const { rpc, timeout } = this.connect(address)
+    const client = new MapreduceV1Client(await rpc)
     const ask = (offset: number): Promise<Chunk> => {
-      const chunk = client.fetch({ job, secret, attempt, part: task, offset }, { signal })
+      const want = { job, secret, attempt, part: task, offset }
+      const chunk = timeout.apply(options => client.fetch(want, { ...options, signal }))
       chunk.catch(() => {})
       return chunk
     }
@@ -84,6 +84,6 @@ export class Shuffle {
   }
 
   async close(): Promise<void> {
-    for (const client of this.clients.values()) await client.then(one => one.close()).catch(() => {})
+    for (const { rpc } of this.peers.values()) await rpc.then(one => one.close()).catch(() => {})
   }
 }

@@ -3,11 +3,10 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { RpcClient } from '../../../rpc/index.ts'
 import { MAPREDUCE_PORT } from '../limits.ts'
 import { type Farewell, MapreduceV1Client, type Order, type Report } from '../mapreduce-types.ts'
+import { ReplyTimeout, WORKER_CLIENT } from '../reply-timeout.ts'
 import type { MasterPlace } from '../worker.ts'
 import type { WorkerSeat } from './plan.ts'
 
-/** Timeout for a worker's reply, in ms. A worker reports progress twice a second. */
-const TIMEOUT_MS = 5_000
 /** Time for which a worker that does not answer gets no tasks, in ms. */
 const REST_MS = 2_000
 const LOOPBACK = '127.0.0.1'
@@ -16,6 +15,7 @@ interface Known {
   readonly incarnation: bigint
   readonly address: string
   readonly rpc: Promise<RpcClient>
+  readonly timeout: ReplyTimeout
   /** The worker's task slots; 0 until it has answered. */
   slots: number
   restsUntilMs: number
@@ -70,9 +70,9 @@ export class Workers {
       const address = reported || LOOPBACK
       let worker = this.known.get(name)
       if (worker === undefined) {
-        const how = { transport: 'tcp', lazy: true, timeoutMs: TIMEOUT_MS, serverRule: 'mapreduce' } as const
-        const rpc = RpcClient.connect(host, { address, port, ...how })
-        worker = { incarnation, address, rpc, slots: 0, restsUntilMs: 0, isAsked: false }
+        const rpc = RpcClient.connect(host, { address, port, ...WORKER_CLIENT })
+        const timeout = new ReplyTimeout(host.runtime)
+        worker = { incarnation, address, rpc, timeout, slots: 0, restsUntilMs: 0, isAsked: false }
         this.known.set(name, worker)
       }
       if (worker.slots === 0 && !worker.isAsked && worker.restsUntilMs <= this.nowMs)
@@ -84,7 +84,7 @@ export class Workers {
   private async greet(worker: Known): Promise<void> {
     worker.isAsked = true
     try {
-      worker.slots = await new MapreduceV1Client(await worker.rpc).hello()
+      worker.slots = await ask(worker, (api, options) => api.hello(options))
     } catch {
       // The member may not be a MapReduce worker at all.
       worker.restsUntilMs = this.nowMs + REST_MS
@@ -100,14 +100,14 @@ export class Workers {
   async run(name: string, order: Order): Promise<Report> {
     const worker = this.known.get(name)
     if (worker === undefined) throw new StackError('ERR_NOT_CONNECTED', `${name} has left the cluster`)
-    return new MapreduceV1Client(await worker.rpc).run(order)
+    return ask(worker, (api, options) => api.run(order, options))
   }
 
   async forgetAt(name: string, farewell: Farewell): Promise<void> {
     const worker = this.known.get(name)
     if (worker === undefined || worker.slots === 0) return
     // A worker that misses this call finds out by itself.
-    await new MapreduceV1Client(await worker.rpc).forget(farewell).catch(() => {})
+    await ask(worker, (api, options) => api.forget(farewell, options)).catch(() => {})
   }
 
   async forget(farewell: Farewell): Promise<void> {
@@ -118,6 +118,14 @@ export class Workers {
     await Promise.all([...this.known.values()].map(({ rpc }) => close(rpc)))
     this.known.clear()
   }
+}
+
+async function ask<T>(
+  { rpc, timeout }: Known,
+  call: (api: MapreduceV1Client, options: { readonly timeoutMs: number }) => Promise<T>,
+): Promise<T> {
+  const api = new MapreduceV1Client(await rpc)
+  return timeout.apply(options => call(api, options))
 }
 
 const close = (rpc: Promise<RpcClient>): Promise<void> => rpc.then(client => client.close()).catch(() => {})
