@@ -144,7 +144,6 @@ describe('members', () => {
     const witness = { services: { witness: { directory: '/votes' } } }
     await start({ n1: member(8_000), n2: member(8_000), w: witness, c: {} }, { trust: true })
     await world.until(foundGroup(lab.node('c'), [at(1), at(2)]))
-    await world.run(4_000)
     const group = await world.until(Group.at(lab.node('c'), at(1)))
     await world.until(group.setWitness(at(3).address))
     group.close()

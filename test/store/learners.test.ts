@@ -115,6 +115,21 @@ describe('a store of three', () => {
     await start(5, { name: 'n4' })
     await world.until(group.add(place(5)))
     expect(await roll()).toBe('n1 n2 n3 n4')
+    expect(said).toContain(`n4 (${id}) had no vote, and is no longer a member`)
+  })
+
+  it('a learner that is silent for a moment keeps its name', async () => {
+    await start(4)
+    await start(5, { name: 'n4' })
+    const { id } = await world.until(group.addLearner(place(4)))
+    world.machine('n4').isPaused = true
+    await world.run(2_500)
+    expect((await members()).at(-1)).toMatchObject({ id, silent: true, votes: false })
+    const refused = group.addLearner(place(5)).catch(error => error)
+    await world.run(1_000)
+    world.machine('n4').isPaused = false
+    expect(await world.until(refused)).toMatchObject({ reason: 'member-name' })
+    expect((await members()).at(-1)!.id).toBe(id)
   })
 
   it.each([{ kind: 'full' }, { kind: 'stall', ms: 10_000 }] as const)(
@@ -197,6 +212,10 @@ describe('a store of three', () => {
 
   it('a leader that knows only names is asked by name only if no other member has it', async () => {
     const [, learner] = await namesakes()
+    const second = (await members())[1]!.id
+    await start(4, { name: memberIdText(second) })
+    await world.until(group.addLearner(place(4)))
+    await expect(world.until(group.remove(memberIdText(second)))).rejects.toThrow('fits 2 members')
     const { change } = ReplicaMembership.prototype
     // As 0.6.0: the first member of that name.
     vi.spyOn(ReplicaMembership.prototype, 'change').mockImplementation(async function (
@@ -205,17 +224,19 @@ describe('a store of three', () => {
     ) {
       const member = this.members().members.find(({ name }) => name === request.name)
       if (member === undefined) throw new StoreRefusal('member-missing')
-      return change.call(this, { ...request, name: memberIdText(member.id) })
+      return change.call(this, { ...request, name: `${member.address}:${member.port}` })
     })
     await expect(world.until(group.remove(learner))).rejects.toMatchObject({
       reason: 'member-upgrade',
       mayHaveRun: false,
     })
-    expect(await roll()).toBe('(n3) n1 n2 n3')
+    expect(await roll()).toMatch(/\(n3\) .*n1 n2 n3$/)
+    // Its ID is the name of the newest member.
     await world.until(group.lead('n2'))
+    expect((await members()).find(({ leads }) => leads)!.id).toBe(second)
   })
 
-  it("etcd's calls act on the ID, and an add without a vote is no success", async () => {
+  it("etcd's calls act on the ID, and adding a node that dies is no success", async () => {
     const [voter, learner] = await namesakes()
     const connect = (number: number) =>
       world.until(GrpcClient.connect(router, { ...place(number), port: ETCD_PORT }))
@@ -233,7 +254,7 @@ describe('a store of three', () => {
     const failed = add(4).catch(error => error)
     while ((await members()).length === 3) await world.run(1)
     await world.kill('n4')
-    expect((await world.until(failed)).message).toMatch(/n4 was added as member \w+, but has no vote yet/)
+    expect((await world.until(failed)).message).toMatch(/n4 was added as member \w+, but does not answer/)
     await start(5)
     expect((await world.until(add(5))).member).toMatchObject({ name: 'n5', isLearner: false })
 
@@ -242,6 +263,26 @@ describe('a store of three', () => {
     await expect(world.until(follower.call(clusterMethods.list, { linearizable: true }))).rejects.toThrow(
       'timed out',
     )
+  })
+
+  it("etcd's add succeeds during a long copy, and lists a learner", async () => {
+    const store = await world.until(connectStore(router, place(1)))
+    for (let i = 0; i < 60; i++) await world.until(store.put(`k${i}`, new Uint8Array(1_000)))
+    await world.until(store.close())
+    await start(4)
+    const { settings } = world.machine('n4').disk
+    settings.fault = operation => (operation === 'write' ? { kind: 'stall', ms: 6_000 } : null)
+    const etcd = await world.until(GrpcClient.connect(router, { ...place(2), port: ETCD_PORT }))
+    const began = world.nowMs
+    const { member } = await world.until(
+      etcd.call(clusterMethods.add, { peerUrls: ['http://10.0.4.2:7379'] }),
+    )
+    expect(member).toMatchObject({ name: 'n4', isLearner: true })
+    // etcdctl waits for 5 s.
+    expect(world.nowMs - began).toBeLessThan(4_500)
+    settings.fault = () => null
+    await world.until(group.add(place(4)))
+    expect(await roll()).toBe('n1 n2 n3 n4')
   })
 })
 

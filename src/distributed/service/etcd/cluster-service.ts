@@ -44,7 +44,8 @@ export function clusterService(store: EtcdStore): Served[] {
         before.some(one => one.id === id),
         'member-exists',
       )
-      const members = await latest()
+      // The node was added, even if the leader has been lost since.
+      const members = await latest().catch(() => store.members)
       return { ...listOf(members), member: memberIn(members, id) }
     }),
     answers(clusterMethods.remove, async ({ id }) => {

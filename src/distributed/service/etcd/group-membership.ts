@@ -2,14 +2,15 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
+import type { SocketHost } from '../../rpc/index.ts'
 import { Group, type WayToLeader } from '../../store/client/group.ts'
-import type { LeaseTime } from '../../store/lease/lease.ts'
 import { memberIdText } from '../../store/protocol/member-names.ts'
 import type { MemberTold } from '../../store/protocol/store-types.ts'
 import { GrpcError } from '../grpc/status.ts'
 import { etcdError } from './errors.ts'
 import type { EtcdMember, EtcdMembership } from './etcd-store.ts'
 import type { LeaderWay } from './leader-way.ts'
+import { Newcomer } from './newcomer.ts'
 
 /** Timeout in ms; shorter than etcdctl's. */
 const PATIENCE_MS = 4_000
@@ -21,13 +22,13 @@ type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => 
 type Describe = (members: readonly MemberTold[]) => readonly EtcdMember[]
 
 export class GroupMembership implements EtcdMembership {
-  private readonly time: LeaseTime
+  private readonly host: SocketHost
   private readonly way: LeaderWay
   private readonly known: Known
   private readonly describe: Describe
 
-  constructor(time: LeaseTime, way: LeaderWay, known: Known, describe: Describe) {
-    this.time = time
+  constructor(host: SocketHost, way: LeaderWay, known: Known, describe: Describe) {
+    this.host = host
     this.way = way
     this.known = known
     this.describe = describe
@@ -37,16 +38,25 @@ export class GroupMembership implements EtcdMembership {
     return this.describe((await this.withGroup(group => group.leadersMembers())).members)
   }
 
+  /**
+   * Like etcd, succeeds once the node is a member. It first waits for the node's vote for as long as a client lets it,
+   * and fails if the node is found dead meanwhile.
+   */
   async add(place: { readonly address: string; readonly port: number }, asLearner: boolean): Promise<bigint> {
-    let learner: MemberTold | null = null
-    const { id } = await this.withGroup(async group => {
-      learner = await group.addLearner(place)
-      if (!asLearner) await group.untilJoined(learner)
-      return learner
-    }).catch(error => {
-      throw learner !== null && error instanceof GrpcError ? hasNoVote(learner) : error
-    })
-    await this.known(members => members.some(one => one.id === id && (asLearner || !one.isLearner)))
+    let newcomer = null as Newcomer | null
+    try {
+      await this.withGroup(async group => {
+        const added = new Newcomer(this.host, await group.addLearner(place))
+        newcomer = added
+        if (!asLearner) await group.untilJoined(added.member, member => added.see(member))
+      })
+    } catch (error) {
+      if (newcomer === null || !(error instanceof GrpcError)) throw error
+      if (newcomer.isDown) throw downError(newcomer.member)
+      return newcomer.member.id
+    }
+    const { id, votes } = newcomer!.member
+    await this.known(members => members.some(one => one.id === id && !(votes && one.isLearner)))
     return id
   }
 
@@ -61,7 +71,7 @@ export class GroupMembership implements EtcdMembership {
   }
 
   private async withGroup<T>(act: (group: Group) => Promise<T>): Promise<T> {
-    const { clock, timers } = this.time
+    const { clock, timers } = this.host.runtime
     const late = new AbortController()
     const timer = new Timer(() => late.abort(etcdError('timed-out')))
     timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
@@ -70,7 +80,7 @@ export class GroupMembership implements EtcdMembership {
         const way: WayToLeader = {
           call: (_, call) => ask(call),
           // Any member lists the members, but only the leader has a status, so asking for that finds the leader.
-          backOff: () => ask(api => api.status()).then(() => delay(this.time, POLL_MS)),
+          backOff: () => ask(api => api.status()).then(() => delay(this.host.runtime, POLL_MS)),
           nowMs: () => clock.now() / 1_000,
           close: () => {},
         }
@@ -82,8 +92,8 @@ export class GroupMembership implements EtcdMembership {
   }
 }
 
-const hasNoVote = ({ id, name }: MemberTold): GrpcError =>
+const downError = ({ id, name }: MemberTold): GrpcError =>
   new GrpcError(
     'UNAVAILABLE',
-    `etcdserver: ${name} was added as member ${memberIdText(id)}, but has no vote yet; it gets one when it has caught up: watch "member list", or remove it if it is down`,
+    `etcdserver: ${name} was added as member ${memberIdText(id)}, but does not answer, and has no vote: start it, or remove it`,
   )

@@ -80,7 +80,7 @@ export class GroupStore extends SingleStore {
       }
     })
     this.membership = new GroupMembership(
-      host.runtime,
+      host,
       this.way,
       is => this.catchingUp.until(() => is(this.members, this.member)),
       members => this.described(members),

@@ -12,7 +12,8 @@ export const nameText = (name: MemberName): string => (typeof name === 'string' 
 
 /** @throws StoreRefusal `member-missing`; StackError `ERR_BAD_ARGUMENT` if the name fits several members */
 export function chooseMember(members: readonly MemberTold[], name: MemberName): MemberTold {
-  const fitting = membersCalled(members, nameText(name))
+  const fitting =
+    typeof name === 'string' ? membersCalled(members, name) : members.filter(({ id }) => id === name)
   if (fitting.length === 0) throw new StoreRefusal('member-missing')
   if (fitting.length === 1) return fitting[0]!
   const choices = fitting.map(

@@ -2,7 +2,7 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
-import { memberIdText } from '../protocol/member-names.ts'
+import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
   type MemberRequest,
@@ -106,8 +106,15 @@ export class Group {
 
   /** Adds a node, and waits until it has the log and a vote. */
   async add(place: MemberAddress): Promise<void> {
-    await this.untilJoined(await this.addLearner(place))
-    this.options.log?.(`${place.address} has the log, and a vote`)
+    const { log } = this.options
+    // A dead learner may give way to the node.
+    const learners = log === undefined ? [] : (await this.members()).members.filter(({ votes }) => !votes)
+    await this.untilJoined(await this.addLearner(place), (_, members) => {
+      for (const { id, name } of learners.splice(0))
+        if (members.every(one => one.id !== id))
+          log?.(`${name} (${memberIdText(id)}) had no vote, and is no longer a member`)
+    })
+    log?.(`${place.address} has the log, and a vote`)
   }
 
   /** Adds a node. The leader gives it a vote when it has caught up. */
@@ -125,8 +132,14 @@ export class Group {
     return added!
   }
 
-  /** Waits until a member that was added has its vote. It stays a member if this fails. */
-  async untilJoined({ id, name, address }: MemberTold): Promise<void> {
+  /**
+   * Waits until a member that was added has its vote. It stays a member if this fails.
+   * @param onSeen - receives the leader's view at each look
+   */
+  async untilJoined(
+    { id, name, address }: MemberTold,
+    onSeen?: (member: MemberTold, all: readonly MemberTold[]) => void,
+  ): Promise<void> {
     const wait = this.waitFor(`${name} (${memberIdText(id)}) to get its vote`, true)
     let closest = { behind: Number.POSITIVE_INFINITY, atMs: 0 }
     const obstacleIn = ({ stage, members }: MembersTold): Obstacle | null => {
@@ -136,6 +149,7 @@ export class Group {
         members.find(one => one.id === id) ??
         members.find(one => one.name === name && one.address === address && !one.silent)
       if (member === undefined) throw removedMeanwhile(name)
+      onSeen?.(member, members)
       if (hasJoined(members, member)) return null
       const nowMs = this.link.nowMs()
       if (member.behind < closest.behind) closest = { behind: member.behind, atMs: nowMs }
@@ -214,8 +228,10 @@ export class Group {
     return this.request(wait, async api => {
       const send = (name: string): Promise<string> =>
         effects.note(api.changeMembers({ wish, name, address: '', port: 0 }))
-      if (isDone(await api.members())) return ''
-      const refusal = await send(memberIdText(id))
+      const before = await api.members()
+      if (isDone(before)) return ''
+      const isOthersName = membersCalled(before.members, memberIdText(id)).some(one => one.id !== id)
+      const refusal = isOthersName ? MISSING : await send(memberIdText(id))
       if (refusal !== MISSING) return refusal
       // A leader of 0.6.0 or earlier knows no IDs, and takes the first member that has the name.
       const reported = await api.members()

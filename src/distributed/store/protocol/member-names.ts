@@ -6,9 +6,9 @@ type Named = Pick<MemberTold, 'id' | 'name' | 'address' | 'port'>
 /** A member's ID in hexadecimal, as etcdctl shows it too. */
 export const memberIdText = (id: bigint): string => id.toString(16)
 
-/** Returns the member with this ID, or else all with this name, address, or address and port. */
-export function membersCalled<T extends Named>(members: readonly T[], text: string): readonly T[] {
-  const identified = members.filter(({ id }) => memberIdText(id) === text.toLowerCase())
-  if (identified.length > 0) return identified
-  return members.filter(one => [one.name, one.address, `${one.address}:${one.port}`].includes(text))
-}
+/** Returns all members with this ID, name, address, or address and port. One member's name may be another's ID. */
+export const membersCalled = <T extends Named>(members: readonly T[], text: string): readonly T[] =>
+  members.filter(
+    ({ id, name, address, port }) =>
+      memberIdText(id) === text.toLowerCase() || [name, address, `${address}:${port}`].includes(text),
+  )

@@ -10,6 +10,12 @@ export const learnersOf = ({ all, voters }: Members): readonly Member[] =>
 export const formerSelves = ({ all }: Members, { id, name, address }: Member): readonly bigint[] =>
   all.filter(one => one.id !== id && one.name === name && one.address === address).map(one => one.id)
 
+/** The members that {@link roomFor} lets a node replace if they are silent. */
+export function inWayOf(members: Members, node: Member): readonly Member[] {
+  const spare = members.all.length < MEMBERS ? [] : learnersOf(members)
+  return members.all.filter(one => one.id !== node.id && (one.name === node.name || spare.includes(one)))
+}
+
 /**
  * Decides whether a node can be added. A dead learner gives way if it has the node's name or address, or if it takes up
  * the last place.

@@ -5,7 +5,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { rpcTransportOf } from '../../rpc/channel/stream-channel.ts'
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import { LeaderLost } from '../journal/command-log.ts'
-import { membersCalled } from '../protocol/member-names.ts'
+import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { type RefusalReason, refuseUnreachable, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -18,7 +18,7 @@ import {
 } from '../protocol/store-types.ts'
 import type { MembersChange } from '../raft/core-types.ts'
 import { type Member, RaftV1Client } from '../raft/raft-types.ts'
-import { formerSelves, learnersOf, roomFor } from './learners.ts'
+import { formerSelves, inWayOf, learnersOf, roomFor } from './learners.ts'
 import type { Replica } from './replica.ts'
 import type { Store } from './store.ts'
 
@@ -197,10 +197,28 @@ export class ReplicaMembership implements MembershipService {
     const level = await this.levelOf({ id, address, port })
     if (level < replica.log.core.members.level) refuse('member-older')
     const node = { id, name, address, port }
-    const displaced = roomFor(replica.log.core.members, node, one => replica.log.isSilent(one))
+    const dead = await this.deadAmong(replica, inWayOf(replica.log.core.members, node))
+    const displaced = roomFor(
+      replica.log.core.members,
+      node,
+      one => dead.includes(one) && replica.log.isSilent(one),
+    )
     if (typeof displaced === 'string') return refuse(displaced)
-    if (displaced.length > 0) await this.enter(replica, { remove: displaced })
+    if (displaced.length > 0) {
+      await this.enter(replica, { remove: displaced })
+      const text = `removed ${displaced.map(memberIdText).join(' and ')}, which had no vote and did not answer, to add ${name}`
+      this.host.runtime.event('warn', 'store.learner-removed', text)
+    }
     await this.enter(replica, { add: [node] })
+  }
+
+  /** Calls those that are silent, since a member that is new, busy or cut off for a moment is silent too. */
+  private async deadAmong({ log }: Replica, members: readonly Member[]): Promise<readonly bigint[]> {
+    const silent = members.filter(({ id }) => log.isSilent(id))
+    const calls = await Promise.allSettled(
+      silent.map(({ address, port }) => this.ask(address, port, rpc => new StoreV1Client(rpc).leader())),
+    )
+    return silent.filter((_, index) => calls[index]!.status === 'rejected').map(({ id }) => id)
   }
 
   /** @throws StoreRefusal if the member does not answer, or another node has its address now */
