@@ -250,6 +250,7 @@ export class RunningServices {
       path: relative => resolve(directory, relative),
       address: () => ownAddress(node),
       addresses: () => currentAddresses(node),
+      still: work => this.still(work),
       importFile: file =>
         this.still(async () =>
           (await import('../modules/module-loader.ts')).importFile(file, directory, this.signedCode),

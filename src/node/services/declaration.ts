@@ -107,6 +107,8 @@ export interface ServiceContext {
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
   importFile(file: string): Promise<ImportedFile>
+  /** Runs work that loads code, while virtual time stands still. @internal */
+  still?<T>(work: () => Promise<T>): Promise<T>
   /** Reads the node's metrics, in the text format of Prometheus. */
   metrics(): Promise<string>
   /** The node's audit log; null if it keeps none. */

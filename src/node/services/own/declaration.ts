@@ -62,6 +62,10 @@ export const own = declareService({
   split: all => Object.fromEntries(Object.entries(all).map(([name, given]) => [name, { [name]: given }])),
   loadsCode: true,
   dryRun: async (given, context) => (await import('./start.ts')).checkOwn(given, context),
-  start: async (given, context) => (await import('./start.ts')).startOwn(given, context),
+  async start(given, context) {
+    // Virtual time goes on while a user's service starts, so a managed node's trial could end during the import.
+    const load = () => import('./start.ts')
+    return (await (context.still?.(load) ?? load())).startOwn(given, context)
+  },
   processors: (_options, running) => running.processors,
 })
