@@ -33,6 +33,14 @@ export interface StoreSiteOptions {
   /** The nodes with a centre (c1). */
   readonly centres?: readonly string[]
   readonly hasDevice?: boolean
+  /** Round trip between any two nodes, in ms (8). */
+  readonly roundTripMs?: number
+  /** Of the members (2,000). */
+  readonly electionMs?: number
+  /** Of the centres (their default). */
+  readonly leaseMs?: number
+  /** Turns `trust` on. Commands come from the node `desk` then. */
+  readonly hasTrust?: boolean
 }
 
 /** The mistake in a version of the firewall. */
@@ -74,8 +82,10 @@ const numbered = (prefix: string, length: number): string[] =>
 export class StoreSite {
   readonly log: string[] = []
   readonly world = new World({
-    onEvent: (node, { name, text }) =>
-      void this.log.push(`${Math.round(this.world.nowMs)} ${node} ${name}: ${text}`),
+    onEvent: (node, { name, text }) => {
+      if (name === 'centre.active') this.activeCentre = node
+      this.log.push(`${Math.round(this.world.nowMs)} ${node} ${name}: ${text}`)
+    },
   })
   readonly members: readonly string[]
   /** The nodes with the firewall. */
@@ -83,13 +93,17 @@ export class StoreSite {
   /** The errors that the client has seen, and its slowest write. */
   readonly writes = { failures: [] as string[], longestMs: 0 }
   simulation!: Simulation
+  /** The centre that last became active. */
+  activeCentre = ''
   /** All addresses of each node: a connection that a node opens comes from that of its link. */
   private readonly addresses = new Map<string, string[]>()
   private readonly centres: readonly string[]
   private readonly topology: Topology
   private stopWriting = async (): Promise<void> => {}
 
-  private constructor({ members = 3, others = 0, centres = ['c1'], hasDevice = false }: StoreSiteOptions) {
+  private constructor(options: StoreSiteOptions) {
+    const { members = 3, others = 0, centres = ['c1'], hasDevice = false, hasTrust = false } = options
+    const { roundTripMs = 8, electionMs = 2_000, leaseMs } = options
     this.members = numbered('s', members)
     this.walled = [...this.members, ...numbered('n', others)]
     this.centres = centres
@@ -98,17 +112,23 @@ export class StoreSite {
       ...(centres.includes(name) && { centre: true }),
       services: {
         ...(this.members.includes(name) && {
-          store: { directory: '/store', replicated: true, electionMs: 2_000 },
+          store: { directory: '/store', replicated: true, electionMs },
         }),
-        ...(centres.includes(name) && { centre: true }),
+        ...(centres.includes(name) && { centre: { leaseMs } }),
         ...(name === 'device' && { witness: { directory: '/device' } }),
       },
     })
+    const admitted = [DESK, ...centres].map(name => `node:${name}`)
     const lab = {
       ...{ version: 1, name: 'stores', mode: 'sim', cluster: { store: this.members } },
+      ...(hasTrust && { trust: { allow: { centre: admitted, 'centre-keys': admitted } } }),
       centre: { nodes: centres, trusted: [publicKeyWord(key)] },
       nodes: { [DESK]: { centre: false }, ...Object.fromEntries(names.map(name => [name, fileOf(name)])) },
-      links: names.map(name => ({ name, endpoints: [name, DESK], impair: { delay: '2ms' } })),
+      links: names.map(name => ({
+        name,
+        endpoints: [name, DESK],
+        impair: { delay: `${roundTripMs / 4}ms` },
+      })),
     }
     this.topology = parseLab('stores.yaml', JSON.stringify(lab))
   }

@@ -97,6 +97,8 @@ describe('a good version', () => {
     { members: 2, hasDevice: true },
     { members: 1 },
     { centres: ['s1', 's2'] },
+    { roundTripMs: 600, electionMs: 10_000 },
+    { hasTrust: true },
   ]
   it.each(SITES.slice(0, sized(1, SITES.length)))('reaches all members: %j', async options => {
     const site = await StoreSite.open(options)
@@ -104,6 +106,46 @@ describe('a good version', () => {
     await site.upgrade('2', null)
     expect(await site.ended()).toMatchObject({ state: 'done', reached: site.members.length })
     await site.settleOn('2')
+    await site.end()
+  })
+
+  const OUTAGES = [
+    { centres: ['c1', 'c2'], leaseMs: 30_000, fault: 'kill' },
+    { centres: ['c1', 'c2'], fault: 'power-off' },
+    { centres: ['s1', 's2'], fault: 'power-off' },
+    { centres: ['c1'], fault: 'kill' },
+  ]
+  it.each(OUTAGES.slice(0, sized(1, OUTAGES.length)))(
+    'goes on after the active centre has failed, while an upgraded member leads: %j',
+    async ({ fault, ...options }) => {
+      const site = await StoreSite.open(options)
+      await site.install()
+      await site.upgrade('2', null)
+      await site.until(() => site.restarts.length > 0)
+      const [first] = site.restarts as [string]
+      await site.settleOn('2', [first])
+      await site.change(MemberWish.LEAD_NEXT, first)
+      const active = site.activeCentre
+      await site.happen(`${fault} ${active}`)
+      await site.until(() => options.centres.length === 1 || site.activeCentre !== active)
+      await site.world.run(10_000)
+      await site.happen(`start ${active}`)
+      expect(await site.ended()).toMatchObject({ state: 'done', reached: 3 })
+      await site.end()
+    },
+  )
+
+  it.skipIf(releaseOnly())('is left by each leader in turn if the only centre stays away', async () => {
+    const site = await StoreSite.open()
+    await site.install()
+    await site.upgrade('2', null)
+    await site.settleOn('2')
+    await site.happen('kill c1')
+    await site.world.run(40_000)
+    await site.happen('start c1')
+    expect((await site.ended()).reason).toMatch(/reaches no active centre.*left the upgrade by itself/)
+    await site.settleOn('1')
+    expect(site.writes.longestMs).toBeLessThan(5_000)
     await site.end()
   })
 

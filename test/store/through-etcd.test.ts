@@ -18,6 +18,7 @@ import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { Follower } from '../../src/distributed/store/raft/follower.ts'
 import { World } from '../../src/lab/sim/world.ts'
+import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
 import { memberConfig, place, routerConfig, text } from './site.ts'
 
@@ -65,6 +66,21 @@ async function textsOf(
   for await (const { key, value, lease } of keys) if (lease === 0n) texts[key] = text(value)
   return texts
 }
+
+it('a store that is kept in etcd is unhealthy while etcd has no leader, and no longer', async () => {
+  const { services } = checkNodeConfig({ version: 1, name: 'n3', services: { store: URL } })
+  await world.stop('n2')
+  const node = await world.start({ ...memberConfig(2), services })
+  const problem = () => node.status().unhealthyServices?.['store']
+  await world.run(12_000)
+  expect(problem()).toBeUndefined()
+  await world.kill('n1')
+  await world.run(40_000)
+  expect(problem()).toMatch(/^etcd does not answer a read/)
+  await world.start(memberConfig(1))
+  await world.run(40_000)
+  expect(problem()).toBeUndefined()
+})
 
 it('a snapshot has no changes of an open savepoint', async () => {
   await until(halfDone())

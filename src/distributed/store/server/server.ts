@@ -288,6 +288,11 @@ export class StoreServer {
     return this.replica?.isWaiting === true
   }
 
+  /** Whether this node's copy has a key. The copy may be behind the leader's. */
+  has(key: string): boolean {
+    return this.store !== null && this.store.history.get(key) !== null
+  }
+
   /** For a replicated store only. See {@link trialWrite}. */
   async trialWrite(): Promise<boolean> {
     return trialWrite(this.host, this.member())

@@ -8,6 +8,7 @@ import { Again } from '../../../../stack/base/again.ts'
 import type { TimeSource } from '../../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import { centre } from '../../../service/centre/declaration.ts'
+import { ACTIVE_KEY } from '../../../service/centre/server/keys.ts'
 import { store } from '../../../service/store/declaration.ts'
 import type { StoreServer } from '../../../store/server/server.ts'
 
@@ -92,7 +93,8 @@ export class VitalServices {
     const { time, toleratedMs, isUpgrading, missesCentreOf, onBroken } = this.options
     const [{ server }, now] = [this, time.clock.now()]
     const problem = isUpgrading() ? this.problem() : null
-    const isMissed = isUpgrading() && server !== null && missesCentreOf(server.id)
+    // While a centre holds its lease, it reaches the store, or a standby is about to replace it.
+    const isMissed = isUpgrading() && server !== null && missesCentreOf(server.id) && !server.has(ACTIVE_KEY)
     this.unhealthyAt = problem === null ? null : (this.unhealthyAt ?? now)
     this.missedAt = isMissed ? (this.missedAt ?? now) : null
     const hasLasted = (since: Instant | null): boolean =>
