@@ -33,6 +33,10 @@ function storeOf({ name, services: { store }, addresses }: LabNode): StoreNode |
 export const storeNodesOf = ({ nodes }: Topology): StoreNode[] =>
   nodes.map(storeOf).filter(store => store !== null)
 
+/** Whether the clients of a campaign run beside the stores, because no other node could run them. */
+export const hasOnlyStores = (topology: Topology): boolean =>
+  storeNodesOf(topology).length === topology.nodes.filter(({ kind }) => kind !== 'switch').length
+
 /** The members of the one replicated store. */
 export const membersOf = (topology: Topology): StoreNode[] =>
   storeNodesOf(topology).filter(({ isReplicated }) => isReplicated)

@@ -10,7 +10,7 @@ import { hasCable } from '../../../../lab/topology/stacked-links.ts'
 import { type LabEvent, type LabLink, nodeIndex, type Topology } from '../../../../lab/topology/topology.ts'
 import { Prng, seedOf } from '../../../../stack/base/prng.ts'
 import { parseImpairOptions } from '../../../../stack/module/impair/impair-options.ts'
-import { membersOf, roundTripMsMax, storeNodesOf } from './lab-stores.ts'
+import { hasOnlyStores, membersOf, roundTripMsMax, storeNodesOf } from './lab-stores.ts'
 
 const DAY_MS = 86_400_000
 
@@ -78,6 +78,8 @@ function linkDelayMsMax(topology: Topology): number {
 function spareLinks(topology: Topology): LabLink[] {
   const members = membersOf(topology).map(({ name }) => name)
   if (members.length < 3 || !isPlain(topology)) return []
+  // A client on one member needs the link to the other, which may lead.
+  if (hasOnlyStores(topology)) return []
   return topology.links.filter(({ ends }) => {
     if (ends.length !== 2 || !ends.every(({ node }) => members.includes(node))) return false
     const own = ends.map(({ node }) => nodeIndex(topology, node))

@@ -55,6 +55,12 @@ describe('sim/campaign', () => {
       }
     })
 
+    it('cut no link if the clients run on the members', () => {
+      const mesh = labWith('links: [a -- b, b -- c, c -- a, x -- a]')
+      const lab = { ...mesh, nodes: mesh.nodes.slice(0, 3), links: mesh.links.slice(0, 3) }
+      expect(new Set(drawnFor(lab).map(({ action }) => action))).toEqual(new Set(['impair', 'clock']))
+    })
+
     it('leave no clock wrong in a lab with trust', () => {
       const stepsClocks = (rest: string): boolean =>
         drawnFor(labWith(rest)).some(one => one.action === 'clock')

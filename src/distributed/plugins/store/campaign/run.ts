@@ -16,7 +16,7 @@ import { membersOn } from '../rot.ts'
 import { Clients, TIMEOUT_MS } from './clients.ts'
 import { faultsOfRun } from './faults.ts'
 import { judgeHistory } from './judge.ts'
-import { electionTimesOf, membersOf, roundTripMsMax, storeNodesOf, storesOf } from './lab-stores.ts'
+import { electionTimesOf, hasOnlyStores, membersOf, roundTripMsMax, storesOf } from './lab-stores.ts'
 import { bearableCut } from './lasting-faults.ts'
 import { memberSurvivors, survivorsOn } from './survivors.ts'
 
@@ -88,14 +88,14 @@ export async function runCampaign(
   })
   const recorder = new Recorder(() => Math.round(world.nowMs * 1_000))
   const stores = storesOf(topology)
-  const hosts = topology.nodes.filter(({ kind }) => kind !== 'switch')
-  const holders = storeNodesOf(topology).length
   const timeoutMs = Math.max(TIMEOUT_MS, CALL_ROUND_TRIPS * roundTripMsMax(topology))
   const clients = new Clients({ recorder, stores, onHistory, timeoutMs, random: new Prng(~seed) })
   const survivors = new Map<string, readonly Survivor[]>()
   // Clients run on the nodes without a store, if there are any.
   const isClient = ({ config }: Node): boolean =>
-    holders > 0 && config.kind !== 'switch' && (config.services.store === null || holders === hosts.length)
+    stores.length > 0 &&
+    config.kind !== 'switch' &&
+    (config.services.store === null || hasOnlyStores(topology))
   const simulation = await Simulation.start(
     { ...topology, seed, events: [...(topology.events ?? []), ...faults] },
     {

@@ -78,25 +78,32 @@ export function survivorsOn(node: Node, { stores, ended }: NodeClients, ttlMs: n
   ]
 }
 
-const membersSeenBy = (node: Node): MembersTold | null =>
-  (node.services.find(storeService)?.running.server as StoreServer | undefined)?.members() ?? null
+const serverOf = (node: Node): StoreServer | undefined =>
+  node.services.find(storeService)?.running.server as StoreServer | undefined
+const membersSeenBy = (node: Node): MembersTold | null => serverOf(node)?.members() ?? null
+const appliedBy = (node: Node): number => serverOf(node)!.own().applied.index
 
 /**
- * Each member must vote, have the whole log, and know its leader. Judge them while no client writes.
+ * Each member must vote, know its leader, and have the log as it was when a leader was first seen. A lab's own programs
+ * may go on writing, and then a distant member never has the latest entry.
  * @param members - the running nodes that were added to one store
  */
 export function memberSurvivors(members: readonly Node[]): Survivor[] {
+  let dueIndex: number | undefined
   const check = (node: Node): void => {
     const own = membersSeenBy(node)
     const leaderId = own?.members.find(({ leads }) => leads)?.id
-    const leader = members
-      .map(membersSeenBy)
-      .find(view => view?.stage === MemberStage.LEADING && view.self === leaderId)
-    if (leader == null) throw new Error('it has no leader')
-    const listed = leader.members.find(({ id }) => id === own!.self)
+    const leader = members.find(other => {
+      const view = membersSeenBy(other)
+      return view?.stage === MemberStage.LEADING && view.self === leaderId
+    })
+    if (leader === undefined) throw new Error('it has no leader')
+    dueIndex ??= appliedBy(leader)
+    const listed = membersSeenBy(leader)!.members.find(({ id }) => id === own!.self)
     if (listed?.votes !== true) throw new Error('it has no vote')
     if (listed.silent) throw new Error('it does not answer its leader')
-    if (listed.behind > 0) throw new Error(`it is ${listed.behind} entries behind`)
+    if (listed.behind > 0 && appliedBy(leader) - listed.behind < dueIndex)
+      throw new Error(`it is ${listed.behind} entries behind`)
   }
   return members.map(node => ({ name: `the member ${node.name}`, use: () => check(node) }))
 }
