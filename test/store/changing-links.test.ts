@@ -1,5 +1,6 @@
 /** Members, clients and other stores work as well as fresh ones after their links have changed. In virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
+import { memberSurvivors } from '../../src/distributed/plugins/store/campaign/survivors.ts'
 import { EtcdApi } from '../../src/distributed/service/etcd-client/connect.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
@@ -8,6 +9,7 @@ import { commitTogether } from '../../src/distributed/store/commit/together.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
+import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'
@@ -138,6 +140,33 @@ describe('members', () => {
     await impair(TO_N3, 'rate=64kbit limit=500ms')
     // The values alone take 38 s.
     expect(await msOf(untilCaughtUp())).toBeLessThan(100_000)
+  })
+
+  it('keep their leader while a write takes longer to send than the election timeout', async () => {
+    const store = await threeMembers(member(500))
+    await impair(AMONG_MEMBERS, 'rate=1mbit limit=100ms')
+    // The value alone takes 2 s.
+    expect(await msOf(store.put('k', new Uint8Array(250_000)))).toBeLessThan(3_000)
+    expect(await msOf(store.put('k', 'small'))).toBeLessThan(500)
+    expect(log.filter(line => line.includes(' store.leads'))).toHaveLength(1)
+  })
+
+  it('count as recovered while a program writes, unless one lacks older entries', async () => {
+    const store = await threeMembers(member(5_000))
+    const survivors = () => memberSurvivors(['n1', 'n2', 'n3'].map(name => lab.node(name)))
+    const judge = () => judgeRecovery(world, survivors(), { withinMs: 2_000, pauseMs: 100 })
+    await impair(TO_N3, 'delay=200ms')
+    let isWriting = true
+    const write = async (): Promise<void> => {
+      for (; isWriting; await world.delay(50)) await store.put('k', 'v')
+    }
+    const writing = write()
+    await world.run(500)
+    expect(await judge()).toEqual([])
+    await lab.happen('cut n1--n3')
+    expect(await judge()).toEqual([expect.stringMatching(/^the member n3 .* entries behind$/)])
+    isWriting = false
+    await world.until(writing)
   })
 
   it('give a quorum device the time that electionMs allows', async () => {

@@ -140,3 +140,16 @@ it('members that cut their last flush know it after another start', async () => 
   await world.start(memberConfig(3))
   expect(await outcome()).toBe('19')
 })
+
+it('members that cut their last flush let a whole one go first, also with a long election timeout', async () => {
+  for (let i = 0; i < 20; i++) await world.until(store.put('k', `${i}`))
+  await world.run(10)
+  for (const member of [1, 2, 3]) await world.kill(`n${member}`)
+  for (const member of [1, 2]) await rotLastFlush(member)
+  // The whole member's first election timeout ends after those of the others.
+  for (const member of [1, 2]) await world.start(memberConfig(member, { electionMs: 5_000 }))
+  await world.run(5_000)
+  await world.start(memberConfig(3, { electionMs: 5_000 }))
+  await world.run(20_000)
+  expect(await outcome()).toBe('19')
+})

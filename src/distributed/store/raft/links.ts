@@ -79,6 +79,13 @@ function bytesOf({ body }: RaftMessage): number {
   return body.append.entries.reduce((sum, { data }) => sum + ENTRY_HEAD_BYTES + data.length, 0)
 }
 
+/** A heartbeat that overtakes entries must not refer to them, or they would be sent again. Index 0 matches every log. */
+function overtaking(message: RaftMessage): RaftMessage {
+  const { body } = message
+  if (body.kind !== RaftKind.RAFT_APPEND) return message
+  return { ...message, body: { ...body, append: { ...body.append, previousIndex: 0, previousTerm: 0 } } }
+}
+
 export interface LinksOptions {
   /** Id of the cluster that owns the log; 0n while that is not known. */
   readonly cluster: () => bigint
@@ -98,9 +105,16 @@ export interface LinksOptions {
 interface Link {
   readonly place: string
   readonly line: MemberLink
+  /** Takes heartbeats and votes while entries hold up `line`. It connects when it is first needed. */
+  readonly bypass: MemberLink
   readonly slowness: Lasting
   /** Whether the node at this address has the data of a different store. */
   isStranger: boolean
+}
+
+function drop({ line, bypass }: Link): void {
+  line.drop()
+  bypass.drop()
 }
 
 export class Links implements Others {
@@ -153,7 +167,7 @@ export class Links implements Others {
    */
   receiveFrom(from: Member, isGreeting: boolean): Promise<Said> {
     const link = this.links.get(from.id)
-    if (isGreeting) link?.line.drop()
+    if (isGreeting && link !== undefined) drop(link)
     if (this.heard.size >= MEMBERS && !this.heard.has(from.id)) this.heard.clear()
     this.heard.set(from.id, from)
     return this.held.hold(from.id)
@@ -165,6 +179,8 @@ export class Links implements Others {
     const link = this.linkTo(member)
     const bytes = messages.reduce((sum, message) => sum + bytesOf(message), 0)
     try {
+      if (bytes === 0 && link.line.backlogMs > this.options.electionMs / ELECTION_ROUND_TRIPS)
+        return await this.overtake(link, messages)
       if (link.line.calls >= (bytes === 0 ? CALLS_MAX : ENTRY_CALLS_MAX)) {
         if (bytes > 0) onUnreachable(member.id)
         return
@@ -181,6 +197,15 @@ export class Links implements Others {
         this.host.runtime.event('error', 'store.not-sent', error.message)
       onUnreachable(member.id)
     }
+  }
+
+  /** A failure of the bypass loses no entries, so it is not reported. */
+  private async overtake({ bypass }: Link, messages: readonly RaftMessage[]): Promise<void> {
+    if (bypass.calls >= CALLS_MAX) return
+    const { cluster, self: from, onAnswers } = this.options
+    const say = { cluster: cluster(), from, messages: messages.map(overtaking) }
+    const said = await bypass.say(say, 0).catch(() => null)
+    if (said !== null && said.messages.length > 0) onAnswers(said.messages)
   }
 
   private reportSpeed({ line, slowness }: Link, member: Member): void {
@@ -246,16 +271,26 @@ export class Links implements Others {
     const place = `${member.address} ${member.port}`
     const known = this.links.get(member.id)
     if (known?.place === place) return known
-    known?.line.drop()
-    const line = new MemberLink({
+    if (known !== undefined) drop(known)
+    const link = {
+      place,
+      line: this.lineTo(member, () => this.options.onUnreachable(member.id)),
+      bypass: this.lineTo(member, () => {}),
+      slowness: new Lasting(milliseconds(SLOW_MS)),
+      isStranger: false,
+    }
+    this.links.set(member.id, link)
+    return link
+  }
+
+  private lineTo(member: Member, onSilent: () => void): MemberLink {
+    return new MemberLink({
       clock: this.host.runtime.clock,
       dial: () => this.dial(member, Number.POSITIVE_INFINITY),
       firstAnswerMs: this.longWaitMs,
-      onSilent: () => this.options.onUnreachable(member.id),
+      roundTripMsMax: this.options.electionMs,
+      onSilent,
     })
-    const link = { place, line, slowness: new Lasting(milliseconds(SLOW_MS)), isStranger: false }
-    this.links.set(member.id, link)
-    return link
   }
 
   /** The client connects at its first call. */
@@ -339,6 +374,6 @@ export class Links implements Others {
     this.isClosed = true
     this.held.answerAll()
     this.device.close()
-    for (const { line } of this.links.values()) line.drop()
+    for (const link of this.links.values()) drop(link)
   }
 }

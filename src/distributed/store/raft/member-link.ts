@@ -8,7 +8,7 @@
 import type { Clock, Instant } from '../../../stack/base/time.ts'
 import type { RpcClient } from '../../rpc/index.ts'
 import { HELD_MS } from './held-calls.ts'
-import { longestMsOf, Patience } from './patience.ts'
+import { LARGE_BYTES, longestMsOf, Patience } from './patience.ts'
 import { RaftV1Client, type Said, type Say } from './raft-types.ts'
 
 export interface Dialed {
@@ -23,6 +23,8 @@ export interface MemberLinkOptions {
   readonly dial: () => Dialed
   /** How long the first answer on a connection is awaited, in ms. */
   readonly firstAnswerMs: number
+  /** The longest round trip that is of use, in ms. */
+  readonly roundTripMsMax: number
   /** Called when messages may have been lost. */
   readonly onSilent: () => void
 }
@@ -36,6 +38,8 @@ interface Connection extends Dialed {
   readonly api: RaftV1Client
   /** The unanswered calls, the oldest first. */
   readonly calls: Set<Call>
+  /** The size of their entries. */
+  bytes: number
   /** The time of the last answer, or of the first call after that. */
   silentSince: Instant
   hasAnswered: boolean
@@ -46,18 +50,25 @@ export class MemberLink {
   roundTripMs = 0
   answeredAt: Instant | null = null
   private readonly options: MemberLinkOptions
-  private readonly patience = new Patience()
+  private readonly patience: Patience
   private current: Connection | null = null
   /** An earlier connection whose answers are still awaited. */
   private overdue: Connection | null = null
 
   constructor(options: MemberLinkOptions) {
     this.options = options
+    this.patience = new Patience(options.roundTripMsMax)
   }
 
   /** The number of unanswered calls on the connection that the next call takes. */
   get calls(): number {
     return this.connection().calls.size
+  }
+
+  /** How long the oldest call has waited, in ms, if many bytes are on their way; otherwise 0. */
+  get backlogMs(): number {
+    const { calls, bytes } = this.connection()
+    return bytes < LARGE_BYTES ? 0 : this.msSince(calls.values().next().value!.at)
   }
 
   /**
@@ -108,6 +119,7 @@ export class MemberLink {
         abort,
         api: new RaftV1Client(client),
         calls: new Set(),
+        bytes: 0,
         silentSince,
         hasAnswered: false,
       }
@@ -142,6 +154,7 @@ export class MemberLink {
     const call = { bytes, at: this.options.clock.now() }
     if (connection.calls.size === 0) connection.silentSince = call.at
     connection.calls.add(call)
+    connection.bytes += bytes
     return call
   }
 
@@ -161,6 +174,7 @@ export class MemberLink {
 
   private end(connection: Connection, call: Call): void {
     connection.calls.delete(call)
+    connection.bytes -= call.bytes
     this.closeOverdueIfIdle()
   }
 

@@ -99,12 +99,14 @@ export interface MemberLogOptions {
 const LOADED_BYTES = 1024 * 1024
 
 /**
- * Delay before a member that discarded its last flush may vote, or stand for election, in ms. That flush may have been
- * complete and then corrupted, so members with a whole log get to go first. The delay ends early once a leader sends
- * the missing entries.
+ * Delay before a member that discarded its last flush may vote, or stand for election, in election timeouts. That flush
+ * may have been complete and then corrupted, so members with a whole log get to go first. They need up to two timeouts
+ * to begin an election, and one to win it. The delay ends early once a leader sends the missing entries.
  */
-const NO_VOTE_MS = 3_000
-const NO_CANDIDACY_MS = 5_000
+const NO_VOTE_TIMEOUTS = 3
+const NO_CANDIDACY_TIMEOUTS = 5
+/** A shorter election timeout counts as this long in that delay, since members do not start at the same moment. */
+const WARY_TIMEOUT_MIN = milliseconds(1_000)
 
 /** Time without a leader that is reported: this long, and at least so many election timeouts. */
 const LEADERLESS = milliseconds(5_000)
@@ -306,7 +308,12 @@ export class MemberLog implements CommandLog {
    */
   private isCandidate(now: Instant): boolean {
     if (this.hasMore && this.core.role !== 'leader') return false
-    return !this.isWary || now >= after(this.startedAt, milliseconds(NO_CANDIDACY_MS))
+    return !this.isWary || this.hasRunFor(NO_CANDIDACY_TIMEOUTS, now)
+  }
+
+  private hasRunFor(timeouts: number, now: Instant): boolean {
+    const timeout = Math.max(WARY_TIMEOUT_MIN, this.options.settings.electionTimeout)
+    return now >= after(this.startedAt, (timeouts * timeout) as Duration)
   }
 
   /** Whether recovery discarded this member's last flush, and no leader has brought the member up to date yet. */
@@ -316,7 +323,7 @@ export class MemberLog implements CommandLog {
 
   private isWaryOf({ body: { kind } }: RaftMessage, now: Instant): boolean {
     const isQuestion = kind === RaftKind.RAFT_VOTE || kind === RaftKind.RAFT_PRE_VOTE
-    return isQuestion && this.isWary && now < after(this.startedAt, milliseconds(NO_VOTE_MS))
+    return isQuestion && this.isWary && !this.hasRunFor(NO_VOTE_TIMEOUTS, now)
   }
 
   /** @returns false if this member rejects the snapshot */

@@ -5,7 +5,7 @@ const SILENCE_MS = 500
 /** The limit in round trips. TCP, the probe for TLS and TLS take three before the first call. */
 const ROUND_TRIPS = 4
 /** Size from which a call's time depends on the bandwidth. */
-const LARGE_BYTES = 16 * 1024
+export const LARGE_BYTES = 16 * 1024
 /** The range of the assumed bandwidth: from 1 Mbit/s down to 16 kbit/s. */
 const MS_PER_BYTE = 1 / 128
 const MS_PER_BYTE_MAX = 1 / 2
@@ -16,6 +16,15 @@ export const longestMsOf = (bytes: number): number => (bytes < LARGE_BYTES ? 0 :
 export class Patience {
   private silenceMs = SILENCE_MS
   private msPerByte = MS_PER_BYTE
+  private readonly roundTripMsMax: number
+
+  /**
+   * @param roundTripMsMax - a later answer counts as this late. It may come from a member that was paused, and no other
+   * call may follow for days to correct the limit
+   */
+  constructor(roundTripMsMax: number) {
+    this.roundTripMsMax = roundTripMsMax
+  }
 
   /** @param bytes - the size of the oldest unanswered call */
   limitMs(bytes: number): number {
@@ -28,7 +37,7 @@ export class Patience {
    */
   answered(bytes: number, tookMs: number, silentMs: number): void {
     if (bytes >= LARGE_BYTES) this.assume((2 * (silentMs - SILENCE_MS)) / bytes)
-    else this.silenceMs = Math.max(SILENCE_MS, ROUND_TRIPS * tookMs)
+    else this.silenceMs = Math.max(SILENCE_MS, ROUND_TRIPS * Math.min(tookMs, this.roundTripMsMax))
   }
 
   /** A large call that is sent again competes with its earlier copy, so it gets much more time. */
