@@ -27,7 +27,8 @@ const FURTHER: Case[] = [
       [`s${at}`, `s${(at % 3) + 1}`].map(leader => ({ drops, on: [`s${at}`], leader, reaches: at })),
     ),
     { drops, others: 3, reaches: 1 },
-    { drops, afterMs: 5_000, reaches: 1 },
+    // A follower needs no connection of its own, so `outbound` shows only at the next election.
+    { drops, afterMs: 5_000, ...(drops === 'outbound' ? { reaches: 2, stalls: true } : { reaches: 1 }) },
     { drops, members: 2, hasDevice: true, reaches: 1 },
   ]),
   { drops: 'clients', afterMs: 20_000, reaches: 3, stalls: true },

@@ -288,9 +288,10 @@ export class StoreServer {
     return this.replica?.isWaiting === true
   }
 
-  /** Whether this node's copy has a key. The copy may be behind the leader's. */
-  has(key: string): boolean {
-    return this.store !== null && this.store.history.get(key) !== null
+  /** The time to live of a key's lease in this node's copy, in ms; null if it has no such key with a lease. */
+  leaseMsOf(key: string): number | null {
+    const found = this.store?.history.get(key) ?? null
+    return found && (this.store?.leasesById.logged(found.lease)?.ttlMs ?? null)
   }
 
   /** For a replicated store only. See {@link trialWrite}. */

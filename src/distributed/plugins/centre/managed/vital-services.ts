@@ -42,6 +42,8 @@ export class VitalServices {
   /** Since when a service has been unhealthy during the upgrade, and since when no centre has been active. */
   private unhealthyAt: Instant | null = null
   private missedAt: Instant | null = null
+  /** Since when the node has reached no centre, although one holds the lease. */
+  private cutOffAt: Instant | null = null
 
   constructor(options: VitalOptions) {
     this.options = options
@@ -93,18 +95,24 @@ export class VitalServices {
     const { time, toleratedMs, isUpgrading, missesCentreOf, onBroken } = this.options
     const [{ server }, now] = [this, time.clock.now()]
     const problem = isUpgrading() ? this.problem() : null
-    // While a centre holds its lease, it reaches the store, or a standby is about to replace it.
-    const isMissed = isUpgrading() && server !== null && missesCentreOf(server.id) && !server.has(ACTIVE_KEY)
+    const isMissed = isUpgrading() && server !== null && missesCentreOf(server.id)
+    const leaseMs = server?.leaseMsOf(ACTIVE_KEY) ?? null
+    // The lease of a dead centre ends within this time, also if the store changes its leader meanwhile.
+    const cutOffMs = (leaseMs ?? 0) + 2 * toleratedMs
     this.unhealthyAt = problem === null ? null : (this.unhealthyAt ?? now)
-    this.missedAt = isMissed ? (this.missedAt ?? now) : null
-    const hasLasted = (since: Instant | null): boolean =>
-      since !== null && now >= after(since, milliseconds(toleratedMs))
-    const left = `after ${toleratedMs / 1_000} s of that, the node left the upgrade by itself`
-    if (hasLasted(this.unhealthyAt)) onBroken(`${problem}; ${left}`)
+    this.missedAt = isMissed && leaseMs === null ? (this.missedAt ?? now) : null
+    this.cutOffAt = isMissed && leaseMs !== null ? (this.cutOffAt ?? now) : null
+    const hasLasted = (since: Instant | null, ms = toleratedMs): boolean =>
+      since !== null && now >= after(since, milliseconds(ms))
+    const leave = (reason: string, ms = toleratedMs): void =>
+      onBroken(`${reason}; after ${ms / 1_000} s of that, the node left the upgrade by itself`)
+    if (hasLasted(this.unhealthyAt)) leave(problem!)
+    else if (hasLasted(this.cutOffAt, cutOffMs))
+      leave('a centre is active, but the node does not reach it', cutOffMs)
     // Only the leader answers clients. If they cannot reach it, it looks healthy, and no centre can stay active. The
     // time as a follower counts too, or each member with the same fault would stop the store for as long again.
     else if (hasLasted(this.missedAt) && server?.leadership.isLeader === true)
-      onBroken(`the node leads the store, and reaches no active centre; ${left}`)
+      leave('the node leads the store, and reaches no active centre')
     else if (isUpgrading()) this.checker.in(CHECK_PAUSE_MS)
   }
 
