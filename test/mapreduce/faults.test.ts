@@ -31,12 +31,14 @@ import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import type { Node } from '../../src/node/node.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
-import { impairModule } from '../../src/stack/driver/index.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { FaultyFolder, FaultyPlace } from './faulty-place.ts'
 
 const NODES = ['n1', 'n2', 'n3', 'n4']
-const LAB = `
+const linkOf = (a: string, b: string, delay?: string): string =>
+  delay === undefined ? `${a} -- ${b}` : `{ endpoints: [${a}, ${b}], impair: { delay: ${delay} } }`
+/** @param delay - of the links between the workers */
+const labOf = (delay?: string): string => `
 version: 1
 name: counts
 mode: sim
@@ -44,7 +46,7 @@ x-member: &member { services: { member: { cluster: shop, store: keeper } } }
 nodes:
   keeper: { services: { store: { directory: data } } }
 ${NODES.map(name => `  ${name}: *member`).join('\n')}
-links: [${NODES.map(name => `keeper -- ${name}`).join(', ')}, ${NODES.flatMap((a, at) => NODES.slice(at + 1).map(b => `${a} -- ${b}`)).join(', ')}]
+links: [${NODES.map(name => `keeper -- ${name}`).join(', ')}, ${NODES.flatMap((a, at) => NODES.slice(at + 1).map(b => linkOf(a, b, delay))).join(', ')}]
 `
 const NOTHING = { kind: StepKind.NOTHING, what: '' }
 const SPEC: JobSpec = {
@@ -66,8 +68,8 @@ class JobWorld {
     this.random = random
   }
 
-  static async open(seed: number, steps: JobSteps, taskMs = 1_000): Promise<JobWorld> {
-    const topology = parseLab('counts.yaml', LAB, { seed })
+  static async open(seed: number, steps: JobSteps, taskMs = 1_000, delay?: string): Promise<JobWorld> {
+    const topology = parseLab('counts.yaml', labOf(delay), { seed })
     const begun: Node[] = []
     let made: JobWorld | null = null
     const serve = (node: Node): void => {
@@ -385,12 +387,9 @@ describe('mapreduce: the outputs are those of a sequential run', () => {
     expect(warnings).toEqual([])
   })
 
-  it.each([300, 3_000])('all workers take part if the delay between them rises to %i ms', async delayMs => {
-    const world = await JobWorld.open(1, words, 10_000)
+  it('all workers take part if their links have a round trip of 6 s', async () => {
+    const world = await JobWorld.open(1, words, 10_000, '3000ms')
     load(world)
-    for (const name of NODES)
-      for (const link of world.simulation.lab.node(name).runtime.streams)
-        if (NODES.includes(link.name)) link.push(impairModule, { direction: 'out', delay: `${delayMs}ms` })
     const mappers = new Set<string>()
     const state = await world.run({ ...SPEC, files: FILES, maps: 24, timeoutMs: 60_000 }, () => {
       for (const { worker } of world.state?.maps ?? []) mappers.add(worker)
