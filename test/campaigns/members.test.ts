@@ -2,11 +2,10 @@
 import { expect, it } from 'vitest'
 import { runDeath, runFlapping, runMembers } from '../cluster/member-faults.ts'
 import { seedsOf } from '../support/run-size.ts'
-import { seedRange } from '../support/seed-range.ts'
 
 const SECONDS = 120
 
-it.each(seedRange('PUTNEXT_MEMBER_SEEDS') ?? seedsOf(40))(
+it.each(seedsOf(40))(
   'one view after the other, one master, one worker for each piece: seed %i',
   async seed => {
     expect((await runMembers(seed, SECONDS)).problems).toEqual([])

@@ -1,13 +1,11 @@
 /** Services on ordinary days: they are moved, cancelled, drained, stopped, changed and run again, and tell the truth. */
 import { describe, expect, it } from 'vitest'
 import { seedsOf, sized } from '../support/run-size.ts'
-import { seedRange } from '../support/seed-range.ts'
 import { runPlanned } from './planned.ts'
 import { runClaims } from './planned-claims.ts'
 import { runOnHost } from './planned-host.ts'
 
-/** `PUTNEXT_PLANNED_SEEDS=1-500` runs these seeds. */
-const SEEDS = seedRange('PUTNEXT_PLANNED_SEEDS') ?? seedsOf(sized(32, 200))
+const SEEDS = seedsOf(sized(32, 200))
 /** The parts in real time vary less. Three seeds cover all of their changes. */
 const FEW = SEEDS.slice(0, Math.max(3, SEEDS.length / 20))
 

@@ -1,4 +1,4 @@
-/** Trust under wrong clocks, restarts and cuts. `PUTNEXT_TRUST_SEEDS=1-300` runs that range of seeds. */
+/** Trust under wrong clocks, restarts and cuts. */
 import { describe, expect, it } from 'vitest'
 import { seedsOf } from '../support/run-size.ts'
 import { itFindsEach, withMistake } from '../support/sim/mistaken.ts'
@@ -7,12 +7,7 @@ import { MISTAKES } from './trust-mistakes.ts'
 
 const SEEDS_MAX = 40
 
-function seeds(): number[] {
-  const [first, last = first] = process.env['PUTNEXT_TRUST_SEEDS']?.split('-').map(Number) ?? []
-  return first === undefined ? seedsOf(8) : Array.from({ length: last! - first + 1 }, (_, at) => first + at)
-}
-
-it.each(seeds())('good nodes are admitted again, and revoked ones are refused: seed %i', async seed => {
+it.each(seedsOf(8))('good nodes are admitted again, and revoked ones are refused: seed %i', async seed => {
   const { problems, faults } = await runTrust(seed)
   expect(problems, faults.join('\n')).toEqual([])
 })

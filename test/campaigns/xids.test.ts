@@ -3,7 +3,6 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { ClientCore } from '../../src/distributed/rpc/client/core.ts'
 import { atMostOnce } from '../rpc/at-most-once.ts'
 import { seedsOf } from '../support/run-size.ts'
-import { seedRange } from '../support/seed-range.ts'
 import { expectWell } from './stores.ts'
 
 let wraps = 0
@@ -28,15 +27,12 @@ afterEach(() => {
   expect(wraps).toBeGreaterThan(0)
 })
 
-it.each(seedRange('PUTNEXT_RPC_SEEDS') ?? seedsOf(4))(
-  'calls take effect at most once: seed %i',
-  async seed => {
-    for (const transport of ['udp', 'tcp'] as const) {
-      const result = await atMostOnce({ seed, calls: 500, transport, session: true, restarts: 1, resets: 0 })
-      expect([result.problems, result.twice]).toEqual([[], 0])
-      expect(result.outcomes.ok).toBeGreaterThan(250)
-    }
-  },
-)
+it.each(seedsOf(4))('calls take effect at most once: seed %i', async seed => {
+  for (const transport of ['udp', 'tcp'] as const) {
+    const result = await atMostOnce({ seed, calls: 500, transport, session: true, restarts: 1, resets: 0 })
+    expect([result.problems, result.twice]).toEqual([[], 0])
+    expect(result.outcomes.ok).toBeGreaterThan(250)
+  }
+})
 
 it.each(seedsOf(4))('a replicated store under faults: seed %i', seed => expectWell(seed, 'replicated'))

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { seedsOf } from '../support/run-size.ts'
-import { seedRange } from '../support/seed-range.ts'
 import { type AtMostOnceResult, atMostOnce } from './at-most-once.ts'
 import { plainCampaign } from './plain-campaign.ts'
 
@@ -96,18 +95,15 @@ describe('every effect at most once, every reported success exactly once, nothin
   })
 })
 
-it.each(seedRange('PUTNEXT_RPC_SEEDS') ?? seedsOf(12))(
-  'old clients work again once the wire has settled: seed %i',
-  async seed => {
-    const small = { seed, calls: 300, restarts: 1, resets: 0 }
-    const runs = [
-      await atMostOnce({ ...small, transport: 'udp', session: true }),
-      await atMostOnce({ ...small, transport: 'tcp', session: seed % 2 === 0, resets: 1 }),
-      await plainCampaign(seed, 200),
-    ]
-    expect(runs.flatMap(({ problems }) => problems)).toEqual([])
-  },
-)
+it.each(seedsOf(12))('old clients work again once the wire has settled: seed %i', async seed => {
+  const small = { seed, calls: 300, restarts: 1, resets: 0 }
+  const runs = [
+    await atMostOnce({ ...small, transport: 'udp', session: true }),
+    await atMostOnce({ ...small, transport: 'tcp', session: seed % 2 === 0, resets: 1 }),
+    await plainCampaign(seed, 200),
+  ]
+  expect(runs.flatMap(({ problems }) => problems)).toEqual([])
+})
 
 describe('UDP without a session, as C programs call', () => {
   it('20,000 calls of 32 clients, the server up all the time: a cache of 300 calls is enough', async () => {

@@ -26,10 +26,6 @@ import { Prng } from '../../src/stack/base/prng.ts'
 import { lateLink } from '../store/lease/late-link.ts'
 import { seedsOf } from '../support/run-size.ts'
 
-/** `PUTNEXT_MOVING_SEEDS=1-300` runs these seeds. */
-const [FIRST, LAST = FIRST] = process.env['PUTNEXT_MOVING_SEEDS']?.split('-').map(Number) ?? []
-const SEEDS =
-  FIRST === undefined ? seedsOf(6) : Array.from({ length: LAST! - FIRST + 1 }, (_, at) => FIRST + at)
 const NODES = ['a', 'b', 'c'] as const
 type Name = (typeof NODES)[number]
 const LAB = `version: 1
@@ -500,7 +496,7 @@ describe('services that move, and their health', () => {
     expect(await addresses()).toEqual(['10.5.0.1', '10.6.0.1'])
   })
 
-  it.each(SEEDS)(
+  it.each(seedsOf(6))(
     'whatever happens, calls run once, by one instance after the other, and all works again (seed %i)',
     async seed => {
       await begin(twoNetworks())

@@ -2,6 +2,7 @@
  * How much of its seeds and sizes a test takes. `scripts/test` says which run this is; vitest alone runs as `--all` does.
  * Every case runs in CI. A release check only repeats it, makes it larger, plants more mistakes, or boots a machine.
  */
+import { parseSeeds } from '../../src/lab/sim/seeds.ts'
 import { RUN_SEED } from './seed.ts'
 
 const IS_RELEASE = process.env['PUTNEXT_TEST_SIZE'] === 'release'
@@ -15,10 +16,13 @@ export const repeats = (count: number): number => (IS_RELEASE ? count : Math.cei
 export const sized = (usual: number, atRelease: number): number => (IS_RELEASE ? atRelease : usual)
 
 /**
+ * `PUTNEXT_CAMPAIGN_SEEDS=1-300` replaces the seeds.
  * @param count - number of fixed seeds in a release check, which adds a tenth of new ones
  * @returns the seeds of this run, from 1 on
  */
 export function seedsOf(count: number): number[] {
+  const chosen = process.env['PUTNEXT_CAMPAIGN_SEEDS']
+  if (chosen) return [...parseSeeds(chosen, 'PUTNEXT_CAMPAIGN_SEEDS=')]
   const fixed = range(1, repeats(count))
   return IS_RELEASE ? [...fixed, ...range(count + RUN_SEED, Math.ceil(count / 10))] : fixed
 }
