@@ -39,7 +39,7 @@ export interface StoreSiteOptions {
   readonly electionMs?: number
   /** Of the centres (their default). */
   readonly leaseMs?: number
-  /** Turns `trust` on. Commands come from the node `desk` then. */
+  /** Turns `trust` on. Commands come from the node `desk` then. {@link StoreSite.install} bars the members from using their store. */
   readonly hasTrust?: boolean
 }
 
@@ -100,6 +100,8 @@ export class StoreSite {
   private readonly centres: readonly string[]
   private readonly topology: Topology
   private stopWriting = async (): Promise<void> => {}
+  /** The callers that the access rules admit; null without `trust`. */
+  private readonly admitted: readonly string[] | null
 
   private constructor(options: StoreSiteOptions) {
     const { members = 3, others = 0, centres = ['c1'], hasDevice = false, hasTrust = false } = options
@@ -119,6 +121,7 @@ export class StoreSite {
       },
     })
     const admitted = [DESK, ...centres].map(name => `node:${name}`)
+    this.admitted = hasTrust ? admitted : null
     const lab = {
       ...{ version: 1, name: 'stores', mode: 'sim', cluster: { store: this.members } },
       ...(hasTrust && { trust: { allow: { centre: admitted, 'centre-keys': admitted } } }),
@@ -169,6 +172,9 @@ export class StoreSite {
     await this.upgrade('1', null)
     const values = [['links.eth0.modules', ['package:wall']]]
     for (const target of this.walled) await this.command('config.set', { target, values })
+    if (this.admitted !== null)
+      for (const target of this.members)
+        await this.command('config.set', { target, values: [['trust.allow.store', this.admitted]] })
     await this.settleOn('1')
     await this.change(MemberWish.LEAD_NEXT, leader)
     const { world, writes } = this

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { CentreOverview } from '../../src/distributed/service/centre/protocol/overview.ts'
 import { MemberWish } from '../../src/distributed/store/protocol/store-types.ts'
-import { releaseOnly, sized } from '../support/run-size.ts'
+import { sized } from '../support/run-size.ts'
 import { type Flaw, StoreSite, type StoreSiteOptions } from './store-site.ts'
 
 interface Case extends Flaw, StoreSiteOptions {
@@ -18,6 +18,8 @@ const USUAL: Case[] = [
   { drops: 'both', reaches: 1 },
   { drops: 'clients', reaches: 1, leader: 's3' },
   { drops: 'both', afterMs: 20_000, reaches: 3, stalls: true },
+  { drops: 'all but members', afterMs: 5_000, reaches: 1 },
+  { drops: 'both', hasTrust: true, reaches: 1 },
 ]
 const FURTHER: Case[] = [
   { drops: 'outbound', on: ['s2'], leader: 's2', reaches: 2 },
@@ -101,7 +103,7 @@ describe('a good version', () => {
     { roundTripMs: 600, electionMs: 10_000 },
     { hasTrust: true },
   ]
-  it.each(SITES.slice(0, sized(1, SITES.length)))('reaches all members: %j', async options => {
+  it.each(SITES)('reaches all members: %j', async options => {
     const site = await StoreSite.open(options)
     await site.install()
     await site.upgrade('2', null)
@@ -136,7 +138,7 @@ describe('a good version', () => {
     },
   )
 
-  it.skipIf(releaseOnly())('is left by each leader in turn if the only centre stays away', async () => {
+  it('is left by each leader in turn if the only centre stays away', async () => {
     const site = await StoreSite.open()
     await site.install()
     await site.upgrade('2', null)
@@ -150,39 +152,33 @@ describe('a good version', () => {
     await site.end()
   })
 
-  it.skipIf(releaseOnly())(
-    'reaches a member that was removed, and is not failed by an election',
-    async () => {
-      const site = await StoreSite.open({ members: 4 })
-      await site.install('s3')
-      await site.change(MemberWish.REMOVE_MEMBER, 's4')
-      await site.upgrade('2', null, { watchMs: 20_000 })
-      await site.until(() => site.restarts.length > 0)
-      await site.world.run(3_000)
-      await site.happen('kill s3')
-      await site.world.run(5_000)
-      await site.happen('start s3')
-      expect(await site.ended()).toMatchObject({ state: 'done', reached: 4 })
-      await site.until(() => site.status('s4')?.centre?.isOnTrial === false)
-      expect(site.status('s4')!.centre).toMatchObject({ refused: null, packages: { wall: '2' } })
-      await site.end()
-    },
-  )
+  it('reaches a member that was removed, and is not failed by an election', async () => {
+    const site = await StoreSite.open({ members: 4 })
+    await site.install('s3')
+    await site.change(MemberWish.REMOVE_MEMBER, 's4')
+    await site.upgrade('2', null, { watchMs: 20_000 })
+    await site.until(() => site.restarts.length > 0)
+    await site.world.run(3_000)
+    await site.happen('kill s3')
+    await site.world.run(5_000)
+    await site.happen('start s3')
+    expect(await site.ended()).toMatchObject({ state: 'done', reached: 4 })
+    await site.until(() => site.status('s4')?.centre?.isOnTrial === false)
+    expect(site.status('s4')!.centre).toMatchObject({ refused: null, packages: { wall: '2' } })
+    await site.end()
+  })
 })
 
-it.skipIf(releaseOnly())(
-  'takes back a change of values with which no member takes part in a write',
-  async () => {
-    const site = await StoreSite.open()
-    await site.install()
-    const rules = 'table inet t { chain c { type filter hook input priority 0; tcp dport 7379 drop; } }'
-    await site.command('config.set', { target: 's1..2', values: [['filter.rules', rules]] })
-    await site.until(() => /took part in no write/.test(site.status('s2')?.centre?.refused ?? ''))
-    await site.until(async () => (await site.command<CentreOverview>('centre.status')).problems.length === 0)
-    expect(site.status('s1')!.centre!.refused).toMatch(/took part in no write/)
-    await site.close()
-  },
-)
+it('takes back a change of values with which no member takes part in a write', async () => {
+  const site = await StoreSite.open()
+  await site.install()
+  const rules = 'table inet t { chain c { type filter hook input priority 0; tcp dport 7379 drop; } }'
+  await site.command('config.set', { target: 's1..2', values: [['filter.rules', rules]] })
+  await site.until(() => /took part in no write/.test(site.status('s2')?.centre?.refused ?? ''))
+  await site.until(async () => (await site.command<CentreOverview>('centre.status')).problems.length === 0)
+  expect(site.status('s1')!.centre!.refused).toMatch(/took part in no write/)
+  await site.close()
+})
 
 it('shows members and standbys that do not do their job, and no ordinary election', async () => {
   const site = await StoreSite.open({ centres: ['c1', 'c2'] })

@@ -229,6 +229,10 @@ export class MemberLog implements CommandLog {
     this.soon()
   }
 
+  get lastIndex(): number {
+    return this.log.lastIndex
+  }
+
   /** Resolves when all appended entries are committed. @throws LeaderLost; the entries may be committed anyway */
   private flushed(): Promise<void> {
     if (this.isClosed || !this.leads) return Promise.reject(new LeaderLost())

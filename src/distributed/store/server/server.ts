@@ -294,9 +294,14 @@ export class StoreServer {
     return found && (this.store?.leasesById.logged(found.lease)?.ttlMs ?? null)
   }
 
-  /** For a replicated store only. See {@link trialWrite}. */
-  async trialWrite(): Promise<boolean> {
-    return trialWrite(this.host, this.member())
+  /** For a replicated store only. @returns a function for each attempt at the write; see {@link trialWrite} */
+  beginTrial(): () => Promise<boolean> {
+    let lastIndex = this.replica?.log.lastIndex
+    return async () => {
+      const replica = this.member()
+      lastIndex ??= replica.log.lastIndex
+      return trialWrite(this.host, replica, lastIndex)
+    }
   }
 
   /** Periodically asks about undecided transactions, and announces decided ones. */

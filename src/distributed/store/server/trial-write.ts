@@ -12,11 +12,13 @@ const POLL_MS = 20
 
 /**
  * Writes through the leader as a client does, and resolves when this member has applied the write and the leader hears
- * it.
+ * it. If an access rule keeps the member from writing, another client's write counts, such as the centre's record of the
+ * trial.
+ * @param lastIndex - the end of the member's log when the trial began
  * @returns false if the member has no part in a store: it waits to be added, or was removed
  * @throws StackError with the reason why it took no part
  */
-export async function trialWrite(host: SocketHost, replica: Replica): Promise<boolean> {
+export async function trialWrite(host: SocketHost, replica: Replica, lastIndex: number): Promise<boolean> {
   const { leader, store } = replica
   if (replica.isWaiting) return false
   if (leader === null) {
@@ -34,6 +36,8 @@ export async function trialWrite(host: SocketHost, replica: Replica): Promise<bo
     const [{ members }] = await Promise.all([api.members(), api.release(reply.grant)])
     if (members.some(({ id, silent }) => id === replica.id && silent))
       throw new StackError('ERR_TIMED_OUT', `its answers do not reach ${leader.name}`)
+  }).catch((error: StackError) => {
+    if (error.code !== 'ERR_ACCESS' || store.applied.index <= lastIndex) throw error
   })
   return true
 }

@@ -35,8 +35,8 @@ export class VitalServices {
   private readonly options: VitalOptions
   private readonly writer: Again
   private readonly checker: Again
-  /** Counts the trials, so that a write which began in an earlier one confirms no later one. */
-  private trial = 0
+  /** Attempts the write. Each trial has its own, so that a write which began in an earlier one confirms no later one. */
+  private trial: (() => Promise<boolean>) | null = null
   /** False if the last trial found that the member has no part in a store, so that its health says nothing. */
   private hasPart = true
   /** Since when a service has been unhealthy during the upgrade, and since when no centre has been active. */
@@ -53,7 +53,7 @@ export class VitalServices {
 
   private get server(): StoreServer | null {
     const server = this.options.services.find(store)?.running.server
-    return server !== undefined && 'trialWrite' in server ? server : null
+    return server !== undefined && 'beginTrial' in server ? server : null
   }
 
   /** Whether the node is a healthy member of a replicated store. */
@@ -64,21 +64,21 @@ export class VitalServices {
 
   /** Begins a trial. It needs no write unless the node is a member of a replicated store. */
   requireWrite(): void {
-    this.trial++
-    this.unwritten = this.server?.isReplicated === true ? 'no answer yet' : null
+    this.trial = this.server?.isReplicated === true ? this.server.beginTrial() : null
+    this.unwritten = this.trial && 'no answer yet'
     this.writer.now()
   }
 
   /** The trial has been taken back. */
   cancelWrite(): void {
-    this.trial++
+    this.trial = null
     this.unwritten = null
   }
 
   private async write(): Promise<void> {
     const { trial } = this
-    if (this.unwritten === null) return
-    const outcome = await this.server?.trialWrite().catch((error: Error) => error.message)
+    if (trial === null || this.unwritten === null) return
+    const outcome = await trial().catch((error: Error) => error.message)
     if (trial !== this.trial) return
     this.unwritten = typeof outcome === 'string' ? outcome : null
     this.hasPart = outcome !== false
