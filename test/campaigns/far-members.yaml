@@ -10,5 +10,5 @@ defaults:
     impair: { delay: 5ms }
 
 x-member: &member { services: { store: { directory: /store, replicated: true, electionMs: 3000 } } }
-nodes: { s1: *member, s2: *member, s3: *member, c1: }
+nodes: { s1: *member, s2: *member, s3: *member, c1: {} }
 links: [s1 -- s2, s2 -- s3, s3 -- s1, c1 -- s1, c1 -- s2, c1 -- s3]

@@ -289,6 +289,21 @@ describe('an authority in virtual time', () => {
     await world.end()
   })
 
+  it("a node renews in time if the CA's clock was wrong only between two fetches of the list", async () => {
+    const pair = new Pair()
+    const { world } = pair
+    await world.start(pair.authorityConfig({ lifetime: '1200s', refresh: '1h' }))
+    await pair.joined()
+    await world.run(590_000)
+    world.machine('ca').wallErrorMs = 2 * HOUR_MS
+    await world.run(300_000)
+    expect(pair.count('n2 trust.not-renewed')).toBe(1)
+    world.machine('ca').wallErrorMs = 0
+    await world.run(310_000)
+    expect(pair.count('n2 trust.renewed')).toBe(1)
+    await world.end()
+  })
+
   it('a CA that has lost its last number learns it from a node, whatever its clock says', async () => {
     const pair = new Pair()
     const { world } = pair

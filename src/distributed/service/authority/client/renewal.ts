@@ -19,8 +19,6 @@ import { type Clocks, Succession } from './succession.ts'
 const SKEW_MS = BACKDATE_MS
 /** Longest pause between fetches while the clocks differ by more, in ms. The list's reply shows their correction. */
 const SKEWED_REFRESH_MS = 60_000
-/** Reviews between two orders that bring no good certificate, unless a clock is set. It prevents a flood of orders. */
-const REVIEWS_PER_ORDER = 20
 
 export interface FetchedList {
   /** The revocation list with its signer's certificate. */
@@ -159,7 +157,7 @@ export class Renewal {
     const { waiting, succession } = this
     if (waiting === null) return true
     if (succession.isGood(current, waiting.chain[0]!, this.clocks)) return false
-    const pauseMs = REVIEWS_PER_ORDER * succession.reviewMs(current, waiting.chain[0]!)
+    const pauseMs = succession.orderPauseMs(current, waiting.chain[0]!, this.clocks)
     return this.monotonicMs - waiting.orderedMs >= pauseMs || Math.abs(this.skewMs - waiting.skewMs) > SKEW_MS
   }
 

@@ -20,6 +20,8 @@ export interface Clocks {
 /** Longest pause between two decisions, in ms. A clock may be set at any time, and timers stop while a machine sleeps. */
 const REVIEW_MS_MAX = 30_000
 const REVIEW_MS_MIN = 100
+/** Most reviews between two orders that bring no good certificate. */
+const REVIEWS_PER_ORDER = 20
 
 const issuedMsOf = ({ fromMs }: Validity): number => fromMs + BACKDATE_MS
 const lifeMsOf = (one: Validity): number => Math.max(0, one.untilMs - issuedMsOf(one))
@@ -37,6 +39,14 @@ export class Succession {
   reviewMs(current: Validity, next: Validity | null): number {
     const lifeMs = Math.min(lifeMsOf(current), lifeMsOf(next ?? current))
     return Math.max(REVIEW_MS_MIN, Math.min(REVIEW_MS_MAX, lifeMs / 40))
+  }
+
+  /**
+   * Pause after an order that brought no good certificate, in ms. It prevents a flood of orders. It is shortest around
+   * the end of the current certificate, since the authority's clock may have been corrected unseen.
+   */
+  orderPauseMs(current: Validity, next: Validity, { ownMs }: Clocks): number {
+    return Math.min(REVIEWS_PER_ORDER * this.reviewMs(current, next), Math.abs(current.untilMs - ownMs) / 2)
   }
 
   /** A certificate from the authority's future was issued by a clock that has been set back since. */
