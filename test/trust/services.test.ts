@@ -477,6 +477,10 @@ describe('the store', () => {
     const { runtime } = await star.start(1, services)
     const alice = await star.start(2, {}, { as: 'person:alice' })
     await expect(star.world.until(connectStore(alice, place(1)))).rejects.toThrow(/does not admit the person/)
+    const plain = connectStore(await star.start(3, {}, { as: null }), place(1))
+    await expect(star.world.until(plain)).rejects.toMatchObject({
+      hint: expect.stringMatching(/enableTrust/),
+    })
     const person = { kind: 'person', name: 'alice', groups: [], serial: '1', untilMs: Infinity } as const
     for (const rule of ['jobs', 'mapreduce']) expect(trustOf(runtime)!.refusalOf(rule, person)).not.toBeNull()
     const check = (store: string[]) => () =>

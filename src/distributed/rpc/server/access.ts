@@ -68,6 +68,6 @@ function refusalBy(trust: Trust, rule: string, seal: Seal | null): StackError | 
   const refusal = trust.refusalOf(rule, seal === null ? null : seal.peer)
   if (refusal === null || seal !== null) return refusal
   return new StackError('ERR_ACCESS', `the service ${rule} takes calls only over TLS`, {
-    hint: `give the caller "trust" with the server's root; or add "anyone" to trust.allow.${rule} on the server`,
+    hint: `give the caller "trust" with the server's root (a program calls enableTrust); or add "anyone" to trust.allow.${rule} on the server`,
   })
 }

@@ -97,7 +97,7 @@ function reword(error: RpcError, asked: AskedFor): RpcError {
   const { outcome, code, status, fault, versions, cause, mayHaveRun } = error
   const why = error.message.replace(/^(?:STORE_\w+|connect): /, '').replace(/^the server /, 'the store ')
   const message = outcome === 'unknown' ? `the store did not answer: ${why}` : why
-  const known = cause instanceof StackError ? cause.hint : undefined
+  const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
   const hint =
     mayHaveRun && asked !== 'read'
       ? UNSURE[asked]
