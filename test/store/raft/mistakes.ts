@@ -169,8 +169,8 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a leader that slept counts its lease from when it reads the answers',
     file: 'leader.ts',
-    right: 'peer.answeredRound = round',
-    wrong: 'peer.answeredRound = now',
+    right: 'peer.answered(round, now)',
+    wrong: 'peer.answered(now, now)',
   },
   {
     name: 'a lease goes on after a transfer began',

@@ -17,9 +17,9 @@ import { WitnessTalk } from './witness.ts'
 const DRIFT = 0.01
 /** Election timeouts after which a leader that reaches no majority steps down. */
 const QUIET_TIMEOUTS = 2
-/** Election timeouts without an answer after which a member may be gone. */
+/** Election timeouts for which an answer is overdue when a member may be gone. */
 const ANSWER_TIMEOUTS = 0.5
-/** Election timeouts without an answer after which a member is shown as silent: a busy machine is late at times. */
+/** Election timeouts for which an answer is overdue when a member is shown as silent: a busy machine is late at times. */
 const SILENT_TIMEOUTS = 1
 /** Maximum wait for a message on which to piggyback the commit index. */
 const COMMIT_NEWS: Duration = milliseconds(10)
@@ -109,7 +109,11 @@ export class Leader {
   private giveUp(now: Instant): void {
     this.isOver = true
     const silence = (now - Math.max(this.rounds.confirmed, this.leadsSince)) as Duration
-    this.self.observer?.missesMajority(silence, member => this.isSilent(member, now))
+    // An answer that took too long is of no use here, even if it has just arrived.
+    const since = now - SILENT_TIMEOUTS * this.self.settings.electionTimeout
+    const isMissed = (member: bigint): boolean =>
+      (this.replication.peer(member)?.answeredRound ?? now) < since
+    this.self.observer?.missesMajority(silence, isMissed)
   }
 
   /**
@@ -154,7 +158,7 @@ export class Leader {
     if (peer === undefined || index > this.self.log.lastIndex || peer.isOutdated(appended)) return
     this.noticeLife(peer, appended)
     if (round > peer.answeredRound) {
-      peer.answeredRound = round
+      peer.answered(round, now)
       this.countRounds()
     }
     if (!isAccepted) return this.replication.refused(peer, index, term)
@@ -279,7 +283,11 @@ export class Leader {
     return membership.latest.members.voters
       .flatMap(id => this.replication.peer(id) ?? [])
       .filter(
-        ({ state, forgot, answeredRound }) => state === 'streaming' && forgot === 0 && answeredRound > since,
+        peer =>
+          peer.state === 'streaming' &&
+          peer.forgot === 0 &&
+          peer.heardAt > 0 &&
+          this.answerDueAt(peer) > since,
       )
       .sort((a, b) => b.match - a.match || b.answeredRound - a.answeredRound)
       .map(({ id }) => id)
@@ -328,8 +336,22 @@ export class Leader {
   isSilent(member: bigint, now: Instant): boolean {
     const peer = this.replication.peer(member)
     if (peer === undefined) return false
-    const repliedAt = Math.max(peer.answeredRound, this.leadsSince)
-    return now > repliedAt + SILENT_TIMEOUTS * this.self.settings.electionTimeout
+    return now > this.answerDueAt(peer) + SILENT_TIMEOUTS * this.self.settings.electionTimeout
+  }
+
+  /**
+   * A round trip after the member's last answer. Before its first, the slowest of the others gives the measure. The
+   * round trip has a limit, since a member that was paused answers late and may then die.
+   */
+  private answerDueAt({ heardAt, roundTrip }: RaftPeer): number {
+    const { membership, settings } = this.self
+    const most = QUIET_TIMEOUTS * settings.electionTimeout
+    if (heardAt > 0) return heardAt + Math.min(roundTrip, most)
+    const measured = membership.latest.members.all
+      .flatMap(({ id }) => this.replication.peer(id) ?? [])
+      .filter(peer => peer.heardAt > 0)
+      .map(peer => peer.roundTrip)
+    return this.leadsSince + (measured.length === 0 ? most : Math.min(most, Math.max(...measured)))
   }
 
   get isDeviceSilent(): boolean {

@@ -239,14 +239,19 @@ export class Links implements Others {
     for (const member of all) {
       if (member.id === self.id || !voters.includes(member.id)) continue
       const { line } = this.linkTo(member)
-      const silenceMs = Math.max(SLOW_MS, 2 * (electionMs + line.roundTripMs))
-      if (line.answeredAt === null || this.now > after(line.answeredAt, milliseconds(silenceMs)))
-        silent.push(`${member.name} at ${member.address}`)
+      if (this.isSilent(member)) silent.push(`${member.name} at ${member.address}`)
       else if (line.roundTripMs > electionMs) return this.tooSlow(member, line)
     }
     return silent.length === 0
       ? 'the other members answer, but none is elected. Look at their logs'
       : `no answer comes from ${silent.join(' and ')}. Start members, or repair the network between them`
+  }
+
+  /** Whether a member has stopped answering. Only one that is called regularly can be judged, as in an election. */
+  isSilent(member: Member): boolean {
+    const { answeredAt, roundTripMs } = this.linkTo(member).line
+    const silenceMs = Math.max(SLOW_MS, 2 * (this.options.electionMs + roundTripMs))
+    return answeredAt === null || this.now > after(answeredAt, milliseconds(silenceMs))
   }
 
   /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */

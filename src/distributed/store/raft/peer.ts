@@ -19,6 +19,10 @@ export class RaftPeer {
   next: number
   /** The latest round that the member answered. */
   answeredRound = 0
+  /** When that answer arrived; 0 before the first. */
+  heardAt = 0
+  /** How long it took. */
+  roundTrip = 0
   reportedCommit = 0
   /**
    * Nonzero if the member has lost entries, and perhaps votes. Its acknowledgements are then ignored until it has
@@ -49,6 +53,13 @@ export class RaftPeer {
       this.window.add(last, bytes)
       this.next = last + 1
     }
+  }
+
+  /** A round's number is the time at which it began. */
+  answered(round: number, now: number): void {
+    this.answeredRound = round
+    this.heardAt = now
+    this.roundTrip = Math.max(0, now - round)
   }
 
   accepted(index: number): void {

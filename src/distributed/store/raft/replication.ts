@@ -38,7 +38,7 @@ export class Replication {
   constructor(self: Standing) {
     this.self = self
     this.own = new RaftPeer(self.id, 0)
-    this.own.answeredRound = Number.POSITIVE_INFINITY
+    this.own.answeredRound = this.own.heardAt = Number.POSITIVE_INFINITY
     this.flushed()
     this.regroup()
   }
@@ -84,10 +84,14 @@ export class Replication {
     return this.voters.every(peer => matchOf(peer) >= index)
   }
 
-  /** Whether a voter answers, and has nearly caught up. */
-  isThere(id: bigint, since: number): boolean {
+  /** Whether a voter has answered after `since`, to a round after `round`, and has nearly caught up. */
+  isThere(id: bigint, since: number, round: number): boolean {
     const peer = this.peers.get(id) ?? this.own
-    return roundOf(peer) > since && matchOf(peer) + LATE_ENTRIES >= this.self.commitIndex
+    return (
+      peer.heardAt > since &&
+      roundOf(peer) > Math.max(0, round) &&
+      matchOf(peer) + LATE_ENTRIES >= this.self.commitIndex
+    )
   }
 
   /** The latest round that a majority answered; infinite if no other member has a vote. */

@@ -18,6 +18,8 @@ import type { Standing } from './standing.ts'
  * election.
  */
 const MISSING_TIMEOUTS = 0.5
+/** Round trip from which a voter that answers counts as missing. After two timeouts the leader would step down. */
+const DISTANT_TIMEOUTS = 1.5
 /** Interval between checks of the device, in election timeouts, so that its failure is known before it is needed. */
 const LOOK_TIMEOUTS = 10
 
@@ -65,7 +67,8 @@ export class WitnessTalk {
     const { voters, leaving, witness } = this.members
     const since = now - MISSING_TIMEOUTS * this.self.settings.electionTimeout
     if (witness === null || awakeSince > since) return null
-    const there = new Set([...voters, ...leaving].filter(id => this.replication.isThere(id, since)))
+    const round = now - DISTANT_TIMEOUTS * this.self.settings.electionTimeout
+    const there = new Set([...voters, ...leaving].filter(id => this.replication.isThere(id, since, round)))
     const isEnough = (holders: readonly bigint[]): boolean =>
       reached(
         voters,

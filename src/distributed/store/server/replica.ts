@@ -277,7 +277,7 @@ export class Replica implements RaftV1Service {
       votes: voters.includes(member.id),
       leads: member.id === core.leader,
       behind: this.store.isLeading ? Math.max(0, core.commitIndex - core.matchOf(member.id)) : 0,
-      silent: this.log.isSilent(member.id),
+      silent: this.isSilent(member),
     }))
     const { id, ...self } = this.self
     return {
@@ -290,6 +290,13 @@ export class Replica implements RaftV1Service {
       witness: witness?.place ?? '',
       witnessSilent: core.isDeviceSilent,
     }
+  }
+
+  /** A leader calls all members, and a voter without a leader calls the voters. Other members cannot tell. */
+  private isSilent(member: Member): boolean {
+    const { leader, members } = this.log.core
+    if (leader !== null || member.id === this.id) return this.log.isSilent(member.id)
+    return [this.id, member.id].every(id => members.voters.includes(id)) && this.links.isSilent(member)
   }
 
   say({ cluster, from, messages }: Say): Promise<Said> {

@@ -46,6 +46,19 @@ export const hasItAlone = (node: string): StackError =>
     hint: 'write "replicated: true" and a new directory in services.store of its configuration, and start it again',
   })
 
+/** Advice on the failures that a store with a leader tolerates; null if there is nothing to improve. */
+export function ofTolerance({ members, witness, witnessSilent }: MembersTold): string | null {
+  const voters = members.filter(({ votes }) => votes)
+  const silent = voters.filter(one => one.silent).map(({ name }) => name)
+  if (silent.length === 0) return ofVotes(voters.length, witness !== '')
+  const needed =
+    witness === '' || witnessSilent ? Math.floor(voters.length / 2) + 1 : Math.ceil(voters.length / 2)
+  const spare = voters.length - silent.length - needed
+  const [does, it] = silent.length === 1 ? ['does', 'it'] : ['do', 'them']
+  const effect = spare > 0 ? `tolerates the loss of only ${spare} more` : 'stops if one more is down'
+  return `${silent.join(' and ')} ${does} not answer, so the store of ${voters.length} members ${effect}. Start ${it}, or remove ${it} with "putnext cluster remove"`
+}
+
 /** Advice if the number of votes is even without a quorum device, or odd with a quorum device. Otherwise null. */
 export function ofVotes(votes: number, hasDevice: boolean): string | null {
   if (votes % 2 === 1 && hasDevice)

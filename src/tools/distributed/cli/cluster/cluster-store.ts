@@ -13,7 +13,7 @@ import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
 import { storeCallerOf } from '../remote/node-store.ts'
 import { NodeStoreCaller } from '../remote/node-store-caller.ts'
-import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofVotes } from './cluster-founders.ts'
+import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofTolerance } from './cluster-founders.ts'
 import { placeOfDevice, refusedAt } from './quorum-device.ts'
 
 const STAGES: Readonly<Record<MemberStage, string>> = {
@@ -94,11 +94,13 @@ export const clusterWitness: CommandRun = async invocation => {
 export const clusterMembers: CommandRun = async invocation => {
   const reported = await groupOf(invocation).members()
   if (reported.stage !== MemberStage.FOLLOWING) return report(invocation, reported)
-  // Only a leader knows which members answer, so ask each of them.
+  // Only a leader hears all members, so ask each of them.
   const caller = storeCallerOf(invocation)
   const members = await Promise.all(
     reported.members.map(async one =>
-      one.id === reported.self || (await caller.answers(one)) ? one : { ...one, silent: true, leads: false },
+      one.id === reported.self || (await caller.answers(one))
+        ? { ...one, silent: false }
+        : { ...one, silent: true, leads: false },
     ),
   )
   invocation.signal.throwIfAborted()
@@ -125,7 +127,7 @@ function report({ out }: Invocation, reported: MembersTold): void {
   )
   if (shown.length === 0) return
   if (isLed) {
-    const text = ofVotes(shown.filter(({ votes }) => votes).length, witness !== '')
+    const text = ofTolerance(reported)
     if (text !== null) out.note(text)
     return
   }

@@ -9,6 +9,7 @@ import type { WayToLeader } from '../../../../distributed/store/client/group.ts'
 import { notDone } from '../../../../distributed/store/client/unanswered.ts'
 import {
   type Change,
+  type MemberTold,
   StoreV1Client,
   storeV1Procedures,
 } from '../../../../distributed/store/protocol/store-types.ts'
@@ -135,9 +136,12 @@ export class NodeStoreCaller implements RpcCaller {
     }
   }
 
-  /** True if a store at this address replies within {@link SILENT_MS}, also with a denial. */
-  answers({ address, port }: { readonly address: string; readonly port: number }): Promise<boolean> {
-    return this.at({ ...STORE, address, port }, this.silence(SILENT_MS))
+  /**
+   * True if a member replies, also with a denial. It gets only {@link SILENT_MS} if the member that listed it, which knows
+   * their round trip, finds it silent.
+   */
+  answers({ address, port, silent }: MemberTold): Promise<boolean> {
+    return this.at({ ...STORE, address, port }, this.silence(silent ? SILENT_MS : CALL_MS))
       .call(storeV1Procedures.leader, undefined)
       .then(
         () => true,
