@@ -1,7 +1,14 @@
 /** Members, clients and other stores work as well as fresh ones after their links have changed. In virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
+import { Cluster } from '../../src/distributed/cluster/cluster.ts'
+import { describeCluster } from '../../src/distributed/cluster/describe.ts'
+import { Member } from '../../src/distributed/cluster/index.ts'
+import { Mirror } from '../../src/distributed/cluster/mirror.ts'
+import { clusterKeys } from '../../src/distributed/cluster/names.ts'
 import { memberSurvivors } from '../../src/distributed/plugins/store/campaign/survivors.ts'
+import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
 import { EtcdApi } from '../../src/distributed/service/etcd-client/connect.ts'
+import { askMember } from '../../src/distributed/store/client/ask-member.ts'
 import type { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
@@ -104,6 +111,12 @@ describe('members', () => {
     expect(logged('n1 store.slow-member')[0]).toMatch(advice)
     expect(logged('n1 store.no-leader')).toEqual([expect.stringMatching(advice)])
 
+    const silent = async (): Promise<string[]> =>
+      (await world.until(askMember(lab.node('n1'), at(1), api => api.members()))).members
+        .filter(one => one.silent)
+        .map(({ name }) => name)
+    expect(await silent()).toEqual([])
+
     await impair(AMONG_MEMBERS, 'delay=1ms')
     await world.until(store.put('k', 'quick'))
     await world.run(2_500)
@@ -112,8 +125,40 @@ describe('members', () => {
     await lab.happen('partition n1 n2 n3')
     await world.run(7_000)
     expect(logged('n1 store.no-leader')[1]).toMatch(/no answer comes from n2 at \S+ and n3/)
+    expect(await silent()).toEqual(['n2', 'n3'])
     await lab.happen('heal')
     expect(await msOf(store.put('k', 'healed'))).toBeLessThan(1_500)
+  })
+
+  it('are silent only if they are dead, also when the round trip exceeds electionMs', async () => {
+    await threeMembers(member(500))
+    await impair(AMONG_MEMBERS, 'delay=300ms')
+    await world.run(5_000)
+    const group = await world.until(Group.at(lab.node('c'), at(1)))
+    const silent = async (): Promise<string[]> =>
+      (await world.until(group.members())).members.filter(one => one.silent).map(({ name }) => name)
+    for (let look = 0; look < 10; look++, await world.run(130)) expect(await silent()).toEqual([])
+    await world.kill('n3')
+    await world.run(1_500)
+    expect(await silent()).toEqual(['n3'])
+    await expect(world.until(group.remove('n2'))).rejects.toMatchObject({ reason: 'members-down' })
+    await world.until(group.remove('n3'))
+    expect(await silent()).toEqual([])
+    group.close()
+  })
+
+  it('do not go on with a quorum device in place of a member that is only far away', async () => {
+    const witness = { services: { witness: { directory: '/votes' } } }
+    await start({ n1: member(500), n2: member(500), w: witness, c: {} })
+    await world.until(foundGroup(lab.node('c'), [at(1), at(2)]))
+    const group = await world.until(Group.at(lab.node('c'), at(1)))
+    await world.until(group.setWitness(at(3).address))
+    group.close()
+    await impair(['n1--n2'], 'delay=300ms')
+    await world.run(5_000)
+    await world.kill('n1')
+    await world.run(5_000)
+    expect(logged('n2 store.leads')).toHaveLength(1)
   })
 
   it('rely on a member that became slow while it was cut off', async () => {
@@ -182,6 +227,30 @@ describe('members', () => {
     expect(await msOf(untilNextLeader())).toBeLessThan(45_000)
     await world.until(store.put('k', 'v'))
   })
+})
+
+it("a cluster's members show their latency, and none is silent or slow, when every link takes 600 ms", async () => {
+  await threeMembers(member(500))
+  // n1 leads, so the heartbeats of the others take two round trips.
+  const names = ['n1', 'n2', 'n3']
+  const cluster = new Cluster(clusterKeys('c'), new XdrBytes())
+  for (const name of names) {
+    const node = lab.node(name)
+    const store = await world.until(connectStore(node, at(1)))
+    new Member(store, node.runtime, { cluster: 'c', name, address: name })
+    if (name === 'n1') void new Mirror(store, node.runtime, cluster).run()
+  }
+  const shown = () => describeCluster(cluster).members
+  const marked = (): string[] =>
+    shown().flatMap(({ name, is }) => is.filter(mark => mark !== 'master').map(mark => `${name} ${mark}`))
+  await world.run(5_000)
+  await impair(AMONG_MEMBERS, 'delay=300ms')
+  await world.run(9_000)
+  for (let look = 0; look < 20; look++, await world.run(170)) expect(marked()).toEqual([])
+  expect(shown().map(({ latencyMs }) => Math.round(latencyMs! / 600))).toEqual([1, 2, 2])
+  await lab.happen('partition n3 n1,n2,c')
+  await world.run(3_000)
+  expect(marked()).toEqual(['n3 silent'])
 })
 
 describe('clients', () => {

@@ -6,15 +6,17 @@
 
 import { anyAborted } from '../../stack/base/again.ts'
 import { delay } from '../../stack/base/delay.ts'
+import { between } from '../../stack/base/time.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import { KeptLease, type LeaseTime } from '../store/lease/lease.ts'
 import { type Latency, measured, UNKNOWN } from './health.ts'
 import { type Presence, presenceXdr } from './member-types.ts'
 import type { ClusterKeys } from './names.ts'
+import { Pulse } from './pulse.ts'
 import { doIf, madeAt, put, remove, unchanged, unleased } from './steps.ts'
 
-/** Missed heartbeats until other members suspect a member. Thus the pulse lease is renewed three times per TTL. */
+/** Missed heartbeats until other members suspect a member. */
 const PULSE_HEARTBEATS = 3
 /** Missed heartbeats until a member drops out. */
 export const LIFE_HEARTBEATS = 9
@@ -90,9 +92,8 @@ export class MemberSeat {
       try {
         const askedAt = time.clock.now()
         const grant = await store.grant({ ttlMs: heartbeatMs * PULSE_HEARTBEATS, savepoint: false })
-        const pulse = new KeptLease(store, time, grant, askedAt, {
-          onRenewed: us => this.measure(us),
-        })
+        const took = between(askedAt, time.clock.now())
+        const pulse = new Pulse(this.place, grant, heartbeatMs, took, us => this.measure(us))
         try {
           await doIf(this.store, [], [put(keys.pulse(name), new Uint8Array(0), grant.lease)])
           await anyAborted(pulse.signal, this.signal)

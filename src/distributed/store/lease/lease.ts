@@ -7,14 +7,7 @@ import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { MarkTarget } from '../../../stack/base/mark.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
-import {
-  after,
-  between,
-  type Clock,
-  type Duration,
-  type Instant,
-  milliseconds,
-} from '../../../stack/base/time.ts'
+import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import type { StoreClient } from '../client/client.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
@@ -130,11 +123,6 @@ export interface Renewals {
   readonly name?: string
   /** Interval between renewals, in ms. Default: a third of the TTL. */
   readonly everyMs?: number
-  /**
-   * Called with each renewal's latency, measured from when it was due. So it reflects a slow machine as well as a slow
-   * network.
-   */
-  readonly onRenewed?: (took: Duration) => void
 }
 
 /** Renews a grant until it is released, or the store cannot be reached in time. @internal */
@@ -199,11 +187,10 @@ export class KeptLease {
   }
 
   private async renew(): Promise<void> {
-    const dueAt = this.next.at
     const askedAt = this.time.clock.now()
     const isGood = await this.ask()
     if (this.signal.aborted) return
-    if (isGood) this.noteRenewal(dueAt)
+    if (isGood) this.noteRenewal()
     if (isGood === false) this.lose()
     // A renewal that arrives after the deadline does not count.
     else if (isGood && this.time.clock.now() < this.deadline) this.extend(askedAt)
@@ -214,9 +201,8 @@ export class KeptLease {
       )
   }
 
-  private noteRenewal(dueAt: Instant): void {
-    const { name, onRenewed } = this.renewals
-    onRenewed?.(between(dueAt, this.time.clock.now()))
+  private noteRenewal(): void {
+    const { name } = this.renewals
     callGuarded(() => this.afterRenewal?.())
     const count = ++this.renewed
     // Renewals never end, so only the powers of 2 get a mark.
