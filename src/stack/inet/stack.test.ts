@@ -125,6 +125,20 @@ describe('inet/stack', () => {
     },
   )
 
+  it("a hop limit that is no longer set gives way to a router's again", () => {
+    const t = makeTestRuntime()
+    const stack = new InetStack(t.runtime)
+    const { ip } = stack.cores
+    const link = ip.interfaces[1]!
+    link.advertise({ mtu: 0, hopLimit: 33, sources: [] })
+    stack.setLimits(9)
+    expect([ip.hopLimit, ip.hopLimit6(link)]).toEqual([9, 9])
+    stack.setLimits()
+    expect([ip.hopLimit, ip.hopLimit6(link)]).toEqual([64, 33])
+    stack.close()
+    t.finish()
+  })
+
   it('RFC 1122 §4.1.3.1: a port without a listener is answered by ICMP, and the sender, if connected, hears of it', () => {
     const t = makeTestRuntime()
     const stack = new InetStack(t.runtime)

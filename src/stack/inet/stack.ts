@@ -41,13 +41,14 @@ import {
   type RouteOptions,
   removeAddress,
   removeRoute,
+  resetHopLimit,
   setErrorLimit,
   setForwarding,
   setHopLimit,
   sourceFor,
   withZone,
 } from './ip/control.ts'
-import { HOP_LIMIT_DEFAULT, type Ip, type IpOptions } from './ip/ip.ts'
+import type { Ip, IpOptions } from './ip/ip.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { lowerPathMtu } from './ip/routing/lower-path-mtu.ts'
 import type { PlacedRoute } from './ip/routing/routes.ts'
@@ -320,12 +321,13 @@ export class InetStack {
 
   /** Sets the limits of IP. Those that are left out get their defaults again. @throws StackError */
   setLimits(
-    hopLimit = HOP_LIMIT_DEFAULT,
+    hopLimit?: number,
     errorsPerSecond = RATE_LIMIT_DEFAULTS.perSecond,
     { reassembly }: IpOptions = {},
   ): void {
     this.ip.reassembly.setLimits(reassembly)
-    this.setHopLimit(hopLimit)
+    if (hopLimit === undefined) resetHopLimit(this.ip)
+    else this.setHopLimit(hopLimit)
     this.setErrorLimit({ perSecond: errorsPerSecond })
   }
 

@@ -32,8 +32,12 @@ export class EtherFixture extends IpFixture {
   readonly eth: TestLink
   readonly ether: Ether
 
-  constructor(addresses: readonly string[] = ['192.0.2.2/24', '2001:db8::2/64'], options: EtherOptions = {}) {
-    super()
+  constructor(
+    addresses: readonly string[] = ['192.0.2.2/24', '2001:db8::2/64'],
+    options: EtherOptions = {},
+    seed = 1,
+  ) {
+    super({ seed })
     this.eth = new TestLink(this.test.runtime, { capabilities: LINK_FRAMES })
     this.eth.stream.push(makeEtherModule(this.ip), { mac: OUR_MAC, ...options })
     this.ether = this.eth.stream.find('ether').state as Ether

@@ -11,11 +11,14 @@ export type ClaimPhase = 'probing' | 'announcing' | 'held'
 /** An address of ours on the link. */
 export interface AddressClaim {
   readonly address: IpAddress
+  readonly manner: ClaimManner
   phase: ClaimPhase
   /** Probes or announcements sent in this phase. */
   sent: number
   /** When the next probe or announcement is due; -1 for never. */
   due: number
+  /** When the last one was sent; -1 for never. */
+  sentAt: number
   /** When it was last defended. */
   defended: number
   /** Next step of an early announcement: `asks` probes, `tells` announces. Null once the usual probing applies. */
@@ -74,11 +77,28 @@ export class Claims {
     return this.list
   }
 
-  add(address: IpAddress, now: number, how: ClaimManner = 'usual'): void {
-    const due = how === 'usual' ? now + this.random.below(PROBE_WAIT) : now
-    const phase = how === 'taken' ? 'announcing' : 'probing'
-    this.list.push({ address, phase, sent: 0, due, defended: -1, eager: how === 'eager' ? 'asks' : null })
-    this.host.schedule(due)
+  add(address: IpAddress, now: number, manner: ClaimManner = 'usual'): void {
+    const first = this.firstStep(manner, now)
+    this.list.push({ address, manner, sentAt: -1, defended: -1, ...first })
+    this.host.schedule(first.due)
+  }
+
+  /** RFC 5227 §2.1, RFC 4862 §5.4: the link may be on another network now, so each address is claimed anew. */
+  linkUp(now: number): void {
+    for (const claim of this.list) {
+      if (claim.sentAt < 0) continue
+      Object.assign(claim, this.firstStep(claim.manner, Math.max(now, claim.sentAt + ANNOUNCE_INTERVAL)))
+      this.host.schedule(claim.due)
+    }
+  }
+
+  private firstStep(manner: ClaimManner, at: number): Pick<AddressClaim, 'phase' | 'sent' | 'due' | 'eager'> {
+    return {
+      phase: manner === 'taken' ? 'announcing' : 'probing',
+      sent: 0,
+      due: manner === 'usual' ? at + this.random.below(PROBE_WAIT) : at,
+      eager: manner === 'eager' ? 'asks' : null,
+    }
   }
 
   remove({ words }: IpAddress): void {
@@ -131,6 +151,7 @@ export class Claims {
   }
 
   private act(claim: AddressClaim, now: number): void {
+    claim.sentAt = now
     if (claim.eager !== null) return this.hurry(claim, now)
     const isV4 = claim.address.family === 4
     if (claim.phase === 'probing' && claim.sent === (isV4 ? PROBES4 : PROBES6)) {

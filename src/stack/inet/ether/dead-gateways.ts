@@ -57,6 +57,11 @@ export class DeadGateways {
     this.ether.schedule(now)
   }
 
+  /** The fault may have been the cable, so all dead gateways are probed. */
+  linkUp(now: number): void {
+    for (const { address } of this.dead) this.noteReachable(address, now)
+  }
+
   answered(address: AddressWords): void {
     const { ip, link } = this.ether
     const others = this.without(address)

@@ -10,16 +10,19 @@ const NAMES = ['', 'discover', 'offer', 'request', 'decline']
 const word = (text: string): number => parseAddress(text)!.words[3]
 const ADDRESS = word('10.0.0.50')
 const SERVER = word('10.0.0.1')
+const OTHER = { server: word('10.0.0.2') }
 
 let now: number
 let log: string[]
 let sent: DhcpRequest[]
 let client: DhcpClient
+let held: number
 
 beforeEach(() => {
   now = 0
   log = []
   sent = []
+  held = 0
   client = new DhcpClient(
     {
       send: (request, to) => {
@@ -32,8 +35,15 @@ beforeEach(() => {
         ]
         log.push(what.filter(text => text !== '').join(' '))
       },
-      bound: ({ address }) => log.push(`bound ${formatV4Word(address)}`),
-      unbound: why => log.push(`unbound: ${why}`),
+      changed: why => {
+        const address = client.held?.address ?? 0
+        if (address === held) return
+        if (held !== 0) log.push(`unbound: ${why}`)
+        if (address !== 0) log.push(`bound ${formatV4Word(address)}`)
+        held = address
+      },
+      refused: (server, _address, isHeeded) =>
+        log.push(`${isHeeded ? 'refused' : 'disputed'} by ${formatV4Word(server)}`),
       schedule: () => {},
     },
     new Prng(1),
@@ -137,15 +147,17 @@ describe('ether/dhcp-client', () => {
     expect(log.slice(1)).toEqual(['unbound: the server changed the lease', 'bound 10.0.0.51'])
     pass(1_800)
     answer(DHCP_NAK)
+    pass(5)
     expect(log.slice(-2)).toEqual(['unbound: the server refused to renew the lease', 'discover'])
   })
 
   it('RFC 2131 §3.1.5: an address that somebody has is declined, and another one asked for ten seconds later', () => {
     bind()
     client.declined(now)
-    expect(log).toEqual(['decline 10.0.0.50'])
+    expect(log).toEqual(['unbound: another host has it', 'decline 10.0.0.50'])
+    client.linkUp(now)
     pass(9)
-    expect(log).toHaveLength(1)
+    expect(log).toHaveLength(2)
     pass(1)
     expect(log.at(-1)).toBe('discover')
   })
@@ -157,11 +169,91 @@ describe('ether/dhcp-client', () => {
   })
 })
 
+describe('ether/dhcp-client and refusals', () => {
+  it('backs off from a server that refuses its own offers, and reports each refusal', () => {
+    for (let second = 0, answered = 0; second < 600; second++) {
+      while (answered < sent.length) answer(sent[answered++]!.server === 0 ? DHCP_OFFER : DHCP_NAK)
+      pass(1)
+    }
+    const count = (line: string): number => log.filter(each => each === line).length
+    expect(count('discover')).toBeGreaterThanOrEqual(11)
+    expect(count('discover')).toBeLessThanOrEqual(13)
+    expect(count('refused by 10.0.0.1')).toBe(count('request 10.0.0.50'))
+  })
+
+  it('RFC 2131 §4.4.1: heeds only the server that it chose, and reports another one once', () => {
+    answer(DHCP_OFFER)
+    for (const type of [DHCP_NAK, DHCP_NAK, DHCP_ACK]) answer(type, { ...OTHER, address: word('10.0.0.9') })
+    answer(DHCP_ACK)
+    expect(log.slice(2)).toEqual(['disputed by 10.0.0.2', 'bound 10.0.0.50'])
+  })
+
+  it.each([
+    ['refuses', () => answer(DHCP_NAK), 5],
+    ['ignores', () => {}, 64],
+  ])('a quick server that %s each request does not hide a slower one', (_how, react, seconds) => {
+    answer(DHCP_OFFER)
+    react()
+    for (let i = 0; i < seconds && log.at(-1) !== 'discover'; i++) pass(1)
+    answer(DHCP_OFFER)
+    answer(DHCP_OFFER, OTHER)
+    expect(sent.at(-1)).toMatchObject(OTHER)
+  })
+
+  it('takes a grant that comes after it has begun to look for another server', () => {
+    const { xid } = sent[0]!
+    answer(DHCP_OFFER)
+    pass(64)
+    answer(DHCP_ACK, { xid })
+    expect(log.slice(-2)).toEqual(['discover', 'bound 10.0.0.50'])
+  })
+
+  it('RFC 5227 §2.1.1: after ten conflicts, it tries one address a minute', () => {
+    for (let i = 0; i < 10; i++) {
+      bind()
+      client.declined(now)
+      pass(10)
+    }
+    pass(49)
+    expect(log.at(-1)).toBe('decline 10.0.0.50')
+  })
+})
+
+describe('ether/dhcp-client when the carrier is back', () => {
+  beforeEach(() => {
+    bind()
+    pass(60)
+    client.linkUp(now)
+    pass(0)
+  })
+
+  it('RFC 2131 §3.7: keeps a lease that its server confirms, even if another server refuses first', () => {
+    expect(sent.at(-1)).toMatchObject({ requested: ADDRESS, server: 0, client: 0 })
+    answer(DHCP_NAK, OTHER)
+    pass(2)
+    answer(DHCP_ACK)
+    pass(600)
+    expect(log).toEqual(['request 10.0.0.50', 'disputed by 10.0.0.2'])
+  })
+
+  it('gives it up if only the server of another network answers', () => {
+    answer(DHCP_NAK, OTHER)
+    pass(5)
+    expect(log.slice(2)).toEqual(['unbound: a server of this network refused it', 'discover'])
+  })
+
+  it('looks for any server within ten seconds if none answers, and keeps the address meanwhile', () => {
+    pass(10)
+    expect(log).toEqual(['request 10.0.0.50', 'request 10.0.0.50', 'discover 10.0.0.50'])
+  })
+})
+
 describe('ether/dhcp-client with the lease of an earlier life', () => {
   beforeEach(() => {
     bind()
     const lease = client.lease!
     client.clear()
+    held = 0
     client.resume(lease, now + 100 * SECOND, now)
   })
 
@@ -174,14 +266,19 @@ describe('ether/dhcp-client with the lease of an earlier life', () => {
 
   it('RFC 2131 §3.7: keeps it without a server, but only until it ends', () => {
     pass(99)
-    expect(new Set(log)).toEqual(new Set(['bound 10.0.0.50', 'request 10.0.0.50', 'discover']))
+    expect(new Set(log)).toEqual(new Set(['bound 10.0.0.50', 'request 10.0.0.50', 'discover 10.0.0.50']))
     pass(1)
     expect(log.slice(-2)).toEqual(['unbound: the lease has ended, and no server answers', 'discover'])
   })
 
   it('gives it up when a server refuses it', () => {
     answer(DHCP_NAK)
-    expect(log.slice(2)).toEqual(['unbound: the server refused to renew the lease', 'discover'])
+    pass(5)
+    expect(log.slice(2)).toEqual([
+      'refused by 10.0.0.1',
+      'unbound: the server refused to renew the lease',
+      'discover',
+    ])
   })
 
   it('changes to the address of another network', () => {

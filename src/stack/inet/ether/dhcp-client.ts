@@ -1,4 +1,8 @@
-/** A DHCP client (RFC 2131 §4.4). A state machine without I/O, like `neighbours.ts`. */
+/**
+ * A DHCP client (RFC 2131 §4.4). A state machine without I/O, like `neighbours.ts`. Only the timer sends a retry: a
+ * refusal or a returning carrier just changes what it sends next. An exchange keeps its identifier until a server
+ * grants or refuses, so a late answer still counts.
+ */
 import { isLoopbackV4, isMulticastV4, isReservedV4, isThisNetworkV4 } from '../../base/address/address.ts'
 import { backoff } from '../../base/delay.ts'
 import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_NAK, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
@@ -11,10 +15,10 @@ export type DhcpState = 'idle' | 'rebooting' | 'selecting' | 'requesting' | 'bou
 export interface DhcpHost {
   /** @param to - the server's address; 0 for a broadcast */
   send(request: DhcpRequest, to: number): void
-  /** Called when the link gets a lease, which is valid until `unbound` is called. */
-  bound(lease: DhcpReply): void
-  /** Called when the leased address must be removed. */
-  unbound(why: string): void
+  /** Called when {@link DhcpClient.held} has changed. @param why - the reason, should an address be gone */
+  changed(why: string): void
+  /** Reports a refusal, at most twice per request. @param isHeeded - false if another server was asked */
+  refused(server: number, address: number, isHeeded: boolean): void
   /** Requests a call to {@link DhcpClient.expire} no later than `at`. */
   schedule(at: number): void
 }
@@ -23,27 +27,47 @@ const SECOND = 1_000_000
 /** First retransmission delay (RFC 2131 §4.1). */
 const RETRY_FIRST = 4 * SECOND
 const RETRY_MAX = 64 * SECOND
+/** Shortest time from one message to a retry: the first delay, less its jitter. */
+const RETRY_MIN = RETRY_FIRST - SECOND
 const REQUESTS_MAX = 4
+/** Maximum servers that are remembered for not granting their own offer. */
+const UNRELIABLE_MAX = 8
 /** Requests for an earlier lease before the client looks for any server: one that has no record of it stays silent. */
 const REBOOT_REQUESTS_MAX = 2
 /** Minimum delay between renewal attempts (RFC 2131 §4.4.5). */
 const RENEW_RETRY_MIN = 60 * SECOND
 /** RFC 2131 §3.1.5: wait after declining an address that another host had. */
 const DECLINED_WAIT = 10 * SECOND
+/** RFC 5227 §2.1.1: after this many conflicts, at most one address is tried per minute. */
+const CONFLICTS_MAX = 10
 /** The lease time that means infinity (RFC 2131 §3.3). */
 const FOR_EVER = 0xffffffff
 
 export class DhcpClient {
   state: DhcpState = 'idle'
-  /** The granted lease, or in state `requesting` the offer. */
+  /** The lease or offer that the latest request asked for. */
   lease: DhcpReply | null = null
-  /** The lease in use. After {@link resume} it stays in use while the client looks for a server. */
+  /** The lease in use. It stays in use while the client looks for a server (RFC 2131 §3.7). */
   held: DhcpReply | null = null
   private readonly host: DhcpHost
   private readonly random: Random
   private xid = 0
   private begunAt = 0
   private tries = 0
+  /** Refusals since the last lease, and conflicts since the last renewal. */
+  private refusals = 0
+  private conflicts = 0
+  /** The server whose answer to the latest request counts; 0 for any. */
+  private chosen = 0
+  /** Whether another server has refused the latest request. */
+  private isDisputed = false
+  /** Whether a DISCOVER was sent, and no offer has been taken since. */
+  private awaitsOffer = false
+  /** Servers that did not grant their own offer, and such a server's new offer, which is taken if no other comes. */
+  private unreliable: number[] = []
+  private spareOffer: DhcpReply | null = null
+  /** Earliest time to which an event may bring the next message forward. */
+  private notBefore = 0
   /** Time of the next action; -1 for never. */
   private due = -1
   private rebindAt = 0
@@ -56,18 +80,26 @@ export class DhcpClient {
   }
 
   start(now: number): void {
-    this.begin(now)
+    this.begin('selecting', now)
     this.discover(now)
   }
 
   /** Starts with the lease of an earlier life, which is valid until it ends or a server refuses it (RFC 2131 §3.2). */
   resume(lease: DhcpReply, endsAt: number, now: number): void {
-    this.begin(now)
-    this.state = 'rebooting'
+    this.begin('rebooting', now)
     this.lease = this.held = lease
     this.endsAt = lease.leaseSeconds === FOR_EVER ? 0 : endsAt
-    this.host.bound(lease)
+    this.host.changed('')
     this.ask(now)
+  }
+
+  /** The link may be on another network now, so the lease must be confirmed (RFC 2131 §3.7). */
+  linkUp(now: number): void {
+    if (this.state === 'idle') return
+    if (this.state === 'bound') this.begin('rebooting', now)
+    this.enter(this.held === null ? 'selecting' : 'rebooting')
+    this.isDisputed = false
+    this.wait(now, Math.max(0, this.notBefore - now))
   }
 
   /** Resets the client without notifying the host. */
@@ -77,28 +109,38 @@ export class DhcpClient {
     this.due = -1
   }
 
-  private begin(now: number): void {
-    this.state = 'selecting'
+  /** Begins a new exchange. Answers to earlier ones no longer count. */
+  private begin(state: DhcpState, now: number): void {
+    this.enter(state)
     this.lease = null
+    this.awaitsOffer = this.isDisputed = false
     this.xid = this.random.int32()
     this.begunAt = now
+  }
+
+  private enter(state: DhcpState): void {
+    this.state = state
     this.tries = 0
+    this.spareOffer = null
   }
 
   private discover(now: number): void {
-    this.host.send(this.request(DHCP_DISCOVER, now, {}), 0)
-    this.wait(now, this.retryDelay())
+    this.awaitsOffer = true
+    this.wait(now, this.retryDelay(this.tries++))
+    // A server that has forgotten the lease may still give the same address.
+    this.send(DHCP_DISCOVER, now, { requested: this.held?.address ?? 0 })
   }
 
-  private request(type: number, now: number, more: Partial<DhcpRequest>): DhcpRequest {
+  /** Call it last: a server within the process may answer at once. */
+  private send(type: number, now: number, more: Partial<DhcpRequest>, to = 0): void {
     const seconds = Math.min(0xffff, Math.floor((now - this.begunAt) / SECOND))
-    return { type, xid: this.xid, seconds, client: 0, requested: 0, server: 0, ...more }
+    this.notBefore = Math.max(this.notBefore, now + RETRY_MIN)
+    this.host.send({ type, xid: this.xid, seconds, client: 0, requested: 0, server: 0, ...more }, to)
   }
 
   /** Exponential backoff with ±1 s of jitter, so that hosts do not synchronize. */
-  private retryDelay(): number {
-    const delay = backoff(RETRY_FIRST, RETRY_MAX, this.tries++)
-    return delay - SECOND + this.random.below(2 * SECOND)
+  private retryDelay(earlierTries: number): number {
+    return backoff(RETRY_FIRST, RETRY_MAX, earlierTries) - SECOND + this.random.below(2 * SECOND)
   }
 
   private wait(now: number, delay: number): void {
@@ -109,63 +151,99 @@ export class DhcpClient {
 
   received(reply: DhcpReply, now: number): void {
     if (reply.xid !== this.xid || this.state === 'idle' || this.state === 'bound') return
-    if (reply.type === DHCP_OFFER && this.state === 'selecting') {
-      if (!isLease(reply)) return
-      this.lease = reply
-      this.state = 'requesting'
-      this.tries = 0
-      this.ask(now)
-    } else if (this.state === 'selecting') return
-    else if (reply.type === DHCP_ACK && isLease(reply)) this.granted(reply, now)
-    else if (reply.type === DHCP_NAK) this.giveUp('the server refused to renew the lease', now)
+    if (reply.type === DHCP_OFFER) return this.offered(reply, now)
+    const { chosen, lease } = this
+    if (lease === null) return
+    if (reply.type === DHCP_NAK) this.refused(reply.server, lease, now)
+    else if (reply.type === DHCP_ACK && isLease(reply) && (chosen === 0 || reply.server === chosen))
+      this.granted(completed(reply, lease), now)
+  }
+
+  private offered(offer: DhcpReply, now: number): void {
+    if (this.state !== 'selecting' || !this.awaitsOffer || !isLease(offer)) return
+    if (!this.unreliable.includes(offer.server)) return this.take(offer, now)
+    // Otherwise a quick server that grants nothing would hide a slower one for ever.
+    this.spareOffer = offer
+  }
+
+  private take(offer: DhcpReply, now: number): void {
+    this.enter('requesting')
+    this.awaitsOffer = false
+    this.lease = offer
+    this.ask(now)
+  }
+
+  private refused(server: number, lease: DhcpReply, now: number): void {
+    if (server === 0 || server === lease.server) {
+      this.host.refused(server, lease.address, true)
+      if (this.state === 'requesting') this.distrust(lease.server)
+      this.begin('selecting', now)
+      if (lease.address === this.held?.address) this.giveUp('the server refused to renew the lease')
+      return this.wait(now, this.retryDelay(this.refusals++))
+    }
+    if (this.isDisputed) return
+    this.isDisputed = true
+    this.host.refused(server, lease.address, false)
+    // If any server was asked, this may be another network. The lease's own server has until the next retry to answer.
+    if (this.chosen === 0) this.wait(now, Math.min(this.due - now, RETRY_FIRST))
+  }
+
+  private distrust(server: number): void {
+    this.unreliable = [...this.unreliable.filter(each => each !== server), server].slice(-UNRELIABLE_MAX)
   }
 
   private granted(lease: DhcpReply, now: number): void {
-    const before = this.held
-    this.state = 'bound'
+    if (this.state === 'renewing') this.conflicts = 0
+    this.enter('bound')
     this.lease = this.held = lease
-    this.tries = 0
-    if (before !== null && !isSame(before, lease)) this.host.unbound('the server changed the lease')
-    if (before === null || !isSame(before, lease)) this.host.bound(lease)
+    this.isDisputed = false
+    this.refusals = 0
+    this.unreliable = []
     const { leaseSeconds, rebindingSeconds, renewalSeconds } = lease
     this.due = -1
     this.endsAt = 0
-    if (leaseSeconds === FOR_EVER) return
-    this.endsAt = now + leaseSeconds * SECOND
-    const within = (seconds: number, share: number): number =>
-      (seconds > 0 && seconds < leaseSeconds ? seconds : leaseSeconds * share) * SECOND
-    this.rebindAt = now + within(rebindingSeconds, 0.875)
-    this.wait(now, Math.min(within(renewalSeconds, 0.5), this.rebindAt - now))
+    if (leaseSeconds !== FOR_EVER) {
+      this.endsAt = now + leaseSeconds * SECOND
+      const within = (seconds: number, share: number): number =>
+        (seconds > 0 && seconds < leaseSeconds ? seconds : leaseSeconds * share) * SECOND
+      this.rebindAt = now + within(rebindingSeconds, 0.875)
+      this.wait(now, Math.min(within(renewalSeconds, 0.5), this.rebindAt - now))
+    }
+    this.host.changed('the server changed the lease')
   }
 
-  private giveUp(why: string, now: number): void {
-    if (this.held !== null) this.host.unbound(why)
+  private giveUp(why: string): void {
     this.held = null
-    this.start(now)
+    this.host.changed(why)
   }
 
   /** Another host has the address that the server gave. */
   declined(now: number): void {
     if (this.held === null) return
     const { address, server } = this.held
-    this.held = null
-    this.host.send(this.request(DHCP_DECLINE, now, { requested: address, server }), 0)
-    this.begin(now)
-    this.wait(now, DECLINED_WAIT)
+    const pause = ++this.conflicts < CONFLICTS_MAX ? DECLINED_WAIT : RETRY_MAX
+    this.giveUp('another host has it')
+    this.begin('selecting', now)
+    this.notBefore = now + pause
+    this.wait(now, pause)
+    this.send(DHCP_DECLINE, now, { requested: address, server })
   }
 
   /** Sends the request for the current state and schedules its retransmission. */
   private ask(now: number): void {
+    const { state } = this
+    if (state !== 'requesting') this.lease = this.held
     const { address, server } = this.lease!
-    if (this.state === 'requesting' || this.state === 'rebooting') {
-      const chosen = this.state === 'requesting' ? server : 0
-      this.host.send(this.request(DHCP_REQUEST, now, { requested: address, server: chosen }), 0)
-      return this.wait(now, this.retryDelay())
+    this.chosen = state === 'requesting' || state === 'renewing' ? server : 0
+    this.isDisputed = false
+    if (state === 'requesting' || state === 'rebooting') {
+      this.wait(now, this.retryDelay(state === 'requesting' ? this.tries : 0))
+      this.tries++
+      return this.send(DHCP_REQUEST, now, { requested: address, server: this.chosen })
     }
-    const isRenewing = this.state === 'renewing'
-    this.host.send(this.request(DHCP_REQUEST, now, { client: address }), isRenewing ? server : 0)
-    const end = isRenewing ? this.rebindAt : this.endsAt
+    const end = state === 'renewing' ? this.rebindAt : this.endsAt
     this.wait(now, Math.min(end - now, Math.max(RENEW_RETRY_MIN, (end - now) / 2)))
+    this.send(DHCP_REQUEST, now, { client: address }, this.chosen)
   }
 
   /** Runs due actions. @returns when to call again, or -1 */
@@ -175,31 +253,33 @@ export class DhcpClient {
   }
 
   private act(now: number): void {
-    if (this.held !== null && this.endsAt !== 0 && now >= this.endsAt)
-      return this.giveUp('the lease has ended, and no server answers', now)
+    const hasEnded = this.endsAt !== 0 && now >= this.endsAt
+    if (this.held !== null && (hasEnded || (this.isDisputed && this.chosen === 0))) {
+      this.giveUp(
+        hasEnded ? 'the lease has ended, and no server answers' : 'a server of this network refused it',
+      )
+      this.enter('selecting')
+      if (now < this.notBefore) return this.wait(now, this.notBefore - now)
+    }
     switch (this.state) {
       case 'idle':
         this.due = -1
         return
       case 'selecting':
-        return this.discover(now)
+        return this.spareOffer === null ? this.discover(now) : this.take(this.spareOffer, now)
       case 'requesting':
-        return this.tries < REQUESTS_MAX ? this.ask(now) : this.start(now)
       case 'rebooting':
-        return this.tries < REBOOT_REQUESTS_MAX ? this.ask(now) : this.start(now)
+        if (this.tries < (this.state === 'requesting' ? REQUESTS_MAX : REBOOT_REQUESTS_MAX))
+          return this.ask(now)
+        if (this.state === 'requesting') this.distrust(this.chosen)
+        this.enter('selecting')
+        return this.discover(now)
       default:
-        return this.extend(now)
+        // RFC 2131 §4.4.5: renew with the leasing server, then rebind with any server.
+        if (this.state === 'bound') this.begin('renewing', now)
+        if (now >= this.rebindAt) this.state = 'rebinding'
+        return this.ask(now)
     }
-  }
-
-  /** RFC 2131 §4.4.5: renew with the leasing server, then rebind with any server. */
-  private extend(now: number): void {
-    if (this.state === 'bound') {
-      this.xid = this.random.int32()
-      this.begunAt = now
-    }
-    this.state = now >= this.rebindAt ? 'rebinding' : 'renewing'
-    this.ask(now)
   }
 }
 
@@ -211,8 +291,20 @@ function isLease({ address, leaseSeconds, prefixLength, server }: DhcpReply): bo
   )
 }
 
-function isSame(a: DhcpReply, b: DhcpReply): boolean {
-  const what = ({ address, prefixLength, routes }: DhcpReply): string =>
-    JSON.stringify([address, prefixLength, routes])
-  return what(a) === what(b)
+/**
+ * An answer without a subnet mask does not describe the network: it only extends what was said of that address before.
+ * An answer with a mask is complete, so that a server can withdraw an option.
+ */
+function completed(reply: DhcpReply, before: DhcpReply): DhcpReply {
+  if (reply.hasNoMask !== true || reply.address !== before.address) return reply
+  const list = <K extends 'routes' | 'dns' | 'search'>(key: K): DhcpReply[K] =>
+    (reply[key].length > 0 ? reply : before)[key]
+  return {
+    ...before,
+    ...reply,
+    prefixLength: before.prefixLength,
+    routes: list('routes'),
+    dns: list('dns'),
+    search: list('search'),
+  }
 }

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { BROADCAST_MAC, EtherFixture } from '../../../../test/support/inet/ether-fixture.ts'
 import { ipv4Packet, udpDatagram } from '../../../../test/support/inet/packets.ts'
-import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
+import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_NAK, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
 import { seconds } from '../../base/time.ts'
 import { ARP_REPLY, ETHERTYPE_ARP, ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import { describeIp } from '../ip/control.ts'
@@ -35,12 +35,13 @@ function answer(
   type: number,
   destination: readonly number[],
   more: number[] = [],
+  network = [1, 4, 255, 255, 255, 0, 3, 4, ...SERVER],
 ): void {
   const reply = Uint8Array.from([...message, ...more])
   reply[0] = 2
   reply.set(ADDRESS, 16)
   const lease = [51, 4, 0, 0, 14, 16, 54, 4, ...SERVER]
-  reply.set([53, 1, type, 1, 4, 255, 255, 255, 0, 3, 4, ...SERVER, ...lease, ...more, 255], OPTIONS)
+  reply.set([53, 1, type, ...network, ...lease, ...more, 255], OPTIONS)
   const datagram = udpDatagram(reply, SERVER, destination, [67, 68])
   const packet = ipv4Packet(datagram, { source: SERVER, destination, protocol: 17 })
   f.bring(ETHERTYPE_IPV4, packet, destination === EVERYBODY ? { to: BROADCAST_MAC } : {})
@@ -104,6 +105,29 @@ describe('ether/dhcp', () => {
     expect([addresses().some(text => text.includes('.')), hasDefaultRoute()]).toEqual([false, false])
     f.test.advance(seconds(10))
     expect(asked().type).toBe(DHCP_DISCOVER)
+  })
+
+  it.each([
+    ['no mask and no router changes nothing', [], '192.0.2.50/24', true],
+    ['another mask and no router changes both', [1, 4, 255, 255, 0, 0], '192.0.2.50/16', false],
+  ])('a later grant with %s', (_what, network, address, isRouted) => {
+    bind()
+    f.test.advance(seconds(20))
+    f.eth.change({ up: false })
+    f.eth.change({ up: true })
+    answer(asked().message, DHCP_ACK, ADDRESS, [], network)
+    expect([addresses().filter(text => text.includes('.')), hasDefaultRoute()]).toEqual([[address], isRouted])
+    expect(f.test.events.map(({ name }) => name)).not.toContain('ether.address-gone')
+  })
+
+  it('a refusal is logged with its server, and sends nothing', () => {
+    answer(asked().message, DHCP_OFFER, EVERYBODY)
+    answer(asked().message, DHCP_NAK, EVERYBODY)
+    expect(f.counted('dhcp-out')).toBe(2)
+    expect(f.test.events.at(-1)).toMatchObject({
+      name: 'ether.dhcp-refused',
+      text: expect.stringContaining('192.0.2.1 refuses the address 192.0.2.50'),
+    })
   })
 
   it('the module taken off takes its routes with it', () => {

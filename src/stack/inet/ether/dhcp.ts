@@ -1,13 +1,12 @@
 /**
- * Applies a DHCP lease (`dhcp-client.ts`) to IP, and sends and receives the DHCP packets. These bypass the UDP module,
+ * Connects `dhcp-client.ts` to its link: sends and receives the DHCP packets. These bypass the UDP module,
  * which a host without an address cannot use.
  */
-import { formatAddress, formatV4Word, fromV4Word, LIMITED_BROADCAST } from '../../base/address/address.ts'
+import { formatV4Word, LIMITED_BROADCAST } from '../../base/address/address.ts'
 import { MAC_BROADCAST } from '../../base/address/mac.ts'
 import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
 import { DHCP_CLIENT_PORT, DHCP_SERVER_PORT } from '../../base/dhcp.ts'
-import { StackError } from '../../base/errors.ts'
 import {
   ETHERTYPE_IPV4,
   IPPROTO_UDP,
@@ -21,11 +20,8 @@ import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID } from '../../stream
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
-import type { IpInterface } from '../ip/addresses/interfaces.ts'
-import { addAddress, removeAddress } from '../ip/control.ts'
 import { nextHopOf } from '../ip/routing/destinations.ts'
-import { ROUTES_MAX } from '../ip/routing/routes.ts'
-import { type DhcpReply, type DhcpRequest, type DhcpRoute, emitDhcp, readDhcp } from '../wire/dhcp.ts'
+import { type DhcpReply, type DhcpRequest, emitDhcp, readDhcp } from '../wire/dhcp.ts'
 import {
   addressSum4,
   checkIpv4,
@@ -38,25 +34,18 @@ import {
 import { checkUdp, emitUdp, udpChecksum, udpLength } from '../wire/udp.ts'
 import { DhcpClient, type DhcpHost } from './dhcp-client.ts'
 import type { Ether } from './ether.ts'
-import type { AddressGiver, DhcpLeaseStore, NameServers } from './link-configurer.ts'
+import type { AddressGiver, DhcpLeaseStore } from './link-configurer.ts'
 import { packetOutput } from './output.ts'
 
 const HOP_LIMIT = 64
 /** Room for a message with every option that we send. */
 const MESSAGE_BYTES = 576
-/** The same metric as for advertised routes, so that manually added routes win. */
-const METRIC = 1_024
-/** Maximum routes per lease, so that a server cannot fill the routing table. */
-const LEASE_ROUTES_MAX = 512
 
 export class Dhcp implements DhcpHost, AddressGiver {
   store: DhcpLeaseStore | null = null
   private readonly ether: Ether
   private readonly client: DhcpClient
   private readonly hostName: string
-  private link: IpInterface | null = null
-  /** The leased address as text, or null. */
-  private address: string | null = null
 
   constructor(ether: Ether, hostName: string) {
     this.ether = ether
@@ -64,26 +53,27 @@ export class Dhcp implements DhcpHost, AddressGiver {
     this.hostName = hostName
   }
 
-  start(link: IpInterface): void {
-    this.link = link
+  start(): void {
     const now = this.ether.ip.now()
     const kept = this.store?.read() ?? null
     if (kept === null) this.client.start(now)
     else this.client.resume(kept.lease, now + kept.leftMs * 1_000, now)
   }
 
+  get held(): DhcpReply | null {
+    return this.client.held
+  }
+
   get lease(): DhcpReply | null {
-    return this.address === null ? null : this.client.held
+    const { held } = this
+    return held !== null && this.ether.learned?.has(formatV4Word(held.address)) ? held : null
   }
 
-  stop(): void {
-    this.takeBack()
-    this.forget()
+  linkUp(now: number): void {
+    this.client.linkUp(now)
   }
 
-  forget(): void {
-    this.link = null
-    this.address = null
+  clear(): void {
     this.client.clear()
   }
 
@@ -95,18 +85,26 @@ export class Dhcp implements DhcpHost, AddressGiver {
     this.ether.schedule(at)
   }
 
-  lost(address: string): void {
-    if (address !== this.address) return
-    this.address = null
-    this.takeBack()
-    this.store?.write(null)
+  lost(): void {
     this.client.declined(this.ether.ip.now())
   }
 
-  nameServers(): NameServers {
-    const { lease } = this
-    if (lease === null) return { servers: [], search: [] }
-    return { servers: lease.dns.map(formatV4Word), search: lease.search }
+  changed(why: string): void {
+    if (this.held === null) this.store?.write(null)
+    this.ether.learned?.update(why)
+  }
+
+  refused(server: number, address: number, isHeeded: boolean): void {
+    const { ip, link } = this.ether
+    const who = server === 0 ? 'a DHCP server' : `the DHCP server ${formatV4Word(server)}`
+    const next = isHeeded
+      ? "if this goes on, see that server's log"
+      : 'the node waits for the server that gave it'
+    ip.runtime.event(
+      'warn',
+      'ether.dhcp-refused',
+      `${link?.name}: ${who} refuses the address ${formatV4Word(address)}; ${next}`,
+    )
   }
 
   /** Describes the DHCP state for display. */
@@ -116,9 +114,9 @@ export class Dhcp implements DhcpHost, AddressGiver {
     if (lease === null) return { state }
     return {
       state,
-      address: this.address,
+      address: formatV4Word(lease.address),
       server: formatV4Word(lease.server),
-      dns: this.nameServers().servers,
+      dns: lease.dns.map(formatV4Word),
       ...(lease.bootUrl === undefined ? {} : { bootUrl: lease.bootUrl }),
       secondsLeft: endsAt === 0 ? null : Math.round((endsAt - this.ether.ip.now()) / 1_000_000),
     }
@@ -138,8 +136,9 @@ export class Dhcp implements DhcpHost, AddressGiver {
     if (reply === null) return ether.drop(whole, 'dhcp-ignored')
     freemsg(whole)
     ether.counters['dhcp-in']++
+    const before = this.held
     this.client.received(reply, ether.ip.now())
-    if (this.lease === reply) this.store?.write(reply)
+    if (this.held !== null && this.held !== before) this.store?.write(this.held)
   }
 
   private read(mp: Mblk): DhcpReply | null {
@@ -167,7 +166,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
     const { bytes } = mp.dblk
     bytes.fill(0, mp.rptr, mp.rptr + MESSAGE_BYTES)
     // Limit the reply to one MTU, because fragmented replies are not processed.
-    const answerBytes = (this.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
+    const answerBytes = (ether.link?.mtu ?? 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
     const size = UDP_HEADER_SIZE + emitDhcp(bytes, mp.rptr, request, ether.mac, hostName, answerBytes)
     const destination = to === 0 ? LIMITED_BROADCAST : to
     mp.wptr = mp.rptr + size - UDP_HEADER_SIZE
@@ -186,63 +185,5 @@ export class Dhcp implements DhcpHost, AddressGiver {
     const { destinations } = ether.ip
     mp.nextHop = nextHopOf(destinations.table, destinations.find4(to))
     packetOutput(ether, mp)
-  }
-
-  // ---- what becomes of a lease
-
-  bound({ address, leaseSeconds, prefixLength, routes, server }: DhcpReply): void {
-    const { link } = this
-    const { ip } = this.ether
-    if (link === null) return
-    const text = formatV4Word(address)
-    try {
-      addAddress(ip, link.name, `${text}/${prefixLength}`)
-      this.address = text
-      this.addRoutes(link, routes)
-      const time = leaseSeconds === 0xffffffff ? 'for ever' : `for ${leaseSeconds} s`
-      ip.runtime.event('info', 'ether.address', `${link.name}: ${text} from ${formatV4Word(server)}, ${time}`)
-    } catch (error) {
-      if (!(error instanceof StackError)) throw error
-      ip.runtime.event('warn', 'ether.not-configured', `${link.name}: ${error.message}`)
-    }
-    ip.destinations.invalidate()
-  }
-
-  /** Adds shorter prefixes first, so that the default route is included if not all routes fit. */
-  private addRoutes(link: IpInterface, routes: readonly DhcpRoute[]): void {
-    const { ip } = this.ether
-    const room = Math.min(LEASE_ROUTES_MAX, ROUTES_MAX - ip.routes.all.length)
-    const taken = routes.toSorted((a, b) => a.length - b.length).slice(0, room)
-    for (const [i, route] of taken.entries()) {
-      const prefix = { address: fromV4Word(route.destination), length: route.length }
-      const gateway = route.gateway === 0 ? null : fromV4Word(route.gateway)
-      ip.routes.add({ prefix, interface: link, gateway, metric: METRIC + i, origin: 'advertised' })
-    }
-    if (taken.length === routes.length) return
-    const text = `the DHCP server gives ${routes.length} routes, and there is room for ${room}`
-    ip.runtime.event('warn', 'ether.not-configured', `${link.name}: ${text}`)
-  }
-
-  unbound(why: string): void {
-    const { runtime } = this.ether.ip
-    runtime.event('warn', 'ether.address-gone', `${this.link?.name}: ${this.address} is gone: ${why}`)
-    this.store?.write(null)
-    this.takeBack()
-  }
-
-  private takeBack(): void {
-    const { address, link } = this
-    const { ip } = this.ether
-    this.address = null
-    if (link === null) return
-    // The address may have been removed already.
-    const isThere = ip.addresses.all.some(
-      own => own.interface === link && formatAddress(own.prefix.address) === address,
-    )
-    if (address !== null && isThere) removeAddress(ip, link.name, address)
-    ip.routes.remove(
-      route => route.interface === link && route.origin === 'advertised' && route.prefix.address.family === 4,
-    )
-    ip.destinations.invalidate()
   }
 }

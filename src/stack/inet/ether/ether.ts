@@ -6,6 +6,7 @@ import {
   type AddressWords,
   type Family,
   formatAddress,
+  formatPrefix,
   formatV6Words,
   type IpAddress,
   isMapped,
@@ -24,7 +25,7 @@ import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import { sourcesOf } from '../ip/addresses/groups.ts'
 import type { AddressKeeper, IpInterface } from '../ip/addresses/interfaces.ts'
-import { addAddress, removeAddress } from '../ip/control.ts'
+import { addAddress, clearPathMtu, removeAddress } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { selectSource } from '../ip/routing/source-selection.ts'
 import { sendArpRequest } from './arp-send.ts'
@@ -33,14 +34,19 @@ import { DeadGateways } from './dead-gateways.ts'
 import { FrameLink } from './frame-link.ts'
 import { LinkGroups } from './groups.ts'
 import { interfaceIdentifier } from './interface-identifier.ts'
-import type { AddressGiver, NameServers, RouterListener } from './link-configurer.ts'
+import type { AddressGiver, Learned, NameServers } from './link-configurer.ts'
+import { LostAddresses } from './lost-addresses.ts'
 import { markReleased } from './marks.ts'
 import { sendAdvertisement, sendSolicitation } from './ndp-send.ts'
 import { NEIGHBOURS_MAX, type NeighbourHost, Neighbours } from './neighbours.ts'
+import type { Routers } from './routers.ts'
 import { WaitingPackets } from './waiting-packets.ts'
 
 /** Type of `reroute` in `output.ts`, declared here to avoid an import cycle. */
 type Reroute = (ether: Ether, mp: Mblk) => boolean
+
+/** Shortest time between two reactions to a returning carrier, in µs. */
+const LINK_UP_INTERVAL = 1_000_000
 
 export class Ether extends FrameLink implements NeighbourHost, ClaimHost, AddressKeeper {
   readonly ip: Ip
@@ -49,18 +55,25 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   readonly waiting: WaitingPackets
   readonly groups: LinkGroups
   private readonly deadGateways = new DeadGateways(this)
+  readonly lostAddresses = new LostAddresses()
   private readonly reroute: Reroute
   /** The IP interface. Null until the stream is linked below IP. */
   link: IpInterface | null = null
   /** The generated link-local address. Null if the configuration supplies one. */
   private linkLocal: string | null = null
   /** Null unless the link accepts router advertisements. */
-  slaac: RouterListener | null = null
+  slaac: Routers | null = null
   /** The DHCP client. Null unless DHCP is enabled. */
   dhcp: AddressGiver | null = null
+  /** Null unless the link has one of these two. */
+  learned: Learned | null = null
   /** Called for each answer of a neighbour, and for each new hardware address. */
   onNeighbour: ((entry: number, isConfirmed: boolean) => void) | null = null
-  private closed = false
+  closed = false
+  private hasCarrier = true
+  /** Whether the state machines have yet to hear that the carrier is back, and the earliest time for that. */
+  private isLinkUpDue = false
+  private linkUpNotBefore = 0
   private readonly isEager: boolean
   private readonly timer: Timer
 
@@ -76,10 +89,13 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.groups = new LinkGroups(this)
     this.waiting = new WaitingPackets(`${q.holderName} (waiting)`, NEIGHBOURS_MAX)
     this.timer = ip.runtime.timer(q, now => {
+      if (this.isLinkUpDue) this.linkUp(now)
       for (const core of [
         this.deadGateways,
         this.neighbours,
-        this.claims,
+        this.lostAddresses,
+        // A probe that cannot leave would prove nothing.
+        this.hasCarrier && !this.isLinkUpDue ? this.claims : null,
         this.groups,
         this.slaac,
         this.dhcp,
@@ -106,27 +122,54 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     if (!own.some(({ prefix }) => prefix.address.words[0] === LINK_LOCAL_WORD)) this.addLinkLocal(link)
     for (const joined of this.ip.groups.all)
       if (joined.link === link.index) this.groupChanged(joined.words, sourcesOf(joined))
-    this.slaac?.start(link)
-    this.dhcp?.start(link)
+    this.slaac?.start(this.ip.now())
+    this.dhcp?.start()
+  }
+
+  /** Called with each report of the link below. */
+  setCarrier(isUp: boolean): void {
+    if (isUp === this.hasCarrier) return
+    this.hasCarrier = this.isLinkUpDue = isUp
+    if (isUp) this.schedule(this.ip.now())
+  }
+
+  /** The link may be on another network now. Each state machine checks what it knows, at its own rate. */
+  private linkUp(now: number): void {
+    if (now < this.linkUpNotBefore) return this.schedule(this.linkUpNotBefore)
+    this.isLinkUpDue = false
+    this.linkUpNotBefore = now + LINK_UP_INTERVAL
+    if (this.link === null) return
+    this.neighbours.forgetResolved()
+    for (const core of [this.deadGateways, this.lostAddresses, this.claims, this.groups, this.dhcp])
+      core?.linkUp(now)
+    this.slaac?.start(now)
+    clearPathMtu(this.ip)
   }
 
   /** RFC 4291 §2.1: every IPv6 link needs a link-local address, and neighbour discovery relies on it. */
   private addLinkLocal(link: IpInterface): void {
     const text = linkLocalOf(this.mac)
+    if (this.tryToAdd(link, `${text}/64`, 'ether.no-link-local')) this.linkLocal = text
+  }
+
+  /** @param event - logged if IP refuses the address */
+  private tryToAdd(link: IpInterface, prefix: string, event: string): boolean {
     try {
-      addAddress(this.ip, link.name, `${text}/64`)
-      this.linkLocal = text
+      addAddress(this.ip, link.name, prefix)
+      return true
     } catch (error) {
       if (!(error instanceof StackError)) throw error
-      this.ip.runtime.event('warn', 'ether.no-link-local', `${link.name}: ${error.message}`)
+      this.ip.runtime.event('warn', event, `${link.name}: ${error.message}`)
+      return false
     }
   }
 
   close(): void {
     this.closed = true
     const { link, linkLocal } = this
-    this.slaac?.stop()
-    this.dhcp?.stop()
+    this.slaac?.clear()
+    this.dhcp?.clear()
+    this.learned?.update()
     if (link !== null) link.keeper = null
     if (link !== null && linkLocal !== null) removeAddress(this.ip, link.name, linkLocal)
     this.detached()
@@ -136,8 +179,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   /** Name servers learned from a DHCP server and from routers. */
   nameServers(): NameServers {
-    const all = [this.dhcp, this.slaac].flatMap(each => each?.nameServers() ?? [])
-    return { servers: all.flatMap(each => each.servers), search: all.flatMap(each => each.search) }
+    return this.learned?.names ?? { servers: [], search: [] }
   }
 
   showOwn(mp: Mblk, isSent: boolean): void {
@@ -155,6 +197,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   // ---- IP reports the link's addresses
 
   addressAdded(address: IpAddress, isTaken: boolean): void {
+    this.lostAddresses.remove(formatAddress(address))
     this.claims.add(address, this.ip.now(), isTaken ? 'taken' : this.isEager ? 'eager' : 'usual')
     this.groups.addressChanged(address, true)
   }
@@ -169,13 +212,11 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     this.groups.change(group, sources)
   }
 
-  isAdvertisedBy(address: AddressWords, nextHop: number): boolean {
-    return this.slaac?.isAdvertisedBy(address, nextHop) === true
-  }
-
   detached(): void {
-    this.slaac?.forget()
-    this.dhcp?.forget()
+    this.slaac?.clear()
+    this.dhcp?.clear()
+    this.learned?.forget()
+    this.lostAddresses.clear()
     this.link = null
     this.linkLocal = null
     this.claims.clear()
@@ -269,13 +310,27 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     if (link === null) return
     this.counters['addresses-lost']++
     const text = formatAddress(address)
+    const isLeased = address.family === 4 && this.learned?.has(text) === true
+    if (!isLeased) this.lostAddresses.add(text, this.restorer(link, address), ip.now())
     removeAddress(ip, link.name, text)
     ip.runtime.event(
       'error',
       'ether.duplicate',
       `${link.name}: ${formatMac(macHigh, macLow)} has the address ${text} already, so this node gave it up; give one of them another address`,
     )
-    this.dhcp?.lost(text)
+    if (isLeased) this.dhcp?.lost()
+  }
+
+  /** @returns a function that gives the link one of its present addresses again */
+  private restorer(link: IpInterface, address: IpAddress): () => void {
+    const { ip, learned } = this
+    const text = formatAddress(address)
+    if (learned?.has(text)) return () => learned.retry(text)
+    if (text === this.linkLocal) return () => this.addLinkLocal(link)
+    const { prefix } = ip.addresses.all.find(
+      own => own.interface === link && sameAddress(own.prefix.address, address),
+    )!
+    return () => void this.tryToAdd(link, formatPrefix(prefix), 'ether.not-configured')
   }
 
   defended(address: IpAddress, macHigh: number, macLow: number): void {

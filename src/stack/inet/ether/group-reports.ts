@@ -69,6 +69,15 @@ export class GroupReports {
     this.sendReport(entry, now)
   }
 
+  /** Reports all groups again: a switch forgets those of a port that goes down, and this may be another switch. */
+  linkUp(now: number): void {
+    for (const entry of this.entries) {
+      entry.changes = ROBUSTNESS
+      if (entry.changeAt < 0) entry.changeAt = now + this.random.below(CHANGE_INTERVAL)
+      this.host.schedule(entry.changeAt)
+    }
+  }
+
   /** Forgets everything, without sending any report. */
   clear(): void {
     this.entries = []

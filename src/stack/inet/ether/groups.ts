@@ -30,6 +30,11 @@ export class LinkGroups {
     return a < 0 || (b >= 0 && b < a) ? b : a
   }
 
+  linkUp(now: number): void {
+    this.igmp.linkUp(now)
+    this.mld.linkUp(now)
+  }
+
   clear(): void {
     this.igmp.clear()
     this.mld.clear()

@@ -1,8 +1,5 @@
-import type { AddressWords } from '../../base/address/address.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
-import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import type { DhcpReply } from '../wire/dhcp.ts'
-import type { Advertisement } from '../wire/router.ts'
 
 /** The DNS configuration that a link has learned. */
 export interface NameServers {
@@ -11,17 +8,17 @@ export interface NameServers {
   readonly search: readonly string[]
 }
 
-/** Configures a link with addresses and routes learned from other nodes on it. */
-export interface LinkConfigurer {
-  /** Called when the link has been linked below IP. */
-  start(link: IpInterface): void
-  /** Removes the configuration applied to the link. */
-  stop(): void
+/** The part of a link's configuration that comes from its network. */
+export interface Learned {
+  readonly names: NameServers
+  /** Derives the configuration again, and applies the difference. @param why - the reason, if a lease has changed */
+  update(why?: string): void
+  /** Whether an address of the link was learned. */
+  has(address: string): boolean
+  /** Adds an address again that was lost as a duplicate, if it is still derived. */
+  retry(address: string): void
   /** Discards state without cleanup, because IP has already removed the link. */
   forget(): void
-  /** Runs due actions. @returns when to call again, or -1 */
-  expire(now: number): number
-  nameServers(): NameServers
 }
 
 /** Keeps a link's DHCP lease from one start of its node to the next. */
@@ -32,26 +29,25 @@ export interface DhcpLeaseStore {
   write(lease: DhcpReply | null): void
 }
 
-/** A configurer that asks a server for an address. */
-export interface AddressGiver extends LinkConfigurer {
+/** A link's DHCP client. */
+export interface AddressGiver {
   /** Set it before the link is below IP. */
   store: DhcpLeaseStore | null
-  /** The lease in use. */
+  /** The lease that a server has granted. */
+  readonly held: DhcpReply | null
+  /** The same, if IP has accepted its address. */
   readonly lease: DhcpReply | null
-  /** Called when another host turns out to use one of the link's addresses. */
-  lost(address: string): void
+  /** Called when the link has been linked below IP. */
+  start(): void
+  /** Called when the carrier is back. */
+  linkUp(now: number): void
+  /** Discards all state. */
+  clear(): void
+  /** Runs due actions. @returns when to call again, or -1 */
+  expire(now: number): number
+  /** Called when another host turns out to use the leased address. */
+  lost(): void
   /** @param mp - consumed: a packet from the address server */
   input(mp: Mblk): void
   describe(): Record<string, unknown>
-}
-
-/** A configurer that listens to router advertisements. */
-export interface RouterListener extends LinkConfigurer {
-  advertised(router: AddressWords, advertisement: Advertisement): void
-  /**
-   * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
-   */
-  isAdvertisedBy(address: AddressWords, nextHop: number): boolean
-  /** Called when a router announces that it no longer forwards. */
-  resigned(router: AddressWords): void
 }

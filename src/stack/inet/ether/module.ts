@@ -25,9 +25,10 @@ import type { Ip } from '../ip/ip.ts'
 import { Dhcp } from './dhcp.ts'
 import { Ether } from './ether.ts'
 import { frameInput } from './input.ts'
+import { LearnedLink } from './learned-link.ts'
 import { checkEtherOptions } from './options.ts'
 import { packetOutput, reroute } from './output.ts'
-import { Slaac } from './slaac.ts'
+import { makeRouters } from './slaac.ts'
 
 /** Creates the module for one stack's links. Register it with the stack's runtime. */
 export function makeEtherModule(ip: Ip): ModuleInfo<Ether> {
@@ -50,8 +51,9 @@ function open(ip: Ip, q: Queue<Ether>, options: unknown): Ether {
   const { identity } = ip.runtime
   const ether = new Ether(ip, q, mac ?? localMac(identity.int32(), identity.int32()), eager, reroute)
   ip.runtime.drops.watch(q, ether.counters)
-  if (slaac) ether.slaac = new Slaac(ether)
+  if (slaac) ether.slaac = makeRouters(ether)
   if (dhcp) ether.dhcp = new Dhcp(ether, hostName)
+  if (slaac || dhcp) ether.learned = new LearnedLink(ether)
   return ether
 }
 
@@ -91,7 +93,10 @@ function sendInfo(q: Queue<Ether>, mp: Mblk): void {
     if (down !== null) putnext(q, down)
     return
   }
-  if (info !== null) maskLinkCapabilities(mp, LINK_FRAMES)
+  if (info !== null) {
+    maskLinkCapabilities(mp, LINK_FRAMES)
+    q.state.setCarrier(info.up)
+  }
   putnext(q, mp)
 }
 

@@ -54,7 +54,7 @@ export function ndpInput(ether: Ether, mp: Mblk, high: number, low: number): voi
   const end = checkNdp(whole, type === ROUTER_ADVERTISEMENT ? ADVERTISEMENT_SIZE : NDP_SIZE)
   if (end < 0) return ether.drop(whole, 'ndp-malformed')
   if (ether.ip.runtime.watcher !== null) show(ether, whole, type)
-  if (type === ROUTER_ADVERTISEMENT) routerAdvertised(ether, whole, end, high, low)
+  if (type === ROUTER_ADVERTISEMENT) routerAdvertised(ether, whole, end)
   else if (ndpTargetWord(bytes, rptr + IPV6_HEADER_SIZE, 0) >>> 24 === 0xff) ether.counters['ndp-malformed']++
   else if (type === NDP_SOLICITATION) solicited(ether, whole, end, high, low)
   else advertised(ether, whole, end, high, low)
@@ -74,7 +74,7 @@ function show(ether: Ether, mp: Mblk, type: number): void {
 }
 
 /** Handles a router advertisement (RFC 4861 §6.1.2 and §6.3.4). */
-function routerAdvertised(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
+function routerAdvertised(ether: Ether, mp: Mblk, end: number): void {
   const { bytes, rptr } = mp
   const router = sourceOf(mp)
   const advertisement = readAdvertisement(bytes, rptr + IPV6_HEADER_SIZE, end)
@@ -84,8 +84,11 @@ function routerAdvertised(ether: Ether, mp: Mblk, end: number, high: number, low
   }
   ether.counters['ndp-router-advertisements-in']++
   if (ether.slaac === null) return
-  ether.neighbours.noteReachable(...router, high, low, true, ether.now)
-  ether.slaac.advertised(router, advertisement)
+  // The frame's source need not be the address at which the router receives, so only the option counts.
+  const { mac } = advertisement
+  if (mac === null) ether.noteReachable(router)
+  else ether.neighbours.noteReachable(...router, mac.high, mac.low, true, ether.now)
+  if (ether.link !== null) ether.slaac.advertised(router, advertisement, ether.ip.now())
 }
 
 /**
@@ -176,7 +179,7 @@ function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: numb
   if (entry < 0) return
   neighbours.setRouter(entry, (flags & NDP_ROUTER) !== 0)
   // RFC 4861 §7.2.5: a router that has become a host is no longer a default router.
-  if (!neighbours.isRouter(entry)) ether.slaac?.resigned(neighbours.address(entry))
+  if (!neighbours.isRouter(entry)) ether.slaac?.resigned(neighbours.address(entry), ether.ip.now())
   const macHigh = macAt === 0 ? neighbours.macHigh(entry) : u16(bytes, macAt)
   const macLow = macAt === 0 ? neighbours.macLow(entry) : i32(bytes, macAt + 2)
   // RFC 4861 §7.2.5: an advertisement without a MAC address cannot complete an incomplete entry.

@@ -237,6 +237,12 @@ export class Neighbours {
     this.host.answered(entry)
   }
 
+  /** Forgets all hardware addresses, because the link may be on another network now. Packets that wait stay queued. */
+  forgetResolved(): void {
+    for (let entry = 0; entry < NEIGHBOURS_MAX; entry++)
+      if (this.state(entry) !== STATE_NONE && !this.isIncomplete(entry)) this.remove(entry)
+  }
+
   setRouter(entry: number, on: boolean): void {
     this.words[(entry << SHIFT) + IS_ROUTER] = on ? 1 : 0
   }

@@ -1,17 +1,32 @@
 /**
- * Router advertisements on a link (RFC 4861 §6.3), and the addresses that a host derives from them (RFC 4862 §5.5). A
- * state machine without I/O, like `neighbours.ts`.
+ * Solicits the routers of a link, and keeps what they have advertised, each statement with its lifetime (RFC 4861 §6.3,
+ * RFC 4862 §5.5, RFC 4191, RFC 8106). A state machine without I/O, like `neighbours.ts`. `configuration.ts` says what
+ * follows from the statements.
+ *
+ * When the carrier returns, the link may be on another network. Nothing changes until a router answers. If it repeats
+ * a known prefix, this is the network on which that was learned (compare RFC 6059). Statements from other networks are
+ * stale: they rank last, and are soon dropped.
  */
-import { type AddressWords, isLinkLocalV6, isMulticastV6 } from '../../base/address/address.ts'
+import { type AddressWords, isLinkLocalV6, isMulticastV6, maskWord } from '../../base/address/address.ts'
 import type { Random } from '../../base/prng.ts'
-import type { AdvertisedPrefix, AdvertisedRoute, Advertisement, Preference } from '../wire/router.ts'
+import { IPV6_MTU_MIN } from '../../base/wire.ts'
+import type { AdvertisedPrefix, AdvertisedRoute, Advertisement } from '../wire/router.ts'
 
 /** Maximum default routers per link. Further ones are ignored. */
 export const ROUTERS_MAX = 8
-/** Maximum advertised non-default routes per link (RFC 4191). Further ones are ignored. */
-export const ADVERTISED_ROUTES_MAX = 64
-/** Maximum prefixes per link. Further ones are ignored. */
+/** Maximum prefixes per link that are on the link, and that give an address. Further ones are ignored. */
 export const PREFIXES_MAX = 16
+/** Maximum statements of each kind. A further name replaces the one that expires first. */
+const LIMITS = {
+  router: ROUTERS_MAX,
+  route: 64,
+  'on-link': PREFIXES_MAX,
+  address: PREFIXES_MAX,
+  server: 8,
+  search: 8,
+  mtu: 1,
+  'hop-limit': 1,
+} as const
 
 const SECOND = 1_000_000
 // RFC 4861 §10
@@ -19,163 +34,205 @@ const SOLICITATION_DELAY = SECOND
 const SOLICITATION_INTERVAL = 4 * SECOND
 const SOLICITATIONS_MAX = 3
 const TWO_HOURS = 7_200 * SECOND
+/** How long stale statements wait for a slower router to confirm them. */
+const STALE_WAIT = 10 * SECOND
+/** Lifetime of the MTU and hop limit of a router that has no lifetime: three times the longest MaxRtrAdvInterval. */
+const PARAMETER_SECONDS = 5_400
 /** RFC 4291 §2.5.1: an interface identifier has 64 bits. */
 const PREFIX_LENGTH = 64
+
+type Content =
+  | (AdvertisedRoute & { kind: 'router' | 'route'; router: AddressWords; mac: string })
+  | { kind: 'on-link'; words: AddressWords; length: number }
+  | { kind: 'address'; words: AddressWords; preferredUntil: number; routers: readonly AddressWords[] }
+  | { kind: 'server' | 'search'; name: string }
+  | { kind: 'mtu' | 'hop-limit'; value: number }
+
+export type RouterStatement = Readonly<Content> & {
+  /** End of the lifetime; may be infinite. */
+  readonly until: number
+  /** Number of the attachment to a network in which the statement was last confirmed. */
+  attachment: number
+}
+
+export interface RouterStatements {
+  /** Oldest first. */
+  readonly all: readonly RouterStatement[]
+  /** The latest attachment in which a router has spoken. Statements of earlier ones are stale. */
+  readonly attachment: number
+}
 
 /** Services that {@link Routers} needs from its link. */
 export interface RouterHost {
   solicitRouters(): void
-  /** Called when a route through a router is added. @param slot - the route's index, stable while it exists */
-  routeUp(router: AddressWords, route: AdvertisedRoute, slot: number): void
-  routeDown(slot: number): void
-  /** @param slot - the prefix's index, stable while it exists */
-  prefixUp(prefix: AdvertisedPrefix, slot: number): void
-  prefixDown(slot: number): void
+  /** Called when the statements may have changed, or one of their lifetimes has ended. */
+  changed(): void
   /** Requests a call to {@link Routers.expire} no later than `at`. */
   schedule(at: number): void
-}
-
-interface Known {
-  readonly words: AddressWords
-  readonly length: number
-  until: number
-}
-
-interface KnownRoute extends Known {
-  readonly router: AddressWords
-  readonly preference: Preference
 }
 
 export class Routers {
   private readonly host: RouterHost
   private readonly random: Random
-  /** Default routes have the first {@link ROUTERS_MAX} slots, so that others cannot crowd them out. */
-  private readonly routes = new Array<KnownRoute | null>(ROUTERS_MAX + ADVERTISED_ROUTES_MAX).fill(null)
-  private readonly prefixes: (Known | null)[] = new Array<Known | null>(PREFIXES_MAX).fill(null)
+  /** The latest statement on each subject. */
+  private readonly known = new Map<string, RouterStatement>()
+  /** Counts the returns of the carrier. */
+  private attachment = 0
+  private heardIn = 0
   private solicited = 0
-  /** Time of the next router solicitation; -1 for never. */
-  private askAt = -1
+  private askedAt = -Infinity
+  /** Times of the next solicitation, the next end of a lifetime, and the end of stale statements. */
+  private askAt = Infinity
+  private changeAt = Infinity
+  private staleUntil = Infinity
 
   constructor(host: RouterHost, random: Random) {
     this.host = host
     this.random = random
   }
 
-  /** Starts soliciting routers once the link is up. */
+  get statements(): RouterStatements {
+    return { all: [...this.known.values()], attachment: this.heardIn }
+  }
+
+  /** Solicits routers: at the start, and whenever the carrier is back (RFC 4861 §6.3.7). */
   start(now: number): void {
+    this.attachment++
     this.solicited = 0
-    this.askAt = now + this.random.below(SOLICITATION_DELAY)
+    const at = Math.max(now + this.random.below(SOLICITATION_DELAY), this.askedAt + SOLICITATION_INTERVAL)
+    this.askAt = Math.min(this.askAt, at)
     this.host.schedule(this.askAt)
   }
 
   /** Discards all state without notifying the host. */
   clear(): void {
-    this.routes.fill(null)
-    this.prefixes.fill(null)
-    this.askAt = -1
+    this.known.clear()
+    this.askAt = this.changeAt = this.staleUntil = Infinity
   }
 
   /** @param router - the sender, a link-local address */
   advertised(router: AddressWords, advertisement: Advertisement, now: number): void {
-    const { lifetimeSeconds: seconds, preference, prefixes, routes } = advertisement
-    this.askAt = -1
+    const { lifetimeSeconds: seconds, preference, routes, mtu, hopLimit } = advertisement
+    const prefixes = advertisement.prefixes.filter(isUsable).map(withoutHostBits)
+    const mac = JSON.stringify(advertisement.mac)
+    // RFC 4861 §6.3.7: solicit at least once, so that all routers answer.
+    if (this.solicited > 0 && seconds > 0) this.askAt = Infinity
+    if (this.heardIn !== this.attachment) this.staleUntil = now + STALE_WAIT
+    this.heardIn = this.attachment
+    this.recognize(router, mac, prefixes)
     // RFC 4191 §3.1: a route option for ::/0 overrides the router lifetime and preference in the header.
-    if (!routes.some(({ length }) => length === 0))
-      this.route(router, { words: [0, 0, 0, 0], length: 0, preference, seconds }, now)
-    for (const route of routes) this.route(router, route, now)
-    for (const prefix of prefixes) this.prefix(prefix, now)
+    const own: AdvertisedRoute = { words: [0, 0, 0, 0], length: 0, preference, seconds }
+    for (const route of (routes.some(({ length }) => length === 0) ? routes : [own, ...routes]).filter(
+      isUsable,
+    )) {
+      const kind = route.length === 0 ? 'router' : 'route'
+      this.note(
+        [route.words, route.length, router],
+        { ...route, kind, router, mac },
+        route.seconds * SECOND,
+        now,
+      )
+    }
+    for (const prefix of prefixes) this.notePrefix(router, prefix, now)
+    for (const [kind, names] of [
+      ['server', advertisement.servers],
+      ['search', advertisement.search],
+    ] as const)
+      for (const { name, seconds } of names) this.note(name, { kind, name }, seconds * SECOND, now)
+    const lifetime = (seconds || PARAMETER_SECONDS) * SECOND
+    if (mtu >= IPV6_MTU_MIN) this.note('', { kind: 'mtu', value: mtu }, lifetime, now)
+    if (hopLimit > 0) this.note('', { kind: 'hop-limit', value: hopLimit }, lifetime, now)
+    this.revise(now)
   }
 
   /** Removes the routes of a router that no longer forwards. */
-  resigned(router: AddressWords): void {
-    for (const [i, route] of this.routes.entries())
-      if (route !== null && isSameAddress(route.router, router)) this.removeRoute(i)
+  resigned(router: AddressWords, now: number): void {
+    if (this.drop(each => 'router' in each && isSame(each.router, router))) this.revise(now)
   }
 
-  private route(router: AddressWords, route: AdvertisedRoute, now: number): void {
-    const { words, length, preference, seconds } = route
-    if (isLinkLocalV6(words[0]) || isMulticastV6(words[0])) return
-    const { routes } = this
-    const old = routes.findIndex(
-      each =>
-        each?.length === length && isSameAddress(each.words, words) && isSameAddress(each.router, router),
+  /** Confirms all that was learned on a network, if this advertisement shows that the link is on it again. */
+  private recognize(router: AddressWords, mac: string, prefixes: readonly AdvertisedPrefix[]): void {
+    const { all } = this.statements
+    // Routers of different networks may share both addresses, so these count only where there is no prefix.
+    const isRepeated = (each: RouterStatement): boolean =>
+      'router' in each
+        ? prefixes.length === 0 && each.mac === mac && isSame(each.router, router)
+        : 'words' in each && prefixes.some(({ words }) => isSame(words, each.words))
+    const recognized = new Set(all.filter(isRepeated).map(each => each.attachment))
+    for (const each of all) if (recognized.has(each.attachment)) each.attachment = this.attachment
+  }
+
+  /** The flags are independent, and one that is clear withdraws nothing (RFC 4861 §6.3.4, RFC 4862 §5.5.3). */
+  private notePrefix(router: AddressWords, prefix: AdvertisedPrefix, now: number): void {
+    const { words, length, validSeconds, preferredSeconds } = prefix
+    const valid = validSeconds * SECOND
+    if (prefix.onLink) this.note([words, length], { kind: 'on-link', words, length }, valid, now)
+    if (!prefix.autonomous || length !== PREFIX_LENGTH || preferredSeconds > validSeconds) return
+    const before = this.known.get(`address ${words}`)
+    // RFC 4862 §5.5.3 e: a forged advertisement must not end an address within two hours.
+    const least = Math.min(TWO_HOURS, (before?.until ?? now) - now)
+    const others = before?.kind === 'address' ? before.routers : []
+    const routers = others.some(each => isSame(each, router))
+      ? others
+      : [...others, router].slice(-ROUTERS_MAX)
+    const preferredUntil = now + preferredSeconds * SECOND
+    this.note(words, { kind: 'address', words, preferredUntil, routers }, Math.max(valid, least), now)
+  }
+
+  /** Replaces the statement on a subject. @param lifetime - in µs; 0 withdraws it */
+  private note(subject: string | readonly unknown[], content: Content, lifetime: number, now: number): void {
+    const { known, attachment } = this
+    const { kind } = content
+    const key = `${kind} ${subject}`
+    if (lifetime === 0) return void known.delete(key)
+    known.set(key, { ...content, until: now + lifetime, attachment })
+    const rivals = [...known.values()].filter(each => each.kind === kind)
+    if (rivals.length <= LIMITS[kind]) return
+    const spare =
+      rivals.find(each => each.attachment !== attachment) ??
+      ('name' in content ? rivals.reduce((a, b) => (b.until < a.until ? b : a)) : known.get(key))
+    this.drop(each => each === spare)
+  }
+
+  private drop(matches: (statement: RouterStatement) => boolean): boolean {
+    const { size } = this.known
+    for (const [key, each] of this.known) if (matches(each)) this.known.delete(key)
+    return this.known.size < size
+  }
+
+  /** Drops what has ended, and notifies the host. */
+  private revise(now: number): void {
+    const endOf = ({ attachment, until }: RouterStatement): number =>
+      attachment < this.heardIn ? Math.min(until, this.staleUntil) : until
+    this.drop(each => endOf(each) <= now)
+    const ends = this.statements.all.flatMap(each =>
+      each.kind === 'address' ? [endOf(each), each.preferredUntil] : endOf(each),
     )
-    if (old >= 0 && (seconds === 0 || routes[old]!.preference !== preference)) this.removeRoute(old)
-    const slot = old >= 0 ? old : routes.indexOf(null, length === 0 ? 0 : ROUTERS_MAX)
-    if (seconds === 0 || slot < 0 || (length === 0 && slot >= ROUTERS_MAX)) return
-    const isNew = routes[slot] === null
-    routes[slot] = { router, words, length, preference, until: now + seconds * SECOND }
-    if (isNew) this.host.routeUp(router, route, slot)
-    this.schedule(routes[slot].until)
-  }
-
-  private prefix(prefix: AdvertisedPrefix, now: number): void {
-    const { words, length, onLink, autonomous, validSeconds } = prefix
-    if (isLinkLocalV6(words[0]) || isMulticastV6(words[0]) || length > 128) return
-    const makesAddress = autonomous && length === PREFIX_LENGTH
-    if (!onLink && !makesAddress) return
-    const { index, known } = slotOf(this.prefixes, words, length)
-    if (index < 0 || (known === null && validSeconds === 0)) return
-    const until = now + validSeconds * SECOND
-    if (known === null) {
-      this.prefixes[index] = { words, length, until }
-      this.host.prefixUp({ ...prefix, autonomous: makesAddress }, index)
-    } else if (makesAddress && until < known.until && until < now + TWO_HOURS) {
-      // RFC 4862 §5.5.3 e: a forged advertisement must not expire an address immediately.
-      known.until = Math.min(known.until, now + TWO_HOURS)
-    } else if (validSeconds === 0) return this.removePrefix(index)
-    else known.until = until
-    this.schedule(this.prefixes[index]!.until)
-  }
-
-  private schedule(at: number): void {
-    if (at !== Number.POSITIVE_INFINITY) this.host.schedule(at)
+    this.changeAt = Math.min(...ends.filter(at => at > now))
+    if (this.changeAt < Infinity) this.host.schedule(this.changeAt)
+    this.host.changed()
   }
 
   /** Runs due actions. @returns when to call again, or -1 */
   expire(now: number): number {
-    if (this.askAt >= 0 && this.askAt <= now) {
-      this.askAt = ++this.solicited < SOLICITATIONS_MAX ? now + SOLICITATION_INTERVAL : -1
+    if (this.askAt <= now) {
+      this.askedAt = now
+      this.askAt = ++this.solicited < SOLICITATIONS_MAX ? now + SOLICITATION_INTERVAL : Infinity
       this.host.solicitRouters()
     }
-    for (const [i, route] of this.routes.entries())
-      if (route !== null && route.until <= now) this.removeRoute(i)
-    for (const [i, prefix] of this.prefixes.entries())
-      if (prefix !== null && prefix.until <= now) this.removePrefix(i)
-    return this.pollAt()
-  }
-
-  /** The earliest deadline, or -1. */
-  pollAt(): number {
-    let earliest = this.askAt
-    for (const known of [...this.routes, ...this.prefixes]) {
-      if (known === null || known.until === Number.POSITIVE_INFINITY) continue
-      if (earliest < 0 || known.until < earliest) earliest = known.until
-    }
-    return earliest
-  }
-
-  private removeRoute(index: number): void {
-    this.routes[index] = null
-    this.host.routeDown(index)
-  }
-
-  private removePrefix(index: number): void {
-    this.prefixes[index] = null
-    this.host.prefixDown(index)
+    if (this.changeAt <= now) this.revise(now)
+    const at = Math.min(this.askAt, this.changeAt)
+    return at < Infinity ? at : -1
   }
 }
 
-const isSameAddress = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
+const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
 
-/** Returns the slot of a known entry, or else a free slot. -1 if the list is full. */
-function slotOf(
-  list: readonly (Known | null)[],
-  words: AddressWords,
-  length: number,
-): { readonly index: number; readonly known: Known | null } {
-  const isSame = (each: Known | null): boolean =>
-    each !== null && each.length === length && isSameAddress(each.words, words)
-  const index = list.findIndex(isSame)
-  return index < 0 ? { index: list.indexOf(null), known: null } : { index, known: list[index]! }
+const isUsable = ({ words, length }: AdvertisedPrefix | AdvertisedRoute): boolean =>
+  !isLinkLocalV6(words[0]) && !isMulticastV6(words[0]) && length <= 128
+
+/** RFC 4861 §4.6.2: the bits after the prefix length are ignored. */
+function withoutHostBits(prefix: AdvertisedPrefix): AdvertisedPrefix {
+  const word = (i: number): number => prefix.words[i]! & maskWord(prefix.length - 32 * i)
+  return { ...prefix, words: [word(0), word(1), word(2), word(3)] }
 }

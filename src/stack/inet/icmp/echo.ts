@@ -125,7 +125,7 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
   table[at + DEST_HOP]! |= SENT
   mp.rptr += headerBytes - IPV6_HEADER_SIZE
   const length = size - headerBytes
-  emitIpv6(bytes, mp.rptr, trafficClass, length, IPPROTO_ICMPV6, ip.hopLimit)
+  emitIpv6(bytes, mp.rptr, trafficClass, length, IPPROTO_ICMPV6, ip.hopLimit6(out))
   const asked1 = out.wireWord(destination0, destination1)
   putIpv6Source(bytes, mp.rptr, destination0, asked1, destination2, destination3)
   putIpv6Destination(bytes, mp.rptr, source0, out.wireWord(source0, source1), source2, source3)

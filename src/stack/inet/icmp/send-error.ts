@@ -204,7 +204,7 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
       to3,
     )
   } else {
-    emitIpv6(bytes, head.rptr, 0, length, IPPROTO_ICMPV6, ip.hopLimit)
+    emitIpv6(bytes, head.rptr, 0, length, IPPROTO_ICMPV6, ip.hopLimit6(path.out!))
     const { from0, from1, from2, from3, to0, to1, to2, to3 } = path
     const out = path.out!
     putIpv6Source(bytes, head.rptr, from0, out.wireWord(from0, from1), from2, from3)

@@ -30,7 +30,7 @@ import {
   INTERFACES_MAX,
   IpInterface,
 } from './addresses/interfaces.ts'
-import { Ip, type IpOptions } from './ip.ts'
+import { HOP_LIMIT_DEFAULT, Ip, type IpOptions } from './ip.ts'
 import { emitPiece } from './output/transmit.ts'
 import { DEST_INTERFACE, DEST_KIND, DEST_MTU, DEST_SOURCE } from './routing/destinations.ts'
 import { describeRoute, METRIC_MAX } from './routing/routes.ts'
@@ -102,6 +102,10 @@ export function linkChanged(ip: Ip, link: IpInterface, what: string): void {
 function assignAddress(ip: Ip, owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): void {
   ip.addresses.add(owner, prefix, role)
   if (role !== 'silent') owner.keeper?.addressAdded(prefix.address, role === 'virtual')
+  connectSubnet(ip, owner, prefix)
+}
+
+function connectSubnet(ip: Ip, owner: IpInterface, prefix: Prefix): void {
   const route = {
     prefix: network(prefix),
     interface: owner,
@@ -132,7 +136,17 @@ export function removeAddress(ip: Ip, interfaceName: string, text: string): void
   const removed = ip.addresses.remove(owner, readPrefix(text).address)
   if (removed === null) throw new StackError('ERR_NOT_FOUND', `${interfaceName} has no address ${text}`)
   if (removed.role !== 'silent') owner.keeper?.addressRemoved(removed.prefix.address)
-  const subnet = network(removed.prefix)
+  disconnectSubnet(ip, owner, network(removed.prefix))
+}
+
+/** Changes the prefix length of an address that an interface has. The address stays in use. @throws StackError */
+export function resizeSubnet(ip: Ip, owner: IpInterface, prefix: Prefix): void {
+  const before = ip.addresses.resize(owner, prefix)
+  disconnectSubnet(ip, owner, network(before))
+  connectSubnet(ip, owner, prefix)
+}
+
+function disconnectSubnet(ip: Ip, owner: IpInterface, subnet: Prefix): void {
   const needed = ip.addresses.all.some(
     own => own.interface === owner && samePrefix(network(own.prefix), subnet),
   )
@@ -268,6 +282,13 @@ export function setHopLimit(ip: Ip, hopLimit: number): void {
   if (!Number.isInteger(hopLimit) || hopLimit < 1 || hopLimit > 255)
     throw new StackError('ERR_BAD_ARGUMENT', 'the hop limit has to be 1 to 255')
   ip.hopLimit = hopLimit
+  ip.isHopLimitSet = true
+}
+
+/** Returns to the default hop limit, or to the one that a router advertises. */
+export function resetHopLimit(ip: Ip): void {
+  ip.hopLimit = HOP_LIMIT_DEFAULT
+  ip.isHopLimitSet = false
 }
 
 /** Sets the rate limits for outgoing ICMP errors. Omitted limits are unchanged. */
@@ -324,6 +345,7 @@ function describeInterface(ip: Ip, link: IpInterface): Record<string, unknown> {
     index: link.index,
     up: link.up,
     mtu: link.mtu,
+    ...(link.mtu6 === link.mtu ? {} : { mtu6: link.mtu6 }),
     loopback: link.loopback,
     capabilities: capabilityNames(link.capabilities),
     addresses: prefixesOf(ip, link),
@@ -386,7 +408,7 @@ export function sourceFor(ip: Ip, remote: IpAddress): IpAddress | null {
 export function linkMtu(ip: Ip, family: number, w0: number, w1: number, w2: number, w3: number): number {
   const at = ip.destinations.find(w0, w1, w2, w3, 0)
   const out = ip.interfaces[ip.destinations.table[at + DEST_INTERFACE]!]
-  return out?.mtu ?? (family === 4 ? IPV4_MTU_MIN : IPV6_MTU_MIN)
+  return out?.mtuOf(family) ?? (family === 4 ? IPV4_MTU_MIN : IPV6_MTU_MIN)
 }
 
 /**

@@ -98,6 +98,8 @@ export class Ip implements RoutingTables {
   /** True while a reassembled packet of IPv6 is delivered. @internal */
   isReassembled6 = false
   hopLimit = HOP_LIMIT_DEFAULT
+  /** Whether the hop limit was configured, and so wins over one that a router advertises. */
+  isHopLimitSet = false
   /** Scratch records of the data path; nothing in them outlives a call. @internal */
   readonly walk = new HeaderWalk()
   /** @internal */
@@ -144,6 +146,11 @@ export class Ip implements RoutingTables {
 
   now(): Instant {
     return this.runtime.clock.now()
+  }
+
+  /** The default hop limit of IPv6 packets on a link (RFC 4861 §6.3.4). */
+  hopLimit6(out: IpInterface): number {
+    return this.isHopLimitSet ? this.hopLimit : out.advertised.hopLimit || this.hopLimit
   }
 
   nowSeconds(): number {

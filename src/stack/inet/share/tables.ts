@@ -10,6 +10,7 @@ import { FollowerEther } from '../ether/shared-neighbours.ts'
 import type { AddressRole, OwnAddress } from '../ip/addresses/addresses.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
 import { sourcesOf } from '../ip/addresses/groups.ts'
+import type { Advertised6 } from '../ip/addresses/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { IpRoute } from '../ip/routing/routes.ts'
 
@@ -34,6 +35,7 @@ export interface OwnedTables {
   readonly links: readonly {
     readonly name: string
     readonly mtu: number
+    readonly advertised: Advertised6
     readonly names: NameServers | null
   }[]
 }
@@ -76,9 +78,10 @@ export class StackTables {
       routes: routes.all.map(routeRow),
       links: interfaces
         .filter(link => link !== null)
-        .map(({ name, mtu, keeper }) => ({
+        .map(({ name, mtu, advertised, keeper }) => ({
           name,
           mtu,
+          advertised,
           names: keeper instanceof Ether ? keeper.nameServers() : null,
         })),
     }
@@ -99,9 +102,10 @@ export class StackTables {
       addresses.add(links.get(link)!, prefix, role)
     for (const { link, ...route } of first.routes.filter(isNew))
       routes.add({ ...route, interface: links.get(link)! })
-    for (const { name, mtu, names } of first.links) {
+    for (const { name, mtu, advertised, names } of first.links) {
       const link = links.get(name)
       link?.learn(mtu, link.capabilities, link.up)
+      link?.advertise(advertised)
       if (names !== null && link?.keeper instanceof FollowerEther) link.keeper.names = names
     }
     destinations.invalidate()

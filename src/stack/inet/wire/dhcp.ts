@@ -58,6 +58,8 @@ export interface DhcpReply {
   readonly address: number
   /** Prefix length of the subnet, 0 to 32. */
   readonly prefixLength: number
+  /** Set if the message has no subnet mask, so that the prefix length is that of the address's class. */
+  readonly hasNoMask?: true
   readonly server: number
   readonly leaseSeconds: number
   readonly renewalSeconds: number
@@ -149,6 +151,7 @@ export function readDhcp(bytes: ReadonlyBytes, at: number, end: number, mac: Mac
     xid: i32(bytes, at + FIELD.xid),
     address,
     prefixLength,
+    ...(options.has(OPTION.mask) ? {} : { hasNoMask: true }),
     server: word(OPTION.server),
     leaseSeconds: word(OPTION.lease) >>> 0,
     renewalSeconds: word(OPTION.renewal) >>> 0,

@@ -1,9 +1,11 @@
 /** Router solicitations and advertisements: RFC 4861 §4.1, §4.2 and §4.6. `at` is the index of the ICMPv6 message's first byte. */
 import { type AddressWords, formatV6Words, maskWord } from '../../base/address/address.ts'
+import { isGroupMac, type MacAddress } from '../../base/address/mac.ts'
 import { i32, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
 import { readDomainNames } from './domain-names.ts'
 
+const HOP_LIMIT = 4
 const FLAGS = 5
 const LIFETIME = 6
 const OPTIONS = 16
@@ -15,6 +17,7 @@ export const ROUTER_SOLICITATION_SIZE = 8
 export const ROUTER_SOLICITATION = 133
 export const ROUTER_ADVERTISEMENT = 134
 
+const OPTION_MAC = 1
 const OPTION_PREFIX = 3
 const OPTION_MTU = 5
 /** RFC 4191 §2.3. */
@@ -40,6 +43,8 @@ export interface AdvertisedPrefix {
   readonly autonomous: boolean
   /** Valid lifetime in seconds. May be infinite. */
   readonly validSeconds: number
+  /** How long new connections should use an address of the prefix, in seconds. May be infinite. */
+  readonly preferredSeconds: number
 }
 
 /** RFC 4191 §2.1: low, medium, high. */
@@ -68,6 +73,10 @@ export interface Advertisement {
   readonly routes: readonly AdvertisedRoute[]
   /** MTU of the link; 0 if none is advertised. */
   readonly mtu: number
+  /** Hop limit for outgoing packets; 0 if none is advertised. */
+  readonly hopLimit: number
+  /** The router's link-layer address; null if none is advertised. */
+  readonly mac: MacAddress | null
   readonly prefixes: readonly AdvertisedPrefix[]
   /** Addresses of name servers. */
   readonly servers: readonly TimedName[]
@@ -82,9 +91,12 @@ export function readAdvertisement(bytes: ReadonlyBytes, at: number, end: number)
   const search: TimedName[] = []
   const routes: AdvertisedRoute[] = []
   let mtu = 0
+  let mac: MacAddress | null = null
   for (let i = at + OPTIONS; i < end; ) {
     const size = i + 1 < end ? 8 * bytes[i + 1]! : 0
     if (size === 0 || i + size > end) return null
+    if (bytes[i] === OPTION_MAC && size === 8 && !isGroupMac(u16(bytes, i + 2)))
+      mac ??= { high: u16(bytes, i + 2), low: i32(bytes, i + 4) }
     if (bytes[i] === OPTION_MTU && size === 8) mtu = i32(bytes, i + 4) >>> 0
     if (bytes[i] === OPTION_PREFIX && size === PREFIX_SIZE && prefixes.length < PREFIXES_MAX)
       prefixes.push(readPrefix(bytes, i))
@@ -95,7 +107,17 @@ export function readAdvertisement(bytes: ReadonlyBytes, at: number, end: number)
     i += size
   }
   const preference = preferenceIn(bytes[at + FLAGS]!) ?? 0
-  return { lifetimeSeconds: u16(bytes, at + LIFETIME), preference, routes, mtu, prefixes, servers, search }
+  return {
+    lifetimeSeconds: u16(bytes, at + LIFETIME),
+    preference,
+    routes,
+    mtu,
+    hopLimit: bytes[at + HOP_LIMIT]!,
+    mac,
+    prefixes,
+    servers,
+    search,
+  }
 }
 
 /** @returns undefined for the reserved value */
@@ -140,5 +162,6 @@ function readPrefix(bytes: ReadonlyBytes, at: number): AdvertisedPrefix {
     onLink: (bytes[at + 3]! & ON_LINK) !== 0,
     autonomous: (bytes[at + 3]! & AUTONOMOUS) !== 0,
     validSeconds: secondsAt(bytes, at + 4),
+    preferredSeconds: secondsAt(bytes, at + 8),
   }
 }

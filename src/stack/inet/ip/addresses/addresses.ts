@@ -84,6 +84,15 @@ export function addressFault(
   return (w3 | maskWord(length)) === -1 ? 'it is the broadcast of the subnet' : null
 }
 
+function checkAddress(owner: IpInterface, prefix: Prefix): void {
+  const fault = addressFault(prefix, owner.loopback, owner.isTunnel)
+  if (fault !== null)
+    throw new StackError(
+      'ERR_BAD_ADDRESS',
+      `${formatPrefix(prefix)} cannot be an address of ${owner.name}: ${fault}`,
+    )
+}
+
 export class AddressTable {
   private list: OwnAddress[] = []
 
@@ -97,9 +106,7 @@ export class AddressTable {
   add(owner: IpInterface, prefix: Prefix, role: AddressRole = 'own'): OwnAddress {
     const { address } = prefix
     const text = formatPrefix(prefix)
-    const fault = addressFault(prefix, owner.loopback, owner.isTunnel)
-    if (fault !== null)
-      throw new StackError('ERR_BAD_ADDRESS', `${text} cannot be an address of ${owner.name}: ${fault}`)
+    checkAddress(owner, prefix)
     const [w0] = address.words
     // Link-local addresses such as fe80::1 need to be unique only per link.
     const isTaken = (own: OwnAddress): boolean =>
@@ -119,6 +126,16 @@ export class AddressTable {
     if (own === undefined) return null
     this.list = this.list.filter(each => each !== own)
     return own
+  }
+
+  /** Gives an address of that interface another prefix length. @returns its former prefix @throws StackError */
+  resize(owner: IpInterface, prefix: Prefix): Prefix {
+    checkAddress(owner, prefix)
+    const own = this.list.find(
+      each => each.interface === owner && sameAddress(each.prefix.address, prefix.address),
+    )!
+    this.list = this.list.map(each => (each === own ? { interface: owner, prefix, role: own.role } : each))
+    return own.prefix
   }
 
   removeAll(owner: IpInterface): void {

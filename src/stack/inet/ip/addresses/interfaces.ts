@@ -43,12 +43,21 @@ export interface AddressKeeper {
    * members left
    */
   groupChanged(group: AddressWords, sources: readonly AddressWords[] | null): void
-  /**
-   * Whether an address was derived from a prefix that this gateway advertises. @param nextHop - the gateway's number
-   */
-  isAdvertisedBy(address: AddressWords, nextHop: number): boolean
   /** Called when the link is unlinked from IP. */
   detached(): void
+}
+
+/** What the routers of a link have advertised for IPv6, apart from addresses and routes. */
+export interface Advertised6 {
+  /** 0 for none, as is the hop limit. */
+  readonly mtu: number
+  readonly hopLimit: number
+  /** The addresses that were derived from prefixes, each with the routers that advertise its prefix. */
+  readonly sources: readonly {
+    readonly words: AddressWords
+    readonly isDeprecated: boolean
+    readonly routers: readonly AddressWords[]
+  }[]
 }
 
 /** @internal */
@@ -64,6 +73,9 @@ export class IpInterface {
   readonly out: AnyQueue
   /** Largest packet to send: the link's or the configured MTU, whichever is less. */
   mtu: number
+  /** The same for IPv6, which a router may lower (RFC 4861 §6.3.4). */
+  mtu6: number
+  advertised: Advertised6 = { mtu: 0, hopLimit: 0, sources: [] }
   /** `LINK_*` bits. */
   capabilities = 0
   up = true
@@ -84,7 +96,17 @@ export class IpInterface {
     this.isTunnel = options.isTunnel === true
     this.out = out
     this.mtuLimit = options.mtu ?? MTU_MAX
-    this.mtu = Math.min(this.mtuLimit, MTU_DEFAULT)
+    this.mtu = this.mtu6 = Math.min(this.mtuLimit, MTU_DEFAULT)
+  }
+
+  mtuOf(family: number): number {
+    return family === 4 ? this.mtu : this.mtu6
+  }
+
+  /** Routes have to be looked up again after this. */
+  advertise(advertised: Advertised6): void {
+    this.advertised = advertised
+    this.mtu6 = Math.min(this.mtu, advertised.mtu || MTU_MAX)
   }
 
   /**
@@ -109,6 +131,7 @@ export class IpInterface {
     const before = this.mtu
     const wasUp = this.up
     this.mtu = Math.min(this.linkMtu, this.mtuLimit)
+    this.advertise(this.advertised)
     this.capabilities = capabilities
     this.up = up
     return this.mtu !== before || this.up !== wasUp

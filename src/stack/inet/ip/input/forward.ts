@@ -84,8 +84,8 @@ export function mayPass(
   const hops = family === 4 ? ipv4TimeToLive(mp.bytes, mp.rptr) : ipv6HopLimit(mp.bytes, mp.rptr)
   if (hops <= 1) refuse(ip, mp, 'forward-hop-limit', ERROR_HOP_LIMIT, 0)
   else if (out === null) refuse(ip, mp, 'forward-no-route', ERROR_NET_UNREACHABLE, 0)
-  else if (!wasCut && largestPacket(mp, headerBytes, size) > out.mtu && !mayCut(mp, family))
-    refuse(ip, mp, 'forward-too-big', ERROR_TOO_BIG, out.mtu)
+  else if (!wasCut && largestPacket(mp, headerBytes, size) > out.mtuOf(family) && !mayCut(mp, family))
+    refuse(ip, mp, 'forward-too-big', ERROR_TOO_BIG, out.mtuOf(family))
   else return true
   return false
 }
@@ -104,7 +104,7 @@ export function pass(
   else setIpv6HopLimit(bytes, mp.rptr, ipv6HopLimit(bytes, mp.rptr) - 1)
   mp.nextHop = nextHop
   ip.counters['packets-forwarded'] += datagramsIn(mp)
-  transmitUnfiltered(ip, out, mp, family, size, out.mtu)
+  transmitUnfiltered(ip, out, mp, family, size, out.mtuOf(family))
 }
 
 function refuse(

@@ -34,7 +34,7 @@ function flood(ip: Ip, mp: Mblk, family: number, size: number, mtu: number): voi
     if (link === null || link === ip.lan || !link.up || lanOr(ip, link) !== ip.lan) continue
     const copy = dupmsg(mp)
     if (copy === null) ip.counters['no-buffers']++
-    else transmitUnfiltered(ip, link, copy, family, size, Math.min(mtu, link.mtu))
+    else transmitUnfiltered(ip, link, copy, family, size, Math.min(mtu, link.mtuOf(family)))
   }
   freemsg(mp)
 }

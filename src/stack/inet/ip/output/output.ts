@@ -143,7 +143,6 @@ function readRequest(ip: Ip, mp: Mblk, data: Mblk): number {
   request.local2 = words[at + LOCAL + 2]!
   request.local3 = words[at + LOCAL + 3]!
   request.hopLimit = words[at + HOP_LIMIT]! & 0xff
-  if (request.hopLimit === 0) request.hopLimit = ip.hopLimit
   request.trafficClass = words[at + TRAFFIC_CLASS]! & 0xff
   request.flags = words[at + FLAGS]!
   request.payloadBytes = messageBytes(data)
@@ -251,7 +250,7 @@ function send(ip: Ip, q: AnyQueue, mp: Mblk, data: Mblk, out: IpInterface, isBro
   freeb(mp)
   packet.nextHop = request.nextHop
   if (isV4) emitHeader4(ip, packet)
-  else emitHeader6(request, packet, out)
+  else emitHeader6(ip, packet, out)
   const size = request.payloadBytes + (isV4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE)
   const { family, mtu } = request
   const isToMany = isBroadcast || (request.flags & UD_GROUP) !== 0
@@ -271,17 +270,29 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const fragment = fits ? IPV4_DF : 0
   const id = fits ? request.id : ip.random.int32() & 0xffff
   const { local3, remote3, protocol } = request
-  emitIpv4(bytes, at, request.trafficClass, size, id, fragment, request.hopLimit, protocol, local3, remote3)
+  emitIpv4(
+    bytes,
+    at,
+    request.trafficClass,
+    size,
+    id,
+    fragment,
+    request.hopLimit || ip.hopLimit,
+    protocol,
+    local3,
+    remote3,
+  )
   if ((packet.offload & OFFLOAD_CSUM_NEEDED) === 0) return
   const sum = protocol === IPPROTO_ICMP ? 0 : addressSum4(local3, remote3) + protocol + request.payloadBytes
   putPseudoSum(packet, sum)
 }
 
-function emitHeader6(request: OutputRequest, packet: UniqueMblk, out: IpInterface): void {
+function emitHeader6(ip: Ip, packet: UniqueMblk, out: IpInterface): void {
+  const { request } = ip
   const { bytes } = packet.dblk
   const at = packet.rptr
   const { payloadBytes, protocol } = request
-  emitIpv6(bytes, at, request.trafficClass, payloadBytes, protocol, request.hopLimit)
+  emitIpv6(bytes, at, request.trafficClass, payloadBytes, protocol, request.hopLimit || ip.hopLimit6(out))
   const { local0, local1, local2, local3, remote0, remote1, remote2, remote3 } = request
   putIpv6Source(bytes, at, local0, out.wireWord(local0, local1), local2, local3)
   putIpv6Destination(bytes, at, remote0, out.wireWord(remote0, remote1), remote2, remote3)

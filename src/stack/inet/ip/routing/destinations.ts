@@ -5,6 +5,7 @@
  */
 
 import {
+  type AddressWords,
   type Family,
   isLinkLocalV4,
   isLinkLocalV6,
@@ -88,6 +89,7 @@ export class Destinations {
   private readonly wanted: [number, number, number, number] = [0, 0, 0, 0]
   /** The next hop that {@link way} found. */
   private hop = 0
+  private gateway: AddressWords | null = null
   /** The addresses of {@link noteInput4}, and the generation in which they were looked up. */
   private inputSource = 0
   private inputDestination = 0
@@ -241,7 +243,7 @@ export class Destinations {
     const unrouted = w0 === LINK_LOCAL_WORD ? KIND_UNREACHABLE : this.unrouted
     table[at + DEST_KIND] = kind === KIND_UNICAST && out === null ? unrouted : kind
     table[at + DEST_INTERFACE] = out === null ? 0 : out.index
-    table[at + DEST_MTU] = out === null ? 0 : out.mtu
+    table[at + DEST_MTU] = out === null ? 0 : out.mtuOf(family)
     if (out !== null) this.fillPath(at, family, out)
     return at
   }
@@ -261,6 +263,7 @@ export class Destinations {
   private way(kind: number, family: Family, scope: number): IpInterface | null {
     const { tables, wanted } = this
     this.hop = kind === KIND_BROADCAST ? NEXT_HOP_ALL : 0
+    this.gateway = null
     const only = scope === 0 ? null : (tables.interfaces[scope] ?? null)
     if (scope !== 0 && only === null) return null
     switch (kind) {
@@ -271,6 +274,7 @@ export class Destinations {
         const route = tables.routes.find(family, wanted, only)
         if (route === null) return null
         this.hop = route.nextHop
+        this.gateway = route.gateway?.words ?? null
         return route.interface
       }
       case KIND_BROADCAST: {
@@ -309,11 +313,11 @@ export class Destinations {
     const { table, tables, wanted } = this
     const w1 = table[at + ADDRESS + 1]!
     const known = tables.pathMtu.find(wanted[0], w1, wanted[2], wanted[3], tables.nowSeconds())
-    if (known >= 0 && tables.pathMtu.mtu(known) < out.mtu) {
+    if (known >= 0 && tables.pathMtu.mtu(known) < out.mtuOf(family)) {
       table[at + DEST_MTU] = tables.pathMtu.mtu(known)
       table[at + MTU_EXPIRES] = tables.pathMtu.expiresAt(known)
     }
-    const source = selectSource(tables.addresses.all, family, wanted, out, this.hop)
+    const source = selectSource(tables.addresses.all, family, wanted, out, this.gateway)
     if (source === null) return
     const { words } = source.prefix.address
     for (let i = 0; i < 4; i++) table[at + DEST_SOURCE + i] = words[i]!

@@ -1,7 +1,8 @@
 /**
- * Source address selection by RFC 6724 §5, rules 1 (same address), 2 (scope), 5 (outgoing interface), 5.5 (prefix of
- * the next hop), 6 (label) and 8 (longest matching prefix). IPv4 uses the same rules. Ties go by configuration order.
- * It does not allocate, because a flood from forged addresses triggers a selection per packet.
+ * Source address selection by RFC 6724 §5, rules 1 (same address), 2 (scope), 3 (deprecation), 5 (outgoing
+ * interface), 5.5 (prefix of the next hop), 6 (label) and 8 (longest matching prefix). IPv4 uses the same rules. Ties go
+ * by configuration order. It does not allocate, because a flood from forged addresses triggers a selection per
+ * packet.
  */
 import {
   type AddressWords,
@@ -13,7 +14,7 @@ import {
   isMulticastV6,
 } from '../../../base/address/address.ts'
 import type { OwnAddress } from '../addresses/addresses.ts'
-import type { IpInterface } from '../addresses/interfaces.ts'
+import type { Advertised6, IpInterface } from '../addresses/interfaces.ts'
 
 const SCOPE_HOST = 1
 const SCOPE_LINK = 2
@@ -58,7 +59,7 @@ function commonPrefix(source: OwnAddress, destination: AddressWords): number {
 /**
  * @param candidates - all addresses of the stack
  * @param out - the outgoing interface
- * @param nextHop - number of the route's gateway; 0 or less for none
+ * @param gateway - the route's gateway, if it has one
  * @returns null if no address of that family is usable
  */
 export function selectSource(
@@ -66,7 +67,7 @@ export function selectSource(
   family: Family,
   destination: AddressWords,
   out: IpInterface,
-  nextHop = 0,
+  gateway: AddressWords | null = null,
 ): OwnAddress | null {
   let best: OwnAddress | null = null
   for (const candidate of candidates) {
@@ -76,7 +77,7 @@ export function selectSource(
     const scope = scopeOf(family, address.words)
     if (scope === SCOPE_HOST && !out.loopback) continue
     if (scope === SCOPE_LINK && candidate.interface !== out && !out.loopback) continue
-    if (best === null || isBetter(candidate, best, family, destination, out, nextHop)) best = candidate
+    if (best === null || isBetter(candidate, best, family, destination, out, gateway)) best = candidate
   }
   return best
 }
@@ -85,13 +86,28 @@ function isSame(a: AddressWords, b: AddressWords): boolean {
   return a[3] === b[3] && a[2] === b[2] && a[1] === b[1] && a[0] === b[0]
 }
 
+/** What routers have advertised about an address; null if it was not derived from their prefixes. */
+function advertisedOf(own: OwnAddress): Advertised6['sources'][number] | null {
+  for (const source of own.interface.advertised.sources)
+    if (isSame(source.words, own.prefix.address.words)) return source
+  return null
+}
+
+function isAdvertisedBy(own: OwnAddress, gateway: AddressWords): boolean {
+  const source = advertisedOf(own)
+  if (source === null) return false
+  // Routers' addresses are link-local, so they differ only in the last 64 bits.
+  for (const router of source.routers) if (router[2] === gateway[2] && router[3] === gateway[3]) return true
+  return false
+}
+
 function isBetter(
   a: OwnAddress,
   b: OwnAddress,
   family: Family,
   destination: AddressWords,
   out: IpInterface,
-  nextHop: number,
+  gateway: AddressWords | null,
 ): boolean {
   const of = a.prefix.address.words
   const other = b.prefix.address.words
@@ -104,13 +120,16 @@ function isBetter(
   const wanted = scopeOf(family, destination)
   if (scopeA < scopeB) return scopeA >= wanted
   if (scopeB < scopeA) return scopeB < wanted
+  // Rule 3: avoid deprecated addresses.
+  const isDeprecated = advertisedOf(a)?.isDeprecated === true
+  if (isDeprecated !== (advertisedOf(b)?.isDeprecated === true)) return !isDeprecated
   // Rule 5: prefer the outgoing interface.
   if ((a.interface === out) !== (b.interface === out)) return a.interface === out
   // Rule 5.5: prefer a prefix that the next hop advertised. It may have no route back to another router's prefix (RFC
   // 8028).
-  if (family === 6 && nextHop > 0 && out.keeper !== null) {
-    const isAdvertised = out.keeper.isAdvertisedBy(of, nextHop)
-    if (isAdvertised !== out.keeper.isAdvertisedBy(other, nextHop)) return isAdvertised
+  if (gateway !== null && a.interface === out) {
+    const isAdvertised = isAdvertisedBy(a, gateway)
+    if (isAdvertised !== isAdvertisedBy(b, gateway)) return isAdvertised
   }
   // Rule 6: prefer a matching label.
   const label = labelOf(family, destination)
