@@ -30,6 +30,22 @@ describe('switch', () => {
     test.finish()
   })
 
+  it('of the reserved group addresses, passes only that of BPDUs, as a Linux bridge without STP does', () => {
+    const test = makeTestRuntime()
+    const control = Stream.open(test.runtime, switchDriver(test.runtime))
+    const ports = [0, 1].map(() => new TestLink(test.runtime, { capabilities: LINK_FRAMES }))
+    const ids = ports.map(({ stream }, i) => control.link(stream, { name: `p${i}` }))
+    test.settle()
+    for (let last = 0; last <= 0x11; last++)
+      ports[0]!.bring(
+        Uint8Array.of(1, 0x80, 0xc2, 0, 0, last, 2, 0, 0, 0, 0, 1, 0, 46, ...new Uint8Array(46)),
+      )
+    test.settle()
+    expect(ports[1]!.take().map(bytes => bytes[5])).toEqual([0, 0x10, 0x11])
+    for (const id of ids) control.unlink(id)
+    test.finish()
+  })
+
   it('a port stays up when a module on its link fails', () => {
     const test = makeTestRuntime()
     const control = Stream.open(test.runtime, switchDriver(test.runtime))

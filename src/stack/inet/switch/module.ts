@@ -39,7 +39,10 @@ export const PORTS_MAX = 512
 export const FLOODS_PER_SECOND = 10_000
 const SECOND = 1_000_000
 const REPORT_AGAIN = 60 * SECOND
-/** IEEE 802.1D §7.12.6: frames to 01:80:c2:00:00:00 through 0f are never forwarded. */
+/**
+ * IEEE 802.1D §7.12.6: frames to 01:80:c2:00:00:00 through 0f concern only one link. BPDUs, to the first of these,
+ * pass all the same, as in Linux's bridge without STP: the bridges around need them to see a loop through this switch.
+ */
 const RESERVED_HIGH = 0x0180
 const RESERVED_LOW = 0xc2000000 | 0
 
@@ -243,7 +246,7 @@ function frameInput(state: Switch, from: Port, mp: Mblk): void {
   const toHigh = destinationHigh(bytes, rptr)
   const toLow = destinationLow(bytes, rptr)
   if (isGroupMac(toHigh)) {
-    if (toHigh === RESERVED_HIGH && (toLow & ~0x0f) === RESERVED_LOW)
+    if (toHigh === RESERVED_HIGH && toLow > RESERVED_LOW && toLow <= RESERVED_LOW + 0x0f)
       return drop(state, frame, 'frame-reserved')
     return flood(state, from, frame)
   }
