@@ -15,7 +15,7 @@ export async function getFilter({ node, url: { searchParams } }: ControlContext)
 }
 
 export interface ChangedFilter extends Pick<FilterListing, 'chains'> {
-  /** Set if the rules treat the node's `transport` otherwise than TCP. */
+  /** Set if the rules treat the node's `transport` otherwise than TCP, or if new rules cannot act. */
   readonly warning?: string | undefined
 }
 
@@ -27,7 +27,8 @@ export async function postFilter({ node, body }: ControlContext): Promise<Change
   else await node.whole.changeFilter(request)
   const what = commands.length <= 200 && !commands.includes('\n') ? commands : `the commands of ${source}`
   node.events.add('info', 'filter.changed', link === undefined ? what : `${link}: ${what}`)
-  return { chains: filter.chains(), warning: filter.gap()?.text }
+  const warnings = [filter.gap()?.text, filter.unseen].filter(Boolean)
+  return { chains: filter.chains(), warning: warnings.join('\n') || undefined }
 }
 
 export async function postFilterTrace({ node, body, response, signal }: ControlContext): Promise<void> {

@@ -42,12 +42,13 @@ import { fieldsText, loadFields } from './packet-fields.ts'
 import { RateLimiter } from './rate-limiter.ts'
 import { type ListedChain, listedChains, ruleSetText } from './rules/print.ts'
 import { type RuleChange, readCommands } from './rules/read-commands.ts'
-import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
+import type { FilterRule, RuleSet, RuleStatement } from './rules/rule-set.ts'
 import { type RuleTally, tallyOf } from './rules/tally.ts'
 import { FilterRound, openSets, shareLimits } from './siblings.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { transportGap } from './transport-gap.ts'
+import { type LinkBelow, rulesForUnseen } from './unseen-traffic.ts'
 import { VerdictCache } from './verdict-cache.ts'
 
 /** Result of {@link RuleFilter.judge} for a fragment that has to wait for another of its datagram. */
@@ -61,6 +62,8 @@ const CONNECTIONS_MIN = 16
 const CONNECTIONS_MAX = 4_194_304
 /** Entries of each table that are checked for expiry in a second. */
 const SWEEP_ENTRIES = 8_192
+/** Most rules that one warning names. */
+const WARNED_RULES_MAX = 8
 const LOG_LINES = { rate: 10, seconds: 1, burst: 50 }
 /** The limit that Linux has for ICMP errors. Resets count too. */
 const ANSWERS = { rate: 1_000, seconds: 1, burst: 50 }
@@ -103,6 +106,11 @@ export class RuleFilter {
   readonly evaluation: Evaluation
   /** Set while an ICMP error of this stack is judged. It is related even if the packet that caused it was new. */
   isOwnError = false
+  /** The links whose packets this filter judges. */
+  links: () => readonly LinkBelow[] = () => []
+  /** The warning about rules of the last change that cannot act. */
+  unseen: string | null = null
+  private readonly warned = new WeakSet<FilterRule>()
   private readonly traces = new FilterTraces()
   private readonly runtime: Runtime
   private readonly name: string
@@ -170,6 +178,22 @@ export class RuleFilter {
     this.tick()
     const gap = this.gap()
     if (gap !== null) this.runtime.event('warn', 'filter.transport', gap.text)
+    this.unseen = this.warnOfUnseen()
+  }
+
+  /** Warns, once for each, of rules for traffic that "ether" handles below this filter. Call it when links change. */
+  warnOfUnseen(): string | null {
+    const found = [...rulesForUnseen(this.program, this.links())].filter(([rule]) => !this.warned.has(rule))
+    if (found.length === 0) return null
+    for (const [rule] of found) this.warned.add(rule)
+    const more = found.length - WARNED_RULES_MAX
+    const text = [
+      ...found.slice(0, WARNED_RULES_MAX).map(([, line]) => line),
+      ...(more > 0 ? [`and ${more} more rules`] : []),
+      'The module "ether" handles that traffic below this filter. To filter it, put the module "filter" below "ether" on the link.',
+    ].join('\n  ')
+    this.runtime.event('warn', 'filter.unseen', text)
+    return text
   }
 
   /** Compares the rules' verdicts on the node's chosen transport with those on TCP. */

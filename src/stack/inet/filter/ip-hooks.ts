@@ -30,12 +30,18 @@ export class IpFilter implements FilterHooks {
   constructor(ip: Ip, connections?: number) {
     this.ip = ip
     this.filter = new RuleFilter(ip.runtime, connections)
+    this.filter.links = () =>
+      ip.interfaces.flatMap(link => (link === null ? [] : [[link.name, link.out] as const]))
     this.filter.joinSiblings((mp, way) => {
       const from = ip.interfaces[inLinkOf(way)] ?? null
       const input = mp.bytes[mp.rptr]! >> 4 === 4 ? input4 : input6
       if (from !== null) input(ip, from, mp)
       return from !== null
     })
+  }
+
+  linkPlumbed(): void {
+    this.filter.warnOfUnseen()
   }
 
   superDatagram(mp: Mblk, from: IpInterface): boolean {

@@ -73,6 +73,7 @@ export const filterModule: ModuleInfo<LinkFilter> = builtIn({
   open: (q, options) => {
     const { rules = '', connections } = readOptions(options, ['rules', 'connections'])
     const filter = new RuleFilter(q.stream.runtime, connections, instanceName(q))
+    filter.links = () => [[q.stream.name, q.other]]
     filter.change(rules, 'rules')
     filter.joinSiblings((mp, way) => offer(pathOf(way) === PATH_INPUT ? q : q.other, mp, pathOf(way)))
     return new LinkFilter(filter, q)
@@ -87,7 +88,10 @@ export const filterModule: ModuleInfo<LinkFilter> = builtIn({
 function readPut(q: Queue<LinkFilter>, mp: Mblk): void {
   if (mp.type === M_DATA) return judge(q, mp, PATH_INPUT)
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
-  if (info !== null) q.state.hasFrames = (info.capabilities & LINK_FRAMES) !== 0
+  if (info !== null) {
+    q.state.hasFrames = (info.capabilities & LINK_FRAMES) !== 0
+    q.state.filter.warnOfUnseen()
+  }
   putnext(q, mp)
 }
 

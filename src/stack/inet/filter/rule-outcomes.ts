@@ -6,7 +6,7 @@ import { elementsOf, type FilterRule, type FilterTable, type RuleStatement } fro
 import { type RuleVerdict, type SetElement, verdictText } from './rules/set-element.ts'
 
 /** The lowest and highest value of each known field, by its position. */
-export type KnownFields = ReadonlyMap<number, readonly [low: number, high: number]>
+export type KnownFields = ReadonlyMap<number, readonly [low: number | bigint, high: number | bigint]>
 
 /** A verdict that a rule gives if all the conditions hold. Equal texts mean equal conditions. */
 export interface RuleOutcome {

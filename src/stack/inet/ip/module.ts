@@ -144,7 +144,10 @@ function makeLower(ip: Ip): LowerInfo<IpInterface> {
     link: (_upper: AnyQueue, q: Queue<IpInterface>, options?: unknown) =>
       attachInterface(ip, q.other, options),
     unlink: q => detachInterface(ip, q.state),
-    changed: q => askLink(ip, q),
+    changed: q => {
+      askLink(ip, q)
+      ip.filter?.linkPlumbed?.()
+    },
   }
 }
 

@@ -75,6 +75,7 @@ class RuleReader {
 
   read(handle: number): FilterRule {
     const { tokens, statements } = this
+    const place = tokens.placeOf(tokens.token)
     do {
       const last = statements.at(-1)
       if (last?.kind === 'verdict' || last?.kind === 'reject')
@@ -85,7 +86,7 @@ class RuleReader {
       if (statements.length >= STATEMENTS_MAX) tokens.fail('this rule is too long', 'split it, with "jump"')
       statements.push(this.statement())
     } while (!tokens.isAtEndOfStatement && tokens.peek() !== 'comment')
-    return { handle, statements, comment: tokens.take('comment') ? tokens.string() : undefined }
+    return { handle, place, statements, comment: tokens.take('comment') ? tokens.string() : undefined }
   }
 
   private statement(): RuleStatement {

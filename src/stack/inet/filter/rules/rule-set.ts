@@ -67,6 +67,8 @@ export interface FilterRule {
   readonly handle: number
   readonly statements: readonly RuleStatement[]
   readonly comment: string | undefined
+  /** Where it was written, as `SOURCE:LINE:COLUMN`. */
+  readonly place: string
 }
 
 export interface ChainBase {

@@ -45,6 +45,7 @@ export class RuleTokens {
   private pending: RuleToken[] = []
   private position = 0
   private expanded = 0
+  private counted = { at: 0, line: 1, lineAt: 0 }
 
   /** @param source - name of the text in messages, such as its file */
   constructor(text: string, source: string) {
@@ -195,13 +196,25 @@ export class RuleTokens {
     return this.fail(`unexpected ${found}`, `write ${wanted} here`)
   }
 
+  /** `SOURCE:LINE:COLUMN`. Counting goes on from the last call, so that a long text is read only once. */
+  placeOf({ at }: RuleToken): string {
+    if (at < this.counted.at) this.counted = { at: 0, line: 1, lineAt: 0 }
+    const { counted, text } = this
+    for (; counted.at < at; counted.at++) {
+      if (text[counted.at] !== '\n') continue
+      counted.line++
+      counted.lineAt = counted.at + 1
+    }
+    return `${this.source}:${counted.line}:${at - counted.lineAt + 1}`
+  }
+
   /** @throws StackError `ERR_BAD_CONFIG` that shows the place */
-  fail(message: string, hint: string, { at }: RuleToken = this.token): never {
-    const lines = this.text.slice(0, at).split('\n')
-    const before = lines.at(-1)!
+  fail(message: string, hint: string, token: RuleToken = this.token): never {
+    const { at } = token
+    const place = this.placeOf(token)
+    const before = this.text.slice(this.counted.lineAt, at)
     const lead = before.slice(-EXCERPT_CHARACTERS).trimStart()
     const line = (lead + this.text.slice(at, at + EXCERPT_CHARACTERS).split('\n')[0]).replace(/\p{Cc}/gu, ' ')
-    const place = `${this.source}:${lines.length}:${before.length + 1}`
     const excerpt = `  ${line.trimEnd()}\n  ${' '.repeat(lead.length)}^`
     throw new StackError('ERR_BAD_CONFIG', `${place}: ${message}\n${excerpt}`, { hint })
   }
