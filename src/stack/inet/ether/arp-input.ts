@@ -1,5 +1,5 @@
 /** Handles ARP messages received from the link: RFC 826, RFC 5227. */
-import { isMulticastV4, LIMITED_BROADCAST, MAPPED_WORD } from '../../base/address/address.ts'
+import { isLoopbackV4, isMulticastV4, LIMITED_BROADCAST, MAPPED_WORD } from '../../base/address/address.ts'
 import { isGroupMac } from '../../base/address/mac.ts'
 import { ARP_REPLY, ARP_REQUEST } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -27,11 +27,16 @@ export function arpInput(ether: Ether, mp: Mblk, toUs: boolean): void {
     return
   }
   const { bytes, rptr } = whole
-  if (!isArp(bytes, rptr, whole.wptr - rptr) || isGroupMac(arpSenderHigh(bytes, rptr)))
-    return ether.drop(whole, 'arp-malformed')
+  if (!isArp(bytes, rptr, whole.wptr - rptr) || !isFromHost(whole)) return ether.drop(whole, 'arp-malformed')
   if (ether.ip.runtime.watcher !== null) show(ether, whole)
   handle(ether, whole, toUs)
   freemsg(whole)
+}
+
+function isFromHost({ bytes, rptr }: Mblk): boolean {
+  const sender = arpSender(bytes, rptr)
+  if (sender === LIMITED_BROADCAST || isMulticastV4(sender) || isLoopbackV4(sender)) return false
+  return !isGroupMac(arpSenderHigh(bytes, rptr))
 }
 
 function show(ether: Ether, mp: Mblk): void {
@@ -54,8 +59,7 @@ function handle(ether: Ether, { bytes, rptr }: Mblk, toUs: boolean): void {
   const asked = claims.find(0, 0, MAPPED_WORD, target)
   // RFC 5227 §2.1.1: if two hosts probe for the same address, both give it up.
   if (sender === 0 && asked?.phase === 'probing') return claims.contested(asked, high, low, ether.now)
-  if (sender !== 0 && sender !== LIMITED_BROADCAST && !isMulticastV4(sender))
-    learn(ether, sender, high, low, operation === ARP_REPLY && toUs, asked !== null)
+  if (sender !== 0) learn(ether, sender, high, low, operation === ARP_REPLY && toUs, asked !== null)
   if (operation === ARP_REQUEST && asked !== null) sendArpReply(ether, target, sender, high, low)
 }
 

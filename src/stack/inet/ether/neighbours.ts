@@ -1,6 +1,7 @@
 /**
  * The neighbour cache of one link: MAC addresses and reachability. ARP and neighbour discovery share the states of RFC
- * 4861 §7.3. It has no I/O: callers pass in the time, and {@link NeighbourHost} performs all actions.
+ * 4861 §7.3. It has no I/O: callers pass in the time, and {@link NeighbourHost} performs all actions. Only the timer
+ * repeats a request, and at most once a second for each address, whatever happens in between (RFC 1122 §2.3.2.1).
  */
 import type { AddressWords } from '../../base/address/address.ts'
 import type { Random } from '../../base/prng.ts'
@@ -30,6 +31,9 @@ const SOLICITS_MAX = 3
 const GATEWAY_REACHABLE_US = 2_000_000
 /** A neighbour is forgotten after this long without traffic from or to it. */
 const FORGET_US = 600_000_000
+
+/** Most addresses whose last request is remembered after their entry has gone. */
+const REMOVED_MAX = 4 * NEIGHBOURS_MAX
 
 const SHIFT = 4
 const STATE = 4
@@ -70,6 +74,10 @@ export class Neighbours {
   private readonly confirmed = new Float64Array(NEIGHBOURS_MAX)
   /** When a neighbour last answered. */
   private readonly answeredAt = new Float64Array(NEIGHBOURS_MAX)
+  /** The earliest time for the next request. */
+  private readonly quietUntil = new Float64Array(NEIGHBOURS_MAX)
+  /** The same for entries that were removed before that time, by address, in the order of their removal. */
+  private readonly removed = new Map<string, number>()
   private readonly buckets = new Int32Array(BUCKETS).fill(-1)
   private readonly recent: Float64Array
   private readonly seed: number
@@ -165,14 +173,19 @@ export class Neighbours {
   /** Adds an address that {@link find} did not find. Call {@link ask} next. @returns its entry */
   add(w0: number, w1: number, w2: number, w3: number, now: number): number {
     const entry = this.make(w0, w1, w2, w3, now)
-    this.words[(entry << SHIFT) + SOLICITS] = 1
-    this.enter(entry, STATE_INCOMPLETE, now + RETRANS_US)
+    if (now >= this.quietUntil[entry]!) this.countRequest(entry, now)
+    this.enter(entry, STATE_INCOMPLETE, this.quietUntil[entry]!)
     return entry
   }
 
-  /** Asks for the hardware address of a new entry. */
+  /** Asks for the hardware address of a new entry, unless it is too soon. Then the timer asks. */
   ask(entry: number): void {
-    this.host.solicit(entry, false)
+    if (this.words[(entry << SHIFT) + SOLICITS]! > 0) this.host.solicit(entry, false)
+  }
+
+  private countRequest(entry: number, now: number): void {
+    this.words[(entry << SHIFT) + SOLICITS]!++
+    this.due[entry] = this.quietUntil[entry] = now + RETRANS_US
   }
 
   /**
@@ -273,14 +286,17 @@ export class Neighbours {
       else this.remove(entry)
       return
     }
+    if (now < this.quietUntil[entry]!) {
+      this.due[entry] = this.quietUntil[entry]!
+      return
+    }
     if (state === STATE_DELAY) this.words[at + SOLICITS] = 0
     if (this.words[at + SOLICITS]! >= SOLICITS_MAX) {
       this.remove(entry)
       return this.host.unresolved(entry)
     }
-    this.words[at + SOLICITS]!++
+    this.countRequest(entry, now)
     this.words[at + STATE] = state === STATE_INCOMPLETE ? STATE_INCOMPLETE : STATE_PROBE
-    this.due[entry] = now + RETRANS_US
     this.host.solicit(entry, state !== STATE_INCOMPLETE)
   }
 
@@ -316,7 +332,21 @@ export class Neighbours {
     words[at + NEXT] = this.buckets[bucket]!
     this.buckets[bucket] = entry
     this.used[entry] = now
+    this.quietUntil[entry] = this.removed.size === 0 ? 0 : this.takeQuiet(entry, now)
     return entry
+  }
+
+  /** Until when a former entry for the same address forbids a request. Forgets the times that have passed. */
+  private takeQuiet(entry: number, now: number): number {
+    const { removed } = this
+    const key = this.address(entry).join()
+    const until = removed.get(key) ?? 0
+    removed.delete(key)
+    for (const [oldest, at] of removed) {
+      if (at > now && removed.size < REMOVED_MAX) break
+      removed.delete(oldest)
+    }
+    return until
   }
 
   /**
@@ -336,6 +366,8 @@ export class Neighbours {
   }
 
   private remove(entry: number): void {
+    if (this.recent[0]! < this.quietUntil[entry]!)
+      this.removed.set(this.address(entry).join(), this.quietUntil[entry]!)
     const { buckets, words } = this
     const at = entry << SHIFT
     const bucket = this.bucket(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!)

@@ -16,12 +16,16 @@ export const TARGET = 24
 export const ARP_SIZE = 28
 
 const HARDWARE_ETHERNET = 1
+/** Some stations use this type for Ethernet too. */
+const HARDWARE_IEEE_802 = 6
 /** The two address length fields: 6 bytes for hardware and 4 for IPv4. */
 export const LENGTHS_ETHERNET_IPV4 = 0x0604
 
 /** @param contiguous - number of contiguous bytes starting at `at` */
 export function isArp(bytes: ReadonlyBytes, at: number, contiguous: number): boolean {
-  if (contiguous < ARP_SIZE || u16(bytes, at + HARDWARE) !== HARDWARE_ETHERNET) return false
+  if (contiguous < ARP_SIZE) return false
+  const hardware = u16(bytes, at + HARDWARE)
+  if (hardware !== HARDWARE_ETHERNET && hardware !== HARDWARE_IEEE_802) return false
   if (u16(bytes, at + PROTOCOL) !== ETHERTYPE_IPV4 || u16(bytes, at + LENGTHS) !== LENGTHS_ETHERNET_IPV4)
     return false
   const operation = arpOperation(bytes, at)
