@@ -18,7 +18,7 @@ const FILES = {
   'old.pcapng': 'kept',
   'wg.conf': confText(1, peerSection(2, 'AllowedIPs = 10.50.0.0/16')),
   'zero.conf': confText(1, 'Address = 10.13.13.0/24, 10.14.0.255/24, 10.14.0.255/25'),
-  'reserved.conf': confText(1, 'Address = 240.0.0.2/24'),
+  'reserved.conf': confText(1, 'Address = 0.1.0.2/24'),
 }
 export const wire = (more: object = {}) => ({
   name: 'w0',

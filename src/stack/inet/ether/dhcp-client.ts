@@ -3,7 +3,7 @@
  * refusal or a returning carrier just changes what it sends next. An exchange keeps its identifier until a server
  * grants or refuses, so a late answer still counts.
  */
-import { isLoopbackV4, isMulticastV4, isReservedV4, isThisNetworkV4 } from '../../base/address/address.ts'
+import { isLoopbackV4, isMulticastV4, isThisNetworkV4 } from '../../base/address/address.ts'
 import { backoff } from '../../base/delay.ts'
 import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_NAK, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
 import type { Random } from '../../base/prng.ts'
@@ -286,9 +286,7 @@ export class DhcpClient {
 /** Whether a host can use the offer. */
 function isLease({ address, leaseSeconds, prefixLength, server }: DhcpReply): boolean {
   const isHost = !isThisNetworkV4(address) && !isLoopbackV4(address) && !isMulticastV4(address)
-  return (
-    isHost && !isReservedV4(address) && address !== -1 && prefixLength > 0 && leaseSeconds > 0 && server !== 0
-  )
+  return isHost && address !== -1 && prefixLength > 0 && leaseSeconds > 0 && server !== 0
 }
 
 /**

@@ -30,7 +30,7 @@ import { chainOf } from '../../streams/testing/messages.ts'
 import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { ERROR_CODE, ERROR_IND, KIND, UD_BROADCAST } from '../../transport/unitdata.ts'
 import { holdAddress } from '../ip/addresses/virtual-address.ts'
-import { addRoute, describeIp } from '../ip/control.ts'
+import { addRoute, describeIp, isOwnAddress, setForwarding } from '../ip/control.ts'
 import { ARP_SIZE, arpOperation, arpSender, arpTarget, emitArp } from '../wire/arp.ts'
 import { emitEthernet } from '../wire/ethernet.ts'
 import { ipv6HopLimit } from '../wire/ipv6.ts'
@@ -38,6 +38,7 @@ import {
   emitNdp,
   NDP_OPTION_SIZE,
   NDP_OVERRIDE,
+  NDP_ROUTER,
   NDP_SIZE,
   NDP_SOLICITED,
   NDP_SOURCE_MAC,
@@ -271,6 +272,22 @@ describe('ether: frames up', () => {
     expect(ndpFlags(answer!.payload, IPV6_HEADER_SIZE)).toBe(NDP_SOLICITED | NDP_OVERRIDE)
     f.send(udp, pattern(20), { remote: PEER6 })
     expect(f.frames().map(({ to, payload }) => [to, payload.length])).toEqual([[PEER_MAC, 60]])
+  })
+
+  it("RFC 4291 §2.6.1, RFC 4861 §7.2.7: only a router answers for the link's anycast address", () => {
+    f.test.advance(seconds(4))
+    noise()
+    const flagsFor = (target: string): number[] => {
+      const solicitation = ndp({ type: NDP_SOLICITATION, target, destination: 'ff02::1:ff00:0' })
+      f.bring(ETHERTYPE_IPV6, solicitation, { to: '33:33:ff:00:00:00' })
+      return f.frames().map(({ payload }) => ndpFlags(payload, IPV6_HEADER_SIZE))
+    }
+    for (const isRouter of [false, true, false]) {
+      setForwarding(f.ip, isRouter)
+      const answer = isRouter ? [NDP_SOLICITED | NDP_ROUTER] : []
+      expect(['2001:db8::', 'fe80::', 'fd00::'].map(flagsFor)).toEqual([answer, answer, []])
+      expect(isOwnAddress(f.ip, parseAddress('2001:db8::')!)).toBe(isRouter)
+    }
   })
 })
 

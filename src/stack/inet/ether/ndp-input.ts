@@ -129,10 +129,13 @@ function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: numbe
     return
   }
   ether.counters['ndp-solicitations-in']++
-  const claim = findTarget(ether, mp)
-  if (claim === null) return
+  const target = targetOf(mp)
+  const claim = ether.claims.find(...target)
   const isRouter = ether.ip.forwarding
+  const isAnycast = isRouter && ether.link !== null && ether.ip.addresses.isAnycast(...target, ether.link)
+  if (claim === null && !isAnycast) return
   if (isProbe) {
+    if (claim === null) return
     // RFC 4862 §5.4.3: if two hosts probe the same address, both give it up; a host that holds it answers.
     if (claim.phase === 'probing') return ether.claims.contested(claim, high, low, ether.now)
     sendAdvertisement(ether, claim.address.words, null, isRouter, true)
@@ -140,19 +143,20 @@ function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: numbe
   }
   const mac = macAt === 0 ? { high, low } : { high: u16(bytes, macAt), low: i32(bytes, macAt + 2) }
   if (macAt > 0) ether.neighbours.noteReachable(...source, mac.high, mac.low, true, ether.now)
-  // RFC 4429 §3.3: an address that is still being probed must not override another host's entry.
-  const override = claim.phase !== 'probing'
-  sendAdvertisement(ether, claim.address.words, { address: source, mac }, isRouter, override)
+  // Neither an address that is still being probed (RFC 4429 §3.3) nor an anycast address (RFC 4861 §7.2.7) may
+  // override another host's entry.
+  const override = claim !== null && claim.phase !== 'probing'
+  sendAdvertisement(ether, target, { address: source, mac }, isRouter, override)
 }
 
-function findTarget(ether: Ether, { bytes, rptr }: Mblk): ReturnType<Ether['claims']['find']> {
+function targetOf({ bytes, rptr }: Mblk): AddressWords {
   const at = rptr + IPV6_HEADER_SIZE
-  return ether.claims.find(
+  return [
     ndpTargetWord(bytes, at, 0),
     ndpTargetWord(bytes, at, 1),
     ndpTargetWord(bytes, at, 2),
     ndpTargetWord(bytes, at, 3),
-  )
+  ]
 }
 
 /** A neighbour advertises its hardware address. */
@@ -167,7 +171,7 @@ function advertised(ether: Ether, mp: Mblk, end: number, high: number, low: numb
     return
   }
   ether.counters['ndp-advertisements-in']++
-  const claim = findTarget(ether, mp)
+  const claim = ether.claims.find(...targetOf(mp))
   if (claim !== null) return ether.claims.contested(claim, high, low, ether.now)
   const { neighbours } = ether
   const entry = neighbours.find(

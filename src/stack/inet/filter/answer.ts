@@ -2,7 +2,6 @@
 import {
   isMulticastV4,
   isMulticastV6,
-  isReservedV4,
   isThisNetworkV4,
   LIMITED_BROADCAST,
 } from '../../base/address/address.ts'
@@ -53,12 +52,7 @@ export function mayAnswer(packet: FilteredPacket, fields: Int32Array, rejection:
   if (rejection === 'reset' && (packet.bytes[packet.transport + TCP_FLAGS]! & RST) !== 0) return false
   if (packet.family === 4 && packet.isIcmp && packet.ports >>> 24 > ICMP4_TYPE_MAX) return false
   if (packet.family === 4)
-    return !(
-      isMulticastV4(source) ||
-      isReservedV4(source) ||
-      isThisNetworkV4(source) ||
-      source === LIMITED_BROADCAST
-    )
+    return !(isMulticastV4(source) || isThisNetworkV4(source) || source === LIMITED_BROADCAST)
   const first = fields[F_SOURCE]!
   return !isMulticastV6(first) && (first | fields[F_SOURCE + 1]! | fields[F_SOURCE + 2]! | source) !== 0
 }

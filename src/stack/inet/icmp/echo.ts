@@ -2,12 +2,11 @@
 
 import { MAPPED_WORD } from '../../base/address/address.ts'
 import { u16 } from '../../base/bytes.ts'
-import { updateChecksum } from '../../base/checksum.ts'
+import { fold, updateChecksum } from '../../base/checksum.ts'
 import {
   ICMP_HEADER_SIZE,
   IPPROTO_ICMP,
   IPPROTO_ICMPV6,
-  IPV4_DF,
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
 } from '../../base/wire.ts'
@@ -20,15 +19,15 @@ import { makeWritable } from '../ip/output/checksum-offload.ts'
 import { transmit } from '../ip/output/transmit.ts'
 import {
   DEST_HOP,
-  DEST_ID,
   DEST_INTERFACE,
   DEST_KIND,
   DEST_MTU,
+  DEST_SOURCE,
   isLinkScoped,
   nextHopOf,
   SENT,
+  takeId,
 } from '../ip/routing/destinations.ts'
-import { PATH_MTU_MIN4 } from '../ip/routing/path-mtu.ts'
 import {
   ICMP4_ECHO_REPLY,
   ICMP6_ECHO_REPLY,
@@ -37,7 +36,7 @@ import {
   setIcmpType,
 } from '../wire/icmp.ts'
 import { emitIpv4, ipv4TypeOfService } from '../wire/ipv4.ts'
-import { emitIpv6, ipv6TrafficClass, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
+import { addressSum6, emitIpv6, ipv6TrafficClass, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 
 /**
  * Turns a request into its reply and sends it, using the addresses in `ip.packet`. Options and extension headers are
@@ -93,20 +92,14 @@ function answer4(ip: Ip, mp: Mblk, headerBytes: number, size: number): void {
   const mtu = table[at + DEST_MTU]!
   mp.rptr += headerBytes - IPV4_HEADER_SIZE
   const total = size - headerBytes + IPV4_HEADER_SIZE
-  const fits = total <= mtu && mtu > PATH_MTU_MIN4
-  const id = fits ? nextId(table, at) : ip.random.int32() & 0xffff
-  const fragment = fits ? IPV4_DF : 0
-  emitIpv4(bytes, mp.rptr, service, total, id, fragment, ip.hopLimit, IPPROTO_ICMP, source, destination)
+  const nextId = takeId(table, at)
+  // Fragments get an unpredictable identification, as in `output.ts`.
+  const id = total <= mtu ? nextId : ip.random.int32() & 0xffff
+  // Nobody repeats a reply, so it has no DF: a router in front of a narrower link must cut it, and not drop it.
+  emitIpv4(bytes, mp.rptr, service, total, id, 0, ip.hopLimit, IPPROTO_ICMP, source, destination)
   ip.counters['echo-replies-out']++
   mp.nextHop = nextHopOf(table, at)
   transmit(ip, out, mp, 4, total, mtu)
-}
-
-function nextId(table: Int32Array, at: number): number {
-  const id = table[at + DEST_ID]! & 0xffff
-  table[at + DEST_ID] = id + 1
-  table[at + DEST_HOP]! |= SENT
-  return id
 }
 
 function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size: number): void {
@@ -114,7 +107,7 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
   const { rptr } = mp
   const trafficClass = ipv6TrafficClass(bytes, rptr)
   const { source0, source1, source2, source3 } = ip.packet
-  const { destination0, destination1, destination2, destination3 } = ip.packet
+  let { destination0, destination1, destination2, destination3 } = ip.packet
   // A link-local peer is on the link that its request arrived on.
   const scope = !from.loopback && isLinkScoped(source0, source1, source2, source3) ? from.index : 0
   const at = pathTo(ip, source0, source1, source2, source3, scope)
@@ -123,12 +116,27 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
   const out = ip.interfaces[table[at + DEST_INTERFACE]!]!
   const mtu = table[at + DEST_MTU]!
   table[at + DEST_HOP]! |= SENT
+  const isAnycast =
+    ip.forwarding && ip.addresses.isAnycast(destination0, destination1, destination2, destination3)
+  if (isAnycast) {
+    // RFC 4443 §4.2: the reply comes from a unicast address, which tells the routers of a subnet apart.
+    destination0 = table[at + DEST_SOURCE]!
+    destination1 = table[at + DEST_SOURCE + 1]!
+    destination2 = table[at + DEST_SOURCE + 2]!
+    destination3 = table[at + DEST_SOURCE + 3]!
+  }
+  const askedSum = isAnycast ? fold(addressSum6(bytes, rptr)) : 0
   mp.rptr += headerBytes - IPV6_HEADER_SIZE
   const length = size - headerBytes
   emitIpv6(bytes, mp.rptr, trafficClass, length, IPPROTO_ICMPV6, ip.hopLimit6(out))
   const asked1 = out.wireWord(destination0, destination1)
   putIpv6Source(bytes, mp.rptr, destination0, asked1, destination2, destination3)
   putIpv6Destination(bytes, mp.rptr, source0, out.wireWord(source0, source1), source2, source3)
+  if (isAnycast) {
+    const icmp = mp.rptr + IPV6_HEADER_SIZE
+    const sum = fold(addressSum6(bytes, mp.rptr))
+    setIcmpChecksum(bytes, icmp, updateChecksum(icmpChecksum(bytes, icmp), askedSum, sum))
+  }
   ip.counters['echo-replies-out']++
   mp.nextHop = nextHopOf(table, at)
   transmit(ip, out, mp, 6, IPV6_HEADER_SIZE + length, mtu)

@@ -23,13 +23,16 @@ import type { AnyQueue, DriverInfo, LowerInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue, qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import { ERROR_NEXT_HEADER, ERROR_PROTOCOL_UNREACHABLE } from '../../transport/path-errors.ts'
 import {
+  ERROR_CODE,
   ERROR_IND,
   FAMILY,
   isUnitdata,
   KIND,
   LOCAL_PORT,
   PROTOCOL,
+  REJECT_REQ,
   REMOTE_PORT,
   UNITDATA_IND,
   UNITDATA_REQ,
@@ -213,9 +216,27 @@ function lowerReadPut(icmp: IcmpState, q: AnyQueue, mp: Mblk): void {
   if (mp.type === M_FLUSH) return headFlush(q, mp)
   if (!isUnitdata(mp)) return drop(icmp, mp, 'indication-malformed')
   const kind = icmp.runtime.arena.words[(mp.rptr >> 2) + KIND]
-  if (kind === UNITDATA_IND) return reply(icmp, mp)
+  if (kind === UNITDATA_IND) return isOfItsFamily(mp) ? reply(icmp, mp) : refuse(icmp, mp)
   if (kind === ERROR_IND) return error(icmp, mp)
   return drop(icmp, mp, 'indication-malformed')
+}
+
+function isOfItsFamily(mp: Mblk): boolean {
+  const { words } = mp.dblk.arena
+  const at = mp.rptr >> 2
+  return (words[at + FAMILY] === 4) === (words[at + PROTOCOL] === IPPROTO_ICMP)
+}
+
+/** ICMPv6 in IPv4, or the reverse, is an unknown protocol. IP has checked nothing of it. */
+function refuse(icmp: IcmpState, mp: Mblk): void {
+  const { lower } = icmp
+  if (lower === null || !canputnext(lower)) return drop(icmp, mp, 'indication-malformed')
+  icmp.counters['indication-malformed']++
+  const { words } = icmp.runtime.arena
+  const at = mp.rptr >> 2
+  words[at + KIND] = REJECT_REQ
+  words[at + ERROR_CODE] = words[at + FAMILY] === 4 ? ERROR_PROTOCOL_UNREACHABLE : ERROR_NEXT_HEADER
+  putnext(lower, mp)
 }
 
 /** Handles an echo reply. IP has already verified its checksum. */

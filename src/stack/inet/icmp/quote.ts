@@ -6,6 +6,8 @@ export class Quote {
   protocol = 0
   /** Size in bytes of the packet that caused the error. */
   size = 0
+  /** False if no transport can be told: for a later fragment, and for what IP sent by itself, such as an echo reply. */
+  hasSender = true
   localPort = 0
   remotePort = 0
   /** Bytes from its IP header to the ports. */

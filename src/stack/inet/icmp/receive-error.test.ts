@@ -253,6 +253,48 @@ describe('icmp/receive-error', () => {
       expect(mtuTo()).toEqual([])
     })
 
+    describe.each([
+      [4, '10.0.0.1', (quote: Uint8Array) => error4(3, 4, quote.slice(0, 500), 1_300)],
+      [6, 'fd00:0:0:1::1', (quote: Uint8Array) => error6(2, 0, quote.slice(0, 500), 1_300)],
+    ] as const)('IPv%i: it is learnt', (family, remote, tooBig) => {
+      const learnt = [{ destination: remote, mtu: 1_300 }]
+
+      it('from an echo reply, and no ping hears of it', () => {
+        const pings = fixture.upper(1, 58)
+        fixture.link.bring(
+          family === 4
+            ? ipv4Packet(icmpMessage(4, 8, 0, pattern(1_400), SOURCE4, DESTINATION4), { protocol: 1 })
+            : ipv6Packet(icmpMessage(6, 128, 0, pattern(1_400), SOURCE6, DESTINATION6), { nextHeader: 58 }),
+        )
+        fixture.link.bring(tooBig(fixture.link.take()[0]!))
+        expect(mtuTo()).toMatchObject(learnt)
+        expect(fixture.receive(pings)).toEqual([])
+      })
+
+      it.each([
+        ["a user's protocol", { protocol: 253 }],
+        ['a datagram whose sender chose the link', { interface: 2 }],
+      ])('from %s', (_, fields) => {
+        fixture.send(udp, pattern(1_400), { remote, ...fields })
+        fixture.link.bring(tooBig(fixture.link.take()[0]!))
+        expect(mtuTo()).toMatchObject(learnt)
+      })
+
+      it('when other addresses have displaced the destination from the route cache', () => {
+        fixture.send(udp, pattern(1_400), { remote })
+        for (let i = 0; i < 50_000; i++) fixture.ip.destinations.find4(0x14000000 + i)
+        fixture.link.bring(tooBig(fixture.link.take()[0]!))
+        expect(mtuTo()).toMatchObject(learnt)
+      })
+    })
+
+    it('IPv6: it is learnt from a later fragment, which names no endpoint', () => {
+      fixture.send(udp, pattern(4_000), { remote: 'fd00:0:0:1::1' })
+      fixture.link.bring(error6(2, 0, fixture.link.take()[1]!.slice(0, 500), 1_300))
+      expect(mtuTo()).toMatchObject([{ mtu: 1_300 }])
+      expect(fixture.receive(udp)).toEqual([])
+    })
+
     it('RFC 5927 §7.2: what is said of a TCP segment is TCP’s to believe', () => {
       send('10.0.0.1')
       const tcp = fixture.upper(6)

@@ -117,7 +117,7 @@ export function errorInput(
       lowerPathMtu(ip, quote.family, quote.remote0, quote.remote1, quote.remote2, quote.remote3, mtu)
   }
   freemsg(front)
-  reportToTransport(ip, from, error, mtu)
+  if (quote.hasSender) reportToTransport(ip, from, error, mtu)
 }
 
 /** Whether the quoted packet is one that we sent, on a path where the reporter could have seen it. */
@@ -176,7 +176,12 @@ function readQuote6(mp: Mblk, headerBytes: number): IpCounter | null {
   // The fragment header is the only extension header that we send.
   const fragmentAt = at + IPV6_HEADER_SIZE
   if (have < IPV6_HEADER_SIZE + FRAGMENT_HEADER_SIZE + QUOTED_TRANSPORT_BYTES) return 'icmp-quote-malformed'
-  if ((u16(bytes, fragmentAt + 2) & FRAGMENT_OFFSET_MASK) !== 0) return 'icmp-quote-malformed'
+  if ((u16(bytes, fragmentAt + 2) & FRAGMENT_OFFSET_MASK) !== 0) {
+    // A later fragment has no ports, but tells of the path all the same.
+    quote.hasSender = false
+    quote.localPort = quote.remotePort = 0
+    return null
+  }
   quote.protocol = bytes[fragmentAt]!
   quote.headerBytes += FRAGMENT_HEADER_SIZE
   return readPorts(mp, fragmentAt + FRAGMENT_HEADER_SIZE)
@@ -187,16 +192,17 @@ function readQuote6(mp: Mblk, headerBytes: number): IpCounter | null {
  * replace the ports.
  * @param at - offset of the transport header, of which {@link QUOTED_TRANSPORT_BYTES} bytes are present
  */
-function readPorts(mp: Mblk, at: number): IpCounter | null {
+function readPorts(mp: Mblk, at: number): null {
   const { bytes } = mp
   quote.sequence = quote.protocol === IPPROTO_TCP ? i32(bytes, at + TCP_SEQUENCE) : 0
   if (quote.protocol !== IPPROTO_ICMP && quote.protocol !== IPPROTO_ICMPV6) {
+    quote.hasSender = true
     quote.localPort = u16(bytes, at)
     quote.remotePort = u16(bytes, at + 2)
     return null
   }
   const request = quote.protocol === IPPROTO_ICMP ? ICMP4_ECHO_REQUEST : ICMP6_ECHO_REQUEST
-  if (icmpType(bytes, at) !== request) return 'icmp-quote-malformed'
+  quote.hasSender = icmpType(bytes, at) === request
   quote.localPort = icmpIdentifier(bytes, at)
   quote.remotePort = icmpSequence(bytes, at)
   return null

@@ -4,14 +4,15 @@ import { MAPPED_WORD } from '../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { fold } from '../../base/checksum.ts'
 import {
+  FRAGMENT_HEADER_SIZE,
   ICMP_HEADER_SIZE,
   IPPROTO_ICMP,
   IPPROTO_ICMPV6,
-  IPV4_DF,
   IPV4_HEADER_SIZE,
   IPV4_OFFSET_MASK,
   IPV6_HEADER_SIZE,
   IPV6_MTU_MIN,
+  NH_FRAGMENT,
 } from '../../base/wire.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
@@ -31,7 +32,14 @@ import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { HeaderWalk, skipHeaders } from '../ip/input/extension-headers.ts'
 import type { Ip } from '../ip/ip.ts'
 import { transmitUnfiltered } from '../ip/output/transmit.ts'
-import { DEST_INTERFACE, DEST_KIND, DEST_MTU, DEST_SOURCE, nextHopOf } from '../ip/routing/destinations.ts'
+import {
+  DEST_INTERFACE,
+  DEST_KIND,
+  DEST_MTU,
+  DEST_SOURCE,
+  nextHopOf,
+  takeId,
+} from '../ip/routing/destinations.ts'
 import { emitIcmp, icmpType, isIcmp4Error, isIcmp6Error, setIcmpChecksum } from '../wire/icmp.ts'
 import {
   emitIpv4,
@@ -69,6 +77,8 @@ class ErrorPath {
   out: IpInterface | null = null
   mtu = 0
   nextHop = 0
+  /** Where the route back begins in the route cache. */
+  entry = 0
 }
 
 const path = new ErrorPath()
@@ -134,10 +144,11 @@ function mayAnswer6(ip: Ip, mp: Mblk, error: number, zone: number): boolean {
   return findPath(ip, error === ERROR_TOO_BIG || error === ERROR_OPTION)
 }
 
-/** Whether the packet is, or may be, an ICMPv6 error, or is a fragment other than the first. */
+/** Whether the packet is, or may be, an ICMPv6 error. A later fragment is none, because errors fit every link. */
 function concernsError6(mp: Mblk): boolean {
   const { bytes, rptr, wptr } = mp
-  if (!skipHeaders(bytes, rptr, wptr, walk)) return true
+  if (!skipHeaders(bytes, rptr, wptr, walk))
+    return walk.nextHeader !== NH_FRAGMENT || rptr + walk.offset + FRAGMENT_HEADER_SIZE > wptr
   if (walk.nextHeader !== IPPROTO_ICMPV6) return false
   const at = rptr + walk.offset
   return at >= wptr || isIcmp6Error(icmpType(bytes, at))
@@ -158,6 +169,7 @@ function findPath(ip: Ip, multicastToo: boolean): boolean {
   const kind = table[at + DEST_KIND]
   if (kind !== KIND_UNICAST && kind !== KIND_LOCAL && kind !== KIND_LOOPBACK) return false
   path.out = interfaces[table[at + DEST_INTERFACE]!] ?? null
+  path.entry = at
   path.mtu = table[at + DEST_MTU]!
   path.nextHop = nextHopOf(table, at)
   if (asked !== KIND_LOCAL && asked !== KIND_LOOPBACK) {
@@ -191,13 +203,14 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
   if (family === 4) {
     const { from3, to3 } = path
     const total = headerBytes + length
+    // No DF: no router reports that an error was too big (RFC 1122 §3.2.2), so it would vanish on a narrow link.
     emitIpv4(
       bytes,
       head.rptr,
       ERROR4_TYPE_OF_SERVICE,
       total,
+      takeId(ip.destinations.table, path.entry),
       0,
-      IPV4_DF,
       ip.hopLimit,
       IPPROTO_ICMP,
       from3,

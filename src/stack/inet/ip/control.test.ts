@@ -96,7 +96,7 @@ describe('ip/control', () => {
       ['224.0.0.1/24', 'ERR_BAD_ADDRESS'],
       ['127.0.0.2/8', 'ERR_BAD_ADDRESS'],
       ['0.0.0.0/0', 'ERR_BAD_ADDRESS'],
-      ['240.0.0.1/8', 'ERR_BAD_ADDRESS'],
+      ['255.255.255.255/32', 'ERR_BAD_ADDRESS'],
       ['255.255.255.255', 'ERR_BAD_ADDRESS'],
       ['::/0', 'ERR_BAD_ADDRESS'],
       ['::1/128', 'ERR_BAD_ADDRESS'],

@@ -274,7 +274,10 @@ export function withZone(ip: Ip, address: IpAddress): IpAddress {
 /** Enables or disables forwarding of packets for other hosts (RFC 1812). Off by default. */
 export function setForwarding(ip: Ip, on: boolean): void {
   if (typeof on !== 'boolean') throw new StackError('ERR_BAD_ARGUMENT', 'forwarding has to be true or false')
+  if (on === ip.forwarding) return
   ip.forwarding = on
+  // Only a router has anycast addresses.
+  ip.destinations.invalidate()
 }
 
 /** Sets the default TTL and hop limit, 1 to 255. */

@@ -1,11 +1,5 @@
 /** A client's side of DHCP for IPv4: RFC 2131 §2, RFC 2132, RFC 3442. `at` is the index of the message's first byte. */
-import {
-  isMulticastV4,
-  isReservedV4,
-  isThisNetworkV4,
-  LIMITED_BROADCAST,
-  maskWord,
-} from '../../base/address/address.ts'
+import { isMulticastV4, isThisNetworkV4, LIMITED_BROADCAST, maskWord } from '../../base/address/address.ts'
 import type { MacAddress } from '../../base/address/mac.ts'
 import { i32, putI32, putU16, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
@@ -168,7 +162,7 @@ const words = (option: Uint8Array = new Uint8Array()): number[] =>
 
 /** Whether an address can be a host's. Filters out 0.0.0.0, with which some servers pad address lists. */
 const isHost = (word: number): boolean =>
-  !isThisNetworkV4(word) && !isMulticastV4(word) && !isReservedV4(word) && word !== LIMITED_BROADCAST
+  !isThisNetworkV4(word) && !isMulticastV4(word) && word !== LIMITED_BROADCAST
 
 const hosts = (option: Uint8Array | undefined): number[] =>
   [...new Set(words(option).filter(isHost))].slice(0, HOSTS_MAX)

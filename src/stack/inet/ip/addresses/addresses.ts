@@ -13,7 +13,6 @@ import {
   isMulticast,
   isMulticastV4,
   isMulticastV6,
-  isReservedV4,
   isThisNetworkV4,
   isUnspecified,
   isUnspecifiedV6,
@@ -78,7 +77,7 @@ export function addressFault(
   if (isLoopback(address) !== isOnLoopback) return 'loopback addresses belong on the loopback interface, only'
   const [w0, w1, w2, w3] = address.words
   if (address.family === 6) return isMapped(w0, w1, w2) ? 'it is an IPv4 address; write it as one' : null
-  if (isThisNetworkV4(w3) || isReservedV4(w3) || w3 === LIMITED_BROADCAST) return 'it is reserved'
+  if (isThisNetworkV4(w3) || w3 === LIMITED_BROADCAST) return 'it is reserved'
   if (length > 30 || isTunnel) return null
   if ((w3 & ~maskWord(length)) === 0) return 'it is the address of the subnet'
   return (w3 | maskWord(length)) === -1 ? 'it is the broadcast of the subnet' : null
@@ -173,7 +172,8 @@ export class AddressTable {
     if (isLoopbackV4(word)) return KIND_LOOPBACK
     // RFC 1122 §3.2.1.3: 224.0.0.1 is the group of all hosts.
     if (isMulticastV4(word)) return word === (0xe0000001 | 0) ? KIND_JOINED_GROUP : KIND_MULTICAST
-    if (isThisNetworkV4(word) || isReservedV4(word)) return KIND_INVALID
+    // 240.0.0.0/4 is reserved (RFC 1112 §4), but Linux routes it, and private networks use it.
+    if (isThisNetworkV4(word)) return KIND_INVALID
     for (const { prefix } of this.list) {
       if (prefix.address.family === 4 && prefix.address.words[3] === word) return KIND_LOCAL
     }
@@ -211,6 +211,29 @@ export class AddressTable {
       if (words[1] === w1 || (w0 === LINK_LOCAL_WORD && own.interface.zone === w1)) return own.interface
     }
     return null
+  }
+
+  /**
+   * Whether an address is the subnet-router anycast address of one of our IPv6 subnets (RFC 4291 §2.6.1), and is not
+   * assigned as well. A subnet of two addresses has none (RFC 6164).
+   * @param link - consider only the subnets of this link
+   */
+  isAnycast(w0: number, w1: number, w2: number, w3: number, link: IpInterface | null = null): boolean {
+    if ((w3 & 3) !== 0) return false
+    for (const own of this.list) {
+      const { address, length } = own.prefix
+      const { words } = address
+      if (address.family !== 6 || length >= 127 || (link !== null && own.interface !== link)) continue
+      const isZone = w0 === LINK_LOCAL_WORD && w1 === own.interface.zone
+      if (
+        (words[0] & maskWord(length)) === w0 &&
+        (words[1] & maskWord(length - 32)) === (isZone ? 0 : w1) &&
+        (words[2] & maskWord(length - 64)) === w2 &&
+        (words[3] & maskWord(length - 96)) === w3
+      )
+        return this.ownerOf(w0, w1, w2, w3) === null
+    }
+    return false
   }
 
   /** RFC 4291 §2.8: all nodes (interface- and link-local), and the solicited-node groups of our addresses. */

@@ -97,12 +97,12 @@ describe('ip/forward', () => {
       const message = icmpMessage(6, type, 0, body, SOURCE6, FAR6)
       fixture.link.bring(ipv6Packet(message, { nextHeader: 58, destination: FAR6, hopLimit: 1 }))
     }
-    // Of a fragment other than the first nobody knows what it is.
+    // RFC 1122 §3.2.2 excludes later fragments. RFC 4443 §2.4 does not.
     fixture.link.bring(packet4({ hopLimit: 1, offset: 8 }))
     fixture.link.bring(packet6({ hopLimit: 1, headers: [fragmentHeader(8, false)] }))
     const answers = fixture.link.take()
-    expect(answers.map(answer => answer[answer[0] === 0x45 ? 48 : 88])).toEqual([8, 128])
-    expect(fixture.count('icmp-error-suppressed')).toBe(7)
+    expect(answers.map(answer => answer[answer[0] === 0x45 ? 48 : 88])).toEqual([8, 128, 17])
+    expect(fixture.count('icmp-error-suppressed')).toBe(6)
   })
 
   it('RFC 1812 §5.2.7.1: no route is told to the sender', () => {

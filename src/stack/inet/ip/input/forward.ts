@@ -12,6 +12,7 @@ import {
 } from '../../../base/wire.ts'
 import { datagramsIn } from '../../../streams/mblk/datagrams.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO } from '../../../streams/mblk/mblk.ts'
+import { segment } from '../../../streams/mblk/segmentation.ts'
 import { ERROR_HOP_LIMIT, ERROR_NET_UNREACHABLE, ERROR_TOO_BIG } from '../../../transport/path-errors.ts'
 import { sendIcmpError } from '../../icmp/send-error.ts'
 import {
@@ -60,7 +61,7 @@ export function forward(
   const at = findDestination(ip, front, family)
   const out = ip.interfaces[table[at + DEST_INTERFACE]!] ?? null
   const nextHop = nextHopOf(table, at)
-  if (!mayPass(ip, front, family, headerBytes, size, out, false)) return
+  if (!mayPass(ip, front, family, headerBytes, size, out, false, from)) return
   if (ip.filter !== null && !ip.filter.forward(front, size, from, out!)) return
   const writable = makeWritable(front, headerBytes)
   if (writable === null) ip.counters['no-buffers']++
@@ -71,6 +72,7 @@ export function forward(
  * Whether a packet can be forwarded on a link. If not, the reason is reported to its sender, and the packet is
  * consumed.
  * @param wasCut - it arrived in fragments, so it may leave in fragments
+ * @param from - if given, a super-packet whose segments need fragmenting is consumed, and they are forwarded one by one
  */
 export function mayPass(
   ip: Ip,
@@ -80,14 +82,23 @@ export function mayPass(
   size: number,
   out: IpInterface | null,
   wasCut: boolean,
+  from?: IpInterface,
 ): boolean {
   const hops = family === 4 ? ipv4TimeToLive(mp.bytes, mp.rptr) : ipv6HopLimit(mp.bytes, mp.rptr)
-  if (hops <= 1) refuse(ip, mp, 'forward-hop-limit', ERROR_HOP_LIMIT, 0)
-  else if (out === null) refuse(ip, mp, 'forward-no-route', ERROR_NET_UNREACHABLE, 0)
-  else if (!wasCut && largestPacket(mp, headerBytes, size) > out.mtuOf(family) && !mayCut(mp, family))
-    refuse(ip, mp, 'forward-too-big', ERROR_TOO_BIG, out.mtuOf(family))
-  else return true
+  if (out === null) refuse(ip, mp, 'forward-no-route', ERROR_NET_UNREACHABLE, 0)
+  else if (hops <= 1) refuse(ip, mp, 'forward-hop-limit', ERROR_HOP_LIMIT, 0)
+  else if (wasCut || largestPacket(mp, headerBytes, size) <= out.mtuOf(family)) return true
+  else if (mayCut(mp, family) && (mp.offload & OFFLOAD_GSO) === 0) return true
+  else if (mayCut(mp, family) && from !== undefined) forwardSegments(ip, from, mp, headerBytes, size)
+  else refuse(ip, mp, 'forward-too-big', ERROR_TOO_BIG, out.mtuOf(family))
   return false
+}
+
+/** No link fragments the segments of a super-packet, and a sender without DF expects no error. @param mp - consumed */
+function forwardSegments(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size: number): void {
+  ip.counters['segmented-in-software']++
+  const count = segment(mp, 0, size, (one, bytes) => forward(ip, from, one, 4, headerBytes, bytes))
+  if (count === 0) ip.counters['no-buffers']++
 }
 
 /** Forwards a packet that {@link mayPass} has accepted. @param mp - consumed; its IP header is unshared */
@@ -161,9 +172,7 @@ function offloadCanPass(mp: Mblk, family: number, headerBytes: number, size: num
 }
 
 function mayCut(mp: Mblk, family: number): boolean {
-  return (
-    family === 4 && (mp.offload & OFFLOAD_GSO) === 0 && (ipv4FragmentField(mp.bytes, mp.rptr) & IPV4_DF) === 0
-  )
+  return family === 4 && (ipv4FragmentField(mp.bytes, mp.rptr) & IPV4_DF) === 0
 }
 
 /** @returns where the entry of a packet's destination begins in the route cache */

@@ -138,7 +138,6 @@ describe('ip/input4', () => {
       ['loopback', [127, 0, 0, 1]],
       ['0.0.0.0', [0, 0, 0, 0]],
       ['this network', [0, 1, 2, 3]],
-      ['class E', [240, 0, 0, 1]],
       ['our own (LAND)', DESTINATION4],
     ])('%s', (_, source) => dropped(packet({ source }), 'martian-source'))
 
@@ -157,7 +156,7 @@ describe('ip/input4', () => {
   it.each([
     ['loopback', [127, 0, 0, 1]],
     ['0.0.0.0', [0, 0, 0, 0]],
-    ['class E', [250, 0, 0, 1]],
+    ['this network', [0, 1, 2, 3]],
   ])('RFC 1122 §3.2.1.3: a destination that is never on a wire: %s', (_, destination) =>
     dropped(packet({ destination }), 'martian-destination'),
   )

@@ -199,7 +199,7 @@ describe('ip/output', () => {
       ['no route, IPv6', { remote: '2001:db8::1' }, ERROR_NET_UNREACHABLE],
       ['0.0.0.0', { remote: '0.0.0.0' }, ERROR_NET_UNREACHABLE],
       ['::', { remote: '::' }, ERROR_NET_UNREACHABLE],
-      ['class E', { remote: '240.0.0.1' }, ERROR_NET_UNREACHABLE],
+      ['no route, class E', { remote: '240.0.0.1' }, ERROR_NET_UNREACHABLE],
       ['multicast', { remote: '224.0.0.1' }, ERROR_MULTICAST],
       ['multicast, IPv6', { remote: 'ff02::1' }, ERROR_MULTICAST],
       ['broadcast without permission', { remote: '10.0.0.255' }, ERROR_BROADCAST],

@@ -35,6 +35,8 @@ import type { RouteTable } from './routes.ts'
 import { selectSource } from './source-selection.ts'
 
 const ENTRIES = 4_096
+/** Destinations of sent packets that are remembered after their entries have gone. */
+const DISPLACED = 256
 const ENTRY_SHIFT = 4
 export const ENTRY_WORDS = 1 << ENTRY_SHIFT
 const ADDRESS = 0
@@ -72,6 +74,7 @@ export interface RoutingTables {
   readonly loopback: IpInterface | null
   /** The link that stands for all others in broadcasts, if any. */
   readonly lan: IpInterface | null
+  readonly forwarding: boolean
   readonly random: Random
   nowSeconds(): number
 }
@@ -79,10 +82,20 @@ export interface RoutingTables {
 /** The `Mblk.nextHop` for packets to a destination. @param at - where its entry begins */
 export const nextHopOf = (table: Int32Array, at: number): number => table[at + DEST_HOP]! >> 1
 
+/** Notes that an IPv4 packet is sent to a destination. @returns its identification */
+export function takeId(table: Int32Array, at: number): number {
+  const id = table[at + DEST_ID]! & 0xffff
+  table[at + DEST_ID] = id + 1
+  table[at + DEST_HOP]! |= SENT
+  return id
+}
+
 export class Destinations {
   /** The entries. Callers must read `table[entry + DEST_*]` before the next lookup, which may overwrite the entry. */
   readonly table = new Int32Array(ENTRIES * ENTRY_WORDS)
   private generation = 1
+  /** Hashes of the addresses whose entries were overwritten while marked {@link SENT}. */
+  private readonly displaced = new Int32Array(DISPLACED)
   private readonly tables: RoutingTables
   private readonly seed: number
   /** The address that is being looked up, without its zone. */
@@ -162,18 +175,32 @@ export class Destinations {
     )
   }
 
-  /** Whether a packet was recently sent to an address by normal routing. Reads only the cache. */
+  /**
+   * Whether a packet was recently sent to an address, by any link. The address may have lost its entry since: an ICMP
+   * error's own addresses are looked up first, and one of them may have the same slot.
+   */
   wasSentTo(w0: number, w1: number, w2: number, w3: number): boolean {
-    const at = this.slot(w0, w1, w2, w3, 0)
+    const hash = this.hash(w0, w1, w2, w3)
+    if (this.displaced[hash & (DISPLACED - 1)] === hash) return true
+    for (let scope = 0; scope < this.tables.interfaces.length; scope++) {
+      const at = this.slot(w0, w1, w2, w3, scope)
+      if ((this.table[at + DEST_HOP]! & SENT) !== 0 && this.hashAt(at) === hash) return true
+    }
+    return false
+  }
+
+  /** Tells addresses apart for {@link wasSentTo}. */
+  private hash(w0: number, w1: number, w2: number, w3: number): number {
+    return mix(mix(mix(mix(this.seed, w0), w1), w2), w3)
+  }
+
+  private hashAt(at: number): number {
     const { table } = this
-    return (
-      table[at + ADDRESS + 3] === w3 &&
-      table[at + ADDRESS + 2] === w2 &&
-      table[at + ADDRESS + 1] === w1 &&
-      table[at + ADDRESS] === w0 &&
-      table[at + SCOPE] === 0 &&
-      table[at + GENERATION] === this.generation &&
-      (table[at + DEST_HOP]! & SENT) !== 0
+    return this.hash(
+      table[at + ADDRESS]!,
+      table[at + ADDRESS + 1]!,
+      table[at + ADDRESS + 2]!,
+      table[at + ADDRESS + 3]!,
     )
   }
 
@@ -215,6 +242,10 @@ export class Destinations {
     this.misses++
     this.edits++
     const { table, tables } = this
+    if ((table[at + DEST_HOP]! & SENT) !== 0) {
+      const hash = this.hashAt(at)
+      this.displaced[hash & (DISPLACED - 1)] = hash
+    }
     table[at + ADDRESS] = w0
     table[at + ADDRESS + 1] = w1
     table[at + ADDRESS + 2] = w2
@@ -249,8 +280,9 @@ export class Destinations {
   }
 
   private kindOf(w0: number, w1: number, w2: number, w3: number, scope: number): number {
-    const { addresses, groups } = this.tables
+    const { addresses, forwarding, groups } = this.tables
     const kind = addresses.kindOf(w0, w1, w2, w3)
+    if (kind === KIND_UNICAST && forwarding && addresses.isAnycast(w0, w1, w2, w3)) return KIND_LOCAL
     return kind === KIND_MULTICAST && groups.has(scope, w0, w1, w2, w3) ? KIND_JOINED_GROUP : kind
   }
 
@@ -327,6 +359,11 @@ export class Destinations {
     const toItself = out.loopback && w1 !== 0 && wanted[0] === LINK_LOCAL_WORD
     table[at + DEST_SOURCE + 1] = toItself ? w1 : source.interface.zone
   }
+}
+
+function mix(hash: number, word: number): number {
+  const product = Math.imul(hash ^ word, 0x9e3779b1)
+  return product ^ (product >>> 15)
 }
 
 /** Whether an address is valid on its own link only, so that no router may forward it. */
