@@ -36,10 +36,11 @@ function answer(
   destination: readonly number[],
   more: number[] = [],
   network = [1, 4, 255, 255, 255, 0, 3, 4, ...SERVER],
+  address = ADDRESS,
 ): void {
   const reply = Uint8Array.from([...message, ...more])
   reply[0] = 2
-  reply.set(ADDRESS, 16)
+  reply.set(address, 16)
   const lease = [51, 4, 0, 0, 14, 16, 54, 4, ...SERVER]
   reply.set([53, 1, type, ...network, ...lease, ...more, 255], OPTIONS)
   const datagram = udpDatagram(reply, SERVER, destination, [67, 68])
@@ -72,6 +73,14 @@ describe('ether/dhcp', () => {
     expect(ipOf().routes).toContainEqual(
       expect.objectContaining({ prefix: '0.0.0.0/0', gateway: '192.0.2.1' }),
     )
+  })
+
+  it('a lease and its router may be in 240.0.0.0/4', () => {
+    const network = [1, 4, 255, 255, 255, 0, 3, 4, 240, 0, 0, 1]
+    for (const type of [DHCP_OFFER, DHCP_ACK])
+      answer(asked().message, type, EVERYBODY, [], network, [240, 0, 0, 50])
+    expect(addresses()).toContain('240.0.0.50/24')
+    expect(hasDefaultRoute()).toBe(true)
   })
 
   it('RFC 2132 §9.10: asks for answers that fill a frame', () => {
