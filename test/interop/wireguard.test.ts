@@ -4,14 +4,18 @@ import { createSocket } from 'node:dgram'
 import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
+import { putU16 } from '../../src/stack/base/bytes.ts'
+import { sumBytes } from '../../src/stack/base/checksum.ts'
 import { seconds } from '../../src/stack/base/time.ts'
 import { parseConf } from '../../src/stack/driver/wireguard/conf.ts'
 import { CookieJar } from '../../src/stack/driver/wireguard/cookies.ts'
 import type { WireguardLink } from '../../src/stack/driver/wireguard/driver.ts'
+import { tunnelHost } from '../../src/stack/driver/wireguard/host.ts'
 import { COOKIE_REPLY, INITIATION, INITIATION_BYTES } from '../../src/stack/driver/wireguard/messages.ts'
 import { hasNativeWay } from '../../src/stack/driver/wireguard/native.ts'
 import { parseKey } from '../../src/stack/driver/wireguard/primitives.ts'
@@ -21,16 +25,18 @@ import { missing, shim, titled } from '../../src/stack/host/testing/requirements
 import { endChild } from '../../src/tools/bench/harness/processes.ts'
 import {
   confText,
+  innerPacket,
   outerEndpoint,
   peerSection,
   privateKeyOf,
   publicKeyOf,
+  TunnelNetwork,
 } from '../support/driver/wireguard.ts'
 import { seededBytes } from '../support/seed.ts'
 import { HANG_MS, until } from '../support/until.ts'
 import { MAIN, readerEnvironment } from './guide/shell.ts'
 
-const tools = ['wireguard-go', 'wg', 'nc', 'ping', 'curl', 'setpriv', 'dnsmasq'].filter(
+const tools = ['wireguard-go', 'wg', 'nc', 'ping', 'curl', 'setpriv', 'dnsmasq', 'nft'].filter(
   name => findProgram([name]) === null,
 )
 const reason = [missing('shim', 'namespaces', 'tun', 'ip'), ...tools.map(name => `no ${name}`)]
@@ -50,6 +56,15 @@ function junkFor(n: number): Uint8Array {
   return message
 }
 
+/** A ping from member 1 to member 2. */
+function echoRequest(): Uint8Array {
+  const packet = innerPacket(1, 2, 28)
+  packet[9] = 1
+  packet.set([8, 0, 0xf7, 0xff], 20)
+  putU16(packet, 10, ~sumBytes(packet, 0, 20))
+  return packet
+}
+
 describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), () => {
   const far = `pxwg-${process.pid}`
   const device = `wgt${process.pid}`
@@ -66,6 +81,22 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
   const there = (script: string): Promise<string> => sh(script, ['ip', 'netns', 'exec', far])
   const pingFromThere = (): Promise<string> => there('ping -c 1 -w 50 -i 0.2 10.9.0.1')
   const link = (): WireguardLink => node!.links.get('wg0')!.stream.bottom.state as WireguardLink
+
+  const endpointThere = async (): Promise<string> =>
+    (await there(`wg show ${device} endpoints`)).split(/\s/)[1]!
+
+  /** Gives wireguard-go's machine a firewall with one rule, or none. */
+  const filter = (hook = 'input', rule = ''): Promise<string> =>
+    there(`nft 'flush ruleset; table inet f { chain c { type filter hook ${hook} priority 0; ${rule}\n}; }'`)
+  const ONLY_ANSWERS = 'iif eth0 meta l4proto udp ct state new drop'
+
+  /** Gives this machine an address that its routes do not choose as a source. @returns a function that removes it */
+  async function addAddress(address: string): Promise<() => Promise<unknown>> {
+    await sh(`ip address add ${address} dev ${veth} ${address.includes(':') ? 'nodad preferred_lft 0' : ''}`)
+    const remove = (): Promise<string> => sh(`ip address flush dev ${veth} to ${address.split('/')[0]}`)
+    onTestFinished(async () => void (await remove()))
+    return remove
+  }
 
   async function configure(...more: string[]): Promise<void> {
     const text = [
@@ -111,7 +142,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
   afterEach(async () => {
     const report = await node?.close()
     node = null
-    await there(`wg set ${device} peer ${publicKeyOf(1)} remove`)
+    await there(`wg set ${device} peer ${publicKeyOf(1)} remove; nft flush ruleset`)
     expect(report?.arenaWhole).not.toBe(false)
   })
 
@@ -134,17 +165,23 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
       expect(link().tunnel.counters['tx-super']).toBeGreaterThan(0)
     })
 
-    it('responds over IPv4, and each side follows when the other roams', async () => {
+    it('responds over IPv4, and follows when the peer roams', async () => {
       await start(way)
       await configure(`Endpoint = 10.73.0.1:${PORT}`)
       await pingFromThere()
       await there(`wg set ${device} listen-port 4500`)
       await pingFromThere()
       expect(link().tunnel.counters).toMatchObject({ 'initiations-sent': 0, 'endpoint-changes': 1 })
-      await sh(`ip address add 10.73.0.9/32 dev ${veth}; ip route add 10.73.0.2/32 dev ${veth} src 10.73.0.9`)
-      onTestFinished(async () => void (await sh(`ip address delete 10.73.0.9/32 dev ${veth}`)))
+    })
+
+    it("initiates over IPv4, and roams when its machine's routes change", async () => {
+      await configure()
+      await start(way, `Endpoint = 10.73.0.2:${PORT}`)
       await pingFromHere()
-      expect(await there(`wg show ${device} endpoints`)).toBe(`${publicKeyOf(1)}\t10.73.0.9:${PORT}\n`)
+      await addAddress('10.73.0.9/32')
+      await sh(`ip route add 10.73.0.2/32 dev ${veth} src 10.73.0.9`)
+      await pingFromHere()
+      expect([await endpointThere(), link().tunnel.counters.handshakes]).toEqual([`10.73.0.9:${PORT}`, 1])
     })
 
     it('works on a path that is too narrow for its datagrams', async () => {
@@ -166,6 +203,122 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
         hint: expect.stringContaining('ListenPort'),
       })
     })
+  })
+
+  it.for([
+    ['10.73.0.9/24', '10.73.0.9', '10.73.0.1'],
+    ['fd73::9/64', '[fd73::9]', '[fd73::1]'],
+    ['fe80::9/64', '[fe80::9%eth0]', '[fe80::'],
+  ] as const)(
+    'answers a peer behind a firewall from %s, until that address goes',
+    async ([address, called, left], { skip }) => {
+      skip(!hasNativeWay(shim), 'the native addon has no cipher')
+      const remove = await addAddress(address)
+      await filter('input', ONLY_ANSWERS)
+      await start('native')
+      await configure(`Endpoint = ${called}:${PORT}`)
+      await there('head -c 200000 data >part; nc -N 10.9.0.1 7 <part | cmp - part')
+      const before = await endpointThere()
+      await filter()
+      await remove()
+      await pingFromHere()
+      const after = await endpointThere()
+      expect([before.startsWith(called.split('%')[0]!), after.startsWith(left), after === before]).toEqual([
+        true,
+        true,
+        false,
+      ])
+      expect(link().tunnel.counters).toMatchObject({ handshakes: 1, 'initiations-sent': 0 })
+    },
+  )
+
+  /** Starts a link with a real socket, whose clock and name server the test drives. */
+  function startDriven(...addresses: string[]) {
+    const net = new TunnelNetwork()
+    const arenaId = shim!.bindArena(new Uint8Array(64))
+    const { listen } = tunnelHost(shim, arenaId, () => {})
+    const host = net.host.bind(net)
+    net.host = address => ({ ...host(address), listen, run: () => net.time.settle() })
+    net.names.set('vpn.example', addresses)
+    const member = net.add(1, peerSection(2, `Endpoint = vpn.example:${PORT}`))
+    onTestFinished(() => {
+      net.time.finish()
+      shim!.releaseArena(arenaId)
+    })
+    const { counters } = member
+    const answered = (): Promise<void> => until(() => member.take().length > 0, 'an answer')
+    return {
+      net,
+      counters,
+      answered,
+      ping: (): void => member.send(echoRequest()),
+      /** Lets time pass until the next initiation. @returns the seconds that took */
+      async nextInitiation(): Promise<number> {
+        // wireguard-go drops an initiation within 20 ms of the last one.
+        await sleep(50)
+        const [from, count] = [net.seconds, counters['initiations-sent']]
+        while (counters['initiations-sent'] === count && net.seconds < from + 30) net.advance(0.5)
+        return net.seconds - from
+      },
+    }
+  }
+
+  const dropped = (): Promise<void> =>
+    until(async () => (await there('nft list ruleset')).includes('packets 1 '), 'the loss')
+
+  it.each([
+    ['initiation', 'input'],
+    ['response', 'output'],
+  ])(
+    'with two addresses, gets over a lost %s: at the start, and when it renews the session',
+    async (_, hook) => {
+      const lose = (): Promise<string> => filter(hook, 'meta l4proto udp @th,64,8 { 1, 2 } counter drop')
+      await configure()
+      await lose()
+      const { net, counters, ping, answered, nextInitiation } = startDriven('fd73::2', '10.73.0.2')
+      ping()
+      await nextInitiation()
+      await dropped()
+      await filter()
+      expect(await nextInitiation()).toBeGreaterThanOrEqual(5)
+      await answered()
+      await lose()
+      await sleep(50)
+      net.advance(121)
+      ping()
+      await answered()
+      await dropped()
+      await filter()
+      expect(await nextInitiation()).toBeGreaterThanOrEqual(5)
+      await until(() => counters.handshakes === 2, 'the new session')
+      // By now the first session has expired.
+      net.advance(70)
+      ping()
+      await answered()
+      expect(counters).toMatchObject({ 'initiations-sent': 4, handshakes: 2, 'handshake-unexpected': 0 })
+    },
+  )
+
+  it('follows a server whose name has got another address', async () => {
+    await there('ip address add 10.73.0.7/24 dev eth0')
+    await configure()
+    const { net, counters, ping, answered, nextInitiation } = startDriven('10.73.0.7')
+    ping()
+    await nextInitiation()
+    await answered()
+    // The keepalive leaves wireguard-go no reason to call from its new address.
+    net.advance(11)
+    await there('ip address delete 10.73.0.7/24 dev eth0')
+    net.names.set('vpn.example', ['fd73::2'])
+    ping()
+    expect((await nextInitiation()) + (await nextInitiation())).toBeLessThanOrEqual(21)
+    await until(() => counters.handshakes === 2, 'the new session')
+    ping()
+    await answered()
+    expect([counters['initiations-sent'], await endpointThere()]).toEqual([
+      3,
+      expect.stringContaining('[fd73::1]'),
+    ])
   })
 
   it('under load gives wireguard-go a cookie, and accepts its next initiation', async () => {
@@ -200,6 +353,7 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
     const ignore = (): void => {}
     const tunnel = new Tunnel(parseConf(confText(1, peerSection(2, `Endpoint = 10.73.0.2:${PORT}`)), 'f'), {
       ...{ sendKeepalive: ignore, resume: ignore, unanswered: ignore, connected: ignore },
+      ...{ lookUp: ignore, unconfirmed: ignore },
       random: bytes => seededBytes(bytes),
       wallMs: Date.now,
       send: message => (initiation = message),

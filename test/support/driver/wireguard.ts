@@ -6,6 +6,7 @@ import {
   type BatchCipher,
   type Carrier,
   type CarrierEvents,
+  type Outlet,
   TRAIN_OFFSET,
   TRAIN_SEGMENT_FIELD,
   TRAIN_SIZE_FIELD,
@@ -64,6 +65,10 @@ export class MemoryCarrier implements Carrier {
   bytes: Uint8Array = new Uint8Array(0)
   /** Its address on the network. A test changes it to roam. */
   endpoint: Int32Array
+  /** Its further addresses, which the routes never choose as a source. */
+  readonly aliases: Int32Array[] = []
+  called: Outlet | null = null
+  private readonly outlets = new Map<string, Outlet>()
   /** Trains that the socket takes before it is full. */
   room = Number.POSITIVE_INFINITY
   readonly events: CarrierEvents
@@ -77,7 +82,12 @@ export class MemoryCarrier implements Carrier {
   }
 
   receive(): number {
-    const arrived = this.arrived.splice(0)
+    // As with the real carrier, one read has the datagrams to one address.
+    const to = this.arrived[0]?.to
+    const other = this.arrived.findIndex(each => each.to !== to)
+    const arrived = this.arrived.splice(0, other < 0 ? this.arrived.length : other)
+    if (other >= 0) this.events.ready()
+    this.called = to === undefined ? null : this.outletOf(to)
     let offset = 0
     const words = arrived.flatMap(({ from, bytes: { length } }) => {
       offset += length
@@ -88,7 +98,18 @@ export class MemoryCarrier implements Carrier {
     return arrived.length
   }
 
-  send(bytes: Uint8Array, trains: Int32Array, first: number, end: number): number {
+  /** @returns the endpoint with this text, if the carrier has it */
+  own(text: string): Int32Array | undefined {
+    return [this.endpoint, ...this.aliases].find(each => formatEndpoint(each) === text)
+  }
+
+  private outletOf(to: string): Outlet {
+    const outlet: Outlet = this.outlets.get(to) ?? { send: (...call) => this.send(...call, this.own(to)) }
+    this.outlets.set(to, outlet)
+    return outlet
+  }
+
+  send(bytes: Uint8Array, trains: Int32Array, first: number, end: number, from = this.endpoint): number {
     for (let train = first; train < end; train++) {
       if (this.room-- <= 0) return train
       const words = trains.subarray(train * TRAIN_WORDS)
@@ -96,7 +117,7 @@ export class MemoryCarrier implements Carrier {
       const to = formatEndpoint(words.subarray(0, ENDPOINT_WORDS))!
       for (let at = 0, size = words[TRAIN_SEGMENT_FIELD]!; at < whole.length; at += size)
         this.network.carry({
-          from: this.endpoint,
+          from,
           to,
           bytes: whole.slice(at, at + size),
           atSeconds: this.network.seconds,
@@ -150,8 +171,13 @@ export class TunnelNetwork {
   readonly names = new Map<string, string[]>()
   /** Decides whether a datagram arrives. */
   passes: (datagram: OuterDatagram) => boolean = () => true
+  /** Time that a lookup takes, and that a datagram travels, in seconds. */
+  lookupSeconds = 0
+  delaySeconds = 0
+  lookups = 0
   private readonly carriers: MemoryCarrier[] = []
-  private readonly answers: (() => void)[] = []
+  /** Lookups and delayed datagrams, with the times at which they end. */
+  private pending: { readonly atSeconds: number; run(): void }[] = []
   private readonly cipher: BatchCipher
   private readonly random = new Prng(1)
 
@@ -172,8 +198,10 @@ export class TunnelNetwork {
         this.carriers.unshift(new MemoryCarrier(this, outerEndpoint(address), events))
         return this.carriers[0]!
       },
-      lookup: (name, done) =>
-        void this.answers.push(() => done(this.names.get(name) ?? new Error('ENOTFOUND'))),
+      lookup: (name, done) => {
+        this.lookups++
+        this.after(this.lookupSeconds, () => done(this.names.get(name) ?? new Error('ENOTFOUND')))
+      },
       random: bytes => Uint8Array.from({ length: bytes }, () => this.random.int32()),
       run: () => {},
     }
@@ -189,11 +217,17 @@ export class TunnelNetwork {
 
   carry(datagram: OuterDatagram): void {
     this.sent.push(datagram)
-    if (this.passes(datagram)) this.arrive(datagram)
+    if (!this.passes(datagram)) return
+    if (this.delaySeconds > 0) this.after(this.delaySeconds, () => this.arrive(datagram))
+    else this.arrive(datagram)
+  }
+
+  private after(delay: number, run: () => void): void {
+    this.pending.push({ atSeconds: this.seconds + delay, run })
   }
 
   private arrive(datagram: OuterDatagram): void {
-    const carrier = this.carriers.find(({ endpoint }) => formatEndpoint(endpoint) === datagram.to)
+    const carrier = this.carriers.find(each => each.own(datagram.to) !== undefined)
     carrier?.arrived.push(datagram)
     carrier?.events.ready()
   }
@@ -204,13 +238,21 @@ export class TunnelNetwork {
     this.time.settle()
   }
 
-  /** Lets time pass. Pending lookups are answered at each full second. */
+  /** Lets time pass. Lookups and delays end at each full second. */
   advance(count: number): void {
     for (let left = count; left > 0; left--) {
-      for (const answer of this.answers.splice(0)) answer()
+      const due = this.pending.filter(({ atSeconds }) => atSeconds <= this.seconds)
+      this.pending = this.pending.filter(each => !due.includes(each))
+      for (const { run } of due) run()
       this.time.settle()
       this.time.advance(seconds(Math.min(left, 1)))
     }
+  }
+
+  /** The shortest time between two initiations of member `n`, which has one peer, in seconds. */
+  initiationGap(n: number): number {
+    const times = this.from(n, 1).map(({ atSeconds }) => atSeconds)
+    return Math.min(...times.slice(1).map((at, i) => at - times[i]!))
   }
 
   /** The datagrams of one type, or keepalives for type 0, that member `n` has sent. */

@@ -2,15 +2,17 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { outerEndpoint } from '../../../../test/support/driver/wireguard.ts'
 import { until } from '../../../../test/support/until.ts'
 import { ERRNO } from '../../host/host-error.ts'
-import { tryShim } from '../../host/shim.ts'
+import { type Shim, tryShim } from '../../host/shim.ts'
+import { SOCK_DGRAM, type SocketCalls } from '../../host/socket-calls.ts'
 import { titled } from '../../host/testing/requirements.ts'
+import { ADDRESSES_MAX } from './addressed.ts'
 import { type Carrier, JOB_LENGTH, TRAIN_WORDS } from './carrier.ts'
 import { ENDPOINT_WORDS, formatEndpoint } from './endpoint.ts'
 import { tunnelHost } from './host.ts'
 import { hasNativeWay, NativeCarrier, nativeCipher } from './native.ts'
 import { portableCipher } from './portable.ts'
 
-const shim = tryShim()
+const shim = tryShim() as (Shim & SocketCalls) | null
 const WAYS = ['portable', 'native']
 const BYTES = Uint8Array.from({ length: 5_000 }, (_, i) => i % 251)
 
@@ -20,6 +22,7 @@ function listen(way: string, failed: (code: string) => void = () => {}): Carrier
   const carrier = tunnelHost(own, arenaId, () => {}).listen(0, {
     ready: () => {},
     failed: (_, code) => failed(code),
+    unbound: address => failed(address),
   })
   onTestFinished(() => {
     carrier.close()
@@ -67,6 +70,40 @@ describe('wireguard/carrier', () => {
       expect(errors).toEqual(['EMSGSIZE'])
     },
   )
+
+  it('the native way answers from each address that is called, up to its limit, and keeps its port', async ({
+    skip,
+  }) => {
+    skip(!hasNativeWay(shim), 'the native addon has no cipher')
+    const unbound: string[] = []
+    const [client, server] = [listen('portable'), listen('native', address => unbound.push(address))]
+    const addresses = Array.from({ length: ADDRESSES_MAX + 1 }, (_, i) => `127.1.${i >> 7}.${1 + (i & 127)}`)
+    const call = async (address: string): Promise<string | null> => {
+      client.send(BYTES, Int32Array.of(...outerEndpoint(address, server.port), 0, 40, 40), 0, 1)
+      await datagramsOf(server, 1)
+      ;(server.called ?? server).send(BYTES, server.trains, 0, 1)
+      return (await datagramsOf(client, 1))[0]![0]
+    }
+    // The second call of an address arrives at its own socket.
+    for (const address of [0, 1, 0, 1].map(i => addresses[i]!))
+      expect(await call(address)).toBe(`${address}:${server.port}`)
+    const trains = addresses.slice(2).flatMap(address => [...outerEndpoint(address, server.port), 0, 40, 40])
+    client.send(BYTES, Int32Array.from(trains), 0, addresses.length - 2)
+    await until(() => {
+      while (server.receive() > 0);
+      return unbound.length > 0
+    })
+    expect([unbound, await call(addresses.at(-2)!), await call(addresses.at(-1)!)]).toEqual([
+      [addresses.at(-1), addresses.at(-1)],
+      `${addresses.at(-2)}:${server.port}`,
+      `127.0.0.1:${server.port}`,
+    ])
+    const other = shim!.socketOpen(4, SOCK_DGRAM, 0)
+    onTestFinished(() => void shim!.fdClose(other))
+    const SO_REUSEPORT = [1, 15] as const
+    shim!.packetOption(other, ...SO_REUSEPORT, 1)
+    expect(shim!.socketBind(other, addresses[0]!, server.port)).toBe(-ERRNO.EADDRINUSE)
+  })
 
   it.skipIf(!hasNativeWay(shim))(
     titled(

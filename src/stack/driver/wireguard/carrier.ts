@@ -34,19 +34,25 @@ export const TRAIN_BYTES_MAX = 65_507
 /** Size asked for each of the socket's buffers. The kernel may grant less. */
 export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024
 
-/** A UDP socket of the host. */
-export interface Carrier {
-  readonly port: number
-  /** The trains of the last `receive`, and their bytes. */
-  readonly trains: Int32Array
-  readonly bytes: Uint8Array
-  /** @returns the number of trains that have arrived; 0 if none */
-  receive(): number
+/** A way out with one source address. If the host loses that address, its routes choose another. */
+export interface Outlet {
   /**
    * Sends trains `first` to `end`, without `end`. A train that the host refuses is dropped and reported.
    * @returns the first train that is still to be sent; if that is not `end`, `ready` follows when there is room
    */
   send(bytes: Uint8Array, trains: Int32Array, first: number, end: number): number
+}
+
+/** A UDP port of the host. For its own `send`, the host's routes choose the source address. */
+export interface Carrier extends Outlet {
+  readonly port: number
+  /** The trains of the last `receive`, and their bytes. */
+  readonly trains: Int32Array
+  readonly bytes: Uint8Array
+  /** The outlet with the address to which those trains were sent; null if there is none. */
+  readonly called: Outlet | null
+  /** @returns the number of trains that have arrived; 0 if none */
+  receive(): number
   close(): void
 }
 
@@ -55,6 +61,8 @@ export interface CarrierEvents {
   ready(): void
   /** @param code - such as `ENETUNREACH` */
   failed(direction: 'rx' | 'tx', code: string): void
+  /** An address that was called has got no outlet. */
+  unbound?(address: string, reason: string): void
 }
 
 export interface TunnelHost {

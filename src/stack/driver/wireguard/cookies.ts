@@ -5,6 +5,7 @@
  */
 import { timingSafeEqual } from 'node:crypto'
 import { isMapped } from '../../base/address/address.ts'
+import { i32le } from '../../base/bytes.ts'
 import { seconds } from '../../base/time.ts'
 import {
   COOKIE_NONCE,
@@ -28,6 +29,9 @@ const LOADED_PER_SECOND = 500
 /** The same for one IPv4 address or IPv6 /64. */
 export const SOURCE_PER_SECOND = 20
 
+/** Handshake messages to one peer that can be answered at a time: the latest ones. */
+export const ANSWERABLE_MAX = 4
+
 const mac1KeyOf = (publicKey: Uint8Array): Uint8Array => hash(Buffer.from('mac1----'), publicKey)
 const cookieKeyOf = (publicKey: Uint8Array): Uint8Array => hash(Buffer.from('cookie--'), publicKey)
 
@@ -35,8 +39,8 @@ const cookieKeyOf = (publicKey: Uint8Array): Uint8Array => hash(Buffer.from('coo
 export class CookieJar {
   private readonly mac1Key: Uint8Array
   private readonly cookieKey: Uint8Array
-  /** The first MAC of the last message, to which a cookie reply must be bound; null once one was accepted. */
-  private lastMac1: Uint8Array | null = null
+  /** The first MACs of the latest messages, by their indices. A cookie reply is bound to one, and uses it up. */
+  private readonly macs = new Map<number, Uint8Array>()
   private cookie = NOTHING
   private expiresAt = Number.NEGATIVE_INFINITY
 
@@ -46,20 +50,24 @@ export class CookieJar {
   }
 
   stamp(message: Uint8Array, now: number): void {
-    this.lastMac1 = mac(this.mac1Key, message.subarray(0, MAC1))
-    message.set(this.lastMac1, message.length + MAC1)
+    const mac1 = mac(this.mac1Key, message.subarray(0, MAC1))
+    this.macs.set(i32le(message, SENDER), mac1)
+    if (this.macs.size > ANSWERABLE_MAX) this.macs.delete(this.macs.keys().next().value!)
+    message.set(mac1, message.length + MAC1)
     if (now < this.expiresAt) message.set(mac(this.cookie, message.subarray(0, MAC2)), message.length + MAC2)
   }
 
   /** @returns whether the reply was authentic */
   accept(reply: Uint8Array, now: number): boolean {
-    if (this.lastMac1 === null) return false
+    const index = i32le(reply, RECEIVER)
+    const mac1 = this.macs.get(index)
+    if (mac1 === undefined) return false
     const [key, nonce] = extendNonce(this.cookieKey, reply.subarray(COOKIE_NONCE, COOKIE_SEALED))
-    const cookie = decrypt(key, nonce, reply.subarray(COOKIE_SEALED), this.lastMac1)
+    const cookie = decrypt(key, nonce, reply.subarray(COOKIE_SEALED), mac1)
     if (cookie === null) return false
     this.cookie = cookie
     this.expiresAt = now + COOKIE_LIFE
-    this.lastMac1 = null
+    this.macs.delete(index)
     return true
   }
 }

@@ -17,7 +17,7 @@ import { putbq, putq, type Queue, qenable, WR } from '../../streams/queue.ts'
 import { holdsRead } from '../../streams/read-bound.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { driverControl } from '../driver-control.ts'
-import type { Carrier, CarrierEvents, TunnelHost } from './carrier.ts'
+import type { Carrier, CarrierEvents, Outlet, TunnelHost } from './carrier.ts'
 import type { WireguardConf } from './conf.ts'
 import { formatEndpoint, makeEndpoint } from './endpoint.ts'
 import { TunnelOutbox } from './outbox.ts'
@@ -30,6 +30,8 @@ import { Tunnel, type TunnelEffects } from './tunnel.ts'
 /** 1,500 bytes less the headers of IPv6, UDP and WireGuard, as wg-quick(8) has it. */
 const TUNNEL_MTU = 1_420
 const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6
+const OTHER_SOURCE =
+  "a peer behind a firewall or NAT must call the address that the host's routes choose as the source"
 
 /** State of one open link: the core, and all its effects. */
 export class WireguardLink implements TunnelEffects, CarrierEvents {
@@ -46,9 +48,9 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
   private armedAt = NEVER
   /** Peers whose names are being looked up. */
   private readonly lookups = new Set<TunnelPeer>()
-  /** Number of lookups so far, for each peer with a name. */
-  private readonly attempts = new Map<TunnelPeer, number>()
-  /** Codes of the socket's errors that are in the log already. */
+  /** Peers whose latest lookup has failed. */
+  private readonly unfound = new Set<TunnelPeer>()
+  /** Reasons of the socket's failures that are in the log already. */
   private readonly reported = new Set<string>()
   private isClosed = false
 
@@ -113,10 +115,18 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
 
   failed(direction: 'rx' | 'tx', code: string): void {
     this.tunnel.counters[direction === 'rx' ? 'rx-errors' : 'tx-errors']++
-    if (this.reported.has(code)) return
-    this.reported.add(code)
-    const text = `${this.conf.file}: the host cannot ${direction === 'rx' ? 'receive' : 'send'} a datagram (${code})`
-    this.runtime.event('warn', 'wireguard.socket', `${text}; check its own network and firewall`)
+    const text = `the host cannot ${direction === 'rx' ? 'receive' : 'send'} a datagram (${code})`
+    this.warnOnce(code, `${text}; check its own network and firewall`)
+  }
+
+  unbound(address: string, reason: string): void {
+    this.warnOnce(`bind ${reason}`, `the link cannot answer from ${address} (${reason}); ${OTHER_SOURCE}`)
+  }
+
+  private warnOnce(reason: string, text: string): void {
+    if (this.reported.has(reason)) return
+    this.reported.add(reason)
+    this.runtime.event('warn', 'wireguard.socket', `${this.conf.file}: ${text}`)
   }
 
   random(bytes: number): Uint8Array {
@@ -127,8 +137,8 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
     return this.runtime.wallMs()
   }
 
-  send(message: Uint8Array, to: Int32Array): void {
-    this.sender.queueHandshake(message, to)
+  send(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
+    this.sender.queueHandshake(message, to, outlet)
   }
 
   sendKeepalive(peer: TunnelPeer): void {
@@ -143,36 +153,43 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
     this.report('info', 'connected', peer, `handshake with ${formatEndpoint(peer.endpoint)}`)
   }
 
-  unanswered(peer: TunnelPeer): void {
-    const endpoint = formatEndpoint(peer.endpoint)
+  unanswered(peer: TunnelPeer, at: Int32Array): void {
     const advice = "check Endpoint and the keys, and that the peer lists this link's public key"
-    if (peer.unanswered === 1 && endpoint !== null)
-      this.report('warn', 'no-answer', peer, `${endpoint} does not answer the handshake; ${advice}`)
-    this.lookUp(peer)
+    this.report('warn', 'no-answer', peer, `${formatEndpoint(at)} does not answer the handshake; ${advice}`)
   }
 
-  /** Looks up the name of a peer's endpoint, if it has one. Each unanswered initiation takes the next address. */
-  private lookUp(peer: TunnelPeer): void {
+  unconfirmed(peer: TunnelPeer): void {
+    const text = `${formatEndpoint(peer.endpoint)} repeats its handshake, although it was answered`
+    const limit = `. Without the native addon, the link cannot answer from the address that was called, so ${OTHER_SOURCE}`
+    const advice = `check PresharedKey and the way back to the peer${this.host.kind === 'portable' ? limit : ''}`
+    this.report('warn', 'unconfirmed', peer, `${text}; ${advice}`)
+  }
+
+  lookUp(peer: TunnelPeer): void {
     const { endpoint } = peer.conf
     if (endpoint === null || endpoint.address !== null || this.lookups.has(peer)) return
-    const attempt = this.attempts.get(peer) ?? 0
-    this.attempts.set(peer, attempt + 1)
     this.lookups.add(peer)
     this.host.lookup(endpoint.host, result => {
       this.lookups.delete(peer)
       if (this.isClosed) return
-      const address = result instanceof Error ? null : parseAddress(result[attempt % result.length] ?? '')
-      if (address !== null) {
+      const addresses = result instanceof Error ? [] : result.flatMap(text => parseAddress(text) ?? [])
+      if (addresses.length > 0) {
+        this.unfound.delete(peer)
         this.tunnel.now = this.runtime.clock.now()
-        this.tunnel.locate(peer, makeEndpoint(address, endpoint.port))
+        this.tunnel.locate(
+          peer,
+          addresses.map(address => makeEndpoint(address, endpoint.port)),
+        )
         qenable(this.q)
-      } else if (attempt === 0)
+      } else if (!this.unfound.has(peer)) {
+        this.unfound.add(peer)
         this.report(
           'warn',
           'no-address',
           peer,
           `the host finds no address for ${endpoint.host}; it asks again`,
         )
+      }
     })
   }
 

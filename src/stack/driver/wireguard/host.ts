@@ -2,8 +2,9 @@
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns'
 import type { Shim } from '../../host/shim.ts'
+import { AddressedCarrier } from './addressed.ts'
 import type { TunnelHost } from './carrier.ts'
-import { hasNativeWay, NativeCarrier, nativeCipher } from './native.ts'
+import { hasNativeWay, nativeCipher } from './native.ts'
 import { PortableCarrier, portableCipher } from './portable.ts'
 
 /**
@@ -16,7 +17,7 @@ export function tunnelHost(shim: Shim | null, arenaId: number, run: () => void):
     ? {
         kind: 'native',
         cipher: nativeCipher(shim),
-        listen: (port, events) => new NativeCarrier(shim, arenaId, port, events),
+        listen: (port, events) => new AddressedCarrier(shim, arenaId, port, events),
       }
     : {
         kind: 'portable',

@@ -47,11 +47,12 @@ export function nativeCipher(shim: Shim): BatchCipher {
 
 export class NativeCarrier implements Carrier {
   readonly port: number
-  readonly trains = new Int32Array(SLOTS * TRAIN_WORDS)
-  readonly bytes = new Uint8Array(SLOTS * SLOT_BYTES)
+  readonly trains: Int32Array
+  readonly bytes: Uint8Array
+  readonly called = null
+  readonly fd: number
   private readonly shim: Shim
   private readonly events: CarrierEvents
-  private readonly fd: number
   private readonly family: 4 | 6
   private readonly poll: number
   /** Whether the kernel cuts trains into datagrams (UDP_SEGMENT, since Linux 4.18). */
@@ -61,11 +62,19 @@ export class NativeCarrier implements Carrier {
 
   /**
    * @param arenaId - the shim's number of the stack's arena
-   * @param socket - a port to listen on, or a socket from `openUdp`
+   * @param socket - a port to listen on, or a bound socket, which may read into the memory of another carrier
    */
-  constructor(shim: Shim, arenaId: number, socket: number | { readonly fd: number }, events: CarrierEvents) {
+  constructor(
+    shim: Shim,
+    arenaId: number,
+    socket: number | { readonly fd: number; readonly sharesWith?: Carrier },
+    events: CarrierEvents,
+  ) {
     const fd = typeof socket === 'number' ? openUdp(shim, socket) : socket.fd
     if (typeof socket === 'number' && fd < 0) throw listenError(socket, -fd)
+    const other = typeof socket === 'number' ? undefined : socket.sharesWith
+    this.trains = other?.trains ?? new Int32Array(SLOTS * TRAIN_WORDS)
+    this.bytes = other?.bytes ?? new Uint8Array(SLOTS * SLOT_BYTES)
     this.shim = shim
     this.events = events
     this.fd = fd
@@ -92,8 +101,8 @@ export class NativeCarrier implements Carrier {
     shim.portRef(this.poll, 0)
   }
 
-  receive(): number {
-    const count = this.shim.udpReceive(this.fd, this.bytes, this.trains, SLOTS)
+  receive(most = SLOTS): number {
+    const count = this.shim.udpReceive(this.fd, this.bytes, this.trains, most)
     if (count >= 0) return count
     if (count !== -EAGAIN && count !== -EINTR) this.events.failed('rx', errnoName(-count))
     return 0

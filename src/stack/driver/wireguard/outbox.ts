@@ -12,6 +12,7 @@ import {
   JOB_LENGTH,
   JOB_TO,
   JOB_WORDS,
+  type Outlet,
   TRAIN_BYTES_MAX,
   TRAIN_DATAGRAMS_MAX,
   TRAIN_OFFSET,
@@ -32,6 +33,8 @@ export class TunnelOutbox {
   private readonly block: Mblk
   private readonly jobs = new Int32Array(MESSAGES_MAX * JOB_WORDS)
   private readonly trains = new Int32Array(MESSAGES_MAX * TRAIN_WORDS)
+  /** The outlet of each train; null for the carrier itself. */
+  private readonly outlets: (Outlet | null)[] = new Array(MESSAGES_MAX).fill(null)
   /** The session of the messages that are not encrypted yet. */
   private session: TunnelSession | null = null
   private jobCount = 0
@@ -55,8 +58,8 @@ export class TunnelOutbox {
   }
 
   /** Adds a message of the handshake. There must be room. */
-  addFinished(message: Uint8Array, to: Int32Array): void {
-    this.arena.bytes.set(message, this.place(message.length, to))
+  addFinished(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
+    this.arena.bytes.set(message, this.place(message.length, to, outlet))
   }
 
   /**
@@ -68,7 +71,7 @@ export class TunnelOutbox {
     this.session = session
     const { bytes } = this.arena
     const { jobs } = this
-    const at = this.place(plainBytes + DATA_OVERHEAD_BYTES, session.peer.endpoint)
+    const at = this.place(plainBytes + DATA_OVERHEAD_BYTES, session.peer.endpoint, session.peer.outlet)
     const job = JOB_WORDS * this.jobCount++
     jobs[job + JOB_FROM] = at + DATA_HEADER_BYTES
     jobs[job + JOB_TO] = at + DATA_HEADER_BYTES
@@ -85,19 +88,20 @@ export class TunnelOutbox {
   }
 
   /** Appends a message to the last train, or begins a new train. @returns the message's offset */
-  private place(size: number, to: Int32Array): number {
+  private place(size: number, to: Int32Array, outlet: Outlet | null): number {
     const { trains, block } = this
     const at = block.wptr
     block.wptr += size
     this.messageCount++
     let train = (this.trainCount - 1) * TRAIN_WORDS
-    if (train >= 0 && sameEndpoint(trains, train, to, 0)) {
+    if (train >= 0 && this.outlets[this.trainCount - 1] === outlet && sameEndpoint(trains, train, to, 0)) {
       const each = trains[train + TRAIN_SEGMENT_FIELD]!
       if (size <= each && trains[train + TRAIN_SIZE_FIELD]! % each === 0) {
         trains[train + TRAIN_SIZE_FIELD]! += size
         return at
       }
     }
+    this.outlets[this.trainCount] = outlet
     train = TRAIN_WORDS * this.trainCount++
     copyEndpoint(trains, train, to, 0)
     trains[train + TRAIN_OFFSET] = at
@@ -120,10 +124,15 @@ export class TunnelOutbox {
    */
   flush(carrier: Carrier): boolean {
     if (this.trainCount === 0) return true
-    const { block, arena } = this
+    const { block, arena, outlets } = this
     this.seal()
-    this.trainsSent = carrier.send(arena.bytes, this.trains, this.trainsSent, this.trainCount)
-    if (this.trainsSent < this.trainCount) return false
+    while (this.trainsSent < this.trainCount) {
+      const outlet = outlets[this.trainsSent]
+      let end = this.trainsSent + 1
+      while (end < this.trainCount && outlets[end] === outlet) end++
+      this.trainsSent = (outlet ?? carrier).send(arena.bytes, this.trains, this.trainsSent, end)
+      if (this.trainsSent < end) return false
+    }
     arena.copies.kernel.bytes += block.wptr - block.rptr
     arena.copies.kernel.calls += this.trainCount
     block.wptr = block.rptr

@@ -1,5 +1,7 @@
 /** The state of a peer and of its sessions. `tunnel.ts` has the rules that change it. */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { Candidates } from './candidates.ts'
+import type { Outlet } from './carrier.ts'
 import type { PeerConf } from './conf.ts'
 import { CookieJar } from './cookies.ts'
 import { ENDPOINT_WORDS } from './endpoint.ts'
@@ -41,14 +43,29 @@ export class TunnelSession {
   }
 }
 
+/** An initiation that can still be answered. */
+export interface HandshakeAttempt extends SentInitiation {
+  readonly peer: TunnelPeer
+  readonly to: Int32Array
+  readonly outlet: Outlet | null
+  readonly sentAt: number
+}
+
 export class TunnelPeer implements PeerSecrets {
   readonly conf: PeerConf
   readonly publicKey: Uint8Array
   readonly staticSecret: Uint8Array
   readonly presharedKey: Uint8Array
   readonly cookies: CookieJar
-  /** The source of the last authentic message, or else the configured endpoint. */
+  /** The source of the last authentic message, or else the configured endpoint that was tried last. */
   readonly endpoint = new Int32Array(ENDPOINT_WORDS)
+  /** The outlet with the address that the peer calls; null where the host's routes choose the source. */
+  outlet: Outlet | null = null
+  /** Whether `outlet` follows the peer's messages. The side that calls follows its host's routes instead, and so roams. */
+  isCaller: boolean
+  readonly candidates = new Candidates()
+  /** Whether the next initiation goes to `endpoint`, whichever candidate's turn it is. */
+  prefersEndpoint = false
   /** Packets that wait for a session, oldest first. */
   readonly staged: Mblk[] = []
 
@@ -59,11 +76,14 @@ export class TunnelPeer implements PeerSecrets {
   /** A session that the peer initiated. Its first data message proves that the initiation was no replay. */
   next: TunnelSession | null = null
 
-  initiation: SentInitiation | null = null
+  /** The latest initiations, oldest first. */
+  readonly attempts: HandshakeAttempt[] = []
   /** Initiations repeated since a handshake was last asked for. */
   retries = 0
   /** Initiations since the last complete handshake. */
   unanswered = 0
+  /** Responses since the last complete handshake. */
+  unconfirmed = 0
   /** Whether a received message has already started the renewal of the current session. */
   isRenewing = false
   /** The greatest timestamp of the peer's initiations. */
@@ -79,6 +99,8 @@ export class TunnelPeer implements PeerSecrets {
   retryAt = NEVER
   keepaliveAt = NEVER
   answerDueAt = NEVER
+  /** Deadline, in µs, to look up the endpoint's name for the next initiation. */
+  lookupAt = NEVER
   /** Deadlines, in µs: of the persistent keepalive; to erase all session keys. */
   persistentAt = NEVER
   eraseAt = NEVER
@@ -90,6 +112,7 @@ export class TunnelPeer implements PeerSecrets {
 
   constructor(conf: PeerConf, staticSecret: Uint8Array) {
     this.conf = conf
+    this.isCaller = conf.endpoint === null
     this.publicKey = conf.publicKey
     this.staticSecret = staticSecret
     this.presharedKey = conf.presharedKey ?? new Uint8Array(KEY_BYTES)

@@ -6,7 +6,7 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { getq } from '../../streams/queue.ts'
-import type { Carrier } from './carrier.ts'
+import type { Carrier, Outlet } from './carrier.ts'
 import { DATA_OVERHEAD_BYTES } from './messages.ts'
 import type { TunnelOutbox } from './outbox.ts'
 import type { TunnelPeer, TunnelSession } from './peer.ts'
@@ -23,7 +23,7 @@ export class TunnelSender {
   isBlocked = false
   /** Peers to which a keepalive is due. */
   readonly keepalives = new Set<TunnelPeer>()
-  private readonly handshakes: { readonly message: Uint8Array; readonly to: Int32Array }[] = []
+  private readonly handshakes: { message: Uint8Array; to: Int32Array; outlet: Outlet | null }[] = []
   private readonly q: AnyQueue
   private readonly tunnel: Tunnel
   private readonly outbox: TunnelOutbox
@@ -47,9 +47,9 @@ export class TunnelSender {
   }
 
   /** @param to - borrowed */
-  queueHandshake(message: Uint8Array, to: Int32Array): void {
+  queueHandshake(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
     if (this.handshakes.length === HANDSHAKES_MAX) this.tunnel.counters['tx-full']++
-    else this.handshakes.push({ message, to: to.slice() })
+    else this.handshakes.push({ message, to: to.slice(), outlet })
   }
 
   /** Sends until nothing waits, the socket is full, or {@link BATCHES_MAX} is reached. */
@@ -68,8 +68,8 @@ export class TunnelSender {
   private addOwnMessages(): void {
     const { handshakes, outbox, tunnel } = this
     while (handshakes.length > 0 && outbox.hasRoom(handshakes[0]!.message.length)) {
-      const { message, to } = handshakes.shift()!
-      outbox.addFinished(message, to)
+      const { message, to, outlet } = handshakes.shift()!
+      outbox.addFinished(message, to, outlet)
     }
     for (const peer of this.keepalives) {
       if (!outbox.hasRoom(DATA_OVERHEAD_BYTES)) return

@@ -9,13 +9,14 @@ import { milliseconds, seconds } from '../../base/time.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { AllowedIps } from './allowed-ips.ts'
+import type { Outlet } from './carrier.ts'
 import type { WireguardConf } from './conf.ts'
-import { HandshakeGate } from './cookies.ts'
+import { ANSWERABLE_MAX, HandshakeGate } from './cookies.ts'
 import { TUNNEL_COUNTERS, type TunnelCounters } from './counters.ts'
 import { copyEndpoint, ENDPOINT_PORT, makeEndpoint, sameEndpoint } from './endpoint.ts'
 import { COOKIE_REPLY, INITIATION, RECEIVER, RESPONSE_RECEIVER, SENDER } from './messages.ts'
 import { readInitiation, readResponse, timestampOf, writeInitiation, writeResponse } from './noise.ts'
-import { NEVER, TunnelPeer, TunnelSession } from './peer.ts'
+import { type HandshakeAttempt, NEVER, TunnelPeer, TunnelSession } from './peer.ts'
 import { formatKey, KEY_BYTES, KeyPair } from './primitives.ts'
 
 // §6.1. The paper's limits of messages are 2^60 and almost 2^64; see docs/reference/divergence.md.
@@ -25,6 +26,12 @@ const REKEY_AFTER_TIME = seconds(120)
 const REJECT_AFTER_TIME = seconds(180)
 const REKEY_TIMEOUT = seconds(5)
 const KEEPALIVE_TIMEOUT = seconds(10)
+/** Silence after an initiation before the endpoint's name is looked up. The answer has until the next one to arrive. */
+const LOOKUP_AFTER = seconds(2)
+/** Age at which an initiation takes no more response. The peer's half of such a session would expire too early. */
+const ANSWERABLE_TIME = seconds(20)
+/** Responses without a session after which the peer is reported. Fewer can be plain loss. */
+const UNCONFIRMED_MAX = 3
 /** Repetitions of an initiation: 90 seconds of them. */
 const RETRIES_MAX = 18
 /** Longest random delay of an initiation, in µs. It keeps two peers from initiating together again and again. */
@@ -41,13 +48,17 @@ export interface TunnelEffects {
   random(bytes: number): Uint8Array
   wallMs(): number
   /** Sends a handshake message or a cookie reply. @param to - borrowed */
-  send(message: Uint8Array, to: Int32Array): void
+  send(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void
   /** Sends a data message without a packet. */
   sendKeepalive(peer: TunnelPeer): void
   /** Sends packets that have waited for a session, before any others. @param packets - consumed */
   resume(packets: Mblk[]): void
-  /** Reports that an initiation got no response, or had no endpoint to go to. */
-  unanswered(peer: TunnelPeer): void
+  /** Looks up the name of a peer's endpoint, if it has one. The answer goes to {@link Tunnel.locate}. */
+  lookUp(peer: TunnelPeer): void
+  /** Reports that the first initiation of a handshake got no response. */
+  unanswered(peer: TunnelPeer, at: Int32Array): void
+  /** Reports that a peer goes on initiating, although it was answered. */
+  unconfirmed(peer: TunnelPeer): void
   /** Reports the first session with a peer, or the first after unanswered initiations. */
   connected(peer: TunnelPeer): void
 }
@@ -60,14 +71,16 @@ export class Tunnel {
   readonly allowed = new AllowedIps<TunnelPeer>()
   /** The time of the current call, in µs. As an argument it would be allocated for each packet. */
   now = 0
+  /** The outlet with the address to which the message of the current call was sent. */
+  called: Outlet | null = null
   /** No timer is due before this time, in µs. */
   pollAt = NEVER
   private readonly effects: TunnelEffects
   private readonly gate: HandshakeGate
   /** Sessions by their indices, at most three for each peer. */
   private readonly sessions = new Map<number, TunnelSession>()
-  /** Peers by the indices of their pending initiations. */
-  private readonly initiating = new Map<number, TunnelPeer>()
+  /** The attempts of all peers, by their indices. */
+  private readonly attempts = new Map<number, HandshakeAttempt>()
   private stagedCount = 0
 
   /** @param conf - as `parseConf` returns it */
@@ -80,6 +93,7 @@ export class Tunnel {
       this.peers.set(formatKey(each.publicKey), peer)
       for (const prefix of each.allowedIps) this.allowed.add(prefix, peer)
       if (each.endpoint?.address) peer.endpoint.set(makeEndpoint(each.endpoint.address, each.endpoint.port))
+      peer.prefersEndpoint = peer.endpoint[ENDPOINT_PORT] !== 0
       if (each.keepaliveSeconds > 0) peer.persistentAt = this.deadline(0)
     }
   }
@@ -164,7 +178,9 @@ export class Tunnel {
   private receivedAuthentic(peer: TunnelPeer, from: Int32Array, at: number): void {
     peer.answerDueAt = NEVER
     this.postponePersistent(peer)
+    if (peer.isCaller) peer.outlet = this.called
     if (sameEndpoint(peer.endpoint, 0, from, at)) return
+    peer.prefersEndpoint = true
     if (peer.endpoint[ENDPOINT_PORT] !== 0) this.counters['endpoint-changes']++
     copyEndpoint(peer.endpoint, 0, from, at)
   }
@@ -178,13 +194,13 @@ export class Tunnel {
 
   // ---- handshakes
 
-  /** Sets the address that the name of a peer's endpoint has now. A pending handshake starts again there. */
-  locate(peer: TunnelPeer, endpoint: Int32Array): void {
-    const isPending = peer.retryAt !== NEVER
-    const isUnknown = peer.endpoint[ENDPOINT_PORT] === 0
-    if ((!isPending && !isUnknown) || sameEndpoint(peer.endpoint, 0, endpoint, 0)) return
-    peer.endpoint.set(endpoint)
-    if (isPending) this.initiate(peer)
+  /** Takes the addresses that the name of a peer's endpoint has now. They change where the timer sends, not how often. */
+  locate(peer: TunnelPeer, found: readonly Int32Array[]): void {
+    peer.candidates.learn(found)
+    if (peer.endpoint[ENDPOINT_PORT] !== 0) return
+    peer.endpoint.set(found[0]!)
+    // Nothing has been sent without an endpoint, so the first initiation is due.
+    if (peer.retryAt !== NEVER) peer.retryAt = this.deadline(0)
   }
 
   private askForHandshake(peer: TunnelPeer): void {
@@ -198,25 +214,32 @@ export class Tunnel {
 
   private initiate(peer: TunnelPeer): void {
     peer.retryAt = this.deadline(REKEY_TIMEOUT + this.jitter())
-    peer.unanswered++
-    this.forgetInitiation(peer)
-    if (peer.endpoint[ENDPOINT_PORT] === 0) return
+    if (peer.prefersEndpoint) peer.candidates.prefer(peer.endpoint)
+    peer.prefersEndpoint = false
+    const to = peer.candidates.take()
+    if (to === null) return this.effects.lookUp(peer)
+    peer.lookupAt = this.deadline(LOOKUP_AFTER)
+    // Once the peer has been heard, its data stays with that endpoint until another one answers.
+    if (peer.receivedBytes === 0) peer.endpoint.set(to)
+    // Every other repetition lets the routes choose: the peer's firewall may need the old source, or the path a new one.
+    const outlet = peer.unanswered++ % 2 === 0 && sameEndpoint(to, 0, peer.endpoint, 0) ? peer.outlet : null
     // The peer refuses a timestamp that does not grow, and the time of day may step back.
     peer.initiationWallMs = Math.max(this.effects.wallMs(), peer.initiationWallMs + INITIATION_GAP / 1_000)
     const timestamp = timestampOf(peer.initiationWallMs)
     const { message, sent } = writeInitiation(this.own, peer, this.newEphemeral(), this.newIndex(), timestamp)
-    peer.initiation = sent
-    this.initiating.set(sent.index, peer)
+    const attempt = { ...sent, peer, to, outlet, sentAt: this.now }
+    this.forgetAttempts(peer, peer.attempts.push(attempt) - ANSWERABLE_MAX)
+    this.attempts.set(sent.index, attempt)
     this.counters['initiations-sent']++
-    this.sendHandshake(peer, message)
+    this.sendHandshake(peer, message, to, outlet)
   }
 
-  private sendHandshake(peer: TunnelPeer, message: Uint8Array): void {
+  private sendHandshake(peer: TunnelPeer, message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
     peer.cookies.stamp(message, this.now)
     peer.handshakeSentAt = this.now
     peer.sentBytes += message.length
     this.sentAuthentic(peer)
-    this.effects.send(message, peer.endpoint)
+    this.effects.send(message, to, outlet)
   }
 
   /** Handles an initiation, a response or a cookie reply. @param message - borrowed; has the size of its type */
@@ -226,19 +249,25 @@ export class Tunnel {
 
   /** @returns the counter of the outcome */
   private handle(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
-    if (message[0] === COOKIE_REPLY) {
-      const index = i32le(message, RECEIVER)
-      const peer = this.initiating.get(index) ?? this.sessions.get(index)?.peer
-      if (peer === undefined) return 'handshake-unexpected'
-      // §6.6: the next repetition uses the cookie. An immediate one would add to the load.
-      return peer.cookies.accept(message, this.now) ? 'cookies-received' : 'handshake-invalid'
-    }
+    if (message[0] === COOKIE_REPLY) return this.takeCookie(message)
     const verdict = this.gate.check(message, from, this.now)
     if (typeof verdict === 'string') return verdict
     if (verdict === null)
       return message[0] === INITIATION ? this.respond(message, from) : this.finish(message, from)
-    this.effects.send(verdict, from)
+    this.effects.send(verdict, from, this.called)
     return 'cookies-sent'
+  }
+
+  /** §6.6: the next repetition uses the cookie. An immediate one would add to the load. */
+  private takeCookie(message: Uint8Array): keyof TunnelCounters {
+    const index = i32le(message, RECEIVER)
+    const attempt = this.attempts.get(index)
+    const peer = (attempt ?? this.sessions.get(index))?.peer
+    if (peer === undefined) return 'handshake-unexpected'
+    if (!peer.cookies.accept(message, this.now)) return 'handshake-invalid'
+    // The cookie is bound to this link's outer address, which may differ on the way to another candidate.
+    if (attempt !== undefined) peer.candidates.prefer(attempt.to)
+    return 'cookies-received'
   }
 
   private respond(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
@@ -249,23 +278,29 @@ export class Tunnel {
     if (this.now - peer.initiationAcceptedAt < INITIATION_GAP) return 'handshake-limited'
     peer.timestamp = timestamp
     peer.initiationAcceptedAt = this.now
+    peer.isCaller = true
     peer.receivedBytes += message.length
     this.receivedAuthentic(peer, from, 0)
     const [index, remoteIndex] = [this.newIndex(), i32le(message, SENDER)]
     const response = writeResponse(initiation, this.newEphemeral(), index, remoteIndex)
     this.retire(peer.next)
     peer.next = this.register(new TunnelSession(peer, response.keys, false, index, remoteIndex, this.now))
-    this.sendHandshake(peer, response.message)
+    this.sendHandshake(peer, response.message, peer.endpoint, peer.outlet)
+    if (++peer.unconfirmed === UNCONFIRMED_MAX) this.effects.unconfirmed(peer)
     return 'responses-sent'
   }
 
   private finish(message: Uint8Array, from: Int32Array): keyof TunnelCounters {
     const index = i32le(message, RESPONSE_RECEIVER)
-    const peer = this.initiating.get(index)
-    if (peer === undefined) return 'handshake-unexpected'
-    const keys = readResponse(this.own, peer, peer.initiation!, message)
+    const attempt = this.attempts.get(index)
+    if (attempt === undefined || this.now - attempt.sentAt >= ANSWERABLE_TIME) return 'handshake-unexpected'
+    const { peer } = attempt
+    const keys = readResponse(this.own, peer, attempt, message)
     if (keys === null) return 'handshake-invalid'
-    this.forgetInitiation(peer)
+    // Later attempts stay: if one of them has arrived, the peer has replaced this session with its own.
+    this.forgetAttempts(peer, peer.attempts.indexOf(attempt) + 1)
+    peer.isCaller = attempt.outlet !== null || peer.conf.endpoint === null
+    peer.outlet = null
     peer.receivedBytes += message.length
     this.receivedAuthentic(peer, from, 0)
     const session = this.register(
@@ -285,8 +320,11 @@ export class Tunnel {
     peer.current = session
     if (peer.handshakeWallMs === 0 || peer.unanswered > 1) this.effects.connected(peer)
     peer.retryAt = NEVER
+    peer.lookupAt = NEVER
+    peer.prefersEndpoint = true
     peer.retries = 0
     peer.unanswered = 0
+    peer.unconfirmed = 0
     peer.isRenewing = false
     peer.handshakeWallMs = this.effects.wallMs()
     this.counters.handshakes++
@@ -308,9 +346,9 @@ export class Tunnel {
     session.keys.receive.fill(0)
   }
 
-  private forgetInitiation(peer: TunnelPeer): void {
-    if (peer.initiation !== null) this.initiating.delete(peer.initiation.index)
-    peer.initiation = null
+  /** Forgets the oldest `count` attempts. */
+  private forgetAttempts(peer: TunnelPeer, count = ANSWERABLE_MAX): void {
+    for (const { index } of peer.attempts.splice(0, count)) this.attempts.delete(index)
   }
 
   private newEphemeral(): KeyPair {
@@ -323,7 +361,7 @@ export class Tunnel {
   private newIndex(): number {
     for (;;) {
       const index = i32le(this.effects.random(4), 0)
-      if (!this.sessions.has(index) && !this.initiating.has(index)) return index
+      if (!this.sessions.has(index) && !this.attempts.has(index)) return index
     }
   }
 
@@ -334,14 +372,18 @@ export class Tunnel {
     this.pollAt = NEVER
     for (const peer of this.peers.values()) {
       this.expirePeer(peer)
-      const { retryAt, keepaliveAt, answerDueAt, persistentAt, eraseAt } = peer
-      this.pollAt = Math.min(this.pollAt, retryAt, keepaliveAt, answerDueAt, persistentAt, eraseAt)
+      const { retryAt, lookupAt, keepaliveAt, answerDueAt, persistentAt, eraseAt } = peer
+      this.pollAt = Math.min(this.pollAt, retryAt, lookupAt, keepaliveAt, answerDueAt, persistentAt, eraseAt)
     }
   }
 
   private expirePeer(peer: TunnelPeer): void {
     const { now } = this
     if (now >= peer.eraseAt) this.erase(peer)
+    if (now >= peer.lookupAt) {
+      peer.lookupAt = NEVER
+      this.effects.lookUp(peer)
+    }
     if (now >= peer.retryAt) this.retry(peer)
     if (now >= peer.answerDueAt) {
       peer.answerDueAt = NEVER
@@ -355,12 +397,13 @@ export class Tunnel {
 
   /** §6.4. */
   private retry(peer: TunnelPeer): void {
-    if (peer.unanswered > 0) this.effects.unanswered(peer)
+    const last = peer.attempts.at(-1)
+    if (peer.unanswered === 1 && last !== undefined) this.effects.unanswered(peer, last.to)
     if (peer.retries++ < RETRIES_MAX) return this.initiate(peer)
     peer.retryAt = NEVER
     peer.keepaliveAt = NEVER
     this.counters['handshakes-given-up']++
-    this.forgetInitiation(peer)
+    this.forgetAttempts(peer)
     this.dropStaged(peer)
   }
 
@@ -376,7 +419,7 @@ export class Tunnel {
       peer[slot] = null
     }
     peer.eraseAt = NEVER
-    if (peer.retryAt === NEVER) this.forgetInitiation(peer)
+    if (peer.retryAt === NEVER) this.forgetAttempts(peer)
   }
 
   private deadline(delay: number): number {
