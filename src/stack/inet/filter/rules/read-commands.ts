@@ -99,7 +99,7 @@ class CommandReader {
     if (tokens.take('table')) return this.declareTable()
     if (tokens.take('element')) return this.elements(true)
     const kind = DECLARATIONS.find(word => tokens.take(word))
-    if (kind !== undefined) return this.declare(kind, this.table())
+    if (kind !== undefined) return this.declaration(kind, this.table())
     const isRule = tokens.take('rule') || FAMILIES.some(word => word === tokens.peek())
     if (isRule || this.rules.has(`ip ${tokens.peek()}`)) return this.rule('add')
     refuseWord(
@@ -170,7 +170,7 @@ class CommandReader {
     const { tokens } = this
     for (tokens.skip('\n', ';'); !tokens.take('}'); tokens.skip('\n', ';')) {
       const kind = DECLARATIONS.find(word => tokens.take(word))
-      if (kind !== undefined && (kind === 'chain') === readsChains) this.declare(kind, table)
+      if (kind !== undefined && (kind === 'chain') === readsChains) this.declaration(kind, table)
       else if (kind !== undefined) tokens.skipStatement()
       else if (tokens.take('comment')) table.comment = tokens.string()
       else if (tokens.take('flags')) table.isDormant = tokens.expect('dormant') === 'dormant'
@@ -181,7 +181,7 @@ class CommandReader {
     return true
   }
 
-  private declare(kind: (typeof DECLARATIONS)[number], table: FilterTable): void {
+  private declaration(kind: (typeof DECLARATIONS)[number], table: FilterTable): void {
     const { tokens } = this
     const { chains, sets, counters, limits } = table
     if (chains.size + sets.size + counters.size + limits.size >= OBJECTS_MAX)
