@@ -25,7 +25,7 @@ describe.each([
   { own: '192.0.2.2/16', near: (n: number) => `192.0.${n >> 8}.${n & 255}`, far: '198.51.100.1' },
   { own: '2001:db8::2/64', near: (n: number) => `2001:db8::${n.toString(16)}`, far: '2001:db8:ffff::1' },
 ])('the requests of $own', ({ own, near, far }) => {
-  it.each(seedsOf(3))('keep their rate under random traffic and events, seed %i', seed => {
+  it.each(seedsOf(8))('keep their rate under random traffic and events, seed %i', seed => {
     const random = new Prng(seed)
     const host = new LanHost({ addresses: [own] }, seed)
     // A router with an alternative is checked soonest.

@@ -3,6 +3,7 @@
  * are ignored.
  */
 
+import { MAPPED_WORD } from '../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { fold } from '../../base/checksum.ts'
 import { IPPROTO_ICMPV6, IPPROTO_IGMP, IPV6_HEADER_SIZE, NH_HOP_BY_HOP } from '../../base/wire.ts'
@@ -13,16 +14,35 @@ import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
+import { DEST_INTERFACE, nextHopOf } from '../ip/routing/destinations.ts'
 import type { GroupQuery } from '../wire/group-records.ts'
 import { ICMP6_MLD_DONE, ICMP6_MLD_QUERY, ICMP6_MLD2_REPORT, icmpType } from '../wire/icmp.ts'
 import { readIgmpQuery } from '../wire/igmp.ts'
-import { checkIpv4, ipv4HeaderBytes, ipv4Protocol, ipv4TotalLength } from '../wire/ipv4.ts'
+import {
+  checkIpv4,
+  ipv4Destination,
+  ipv4HeaderBytes,
+  ipv4Protocol,
+  ipv4Source,
+  ipv4TotalLength,
+} from '../wire/ipv4.ts'
 import { addressSum6, ipv6HopLimit, ipv6NextHeader, ipv6PayloadLength, ipv6SourceWord } from '../wire/ipv6.ts'
 import { MLD_SIZE, ROUTER_ALERT_HEADER_SIZE, readMldQuery } from '../wire/mld.ts'
 import type { Ether } from './ether.ts'
 
 /** Whether an IPv4 packet is IGMP. @param mp - borrowed; the header contiguous */
 export const isIgmp = ({ bytes, rptr }: Mblk): boolean => ipv4Protocol(bytes, rptr) === IPPROTO_IGMP
+
+/**
+ * RFC 3376 §4.1.12: a query may come by unicast. Only a neighbour's counts, or any host could force an old version on us.
+ * @param mp - borrowed: an IPv4 packet, the header contiguous
+ */
+export function isFromNeighbourToUs({ claims, ip, link }: Ether, { bytes, rptr }: Mblk): boolean {
+  if (claims.find(0, 0, MAPPED_WORD, ipv4Destination(bytes, rptr)) === null) return false
+  const at = ip.destinations.find4(ipv4Source(bytes, rptr))
+  const { table } = ip.destinations
+  return table[at + DEST_INTERFACE] === link?.index && nextHopOf(table, at) === 0
+}
 
 /** @param mp - consumed: a packet for which {@link isIgmp} is true; also passed up if a program handles IGMP itself */
 export function igmpInput(ether: Ether, up: AnyQueue, mp: Mblk): void {

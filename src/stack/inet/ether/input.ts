@@ -33,8 +33,8 @@ import { arpInput } from './arp-input.ts'
 import type { EtherCounter } from './counters.ts'
 import { isDhcpReply } from './dhcp-packet.ts'
 import type { Ether } from './ether.ts'
-import { igmpInput, isIgmp, isMld, mldInput } from './group-input.ts'
-import { isNdp, ndpInput } from './ndp-input.ts'
+import { igmpInput, isFromNeighbourToUs, isIgmp, isMld, mldInput } from './group-input.ts'
+import { isNdp, isToOwnAddress, ndpInput } from './ndp-input.ts'
 
 /** Size of the Ethernet header plus the IP header. */
 const HEADERS_BYTES = ETHERNET_HEADER_SIZE + IPV6_HEADER_SIZE
@@ -102,7 +102,7 @@ function packet4(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean): void
     ether.showOwn(mp, false)
     return ether.dhcp.input(mp)
   }
-  if (isToGroup && isIgmp(mp)) return igmpInput(ether, up, mp)
+  if (isIgmp(mp) && (isToGroup || isFromNeighbourToUs(ether, mp))) return igmpInput(ether, up, mp)
   if (isToGroup) {
     // RFC 1122 §3.3.6: drop unicast packets in group frames, or every forwarding host would resend them.
     const { destinations } = ether.ip
@@ -118,7 +118,7 @@ function packet6(ether: Ether, up: AnyQueue, mp: Mblk, isToGroup: boolean, high:
   if (mp.wptr - rptr < IPV6_HEADER_SIZE || bytes[rptr]! >> 4 !== 6) return ether.drop(mp, 'frame-version')
   if (isToGroup && ipv6DestinationWord(bytes, rptr, 0) >>> 24 !== 0xff)
     return ether.drop(mp, 'frame-group-to-host')
-  if (isToGroup && isMld(mp)) mldInput(ether, mp)
+  if (isMld(mp) && (isToGroup || isToOwnAddress(ether, mp))) mldInput(ether, mp)
   else if (isNdp(mp)) ndpInput(ether, mp, high, low)
   else putnext(up, mp)
 }

@@ -32,7 +32,8 @@ import {
 } from '../wire/ndp.ts'
 import { ADVERTISEMENT_SIZE, ROUTER_ADVERTISEMENT, readAdvertisement } from '../wire/router.ts'
 import type { Ether } from './ether.ts'
-import { sendAdvertisement } from './ndp-send.ts'
+import { ALL_NODES, sendAdvertisement } from './ndp-send.ts'
+import { solicitedNode } from './solicited-node.ts'
 
 /** Whether an IPv6 packet belongs to neighbour discovery. @param mp - borrowed; the IPv6 header contiguous */
 export function isNdp(mp: Mblk): boolean {
@@ -116,6 +117,19 @@ const sourceOf = ({ bytes, rptr }: Mblk): AddressWords => [
   ipv6SourceWord(bytes, rptr, 3),
 ]
 
+const destinationOf = ({ bytes, rptr }: Mblk): AddressWords => [
+  ipv6DestinationWord(bytes, rptr, 0),
+  ipv6DestinationWord(bytes, rptr, 1),
+  ipv6DestinationWord(bytes, rptr, 2),
+  ipv6DestinationWord(bytes, rptr, 3),
+]
+
+const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
+
+/** Whether an IPv6 packet is for one of this link's addresses. @param mp - borrowed; the header contiguous */
+export const isToOwnAddress = ({ claims }: Ether, mp: Mblk): boolean =>
+  claims.find(...destinationOf(mp)) !== null
+
 /** A neighbour asks for a hardware address, or whether an address is free. */
 function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: number): void {
   const { bytes, rptr } = mp
@@ -123,13 +137,16 @@ function solicited(ether: Ether, mp: Mblk, end: number, high: number, low: numbe
   const macAt = findNdpMac(bytes, at, end, NDP_SOURCE_MAC)
   const source = sourceOf(mp)
   const isProbe = (source[0] | source[1] | source[2] | source[3]) === 0
-  const toSolicitedNode = ipv6DestinationWord(bytes, rptr, 0) === (0xff020000 | 0)
+  const target = targetOf(mp)
+  const to = destinationOf(mp)
+  const toSolicitedNode = isSame(to, solicitedNode(target))
   if (macAt < 0 || source[0] >>> 24 === 0xff || (isProbe && (macAt > 0 || !toSolicitedNode))) {
     ether.counters['ndp-malformed']++
     return
   }
   ether.counters['ndp-solicitations-in']++
-  const target = targetOf(mp)
+  const isForUs = toSolicitedNode || isSame(to, target) || isSame(to, ALL_NODES) || isToOwnAddress(ether, mp)
+  if (!isForUs) return
   const claim = ether.claims.find(...target)
   const isRouter = ether.ip.forwarding
   const isAnycast = isRouter && ether.link !== null && ether.ip.addresses.isAnycast(...target, ether.link)

@@ -31,7 +31,7 @@ import type { FrameLink } from './frame-link.ts'
 import { solicitedNode } from './solicited-node.ts'
 
 const NOBODY: AddressWords = [0, 0, 0, 0]
-const ALL_NODES: AddressWords = [0xff020000 | 0, 0, 0, 1]
+export const ALL_NODES: AddressWords = [0xff020000 | 0, 0, 0, 1]
 const ALL_ROUTERS: AddressWords = [0xff020000 | 0, 0, 0, 2]
 
 const groupMac = (group: AddressWords): MacAddress => ({ high: GROUP6_HIGH, low: group[3] })
