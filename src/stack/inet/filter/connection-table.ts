@@ -20,6 +20,8 @@ const EXPIRES = 5
 const STATE = 6
 /** For each direction, the last acknowledgment number; during the handshake, the one that will be expected. */
 const ACKED = 7
+/** Without TCP: the value of `EXPIRES` from which a conversation counts as a stream, and is assured. */
+const STREAM_FROM = ACKED
 /** Eight words for `verdict-cache.ts`. */
 const VERDICT = 9
 const SLOT = 17
@@ -44,6 +46,7 @@ export const ENTRY = {
   EXPIRES,
   STATE,
   ACKED,
+  STREAM_FROM,
   VERDICT,
   UPPER_WORDS,
   IN_USE,
@@ -285,13 +288,15 @@ export class TrackingTable {
   private evict(): boolean {
     const { words } = this
     let oldest = words[YOUNGER]!
-    if (oldest === 0) return false
-    for (let left = SPARED_MAX; left > 0 && (words[oldest + STATE]! & IN_USE) !== 0; left--) {
+    for (let spared = 0; oldest !== 0 && (words[oldest + STATE]! & IN_USE) !== 0; oldest = words[YOUNGER]!) {
+      // A stream is assured only here, so that its packets need not check.
+      const isStream = words[oldest + EXPIRES]! >= words[oldest + STREAM_FROM]!
+      if (!isStream && spared++ === SPARED_MAX) break
       words[oldest + STATE]! &= ~IN_USE
       this.dequeue(oldest)
-      this.enqueue(oldest)
-      oldest = words[YOUNGER]!
+      if (!isStream) this.enqueue(oldest)
     }
+    if (oldest === 0) return false
     this.counters['connections-evicted']++
     this.remove(oldest)
     return true

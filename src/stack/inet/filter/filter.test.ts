@@ -94,6 +94,67 @@ describe.each([FOUR, SIX])('filter: connections of $from', ends => {
     expect(router.filter.counters['connections-evicted']).toBe(84)
   })
 
+  describe.each<[string, (ends: PacketEnds) => Uint8Array]>([
+    ['UDP', ends => udpOf(ends)],
+    ['ESP', ends => ipOf(ends, 50, new Uint8Array(16))],
+  ])('a stream of %s', (_, packetOf) => {
+    const call = (): string => router.offer('a0', packetOf(ends))
+    const reply = (): string => router.offer('b0', packetOf(reversed(ends)))
+    const stranger = (port: number): string => router.offer('a0', udpOf({ ...ends, ports: [port, 80] }))
+    const senders = [['client', call] as const, ['server', reply] as const]
+
+    it.each(senders)('from the %s is spared while it is young', (_, send) => {
+      forwarding(OUTWARD, '', 16)
+      call()
+      reply()
+      for (let port = 1; port < 100; port++) {
+        if (port % 10 === 1) send()
+        stranger(port)
+      }
+      expect(reply()).toBe('accept')
+      expect(router.filter.counters['connections-created']).toBe(100)
+    })
+
+    it.each(senders)('from the %s outlives any flood between two packets after 2 s', (_, send) => {
+      forwarding(OUTWARD, '', 16)
+      call()
+      reply()
+      router.wait(3_000)
+      send()
+      expect(accepted(100, i => stranger(i + 1))).toBe(100)
+      expect(reply()).toBe('accept')
+    })
+  })
+
+  it('single exchanges and pings keep out no new connection, and streams only until they expire', () => {
+    forwarding(OUTWARD, '', 16)
+    const datagrams = (i: number): string => {
+      const one: PacketEnds = { ...ends, ports: [i + 1, 53] }
+      router.offer('a0', udpOf(one))
+      return router.offer('b0', udpOf(reversed(one)))
+    }
+    const ping = (i: number): string => {
+      router.offer('a0', echoOf(ends, false, i))
+      return router.offer('b0', echoOf(reversed(ends), true, i))
+    }
+    const fill = (exchange: (i: number) => string, pauseMs: number): void => {
+      router.wait(125_000)
+      expect(accepted(16, exchange)).toBe(16)
+      router.wait(pauseMs)
+      expect(accepted(16, exchange)).toBe(16)
+      router.wait(3_000)
+    }
+    const open = (): string => router.offer('a0', tcpOf(ends, SYN))
+    fill(datagrams, 0)
+    expect(open()).toBe('accept')
+    fill(ping, 3_000)
+    expect(open()).toBe('accept')
+    fill(datagrams, 3_000)
+    expect(open()).toBe('drop')
+    router.wait(120_000)
+    expect(open()).toBe('accept')
+  })
+
   it('drops a new connection when all entries are of open ones', () => {
     forwarding(OUTWARD, '', 16)
     for (let port = 1; port <= 16; port++) connect({ ...ends, ports: [port, 80] })

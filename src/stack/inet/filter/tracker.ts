@@ -28,7 +28,7 @@ const {
   UDP_LENGTH,
   URG,
 } = wire
-const { ACKED, EXPIRES, IN_USE, STATE } = ENTRY
+const { ACKED, EXPIRES, IN_USE, STATE, STREAM_FROM } = ENTRY
 
 /** Phases of TCP, in the lowest bits of `STATE`. */
 const SYN_SENT = 0
@@ -54,6 +54,9 @@ const RESET_SECONDS = 10
 const SHORT_SECONDS = 30
 const UDP_STREAM_SECONDS = 120
 const OTHER_SECONDS = 600
+/** Datagrams that go on for this long after the first reply are a stream. One exchange, as of DNS, ends earlier. */
+const STREAM_AGE_SECONDS = 2
+const NEVER = 0x7fff_ffff
 
 /** How far a number may lie beyond the expected one, in bytes: for a reset, and for the end of a handshake. */
 const RESET_WINDOW = 1 << 20
@@ -214,10 +217,15 @@ export class Tracker {
     if (entry === 0) return CT_NEW
     const { words } = this.table
     this.entry = entry
-    if (this.direction === 1) words[entry + STATE]! |= REPLIED
+    if ((words[entry + STATE]! & REPLIED) !== 0) words[entry + STATE]! |= IN_USE
+    else if (this.direction === 1) {
+      words[entry + STATE]! |= REPLIED
+      // Each ICMP request can create its entry again, and a flood of them must not keep new connections out.
+      words[entry + STREAM_FROM] = packet.isIcmp
+        ? NEVER
+        : this.nowSeconds + STREAM_AGE_SECONDS + repliedSeconds
+    }
     const isReplied = (words[entry + STATE]! & REPLIED) !== 0
-    // Datagrams prove nothing about their sender, so their entries are never assured.
-    if (isReplied && this.direction === 0) words[entry + STATE]! |= IN_USE
     words[entry + EXPIRES] = this.nowSeconds + (isReplied ? repliedSeconds : unrepliedSeconds)
     return isReplied ? CT_ESTABLISHED : CT_NEW
   }

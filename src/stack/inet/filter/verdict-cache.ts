@@ -194,7 +194,7 @@ export class VerdictCache {
     if (!this.has(own, this.circumstances(way, control, tracked))) return false
     words[entry + EXPIRES] = (nowSeconds + seconds) | 0
     if (isTcp) words[own + ACKED] = view.getInt32((transport + TCP_ACKNOWLEDGMENT) | 0)
-    else if (own === entry && tracked === ESTABLISHED) words[entry + STATE] = state | IN_USE
+    else if (tracked === ESTABLISHED) words[entry + STATE] = state | IN_USE
     this.count(own, size)
     return true
   }
