@@ -298,6 +298,11 @@ export class Node {
     return this.resolver.find(name, family)
   }
 
+  /** Says what each name server did, after {@link findName} has resolved to null. @internal */
+  whyNoName(name: string): string {
+    return this.resolver.whyNot(name)
+  }
+
   /** The name in the node's configuration. */
   get name(): string {
     return this.config.name

@@ -31,6 +31,7 @@ describe('node/control-client', () => {
     const failures = [
       client.status(),
       client.plumbing(),
+      client.findName('www', 0),
       client.shutdown(),
       client.capture({}),
       client.datagrams({}),

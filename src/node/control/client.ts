@@ -166,8 +166,31 @@ export class ControlClient {
 
   /** Looks up a name with the node's name servers. @returns null if they do not answer */
   async findName(name: string, family: 0 | 4 | 6): Promise<readonly string[] | null> {
+    return (await this.lookUp(name, family)).addresses
+  }
+
+  /** Like {@link findName}, with the reason for a null. It waits for as long as the node itself answers. @internal */
+  async lookUp(
+    name: string,
+    family: 0 | 4 | 6,
+  ): Promise<{ addresses: readonly string[] | null; why?: string }> {
     const path = `/names/find?name=${encodeURIComponent(name)}&family=${family}`
-    return (await this.json<{ addresses: string[] | null }>('GET', path)).addresses
+    const ended = new AbortController()
+    const { signal } = ended
+    const watch = async (): Promise<never> => {
+      for (;;) {
+        await sleep(FRESH_MS, undefined, { signal })
+        // A node that is too busy for one more request still works on this one.
+        await this.services().catch((error: StackError) => {
+          if (error.code === 'ERR_TIMED_OUT') throw error
+        })
+      }
+    }
+    try {
+      return JSON.parse(await Promise.race([this.send('GET', path, undefined, signal).then(textOf), watch()]))
+    } finally {
+      ended.abort()
+    }
   }
 
   /** Returns the node's streams with their modules. */

@@ -45,7 +45,9 @@ const OWN_ROUTES: readonly ControlRoute[] = [
     run: async ({ node, url: { searchParams } }) => {
       const family = Number(searchParams.get('family'))
       const asked = family === 4 || family === 6 ? family : 0
-      return { addresses: await node.findName(searchParams.get('name') ?? '', asked) }
+      const name = searchParams.get('name') ?? ''
+      const addresses = await node.findName(name, asked)
+      return addresses === null ? { addresses, why: node.whyNoName(name) } : { addresses }
     },
   },
   {

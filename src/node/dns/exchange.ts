@@ -1,25 +1,32 @@
 /**
- * Asks DNS servers one question: over UDP, and over TCP if the answer is too long for that. With `trust`, only over TLS
- * (RFC 7858, in the strict profile of RFC 8310).
+ * Asks one DNS server one question: over UDP, and over TCP if the answer is too long for that. With `trust`, only over
+ * TLS (RFC 7858, in the strict profile of RFC 8310).
  */
 
 import { putU16, u16 } from '../../stack/base/bytes.ts'
-import { after, milliseconds } from '../../stack/base/time.ts'
-import { Timer } from '../../stack/base/timers.ts'
+import { backoff } from '../../stack/base/delay.ts'
 import { destination, UdpEndpoint } from '../../stack/socket/endpoint.ts'
-import type { SocketHost } from '../../stack/socket/host.ts'
 import type { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { connectTrusted, trustFor } from '../../stack/socket/trusted.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { DNS_TLS_PORT, DNS_TLS_PROTOCOLS, FLAG, HEADER_BYTES, RCODE } from './constants.ts'
+import { DNS_TLS_PORT, DNS_TLS_PROTOCOLS, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
 import { withOpt, withoutOpt } from './edns.ts'
 import { LOWER, skipName } from './question.ts'
+import { recordsOf } from './records.ts'
 
-/** Number of times a query is sent to one server over UDP. */
-const SENDS = 2
+/** Time from a query to its first repeat, in ms. It doubles with each one. */
+const REPEAT_MS = 1_000
+const REPEAT_MS_MAX = 8_000
+/** Shortest time between two queries, in ms: from one that has failed to the next. */
+const GAP_MS = 100
+/** Unanswered queries after which EDNS is omitted, since some firewalls drop it. */
+const EDNS_SENDS = 2
+/** Failed queries after which a server is given up. */
+const FAILURES_MAX = 2
+const NEVER = Number.POSITIVE_INFINITY
 
 export interface ServerAddress {
   readonly address: string
@@ -27,71 +34,197 @@ export interface ServerAddress {
 }
 
 /** A question for other servers. */
-export interface Inquiry {
+export interface Question {
   /** Header and question, without records. */
   readonly query: Uint8Array
   /** Whether DNSSEC signatures are requested (RFC 3225). */
   readonly isSecure: boolean
-  /** Longest wait for one server, in ms. Over UDP the query is repeated after half of it. */
-  readonly timeoutMs: number
   /** Send the query over TCP only. */
   readonly isTcp?: boolean
   /** Send the query without EDNS. */
   readonly isPlain?: boolean
 }
 
-/**
- * Asks the servers in turn until one answers, in two rounds. The second round omits EDNS, which some servers and
- * firewalls drop or reject, unless DNSSEC signatures are requested.
- * @returns the answer without its OPT record; the last error if all fail; null if no server replies
- */
-export async function askServers(
-  host: SocketHost,
-  servers: readonly ServerAddress[],
-  inquiry: Inquiry,
-): Promise<Uint8Array | null> {
-  const { query, isSecure, isPlain } = inquiry
-  const extended = isPlain ? query : withOpt(query, isSecure)
-  let last: Uint8Array | null = null
-  for (const asked of [extended, isSecure ? extended : query]) {
-    for (const server of servers) {
-      let reply = await exchange(host, server, asked, inquiry)
-      if (asked !== query && lacksEdns(reply)) reply = await exchange(host, server, query, inquiry)
-      const answer = reply === null ? null : withoutOpt(reply)
-      if (answer === null) continue
-      last = answer
-      const rcode = answer[3]! & 15
-      if (rcode === RCODE.NOERROR || rcode === RCODE.NXDOMAIN) return answer
+interface Query {
+  readonly bytes: Uint8Array
+  /** False once it has failed. */
+  isOpen: boolean
+  /** The connection that carries it, if UDP does not. */
+  conn?: TcpConnection
+}
+
+/** Each exchange has a new port and each query a random ID, so that answers are hard to forge (RFC 5452). */
+export class Exchange {
+  readonly server: ServerAddress
+  /** The reply that says whether the records exist, and the last one with an error code. Both are without OPT. */
+  answer: Uint8Array | null = null
+  error: Uint8Array | null = null
+  /** What the server did, for a message. */
+  trouble = 'does not answer'
+  hasReplied = false
+  failures = 0
+  /** When the first query was sent, and when the next is due, in ms of the inquiry. */
+  firstMs: number | null = null
+  dueMs = 0
+  private lastMs = 0
+  private sends = 0
+  private isUnreachable = false
+  private lacksEdns = false
+  private isClosed = false
+  private endpoint: UdpEndpoint | null = null
+  private readonly queries: Query[] = []
+  private readonly runtime: Runtime
+  private readonly question: Question
+  private readonly onChange: () => void
+
+  constructor(runtime: Runtime, server: ServerAddress, question: Question, onChange: () => void) {
+    this.runtime = runtime
+    this.server = server
+    this.question = question
+    this.onChange = onChange
+  }
+
+  get isOver(): boolean {
+    return this.failures >= FAILURES_MAX && !this.queries.at(-1)!.isOpen
+  }
+
+  /** Whether an answer is worth waiting for, although a later server has given one. */
+  get mayOverrule(): boolean {
+    return !this.isOver && !this.isUnreachable
+  }
+
+  send(nowMs: number): void {
+    const query = this.nextQuery()
+    this.firstMs ??= nowMs
+    this.lastMs = nowMs
+    this.dueMs = nowMs + backoff(REPEAT_MS, REPEAT_MS_MAX, this.sends++)
+    if (this.question.isTcp || trustFor(this.runtime, this.server.address) !== null)
+      return this.overTcp(query)
+    try {
+      const { address, port } = this.server
+      this.endpoint ??= this.openUdp()
+      // A query that finds no room counts as lost.
+      this.endpoint.sendOwned(query.bytes, destination(address, port), () => {})
+    } catch {
+      this.unreachable()
     }
   }
-  return last
-}
 
-/** Whether a reply shows that the server lacks EDNS: FORMERR (RFC 6891 §7), or NOTIMP from some older servers. */
-function lacksEdns(reply: Uint8Array | null): boolean {
-  const rcode = (reply?.[3] ?? 0) & 15
-  return rcode === RCODE.FORMERR || rcode === RCODE.NOTIMP
+  /** Omits EDNS after a failure, unless signatures are wanted and the server may have them. */
+  private nextQuery(): Query {
+    const { query, isSecure, isPlain } = this.question
+    const isFirstTry = this.failures === 0 && this.sends < EDNS_SENDS
+    const hasEdns = !isPlain && !this.lacksEdns && (isSecure || isFirstTry)
+    const bytes = hasEdns ? withOpt(query, isSecure) : query.slice()
+    const last = this.queries.at(-1)
+    if (last?.isOpen && last.bytes.length === bytes.length) return last
+    // A new ID tells a late error for the former query from one for this query.
+    putU16(bytes, 0, this.runtime.random.below(65_536))
+    const made = { bytes, isOpen: true }
+    this.queries.push(made)
+    return made
+  }
+
+  private openUdp(): UdpEndpoint {
+    const { address, port } = this.server
+    const endpoint = UdpEndpoint.open(this.runtime, { connect: { address, port } }, 'dns-client')
+    endpoint.onError = ({ hard, refusedHere }) => {
+      if (hard || refusedHere) return this.unreachable()
+      this.trouble = 'is unreachable'
+      this.isUnreachable = true
+      this.onChange()
+    }
+    endpoint.onMessage = mp => {
+      const size = mp.cont === null ? 0 : messageBytes(mp.cont)
+      const reply = new Uint8Array(size)
+      if (mp.cont !== null) readMessage(mp.cont, 0, reply, 0, size, 'edge')
+      freemsg(mp)
+      const query = this.queries.findLast(({ bytes }) => isAnswer(reply, bytes))
+      if (query === undefined) return
+      this.hasReplied = true
+      // A truncated answer is never used (RFC 2181 §9).
+      if ((u16(reply, 2) & FLAG.TC) === 0) this.receive(query, reply)
+      else if (query.isOpen && query.conn === undefined) this.overTcp(query)
+    }
+    return endpoint
+  }
+
+  /** The next query gets a new endpoint, since the node's own address may have changed. */
+  private unreachable(): void {
+    this.endpoint?.close()
+    this.endpoint = null
+    this.fail(this.queries.at(-1)!, 'is unreachable')
+  }
+
+  private overTcp(query: Query): void {
+    const { runtime } = this
+    const { address } = this.server
+    const isTls = trustFor(runtime, address) !== null
+    const trouble = `does not answer over ${isTls ? 'TLS' : 'TCP'}`
+    const fail = (): void => this.fail(query, trouble)
+    this.trouble = trouble
+    // TCP repeats the query itself.
+    if (query === this.queries.at(-1)) this.dueMs = NEVER
+    try {
+      const port = isTls ? DNS_TLS_PORT : this.server.port
+      const conn = connectTrusted(runtime, { address, port }, DNS_TLS_PROTOCOLS)
+      query.conn = conn
+      conn.onClosed = (_, error) => {
+        if (error !== null && isTls && !this.isClosed) warnOfTls(runtime, address, error)
+        fail()
+      }
+      conn.onEnd = fail
+      readFirstMessage(conn, reply => (isAnswer(reply, query.bytes) ? this.receive(query, reply) : fail()))
+      const sent = Uint8Array.of(query.bytes.length >> 8, query.bytes.length, ...query.bytes)
+      if (conn.write(sent) < sent.length) fail()
+    } catch {
+      fail()
+    }
+  }
+
+  private receive(query: Query, reply: Uint8Array): void {
+    const rcode = reply[3]! & 15
+    const answer = withoutOpt(reply)
+    this.hasReplied = true
+    if (rcode !== RCODE.NOERROR && rcode !== RCODE.NXDOMAIN) {
+      // FORMERR by RFC 6891 §7, and NOTIMP from some older servers.
+      this.lacksEdns ||= rcode === RCODE.FORMERR || rcode === RCODE.NOTIMP
+      this.error = answer ?? this.error
+      const name = Object.entries(RCODE).find(([, code]) => code === rcode)?.[0]
+      return this.fail(query, `answers ${name ?? `with the error ${rcode}`}`)
+    }
+    if (answer === null) return this.fail(query, 'sends a malformed answer')
+    if ((u16(query.bytes, 2) & FLAG.RD) !== 0 && isReferral(answer))
+      return this.fail(query, 'does not recurse')
+    this.answer ??= answer
+    this.onChange()
+  }
+
+  private fail(query: Query, trouble: string): void {
+    if (!query.isOpen || this.answer !== null || this.isClosed) return
+    query.isOpen = false
+    this.failures++
+    this.trouble = trouble
+    if (query === this.queries.at(-1)) this.dueMs = this.lastMs + GAP_MS
+    this.onChange()
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.endpoint?.close()
+    for (const { conn } of this.queries) conn?.close()
+  }
 }
 
 /**
- * Sends a query from a new port and with a random ID, so that answers are hard to forge (RFC 5452).
- * @returns the complete answer; null on timeout. A truncated answer is never used (RFC 2181 §9)
+ * Whether an empty answer says nothing about the name: its server neither has the zone nor recurses, or it only names
+ * other servers (RFC 2308 §2.2).
  */
-async function exchange(
-  host: SocketHost,
-  server: ServerAddress,
-  query: Uint8Array,
-  { timeoutMs, isTcp }: Inquiry,
-): Promise<Uint8Array | null> {
-  const asked = query.slice()
-  const id = host.runtime.random.below(65_536)
-  putU16(asked, 0, id)
-  if (trustFor(host.runtime, server.address) !== null)
-    return overTcp(host, { address: server.address, port: DNS_TLS_PORT }, asked, timeoutMs)
-  if (isTcp) return overTcp(host, server, asked, timeoutMs)
-  const answer = await overUdp(host, server, asked, timeoutMs)
-  const isCut = answer !== null && (u16(answer, 2) & FLAG.TC) !== 0
-  return isCut ? overTcp(host, server, asked, timeoutMs) : answer
+function isReferral(answer: Uint8Array): boolean {
+  const flags = u16(answer, 2)
+  if ((flags & (FLAG.AA | 15)) !== 0 || u16(answer, 6) > 0) return false
+  const types = recordsOf(answer)!.map(({ type }) => type)
+  return (flags & FLAG.RA) === 0 || (types.includes(TYPE.NS) && !types.includes(TYPE.SOA))
 }
 
 /**
@@ -109,106 +242,25 @@ function isAnswer(answer: Uint8Array, asked: Uint8Array): boolean {
   return true
 }
 
-function overUdp(
-  host: SocketHost,
-  { address, port }: ServerAddress,
-  asked: Uint8Array,
-  timeoutMs: number,
-): Promise<Uint8Array | null> {
-  const { runtime } = host
-  return new Promise(resolve => {
-    let endpoint: UdpEndpoint | null = null
-    const done = (answer: Uint8Array | null): void => {
-      runtime.timers.cancel(timer)
-      endpoint?.close()
-      resolve(answer)
+/** Over TCP, a message has its length in front (RFC 1035 §4.2.2). */
+function readFirstMessage(conn: TcpConnection, onMessage: (message: Uint8Array) => void): void {
+  let bytes = new Uint8Array(2)
+  let length = 0
+  conn.onReadable = () => {
+    while (length < bytes.length) {
+      length += conn.fill(bytes, length, bytes.length - length)
+      if (length < bytes.length) return
+      if (length > 2 || u16(bytes, 0) === 0) return onMessage(bytes.subarray(2))
+      bytes = new Uint8Array(2 + u16(bytes, 0))
     }
-    let sendsLeft = SENDS
-    // Resend from the same port, so that a slow answer to the first query still counts.
-    const send = (): void => {
-      if (sendsLeft-- === 0 || endpoint!.stream.isClosed) return done(null)
-      runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(timeoutMs / SENDS)))
-      if (!endpoint!.sendOwned(asked, destination(address, port), () => {})) done(null)
-    }
-    const timer = new Timer(() => {
-      try {
-        send()
-      } catch {
-        done(null)
-      }
-    })
-    try {
-      endpoint = UdpEndpoint.open(runtime, { connect: { address, port } }, 'dns-client')
-      endpoint.onError = ({ hard }) => hard && done(null)
-      endpoint.onMessage = mp => {
-        const size = mp.cont === null ? 0 : messageBytes(mp.cont)
-        const answer = new Uint8Array(size)
-        if (mp.cont !== null) readMessage(mp.cont, 0, answer, 0, size, 'edge')
-        freemsg(mp)
-        if (isAnswer(answer, asked)) done(answer)
-      }
-      send()
-    } catch {
-      done(null)
-    }
-  })
-}
-
-function overTcp(
-  { runtime }: SocketHost,
-  { address, port }: ServerAddress,
-  asked: Uint8Array,
-  timeoutMs: number,
-): Promise<Uint8Array | null> {
-  return new Promise(resolve => {
-    let conn: TcpConnection | null = null
-    const done = (answer: Uint8Array | null): void => {
-      runtime.timers.cancel(timer)
-      conn?.close()
-      resolve(answer)
-    }
-    const timer = new Timer(() => done(null))
-    runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(timeoutMs)))
-    try {
-      const made = connectTrusted(runtime, { address, port }, DNS_TLS_PROTOCOLS)
-      conn = made
-      let bytes = new Uint8Array(2)
-      let length = 0
-      made.onClosed = (_, error) => {
-        if (error !== null && port === DNS_TLS_PORT) warnOfTls(runtime, address, error)
-        done(null)
-      }
-      made.onEnd = () => done(null)
-      made.onReadable = () => {
-        for (;;) {
-          const more = made.fill(bytes, length, bytes.length - length)
-          length += more
-          if (length < bytes.length) return
-          if (length > 2 || u16(bytes, 0) === 0) {
-            const answer = bytes.subarray(2)
-            return done(isAnswer(answer, asked) ? answer : null)
-          }
-          const whole = new Uint8Array(2 + u16(bytes, 0))
-          whole.set(bytes)
-          bytes = whole
-        }
-      }
-      const sent = new Uint8Array(2 + asked.length)
-      sent[0] = asked.length >> 8
-      sent[1] = asked.length
-      sent.set(asked, 2)
-      if (made.write(sent) < sent.length) done(null)
-    } catch {
-      done(null)
-    }
-  })
+  }
 }
 
 /** Time of each stack's last warning, in µs. */
 const warnedAt = new WeakMap<Runtime, number>()
 const WARN_US = 60_000_000
 
-/** Logs why a name server cannot be used, since a lookup itself reports only that there is no answer. */
+/** Logs why a name server cannot be used, with the remedy. */
 function warnOfTls(runtime: Runtime, address: string, { message }: Error): void {
   const now = runtime.clock.now()
   if (now < (warnedAt.get(runtime) ?? Number.NEGATIVE_INFINITY) + WARN_US) return

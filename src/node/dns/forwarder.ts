@@ -5,17 +5,18 @@ import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { FLAG, HEADER_BYTES } from './constants.ts'
 import { withOpt } from './edns.ts'
-import { askServers, type Inquiry, type ServerAddress } from './exchange.ts'
+import type { Question, ServerAddress } from './exchange.ts'
+import { askServers, type Outcome, type Patience } from './inquiry.ts'
 import { DnsQuestion, LOWER } from './question.ts'
 import { aged, shortestTtl } from './ttl.ts'
 
 /** Maximum concurrent forwarded queries. Further ones get SERVFAIL. */
 const ASKED_MAX = 256
 const ANSWERS_MAX = 1_000
-/** Timeout for one server before the next is tried, in ms. */
-const TIMEOUT_MS = 1_500
+/** A client's own timeout is usually 5 s, with two attempts. A server's turn ends before the first one does. */
+export const FORWARDING: Patience = { stepMs: 1_500, turnMs: 4_000, limitMs: 10_000 }
 
-type Inquire = (inquiry: Inquiry) => Promise<Uint8Array | null>
+type Inquire = (question: Question) => Promise<Outcome>
 
 interface Kept {
   readonly answer: Uint8Array
@@ -42,7 +43,7 @@ export class Forwarder {
   /**
    * @param query - already validated
    * @param limit - maximum answer size in bytes; a longer answer is truncated, so that the client retries over TCP
-   * @param inquire - asks the servers in another way than in turn
+   * @param inquire - asks other servers, or with other times
    * @returns null if no server answers
    */
   async ask(query: Uint8Array, limit: number, inquire?: Inquire): Promise<Uint8Array | null> {
@@ -50,8 +51,7 @@ export class Forwarder {
     const { end, hasEdns, isSecure, ownBytes } = this.question
     const bare = bareQuery(query, end)
     const key = `${isSecure} ${Buffer.from(bare).toString('latin1')}`
-    const found =
-      this.find(key) ?? (await this.askOnce(key, { query: bare, isSecure, timeoutMs: TIMEOUT_MS }, inquire))
+    const found = this.find(key) ?? (await this.askOnce(key, { query: bare, isSecure }, inquire))
     if (found === null) return null
     const isLong = found.length + ownBytes > limit
     const answer = isLong ? found.slice(0, end) : found.slice()
@@ -74,11 +74,13 @@ export class Forwarder {
   }
 
   /** Clients with the same question share one inquiry. */
-  private askOnce(key: string, inquiry: Inquiry, inquire?: Inquire): Promise<Uint8Array | null> {
+  private askOnce(key: string, question: Question, inquire?: Inquire): Promise<Uint8Array | null> {
     const known = this.asked.get(key)
     if (known !== undefined) return known
     if (this.asked.size >= this.askedMax || this.isClosed) return Promise.resolve(null)
-    const asked = (inquire?.(inquiry) ?? askServers(this.host, this.servers, inquiry)).then(answer => {
+    const outcome =
+      inquire?.(question) ?? askServers(this.host, () => this.servers, { ...question, ...FORWARDING })
+    const asked = outcome.then(({ answer }) => {
       this.asked.delete(key)
       if (answer !== null) this.keep(key, answer)
       return answer

@@ -3,13 +3,16 @@ import { formatAddress, fromV4Word, fromWords } from '../../stack/base/address/a
 import { u16 } from '../../stack/base/bytes.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
-import { askServers } from './exchange.ts'
+import { askServers, type Outcome } from './inquiry.ts'
 import { isDnsName, readName } from './names-text.ts'
 import { skipName } from './question.ts'
 import { shortestTtl } from './ttl.ts'
 import { DnsWriter } from './writer.ts'
 
-const TIMEOUT_MS = 2_000
+/** The C library gives each of its first three servers this time, twice. In ms. */
+const TURN_MS = 5_000
+const TURNS_MAX = 6
+const STEP_MS = 2_000
 
 export function queryFor(name: string, type: number): Uint8Array {
   const writer = new DnsWriter()
@@ -19,32 +22,44 @@ export function queryFor(name: string, type: number): Uint8Array {
   return writer.take()
 }
 
-/** @returns the answer, or null if no server gives one that says whether the name exists */
-async function ask(
+function ask(
   host: SocketHost,
-  servers: readonly string[],
+  servers: () => readonly string[],
   name: string,
   type: number,
-): Promise<Uint8Array | null> {
-  const places = servers.map(address => ({ address, port: DNS_PORT }))
-  const answer = await askServers(host, places, {
+  onDenied = (): void => {},
+): Promise<Outcome> {
+  return askServers(host, () => servers().map(address => ({ address, port: DNS_PORT })), {
     query: queryFor(name, type),
     isSecure: false,
-    timeoutMs: TIMEOUT_MS,
+    stepMs: STEP_MS,
+    turnMs: TURN_MS,
+    limitMs: TURN_MS * Math.min(TURNS_MAX, 2 * (servers().length || 1)),
+    onDenied,
   })
-  const rcode = answer === null ? RCODE.SERVFAIL : answer[3]! & 15
-  return rcode === RCODE.NOERROR || rcode === RCODE.NXDOMAIN ? answer : null
 }
 
-/** The addresses of one type, and how long they may be kept. @returns null if no server answers */
+/** What the servers say about the addresses of one type. */
+export interface AddressAnswer extends Omit<Outcome, 'answer'> {
+  readonly found: readonly string[]
+  /** Whether the name has no records of any type. */
+  readonly isMissing?: boolean
+  /** How long the answer may be kept. */
+  readonly seconds: number
+}
+
+/** @param onDenied - see `Inquiry` */
 export async function queryAddresses(
   host: SocketHost,
-  servers: readonly string[],
+  servers: () => readonly string[],
   name: string,
   type: number,
-): Promise<{ found: string[]; seconds: number } | null> {
-  const answer = await ask(host, servers, name, type)
-  return answer && { found: addressesIn(answer, name, type), seconds: shortestTtl(answer) }
+  onDenied: () => void,
+): Promise<AddressAnswer> {
+  const { answer, ...how } = await ask(host, servers, name, type, onDenied)
+  if (answer === null || how.failure !== undefined) return { found: [], seconds: 0, ...how }
+  const isMissing = (answer[3]! & 15) === RCODE.NXDOMAIN
+  return { found: addressesIn(answer, name, type), isMissing, seconds: shortestTtl(answer) }
 }
 
 /** The texts of a name's TXT records, never from a cache. @returns null if no server answers */
@@ -54,8 +69,8 @@ export async function findTexts(
   name: string,
 ): Promise<string[] | null> {
   if (!isDnsName(name)) return []
-  const answer = await ask(host, servers, name, TYPE.TXT)
-  if (answer === null) return null
+  const { answer, failure } = await ask(host, () => servers, name, TYPE.TXT)
+  if (answer === null || failure !== undefined) return null
   return recordsIn(answer, name, TYPE.TXT).map(data => {
     let text = ''
     for (let at = 0; at < data.length; at += 1 + data[at]!)
@@ -90,7 +105,7 @@ function recordsIn(answer: Uint8Array, name: string, type: number, chain?: strin
   }
   let last = name
   // A chain that is longer than the number of aliases is a loop.
-  for (let left = aliases.size; left > 0 && aliases.has(last); left--) {
+  for (let left = aliases.size; left > 0 && aliases.has(last) && !records.has(last); left--) {
     last = aliases.get(last)!
     chain?.push(last)
   }

@@ -2,10 +2,12 @@
 
 import { addressesOfHost, isLocalhost } from '../../stack/base/address/hosts.ts'
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
+import { pause } from '../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { TYPE } from './constants.ts'
 import { isDnsName } from './names-text.ts'
+import type { AddressAnswer } from './queries.ts'
 
 /** The name servers, and the search domains for short names. */
 export interface Known {
@@ -14,21 +16,36 @@ export interface Known {
 }
 
 const NAMES_MAX = 1_000
-/** Maximum concurrent queries. */
-const ASKED_MAX = 256
+/** Most questions that are out at once, and most that there are with those that wait for their turn. */
+const OUT_MAX = 256
+const ASKED_MAX = 8_192
+/** Wait for the second family once the first has addresses, in ms. Some servers ignore one type (RFC 4074). */
+const OTHER_FAMILY_MS = 3_000
+/** Longest time for which the lack of an address is cached, in seconds. */
+const DENIAL_SECONDS_MAX = 5
+const FAILURES_MAX = 256
+const WARN_MS = 60_000
 
 type Queries = typeof import('./queries.ts')
 type Addresses = readonly string[]
 interface Kept {
-  readonly found: Addresses
+  readonly answer: AddressAnswer
   readonly until: Instant
+}
+interface Asked {
+  readonly answer: Promise<AddressAnswer>
+  /** Resolves if a server knows no such address, while the answer waits for an earlier server. */
+  readonly denied: Promise<unknown>
 }
 
 export class DnsResolver {
   private readonly host: SocketHost
   private readonly known: () => Known
   private readonly kept = new BoundedMap<string, Kept>(NAMES_MAX)
-  private readonly asked = new Map<string, Promise<Addresses | null>>()
+  private readonly asked = new Map<string, Asked>()
+  private readonly waiting: (() => void)[] = []
+  private readonly failures = new BoundedMap<string, string>(FAILURES_MAX)
+  private quietUntil: Instant | null = null
   private queries: Queries | null = null
 
   /** @param known - called for each lookup, since a link may have learned of other servers */
@@ -52,17 +69,61 @@ export class DnsResolver {
     const known = this.inTable(name).filter(
       address => family === 0 || address.includes(':') === (family === 6),
     )
-    const { servers, search } = this.known()
-    if (known.length > 0 || servers.length === 0 || !isDnsName(name)) return known
+    const before = this.known()
+    if (known.length > 0 || before.servers.length === 0 || !isDnsName(name)) return known
     const types = family === 0 ? [TYPE.A, TYPE.AAAA] : [family === 4 ? TYPE.A : TYPE.AAAA]
-    let isSure = true
-    for (const whole of candidates(name.toLowerCase(), search).filter(isDnsName)) {
-      const answers = await Promise.all(types.map(type => this.ask(whole, type, servers)))
-      const found = answers.flatMap(answer => answer ?? [])
-      if (found.length > 0) return found
-      if (answers.includes(null)) isSure = false
+    let result = await this.search(name.toLowerCase(), before.search, types)
+    const { search } = this.known()
+    if ((typeof result === 'string' || result.length === 0) && search.join() !== before.search.join())
+      result = await this.search(name.toLowerCase(), search, types)
+    if (typeof result !== 'string') return result
+    this.failures.set(name, result)
+    const { runtime } = this.host
+    const now = runtime.clock.now()
+    if (this.quietUntil === null || now >= this.quietUntil) {
+      this.quietUntil = after(now, milliseconds(WARN_MS))
+      runtime.event('warn', 'dns.failed', this.whyNot(name))
     }
-    return isSure ? [] : null
+    return null
+  }
+
+  /** Says what each server did, after {@link find} has returned null for this name. */
+  whyNot(name: string): string {
+    return `no DNS server resolves ${name}: ${this.failures.get(name) ?? this.known().servers.join(', ')}`
+  }
+
+  /** @returns addresses, or the first failure */
+  private async search(
+    name: string,
+    domains: readonly string[],
+    types: number[],
+  ): Promise<Addresses | string> {
+    let failure: string | undefined
+    let isSilent = false
+    for (const whole of candidates(name, domains).filter(isDnsName)) {
+      // As in the C library, silence ends the search list: a later domain may have another host of that name.
+      if (isSilent && whole !== name) continue
+      const answers = await this.askTypes(whole, types)
+      const found = answers.flatMap(answer => answer.found)
+      if (found.length > 0) return found
+      if (!answers.some(answer => answer.isMissing))
+        failure ??= answers.find(answer => answer.failure)?.failure
+      isSilent ||= whole !== name && answers.every(answer => answer.isSilent)
+    }
+    return failure ?? []
+  }
+
+  /** @returns the answers in the order of the types, without one that is late although another has addresses */
+  private async askTypes(name: string, types: readonly number[]): Promise<AddressAnswer[]> {
+    const asked = types.map(type => this.ask(name, type))
+    const answers: AddressAnswer[] = []
+    const all = asked.map(({ answer }, i) => answer.then(given => (answers[i] = given)))
+    if ((await Promise.race(all)).found.length === 0) return Promise.all(all)
+    const done = new AbortController()
+    const heard = Promise.all(asked.map(({ denied }, i) => Promise.race([all[i], denied])))
+    await Promise.race([heard, pause(this.host.runtime, OTHER_FAMILY_MS, done.signal)])
+    done.abort()
+    return answers.flat()
   }
 
   private inTable(name: string): Addresses {
@@ -70,36 +131,47 @@ export class DnsResolver {
     return found.length === 0 && isLocalhost(name) ? LOOPBACKS : found
   }
 
-  private ask(name: string, type: number, servers: readonly string[]): Promise<Addresses | null> {
-    const key = `${type} ${name} ${servers.join()}`
+  private ask(name: string, type: number): Asked {
+    const keyNow = (): string => `${type} ${name} ${this.known().servers.join()}`
+    const key = keyNow()
+    const { clock } = this.host.runtime
     const kept = this.kept.get(key)
-    if (kept !== undefined && kept.until > this.host.runtime.clock.now()) return Promise.resolve(kept.found)
+    if (kept !== undefined && kept.until > clock.now()) return settled(kept.answer)
     const known = this.asked.get(key)
     if (known !== undefined) return known
-    if (this.asked.size >= ASKED_MAX) return Promise.resolve(null)
-    const asked = this.askServers(key, name, type, servers).finally(() => this.asked.delete(key))
+    if (this.asked.size >= ASKED_MAX)
+      return settled({
+        found: [],
+        seconds: 0,
+        failure: `${ASKED_MAX} queries are waiting already (the limit)`,
+      })
+    let onDenied = (): void => {}
+    const denied = new Promise<void>(resolve => (onDenied = resolve))
+    const query = async (): Promise<AddressAnswer> => {
+      if (this.asked.size >= OUT_MAX) await new Promise<void>(resolve => this.waiting.push(resolve))
+      const { queryAddresses } = this.queries ?? (await this.load())
+      const answer = await queryAddresses(this.host, () => this.known().servers, name, type, onDenied)
+      const seconds = answer.found.length > 0 ? answer.seconds : Math.min(answer.seconds, DENIAL_SECONDS_MAX)
+      this.kept.delete(key)
+      // If the servers have changed, the answer may be that of either network.
+      if (seconds > 0 && key === keyNow())
+        this.kept.set(key, { answer, until: after(clock.now(), milliseconds(seconds * 1_000)) })
+      return answer
+    }
+    const answer = query().finally(() => {
+      this.asked.delete(key)
+      this.waiting.shift()?.()
+    })
+    const asked = { answer, denied }
     this.asked.set(key, asked)
     return asked
   }
-
-  private async askServers(
-    key: string,
-    name: string,
-    type: number,
-    servers: readonly string[],
-  ): Promise<Addresses | null> {
-    const { queryAddresses } = this.queries ?? (await this.load())
-    const answer = await queryAddresses(this.host, servers, name, type)
-    if (answer !== null) this.keep(key, answer.found, answer.seconds)
-    return answer?.found ?? null
-  }
-
-  private keep(key: string, found: Addresses, seconds: number): void {
-    this.kept.delete(key)
-    if (seconds === 0) return
-    this.kept.set(key, { found, until: after(this.host.runtime.clock.now(), milliseconds(seconds * 1_000)) })
-  }
 }
+
+const settled = (answer: AddressAnswer): Asked => ({
+  answer: Promise.resolve(answer),
+  denied: new Promise(() => {}),
+})
 
 const LOOPBACKS = ['127.0.0.1', '::1']
 

@@ -12,7 +12,8 @@ import { TcpConnection } from './tcp/connection.ts'
 /** @returns at least one address @throws StackError `ERR_NOT_FOUND`, `ERR_TIMED_OUT` */
 export async function resolveName(host: SocketHost, name: string): Promise<readonly string[]> {
   const found = isIP(name) === 0 ? await lookUp(host, name) : [name]
-  if (found === null) throw new StackError('ERR_TIMED_OUT', `no name server answers for ${name}`)
+  if (found === null)
+    throw new StackError('ERR_TIMED_OUT', host.whyNoName?.(name) ?? `no name server answers for ${name}`)
   if (found.length > 0) return found
   throw new StackError('ERR_NOT_FOUND', `there is no address for the name ${name}`, {
     hint: 'give an IP address, or see "dns" and "hosts" in the node file',

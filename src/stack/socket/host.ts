@@ -46,6 +46,8 @@ export interface SocketHost {
    * is a {@link lookup}.
    */
   findName?(name: string, family: 0 | 4 | 6): Promise<readonly string[] | null>
+  /** Says what each name server did, after {@link findName} has resolved to null. @internal */
+  whyNoName?(name: string): string
   /** Resolves names like `dns.lookup`, for sockets without their own lookup. Default: `lookup.ts`. */
   readonly lookup?: LookupFunction | undefined
   /** Only for `putnext/simulate`. */
@@ -71,6 +73,11 @@ export const forOtherSystems = (host: SocketHost): SocketHost =>
 /** The same stack, with a user's transport in place of TCP. */
 export function withTransport(host: SocketHost, transport: string): SocketHost {
   const { runtime, service, keepalive, hosts, program } = host
-  const names = { hosts, findName: host.findName?.bind(host), lookup: host.lookup }
+  const names = {
+    hosts,
+    findName: host.findName?.bind(host),
+    whyNoName: host.whyNoName?.bind(host),
+    lookup: host.lookup,
+  }
   return { runtime, service, keepalive, program, ...names, transport } as SocketHost
 }

@@ -118,6 +118,8 @@ export type RelayQuestion =
   | { readonly kind: 'join'; readonly id: number; readonly to: AddressAndPort | null }
   /** Lets another process bind to the port of this UDP socket. */
   | { readonly kind: 'share'; readonly id: number }
+  /** Asks the node's resolver. */
+  | { readonly kind: 'find'; readonly name: string; readonly family: 0 | 4 | 6 }
   /** `onlyConfigured` is AI_ADDRCONFIG of getaddrinfo(3). */
   | { readonly kind: 'sort'; readonly addresses: readonly string[]; readonly onlyConfigured: boolean }
   /** Asks for a port on this host's loopback that forwards to a name server. */
@@ -137,6 +139,8 @@ export interface Answers {
   /** The local address. A connected socket has one even if it was bound to the wildcard. */
   readonly join: JoinedNames
   readonly share: DatagramState
+  /** Null if the name servers do not answer. */
+  readonly find: readonly string[] | null
   readonly sort: readonly string[]
   readonly askServer: number
   readonly links: readonly LinkAddresses[]

@@ -1,12 +1,14 @@
 /**
  * Name resolution for an unmodified program. Node's resolver queries the node's name servers through `name-relay.ts`.
- * Lookups that Node would pass to the C library use the hosts tables of the node and the host, and then that resolver.
+ * Lookups that Node would pass to the C library use the hosts tables of the node and the host, and then the node's
+ * resolver.
  */
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
 import { parseAddress } from '../../base/address/address.ts'
 import { addressesOfHost, reverseName } from '../../base/address/hosts.ts'
+import { QUESTIONS_MAX } from '../name-questions.ts'
 import type { RelayLink } from './link.ts'
 import { type LookupConfig, type NameServerPath, NO_NAMES } from './messages.ts'
 import {
@@ -190,37 +192,28 @@ function interceptQueries(own: ResolverHandle, names: NodeNames, servers: Server
   }
 }
 
-const ask = (
-  cares: Cares,
-  resolver: ResolverHandle,
-  method: 'queryA' | 'queryAaaa' | 'queryPtr',
-  name: string,
-): Promise<Found> =>
+const askPointer = (cares: Cares, name: string): Promise<Found> =>
   new Promise(resolve => {
     const request = new cares.QueryReqWrap()
     request.oncomplete = (error, found) => resolve(error === null || error === 0 ? found! : String(error))
-    if (resolver[method](request, name) !== 0) resolve('EBADNAME')
+    if (newResolver().queryPtr(request, name) !== 0) resolve('EBADNAME')
   })
 
 function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void {
   const { getaddrinfo } = cares
 
+  let asked = 0
+  const waiting: (() => void)[] = []
+
   /** @returns addresses, or a `getaddrinfo` error code */
   const find = async (name: string, family: number): Promise<readonly string[] | number> => {
-    const { servers, search } = names.config().dns
-    if (servers.length === 0) return EAI_NONAME
-    const resolver = newResolver()
-    const families = family === 0 ? ([4, 6] as const) : [family as 4 | 6]
-    let failure = EAI_NONAME
-    for (const whole of candidates(name, search)) {
-      const answers = await Promise.all(
-        families.map(each => ask(cares, resolver, each === 4 ? 'queryA' : 'queryAaaa', whole)),
-      )
-      const found = answers.flatMap(answer => (typeof answer === 'string' ? [] : answer))
-      if (found.length > 0) return found
-      if (answers.some(answer => typeof answer === 'string' && !UNKNOWN.includes(answer))) failure = EAI_AGAIN
-    }
-    return failure
+    if (names.config().dns.servers.length === 0) return EAI_NONAME
+    // Further lookups wait, as they do for the threads of Node.
+    if (++asked > QUESTIONS_MAX) await new Promise<void>(resolve => waiting.push(resolve))
+    const { value } = await link.askLater({ kind: 'find', name, family: family as 0 | 4 | 6 })
+    asked--
+    waiting.shift()?.()
+    return value === null ? EAI_AGAIN : value.length === 0 ? EAI_NONAME : value
   }
 
   cares.getaddrinfo = (request, name, family, hints, order) => {
@@ -228,14 +221,14 @@ function interceptLookups(cares: Cares, names: NodeNames, link: RelayLink): void
     names.refresh()
     const lower = name.toLowerCase()
     const mapsV4 = family === 6 && (hints & AI_V4MAPPED) !== 0
-    const asked = mapsV4 ? 0 : family
-    const there = names.known(lower, asked)
+    const wanted = mapsV4 ? 0 : family
+    const there = names.known(lower, wanted)
     const isKnown = there.length > 0 || names.config().dns.servers.length > 0
     const isForUs =
       addressesOfHost(names.config().hosts, lower).length > 0 || (isKnown && lower !== 'localhost')
     if (!isForUs) return getaddrinfo.call(cares, request, name, family, hints, order)
     const lookUp = async (): Promise<void> => {
-      const found = there.length > 0 ? there : await find(name, asked)
+      const found = there.length > 0 ? there : await find(name, wanted)
       if (typeof found === 'number') return process.nextTick(() => request.oncomplete(found))
       const addresses = mapsV4 ? asV6(found, (hints & AI_ALL) !== 0) : found
       const onlyConfigured = (hints & AI_ADDRCONFIG) !== 0
@@ -269,7 +262,7 @@ function interceptReverseLookups(cares: Cares, names: NodeNames): void {
     const known = names.knownAt(address)
     if (known === undefined && names.config().dns.servers.length === 0)
       return getnameinfo.call(cares, request, address, port)
-    const asking = known === undefined ? ask(cares, newResolver(), 'queryPtr', pointerName(address)) : [known]
+    const asking = known === undefined ? askPointer(cares, pointerName(address)) : [known]
     void Promise.all([asking, serviceAt(port)]).then(([found, service]) =>
       process.nextTick(() => {
         if (typeof found === 'string') request.oncomplete(UNKNOWN.includes(found) ? EAI_NONAME : EAI_AGAIN)
@@ -286,13 +279,6 @@ function newResolver(): ResolverHandle {
   const { Resolver } = createRequire(import.meta.url)('node:dns') as typeof import('node:dns')
   const made = new Resolver({ timeout: TIMEOUT_MS, tries: TRIES })
   return (made as unknown as { readonly _handle: ResolverHandle })._handle
-}
-
-/** Applies the search list. A name with a dot is tried unchanged first, any other name last. */
-function candidates(name: string, search: readonly string[]): string[] {
-  if (name.endsWith('.')) return [name]
-  const longer = search.map(domain => `${name}.${domain}`)
-  return name.includes('.') ? [name, ...longer] : [...longer, name]
 }
 
 /** AI_V4MAPPED of getaddrinfo(3): includes mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */

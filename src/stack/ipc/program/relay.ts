@@ -145,6 +145,8 @@ class Relay {
         return this.datagrams.set(question.id, question.setting)
       case 'share':
         return this.datagrams.share(question.id)
+      case 'find':
+        return (await this.node.findName?.(question.name, question.family)) ?? null
       case 'sort':
         return sortAddresses(this.node, question.addresses, question.onlyConfigured)
       case 'links':

@@ -29,7 +29,7 @@ describe('cli/host-port', () => {
     const answers: Record<string, string[] | null> = { web: ['10.77.2.2'], nosuch: [], silent: null }
     const asking = {
       status: () => Promise.resolve({ hosts: { alice: ['10.77.1.2'] }, dns: { servers: ['10.77.1.2'] } }),
-      findName: (name: string) => Promise.resolve(answers[name] ?? null),
+      lookUp: (name: string) => Promise.resolve({ addresses: answers[name] ?? null }),
     } as unknown as ControlClient
     expect(await addressesOf(asking, 'web')).toEqual(['10.77.2.2'])
     expect(await addressesOf(asking, '[fd00::1]')).toEqual(['fd00::1'])

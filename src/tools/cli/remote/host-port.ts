@@ -88,12 +88,12 @@ async function foundBy(
   family: 0 | 4 | 6,
   servers: readonly string[],
 ): Promise<readonly string[]> {
-  const found = await client.findName(name, family)
+  const { addresses: found, why } = await client.lookUp(name, family)
   if (found?.[0] !== undefined) return found
   const asked = servers.join(', ')
   throw found === null
-    ? new StackError('ERR_TIMED_OUT', `the node's DNS servers do not answer for ${name}: ${asked}`, {
-        hint: 'give an IP address, or check that those servers are running',
+    ? new StackError('ERR_TIMED_OUT', why ?? `the node's DNS servers do not answer for ${name}: ${asked}`, {
+        hint: 'give an IP address, check those servers, or name others under "dns" in the node file',
       })
     : new StackError('ERR_NOT_FOUND', `the node finds no address for the name ${name}`, {
         hint: `it looks in its hosts, and asks ${asked}`,

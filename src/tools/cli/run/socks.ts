@@ -37,7 +37,12 @@ export const socks: CommandRun = async invocation => {
     void serveProxy(socket, async ({ host, port }) => {
       socket.setTimeout(0)
       asked++
-      const opened = await dialNode(client, await findHost(client, host), { toPort: port }, signal)
+      const found = await findHost(client, host).catch((error: StackError) => {
+        // SOCKS has no words for a reason.
+        if (error.code === 'ERR_TIMED_OUT') out.warn(error.message)
+        throw error
+      })
+      const opened = await dialNode(client, found, { toPort: port }, signal)
       const sent = finished(opened.socket, { readable: false }).catch(() => {})
       sending.add(sent)
       void sent.then(() => sending.delete(sent))

@@ -1,0 +1,114 @@
+/**
+ * Asks DNS servers one question. One timer sends every query; a reply or an error only changes what is due next. All
+ * queries stay answerable until the inquiry ends.
+ */
+
+import { after, milliseconds } from '../../stack/base/time.ts'
+import { Timer } from '../../stack/base/timers.ts'
+import type { SocketHost } from '../../stack/socket/host.ts'
+import { RCODE } from './constants.ts'
+import { Exchange, type Question, type ServerAddress } from './exchange.ts'
+
+/** Longest time before a change of the servers is noticed, in ms. */
+const LOOK_MS = 1_000
+
+/** Times in ms. */
+export interface Patience {
+  /** How long a server is silent before the next one is asked too. */
+  readonly stepMs: number
+  /** How long a silent server may still overrule a later one that knows no such record. */
+  readonly turnMs: number
+  /** Length of the inquiry. Servers that come late get their turn, up to twice this time. */
+  readonly limitMs: number
+}
+
+export interface Inquiry extends Question, Patience {
+  /** Called when a server knows no such record, but an earlier one still has its turn. */
+  readonly onDenied?: () => void
+}
+
+export interface Outcome {
+  /** The answer without its OPT record. After a failure, the last error that a server sent, if any. */
+  readonly answer: Uint8Array | null
+  /** What each server did, if none said whether the records exist. */
+  readonly failure?: string
+  /** Whether the inquiry failed without a reply from any server. */
+  readonly isSilent?: boolean
+}
+
+/** @param servers - in order of preference; called again and again, since a link may learn of others */
+export function askServers(
+  { runtime }: SocketHost,
+  servers: () => readonly ServerAddress[],
+  inquiry: Inquiry,
+): Promise<Outcome> {
+  const { stepMs, turnMs, limitMs } = inquiry
+  const { clock, timers } = runtime
+  const begin = clock.now()
+  const exchanges = new Map<string, Exchange>()
+  let endMs = limitMs
+  return new Promise(resolve => {
+    const timer = new Timer(() => step())
+    let isEnded = false
+    const wake = (): void => void (isEnded || timers.arm(timer, clock.now()))
+    const exchangeWith = (server: ServerAddress): Exchange => {
+      const key = `${server.address} ${server.port}`
+      if (!exchanges.has(key)) exchanges.set(key, new Exchange(runtime, server, inquiry, wake))
+      return exchanges.get(key)!
+    }
+    const end = (outcome: Outcome): void => {
+      isEnded = true
+      for (const exchange of exchanges.values()) exchange.close()
+      timers.cancel(timer)
+      resolve(outcome)
+    }
+    const step = (): void => {
+      const nowMs = Math.floor((clock.now() - begin) / 1_000)
+      const listed = servers().map(exchangeWith)
+      const all = [...exchanges.values()]
+      const found = all.find(({ answer }) => answer !== null && !isDenial(answer))
+      if (found !== undefined) return end({ answer: found.answer })
+      // Servers may know different names. The C library would not have asked a later one yet.
+      const denier = listed.find(({ answer }) => answer !== null)
+      const awaited =
+        denier === undefined
+          ? listed.filter(({ isOver }) => !isOver)
+          : listed
+              .slice(0, listed.indexOf(denier))
+              .filter(one => one.mayOverrule && nowMs < (one.firstMs ?? nowMs) + turnMs)
+      if (nowMs >= endMs || (awaited.length === 0 && listed.length > 0))
+        return end(denier === undefined ? failureOf(all) : { answer: denier.answer })
+      if (denier !== undefined) inquiry.onDenied?.()
+      let nextMs = nowMs + LOOK_MS
+      let startMs = 0
+      for (const exchange of awaited) {
+        if (exchange.firstMs === null) {
+          if (nowMs < startMs) {
+            nextMs = Math.min(nextMs, startMs)
+            break
+          }
+          endMs = Math.min(2 * limitMs, Math.max(endMs, nowMs + turnMs))
+        }
+        if (exchange.dueMs <= nowMs) exchange.send(nowMs)
+        const firstMs = exchange.firstMs!
+        if (exchange.failures === 0) startMs = Math.max(startMs, firstMs + stepMs)
+        nextMs = Math.min(nextMs, exchange.dueMs, denier === undefined ? endMs : firstMs + turnMs)
+      }
+      if (!timer.armed) timers.arm(timer, after(begin, milliseconds(Math.ceil(nextMs))))
+    }
+    step()
+  })
+}
+
+const isDenial = (answer: Uint8Array): boolean =>
+  (answer[3]! & 15) === RCODE.NXDOMAIN || (answer[6]! | answer[7]!) === 0
+
+function failureOf(exchanges: readonly Exchange[]): Outcome {
+  const asked = exchanges.filter(({ firstMs }) => firstMs !== null)
+  return {
+    answer: asked.findLast(({ error }) => error !== null)?.error ?? null,
+    failure:
+      asked.map(({ server, trouble }) => `${server.address} ${trouble}`).join(', ') || 'the node has none',
+    isSilent: !asked.some(({ hasReplied }) => hasReplied),
+  }
+}
