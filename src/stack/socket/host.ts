@@ -1,4 +1,5 @@
 /** The interface that a socket needs from the owner of the stack. */
+import type { RemoteInfo } from 'node:dgram'
 import type { LookupFunction } from 'node:net'
 import type { Keepalive, Runtime } from '../streams/runtime.ts'
 import { rpcTransports } from '../transport/rpc-transport.ts'
@@ -15,6 +16,8 @@ export interface ProgramHandle {
   close(): void
 }
 
+type OnDatagram = (data: Buffer, remote: RemoteInfo) => void
+
 /** A program that can pause and die apart from this process. @sealed */
 export interface HostedProgram {
   readonly handles: { add(handle: ProgramHandle): void; delete(handle: ProgramHandle): void }
@@ -25,6 +28,13 @@ export interface HostedProgram {
   outside(event: () => void): void
   /** Returns a function that runs `callback` in a later turn, in the current async context. */
   bind<A extends unknown[]>(callback: (...args: A) => void): (...args: A) => void
+  /**
+   * As {@link bind}, for the datagrams of one socket, which wait in its receive buffer.
+   * @param askedBytes - returns the size that the program has set, or 0
+   */
+  buffer(receive: OnDatagram, askedBytes: () => number): OnDatagram
+  /** The size of that buffer. */
+  receiveBytesFor(askedBytes: number): number
 }
 
 /** A stack on which sockets can be opened. A `Node` is one, so pass your node wherever a `SocketHost` is expected. */

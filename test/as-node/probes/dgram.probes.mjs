@@ -284,9 +284,17 @@ export default [
     },
     differences: [
       {
-        ways: ['putnext/net', 'services.app', 'simulate'],
+        ways: ['putnext/net', 'services.app'],
         documented: 'not doubled',
         value: ({ sizes, ...rest }) => ({ ...rest, sizes: sizes.map(size => size / 2) }),
+      },
+      {
+        ways: ['simulate'],
+        documented: 'the receive buffer is capped and doubled',
+        value: ({ sizes, ...rest }) => ({
+          ...rest,
+          sizes: sizes.map((size, i) => (i % 2 ? size / 2 : size)),
+        }),
       },
     ],
     async run(tools) {

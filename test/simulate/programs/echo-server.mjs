@@ -26,7 +26,7 @@ const SERVERS = {
     const { default: fastify } = await import('fastify')
     await fastify()
       .post('/', async request => request.body)
-      .listen({ host: '0.0.0.0', port: 80 })
+      .listen({ host: '::', port: 80 })
   },
   async ws() {
     const { WebSocketServer } = await import('ws')

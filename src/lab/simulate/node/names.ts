@@ -6,9 +6,9 @@ import { lookupOf } from '../../../stack/socket/lookup.ts'
 import { beforeRealLookup, dnsChannel } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
-import { refuseNetwork, simulatedLookups, socketHostOf } from './socket-host.ts'
+import { refuseNetwork, socketHostOf, socketLookups } from './socket-host.ts'
 
-function lookup(life: Life, args: Untyped[], original: Untyped): unknown {
+function lookup(life: Life, args: Untyped[], original: Untyped, isInstant = false): unknown {
   const [name, given, callback] = typeof args[1] === 'function' ? [args[0], {}, args[1]] : args
   // Node answers or refuses these without a query.
   if (typeof name !== 'string' || !name || isIP(name) || typeof callback !== 'function')
@@ -27,7 +27,7 @@ function lookup(life: Life, args: Untyped[], original: Untyped): unknown {
   }
   const find = lookupOf({ ...socketHostOf(life), lookup: undefined })
   return find(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
-    life.afterWorkTime(() => answer(error, found)),
+    isInstant ? answer(error, found) : life.afterWorkTime(() => answer(error, found)),
   )
 }
 
@@ -76,9 +76,15 @@ function patchQueries(patches: Patches): void {
 }
 
 export function patchNames(patches: Patches): void {
+  const real = dns.lookup
   patches.swap(dns, 'lookup', lookup)
   const simulated = dns.lookup
-  simulatedLookups.add(simulated)
+  socketLookups.set(
+    simulated,
+    life =>
+      (...args) =>
+        void lookup(life, args, real, true),
+  )
   patches.swap(dns.promises, 'lookup', (_life, [name, options], original) => {
     // This form has other rules for its options than the one with a callback.
     if (options !== undefined) void original('127.0.0.1', options)

@@ -2,12 +2,12 @@
 import { AsyncResource } from 'node:async_hooks'
 import dns from 'node:dns'
 import type { LookupFunction } from 'node:net'
+import type { Node } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { InetStack } from '../../../stack/inet/stack.ts'
 import type { HostedProgram, ProgramHandle, SocketHost } from '../../../stack/socket/host.ts'
 import { outsideCallbacks } from '../../../stack/socket/outside-callbacks.ts'
-import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { currentLife, type Life, outsideLives, perLife } from '../life.ts'
+import { behaveAsLinux, receiveBufferOf, receiveBytesFor } from './as-linux.ts'
 
 /** Fails the test, even if the program catches the error. Test runners print only its message. */
 export function refuseNetwork(life: Life, message: string, hint: string): never {
@@ -16,34 +16,33 @@ export function refuseNetwork(life: Life, message: string, hint: string): never 
   throw error
 }
 
-/** The functions that stand for Node's `dns.lookup` in runs. */
-export const simulatedLookups = new WeakSet<object>()
+/** For each function that stands for `dns.lookup` in runs, its form for sockets, which takes no `workTime`. */
+export const socketLookups = new WeakMap<object, (life: Life) => LookupFunction>()
 
 export const socketHostOf = perLife((life): SocketHost => {
   const { node } = life
   if (node === null) refuseNetwork(life, 'the body of a test has no network', 'Call this in host.run().')
-  // Putnext's own TCP delivers the output first. That would hide a program's truncated responses.
-  const { stack } = node.network as { stack?: InetStack }
-  if (stack) stack.cores.transport.tcp.resetsAtOnce = true
+  behaveAsLinux(node)
   return {
     runtime: node.runtime,
     keepalive: node.keepalive,
     get hosts() {
       return node.hosts
     },
-    // As in Node, sockets use a program's replacement of `dns.lookup`.
+    // As in Node, sockets call `dns.lookup`, with the host's order of results, or the program's replacement of it.
     get lookup() {
-      return currentLife() && !simulatedLookups.has(dns.lookup) ? (dns.lookup as LookupFunction) : undefined
+      return currentLife() && (socketLookups.get(dns.lookup)?.(life) ?? (dns.lookup as LookupFunction))
     },
     findName: async (name, family) => {
       const found = await outsideLives(() => node.findName(name, family))
       return new Promise(resolve => life.guard(() => resolve(found)))
     },
-    program: programOf(life, node.runtime),
+    program: programOf(life, node),
   }
 })
 
-function programOf(life: Life, { scheduler, ends }: Runtime): HostedProgram {
+function programOf(life: Life, node: Node): HostedProgram {
+  const { scheduler, ends } = node.runtime
   const open = new Set<ProgramHandle>()
   const closeAll = (): void => open.forEach(handle => void handle.close())
   life.waits.push(() => [...open].flatMap(handle => handle.waitsFor() ?? []))
@@ -56,6 +55,10 @@ function programOf(life: Life, { scheduler, ends }: Runtime): HostedProgram {
     else if (life.machine.isPaused) life.machine.nextTurn(deliver, event)
     else life.guard(event)
   }
+  const bind: HostedProgram['bind'] = callback => {
+    const scope = new AsyncResource('UDPWRAP')
+    return (...args) => life.isDead || scope.runInAsyncScope(() => setImmediate(() => callback(...args)))
+  }
   return {
     handles: {
       // Ticks that were queued before the end still run, and may open sockets.
@@ -65,9 +68,8 @@ function programOf(life: Life, { scheduler, ends }: Runtime): HostedProgram {
     run: work => life.run(work),
     later: event => outsideLives(() => setImmediate(deliver, event)),
     outside: event => outsideLives(() => outsideCallbacks(() => outsideLives(() => deliver(event)))),
-    bind(callback) {
-      const scope = new AsyncResource('UDPWRAP')
-      return (...args) => life.isDead || scope.runInAsyncScope(() => setImmediate(() => callback(...args)))
-    },
+    bind,
+    buffer: receiveBufferOf(node, life.name, bind),
+    receiveBytesFor,
   }
 }

@@ -57,6 +57,11 @@ export function patchSockets(patches: Patches): void {
     patches.swap(Socket.prototype, call, function (_life, args, original) {
       return this instanceof DatagramSocket ? original.apply(this, args) : refuse('call dgram.createSocket')
     })
+  for (const call of ['bindSync', 'connectSync'] as const) {
+    const ours = DatagramSocket.prototype[call]
+    if (!(call in Socket.prototype))
+      patches.define(DatagramSocket.prototype, call, { get: () => (currentLife() ? undefined : ours) })
+  }
   patches.swap(DatagramSocket.prototype, 'bind', function (_life, args, original) {
     hostOf({ fd: args[0]?.fd })
     return original.apply(this, args)

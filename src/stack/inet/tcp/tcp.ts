@@ -20,6 +20,7 @@ import { makeTcpCounters, type TcpCounters } from './counters.ts'
 import type { TcpHost } from './host.ts'
 import { HalfOpenTable } from './open/half-open.ts'
 import { SequenceKeys } from './open/isn.ts'
+import type { Listener } from './open/listener.ts'
 import { SourceCounts } from './open/source-counts.ts'
 import { OutgoingSyn } from './options.ts'
 import { IntakePool } from './receive/intake-pool.ts'
@@ -34,6 +35,13 @@ const PORT_COUNTERS = 1_024
 
 /** Number of int32 key words that a stack needs from the host's CSPRNG. */
 export const SECRET_WORDS = 8
+
+/** For simulated hosts: the ports that were chosen for sockets that connected without binding. */
+export interface ClientPorts {
+  add(tcb: Tcb): void
+  /** Whether such a connection has the address and port of `bound`. */
+  holds(bound: Listener): boolean
+}
 
 /** @internal */
 export class Tcp {
@@ -100,8 +108,12 @@ export class Tcp {
   resetsAt = 0
   /** Bytes of blocks queued on connections, counted against `settings.memoryBytes`. */
   memoryUsed = 0
-  /** As on Linux, unread data resets a closed connection without waiting for its output. For simulated hosts. */
-  resetsAtOnce = false
+  /**
+   * For simulated hosts. As on Linux, unread data resets a closed connection without waiting for its output, and
+   * `synRetries` alone ends an attempt to connect.
+   */
+  isAsLinux = false
+  clientPorts: ClientPorts | null = null
   /** Number of connections that no program holds any more. */
   orphans = 0
   /** Connections scheduled for the next flush, in order. */

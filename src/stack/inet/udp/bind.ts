@@ -71,6 +71,7 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     throw new StackError('ERR_ADDR_IN_USE', 'bind: every ephemeral port is in use')
   }
   e.isBoundToMany = isToMany
+  e.losesPort = udp.isAsLinux && port === 0
   udp.demux.add(e)
 }
 
@@ -136,5 +137,7 @@ export function disconnect(udp: Udp, e: UdpState): void {
     e.setLocal(anyAddress(e))
     e.localByConnect = false
   }
-  udp.demux.add(e)
+  if (!e.losesPort) return udp.demux.add(e)
+  e.port = 0
+  bind(udp, e, e.localAddress, 0)
 }

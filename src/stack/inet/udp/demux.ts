@@ -89,19 +89,22 @@ export class Demux {
   /**
    * Finds the next endpoint that accepts a broadcast or multicast datagram. A connected one accepts only its peer's.
    * @param after - the previous result, or null to start
+   * @param isAsLinux - see {@link isWanted}
    */
-  nextOfMany(words: Int32Array, at: number, after: UdpState | null): UdpState | null {
+  nextOfMany(words: Int32Array, at: number, after: UdpState | null, isAsLinux = false): UdpState | null {
     const v4 = words[at + FAMILY] === 4
     const port = words[at + LOCAL_PORT]!
     const entry = this.pages[port >>> 8]![port & 0xff]!
     if (entry === null) return null
     let e = after === null ? entry.open : after.nextOnPort
     if (after?.connected !== true) {
-      while (e !== null && !(e.takes(words, at, v4) && isWanted(e, words, at, v4))) e = e.nextOnPort
+      while (e !== null && !(e.takes(words, at, v4) && isWanted(e, words, at, v4, isAsLinux)))
+        e = e.nextOnPort
       if (e !== null) return e
       e = entry.connected
     }
-    while (e !== null && !(e.isFromPeer(words, at, v4) && isWanted(e, words, at, v4))) e = e.nextOnPort
+    while (e !== null && !(e.isFromPeer(words, at, v4) && isWanted(e, words, at, v4, isAsLinux)))
+      e = e.nextOnPort
     return e
   }
 

@@ -53,6 +53,8 @@ export class UdpState implements DatagramEnd {
   localByConnect = false
   /** The local address is a group or a broadcast address. It selects datagrams, but is never their source. */
   isBoundToMany = false
+  /** A disconnect gives the endpoint another port, as Linux does if it chose the first. */
+  losesPort = false
 
   /** The peer's port. 0 if not connected. */
   remotePort = 0

@@ -16,11 +16,20 @@ export function isToGroup(words: Int32Array, at: number): boolean {
 /**
  * Whether an endpoint wants a broadcast or multicast datagram. It wants every broadcast, datagrams to a group that
  * every host is in, and datagrams to a group of its own that arrive on the link on which it joined.
+ * @param isAsLinux - it wants every group of its own family that the host is in (IP_MULTICAST_ALL of ip(7)), and no
+ * other that it has not joined
  */
-export function isWanted(e: UdpState, words: Int32Array, at: number, v4: boolean): boolean {
+export function isWanted(
+  e: UdpState,
+  words: Int32Array,
+  at: number,
+  v4: boolean,
+  isAsLinux: boolean,
+): boolean {
   const w0 = words[at + LOCAL]!
   const w3 = words[at + LOCAL + 3]!
-  if (v4 ? !isMulticastV4(w3) || w3 === ALL_HOSTS : isOfEveryHost(w0, words[at + LOCAL + 2]!, w3)) return true
+  if (v4 ? !isMulticastV4(w3) : isOfEveryHost(w0, words[at + LOCAL + 2]!, w3)) return true
+  if (v4 && w3 === ALL_HOSTS && !isAsLinux) return true
   const { groups } = e
   for (let i = 0; i < groups.length; i++) {
     const { group, link, sources } = groups[i]!
@@ -28,6 +37,12 @@ export function isWanted(e: UdpState, words: Int32Array, at: number, v4: boolean
     if (group[1] !== words[at + LOCAL + 1] || group[0] !== w0) continue
     return sources === null || hasSource(sources, words, at)
   }
+  return isAsLinux && v4 === (e.family === 4)
+}
+
+/** Whether the host is in the group. IP also passes up other groups on the loopback, and ignores lists of sources. */
+export function isWantedByAny(endpoints: Iterable<UdpState>, words: Int32Array, at: number): boolean {
+  for (const e of endpoints) if (isWanted(e, words, at, words[at + FAMILY] === 4, false)) return true
   return false
 }
 

@@ -13,6 +13,8 @@ import type { Udp } from './state.ts'
 export const MEMBERSHIPS_MAX = 64
 /** Maximum sources that an endpoint may list for one group. */
 export const SOURCES_MAX = 64
+/** The same limits for IPv4 on Linux: `igmp_max_memberships` and `igmp_max_msf`. */
+const LINUX_LIMITS = [20, 10] as const
 
 const isSame = (a: AddressWords, b: AddressWords): boolean => a.every((word, i) => word === b[i])
 
@@ -58,10 +60,12 @@ export function join(udp: Udp, e: UdpState, argument: Fields): void {
   const { at, group, groups, source } = read(udp, e, 'join', argument)
   const link = groups.linkFor(group, at)
   const words = wordsOf(group)
+  const [groupsMax, sourcesMax] =
+    udp.isAsLinux && group.family === 4 ? LINUX_LIMITS : [MEMBERSHIPS_MAX, SOURCES_MAX]
   const member = e.groups.find(each => each.link === link && isSame(each.group, words))
   if (member === undefined) {
-    if (e.groups.length >= MEMBERSHIPS_MAX)
-      throw new StackError('ERR_NO_BUFFERS', `join: the endpoint is in ${MEMBERSHIPS_MAX} groups already`)
+    if (e.groups.length >= groupsMax)
+      throw new StackError('ERR_NO_BUFFERS', `join: the endpoint is in ${groupsMax} groups already`)
     const added: GroupMember = { link, group: words, sources: source === null ? null : [source] }
     groups.join(added)
     e.groups = [...e.groups, added]
@@ -71,10 +75,10 @@ export function join(udp: Udp, e: UdpState, argument: Fields): void {
   const sources = member.sources ?? []
   if (sources.some(each => isSame(each, source)))
     throw new StackError('ERR_ADDR_NOT_AVAILABLE', 'join: the endpoint has that source already')
-  if (sources.length >= SOURCES_MAX)
+  if (sources.length >= sourcesMax)
     throw new StackError(
       'ERR_NO_BUFFERS',
-      `join: the endpoint has ${SOURCES_MAX} sources of the group already`,
+      `join: the endpoint has ${sourcesMax} sources of the group already`,
     )
   member.sources = [...sources, source]
   groups.changed(member)

@@ -32,6 +32,7 @@ import { checkUdp, pseudoHeaderSum, udpChecksum, udpLength } from '../wire/udp.t
 import type { UdpCounter } from './counters.ts'
 import { deliver, shareDatagram } from './deliver.ts'
 import type { UdpState } from './endpoint.ts'
+import { isWantedByAny } from './group-match.ts'
 import type { Udp } from './state.ts'
 import { deliverSuper, isSuperDatagram } from './super-datagram.ts'
 
@@ -124,13 +125,14 @@ function stripHeader(mp: Mblk, payload: number): number {
 function toMany(udp: Udp, mp: Mblk, length: number): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
-  let e = udp.demux.nextOfMany(words, at, null)
+  const isAsLinux = udp.isAsLinux && isWantedByAny(udp.endpoints, words, at)
+  let e = udp.demux.nextOfMany(words, at, null, isAsLinux)
   // RFC 1122 §3.2.2: send no ICMP error for a broadcast or multicast datagram.
   if (e === null) return drop(udp, mp, 'no-listener-not-unicast')
   const segmentBytes = stripHeader(mp, length - UDP_HEADER_SIZE)
   if (segmentBytes !== 0) udp.counters['super-datagrams-in']++
   while (e !== null) {
-    const next: UdpState | null = udp.demux.nextOfMany(words, at, e)
+    const next: UdpState | null = udp.demux.nextOfMany(words, at, e, isAsLinux)
     const own = next === null ? mp : shareDatagram(udp, mp)
     if (own !== null && segmentBytes === 0) deliver(udp, e, own, 1)
     else if (own !== null) deliverSuper(udp, e, own, segmentBytes)

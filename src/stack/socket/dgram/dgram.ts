@@ -16,6 +16,7 @@ import type { HostedProgram, SocketHost } from '../host.ts'
 import { checkPortRange } from '../net/arguments.ts'
 import { argumentValueError, descriptorError } from '../net/errors.ts'
 import { checkBlockList } from '../net/types.ts'
+import { knowsBlockLists, knowsReusePort } from '../net/version.ts'
 import { dgramStateOf } from '../node-handle.ts'
 import { UdpHandle } from './handle.ts'
 import type { AddressInfo, RemoteInfo, SendCallback, SocketOptions, SocketType } from './types.ts'
@@ -62,6 +63,7 @@ const NodeSocket = dgram.Socket as unknown as new (options: object, listener: un
  */
 export class DatagramSocket extends NodeSocket {
   readonly #state: NodeState
+  readonly #isSimulated: boolean
 
   /** Use {@link createSocket}. */
   constructor(
@@ -70,21 +72,25 @@ export class DatagramSocket extends NodeSocket {
     listener?: (data: Buffer, remote: RemoteInfo) => void,
   ) {
     requireNode('putnext/dgram', process.versions)
-    const options: SocketOptions = typeof type === 'object' && type !== null ? type : { type }
+    const given: SocketOptions = typeof type === 'object' && type !== null ? type : { type }
+    const options = host.program ? knownToNode(given) : given
     // Validate the block lists here: Node 20 does not support them, so our handle applies them.
     for (const name of ['sendBlockList', 'receiveBlockList'] as const)
       if (options[name]) checkBlockList(options[name], name)
     super(options, listener)
     const state = dgramStateOf<NodeState>(this)
     this.#state = state
+    this.#isSimulated = host.program !== undefined
     // An aborted signal has closed the socket already.
     if (state.handle === null) return
     // This is still libuv's handle, which has no descriptor yet.
     state.handle.close()
     state.handle = null
     const bind: HostedProgram['bind'] = host.program?.bind ?? (callback => callback)
+    const onData = (data: Buffer, remote: RemoteInfo): unknown =>
+      this.closed || this.emit('message', data, remote)
     state.handle = new UdpHandle(host, options, {
-      onData: bind((data, remote) => this.closed || this.emit('message', data, remote)),
+      onData: host.program?.buffer(onData, () => state.handle?.askedBytes ?? 0) ?? onData,
       onError: bind(error => this.closed || this.emit('error', error)),
       onLateAnswer: error => this.answeredLate(error),
       onDown: bind(error => process.nextTick(() => this.#down(error))),
@@ -135,7 +141,7 @@ export class DatagramSocket extends NodeSocket {
 
   override close(callback?: () => void): this {
     // Node queues `close` behind a pending bind, and drops it if the bind fails. So close again after the error.
-    if (dgramStateOf<NodeState>(this).queue !== undefined)
+    if (dgramStateOf<NodeState>(this).queue !== undefined && !this.#isSimulated)
       this.once(errorMonitor as never, () => process.nextTick(() => this.closed || this.close()))
     return super.close(callback)
   }
@@ -178,6 +184,13 @@ export class DatagramSocket extends NodeSocket {
     this.#state.connectState = DONE
     process.nextTick(() => this.closed || this.emit('connect'))
   }
+}
+
+/** A simulated program gets no option that its version of Node would ignore. */
+function knownToNode(options: SocketOptions): SocketOptions {
+  if (knowsBlockLists) return options
+  const { sendBlockList: _send, receiveBlockList: _receive, ...known } = options
+  return knowsReusePort ? known : { ...known, reusePort: false }
 }
 
 /** @returns null for the default @throws TypeError `ERR_INVALID_ARG_TYPE`, `ERR_INVALID_ARG_VALUE` */

@@ -75,7 +75,8 @@ export class UdpHandle extends ClosedHandle {
   private isBound = false
   /** The stack has already done the `bind` or `connect` that Node calls next. */
   private isResumed = false
-  private receiveBytes: number
+  /** The size that the program has set; 0 for the default. */
+  askedBytes: number
   private isReceiving = false
   private wantsRef = true
   private holdsRef = false
@@ -89,7 +90,7 @@ export class UdpHandle extends ClosedHandle {
     this.find = options.lookup ?? finderOf(host)
     this.keepalive = keepaliveOf(host)
     this.sendBlockList = options.sendBlockList || undefined
-    this.receiveBytes = clamp(options.recvBufferSize || BUFFER_BYTES)
+    this.askedBytes = options.recvBufferSize || 0
     this.stream = openAs(host.runtime, host.service, () =>
       Stream.open(host.runtime, 'udp', {
         name: 'dgram',
@@ -119,6 +120,10 @@ export class UdpHandle extends ClosedHandle {
     this.stream.onDown = () => owner.onDown(this.stream.poll().error)
     this.program = host.program
     this.program?.handles.add(this)
+  }
+
+  private get receiveBytes(): number {
+    return clamp(this.askedBytes || BUFFER_BYTES)
   }
 
   // ---- bind and connect
@@ -288,10 +293,11 @@ export class UdpHandle extends ClosedHandle {
   bufferSize(bytes: number, isReceive: boolean): number {
     if (!this.isBound) throw bufferSizeError('EBADF', `uv_${isReceive ? 'recv' : 'send'}_buffer_size`)
     if (bytes > 0 && isReceive) {
-      this.receiveBytes = clamp(bytes)
+      this.askedBytes = bytes
       this.set('setRecvBufferSize', { receiveBytes: this.receiveBytes })
     } else if (bytes > 0) this.sender.limitBytes = clamp(bytes)
-    return isReceive ? this.receiveBytes : this.sender.limitBytes
+    if (!isReceive) return this.sender.limitBytes
+    return this.program?.receiveBytesFor(this.askedBytes) ?? this.receiveBytes
   }
 
   private set(call: string, settings: object): number {

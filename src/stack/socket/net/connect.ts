@@ -34,6 +34,8 @@ export function withLookup(host: SocketHost, options: ConnectOptions): ConnectOp
 /** One call of `connect`, until it has succeeded or failed. */
 export class Connecting {
   private readonly options: ConnectOptions
+  /** A simulated program gets Node's own error, and no retry. */
+  private readonly isAsNode: boolean
   /**
    * Addresses whose attempts timed out, to be retried. Null if the program supplied a `lookup`: then there is no retry.
    */
@@ -43,6 +45,7 @@ export class Connecting {
 
   constructor(host: SocketHost, options: ConnectOptions) {
     this.options = options
+    this.isAsNode = host.program !== undefined
     this.slow = (options.lookup ?? host.lookup) === undefined ? [] : null
   }
 
@@ -55,6 +58,7 @@ export class Connecting {
     const all = (error instanceof AggregateError ? error.errors : [error]) as SystemCallError[]
     if (!all.some(each => each?.syscall === 'connect')) return error
     errors.push(...all.map(each => explained(each, handle.failures?.get(each.address!))))
+    if (this.isAsNode) return error instanceof AggregateError ? Object.assign(error, { errors }) : errors[0]!
     // Queue timed-out addresses for a retry, except the last one: its attempt had no time limit.
     for (const { code, address } of all.slice(0, -1)) if (code === 'ETIMEDOUT') slow?.push(address!)
     const host = slow?.shift()

@@ -11,7 +11,7 @@ import type { ConnectionEnd } from '../../transport/ends.ts'
 import { type HostedProgram, type Keepalive, keepaliveOf, type SocketHost } from '../host.ts'
 import { outsideCallbacks } from '../outside-callbacks.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
-import { takeChunk } from './inbox.ts'
+import { takeAtMost, takeChunk } from './inbox.ts'
 import { Outbox, type WriteChunk } from './outbox.ts'
 
 /** The receiver of a handle's events. */
@@ -229,7 +229,7 @@ export class TcpHandle extends AsyncResource {
       return
     }
     const most = owner.chunkBytes
-    const chunk = takeChunk(connection, most)
+    const chunk = this.program === undefined ? takeChunk(connection, most) : takeAtMost(connection, most)
     if (chunk === null || chunk.length < most) this.readable = false
     if (chunk === null || chunk.length === 0) return
     if (!owner.data(chunk)) this.reading = false
@@ -322,6 +322,8 @@ export class TcpHandle extends AsyncResource {
     this.writable = false
     try {
       const state = this.outbox.send()
+      // Linux sends within `write`, so Nagle's rule holds back a simulated program's second write.
+      if (this.program !== undefined) this.connection.flush()
       if (state === 'done') return 'done'
       if (state === 'no-memory') setTimeout(() => this.writeAgain(), NO_MEMORY_MS)
       return 'later'

@@ -44,6 +44,17 @@ export function takeChunk(connection: TcpConnection, most: number): Buffer | nul
   return chunk
 }
 
+/** As {@link takeChunk}, but never beyond `most`, like a read of libuv. */
+export function takeAtMost(connection: TcpConnection, most: number): Buffer | null {
+  let size = 0
+  for (let mp = connection.stream.topNow.first; mp !== null && size <= most; mp = mp.next)
+    size += messageBytes(mp)
+  if (size <= most) return takeChunk(connection, most)
+  const chunk = Buffer.allocUnsafeSlow(most)
+  countChunk(most)
+  return chunk.subarray(0, connection.fill(chunk, 0, most))
+}
+
 const CR = 13
 const LF = 10
 

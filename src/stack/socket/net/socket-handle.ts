@@ -294,7 +294,7 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
   }
 
   get chunkBytes(): number {
-    return this.socket.readableFlowing ? FLOWING_BYTES : PIECE_BYTES
+    return this.socket.readableFlowing && !this.#host.program ? FLOWING_BYTES : PIECE_BYTES
   }
 
   /** Bypasses `readBuffer`, which would copy the data a second time. */

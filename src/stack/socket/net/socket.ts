@@ -100,7 +100,8 @@ export class Socket extends NodeSocket {
     super(Object.assign(preset, options))
     this.#host = host
     this.#onread = readOnread(options?.onread, this)
-    if (options?.blockList) this.blockList = checkBlockList(options.blockList)
+    // A simulated program has only the checks that its version of Node makes.
+    if (options?.blockList && !host.program) this.blockList = checkBlockList(options.blockList)
     if (this._handle !== null) this._handle.socket = this
   }
 
@@ -141,7 +142,7 @@ export class Socket extends NodeSocket {
     this.#connecting = new Connecting(this.#host, options)
     super.connect(withLookup(this.#host, options), (callback ?? undefined) as () => void)
     if (this._handle === null) return this
-    this._handle.blockList = options.blockList ?? this.blockList
+    if (!this.#host.program) this._handle.blockList = options.blockList ?? this.blockList
     this._handle.serverName = options.serverName ?? (options.host || undefined)
     return this
   }

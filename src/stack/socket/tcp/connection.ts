@@ -330,6 +330,11 @@ export class TcpConnection implements Program {
     this.stream.close()
   }
 
+  /** Sends the data that TCP has now, as far as the windows and Nagle's rule allow. @internal */
+  flush(): void {
+    if (this.connection.reason === null) this.connection.flush?.()
+  }
+
   /** Changes settings; those not named stay. @throws StackError `ERR_BAD_ARGUMENT`, and nothing has changed then */
   set(settings: Partial<ConnectionSettings>): void {
     this.connection.change(settings)

@@ -82,7 +82,7 @@ export function release(tcp: Tcp, tcb: Tcb, losesData = false): void {
  */
 export function resetLast(tcp: Tcp, tcb: Tcb): void {
   tcb.flags |= F_RESET_LAST
-  if (tcp.resetsAtOnce || hasSaidAll(tcb)) return resetNow(tcp, tcb)
+  if (tcp.isAsLinux || hasSaidAll(tcb)) return resetNow(tcp, tcb)
   releaseIntake(tcp, tcb, false)
   // Further data is discarded, so the window stops growing.
   tcb.rcvBuf = 0

@@ -40,17 +40,19 @@ export function listen(tcp: Tcp, request: ListenRequest): Listener {
     throw new StackError('ERR_ADDR_IN_USE', `listen: another listener has ${where} port ${request.port}`, {
       hint: 'choose another port, or close that listener first',
     })
-  }
+  } else if (tcp.clientPorts?.holds(listener))
+    throw new StackError('ERR_ADDR_IN_USE', `listen: an outgoing connection has port ${request.port}`)
   tcp.listeners.add(listener)
   return listener
 }
 
-/** Whether a listener has this address and port, so that no connection can begin there (bind(2), EADDRINUSE). */
-export function isListenedOn(tcp: Tcp, address: IpAddress, port: number): boolean {
+/** What has this address and port, so that no connection can begin there (bind(2), EADDRINUSE); null if nothing. */
+export function holderOf(tcp: Tcp, address: IpAddress, port: number): string | null {
   const bound = new Listener(0, address.family, { port }, tcp.connectionDefaults)
   setLocal(bound, address)
   bound.port = port
-  return tcp.listeners.conflicts(bound)
+  if (tcp.listeners.conflicts(bound)) return 'a listener'
+  return tcp.clientPorts?.holds(bound) ? 'an outgoing connection' : null
 }
 
 function checkRequest(tcp: Tcp, request: ListenRequest, family: 4 | 6): void {
@@ -97,7 +99,7 @@ function chooseListenPort(tcp: Tcp, listener: Listener): number {
   for (let i = 0; i < count; i++) {
     listener.port = portFirst + ((from + i) % count)
     if (!isInShare(tcp.portShare, listener.port) || tcp.portShare.isClaimed?.(listener.port)) continue
-    if (connected?.has(listener.port)) continue
+    if (connected?.has(listener.port) || tcp.clientPorts?.holds(listener)) continue
     // Sharing a port by chance would take clients from an unrelated server.
     if (listener.reusePort && tcp.listeners.has(listener.port)) continue
     if (!tcp.listeners.conflicts(listener, true)) return listener.port

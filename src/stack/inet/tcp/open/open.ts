@@ -20,7 +20,7 @@ import { setTimer } from '../tables/deadlines.ts'
 import { type ConnectionUser, T_RETRANSMIT, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { makeTcb, scaleToOffer } from './establish.ts'
-import { isListenedOn } from './listen.ts'
+import { holderOf } from './listen.ts'
 import { choosePort } from './ports.ts'
 
 export interface ConnectRequest {
@@ -138,9 +138,13 @@ function setTuple(tcp: Tcp, tcb: Tcb, request: ConnectRequest, local: IpAddress)
   tcb.ports = (port << 16) | remotePort
   // Refuse to connect a socket to itself: its segments would be dropped as a LAND attack.
   if (port === remotePort && sameAddress(request.remote, local)) inUse(request, port)
-  if (given === 0) return
-  if (request.reuseAddress !== true && !tcp.host.paths.isForeign?.(local) && isListenedOn(tcp, local, given))
-    throw new StackError('ERR_ADDR_IN_USE', `connect: a listener is using port ${given}`)
+  if (given === 0) {
+    if (request.local === undefined) tcp.clientPorts?.add(tcb)
+    return
+  }
+  const mayShare = request.reuseAddress === true || tcp.host.paths.isForeign?.(local)
+  const holder = mayShare ? null : holderOf(tcp, local, given)
+  if (holder !== null) throw new StackError('ERR_ADDR_IN_USE', `connect: ${holder} is using port ${given}`)
   if (
     tcp.halfOpen.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, tcb.ports) >= 0 ||
     tcp.timeWait.findTuple(r0, r1, r2, r3, l0, l1, l2, l3, tcb.ports) >= 0

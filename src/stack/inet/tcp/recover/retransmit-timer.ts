@@ -69,7 +69,7 @@ const ECN_SYN_RETRIES = 3
 /** Handles a SYN timeout, for an active or simultaneous open (RFC 9293 §3.8.3). */
 function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   const { synRetries, rtoMaxMs } = tcp.settings
-  const isOver = tcb.backoff >= synRetries && tcp.clockMs - tcb.troubleAt >= SYN_GIVE_UP_MS
+  const isOver = tcb.backoff >= synRetries && (tcp.isAsLinux || tcp.clockMs - tcb.troubleAt >= SYN_GIVE_UP_MS)
   if (isOver && tcb.settings.userTimeoutMs === 0) return finish(tcp, tcb, 'timed-out')
   tcb.backoff++
   tcb.flags |= F_SYN_RETRANSMITTED

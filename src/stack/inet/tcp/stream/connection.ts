@@ -317,7 +317,7 @@ export class ConnectionStream implements ConnectionUser, ConnectionEnd {
     this.transport.touch()
     for (let mp = getq(wq); mp !== null; mp = getq(wq)) this.sendNow(tcb, mp)
     const { tcp } = this.transport
-    if (tcp.resetsAtOnce && (this.losesData || unreadBytes(tcp, tcb) > 0)) this.flush()
+    if (tcp.isAsLinux && (this.losesData || unreadBytes(tcp, tcb) > 0)) this.flush()
     release(tcp, tcb, this.losesData)
   }
 
