@@ -213,6 +213,19 @@ describe('ether: the carrier is back', () => {
     expect(has()).toBe(true)
   })
 
+  it('a duplicate is remembered only as long as its prefix', () => {
+    const { ether, ip } = node
+    ether.lost(
+      ip.addresses.all.find(({ prefix }) => prefix.address.words[1] === 0x10000)!.prefix.address,
+      2,
+      9,
+    )
+    expect([addresses(), ether.lostAddresses['lost'].size]).toEqual([[own(2)], 1])
+    lan.routers = []
+    node.pass(LIFETIME)
+    expect(ether.lostAddresses['lost'].size).toBe(0)
+  })
+
   it('path MTUs are forgotten', () => {
     node.ip.pathMtu.set(0, 0, 0xffff, 0xc6336401 | 0, 1_000, node.ip.nowSeconds())
     expect(node.view(4).mtu).toBe(1_000)
