@@ -109,6 +109,17 @@ describe('ether: routers that die', () => {
     expect(routerFor(far)).toBe(11)
   })
 
+  it('a dead router is probed as soon as the carrier is back', () => {
+    twoDefaultRoutes()
+    alive.delete(11)
+    traffic(FAR4, 10)
+    alive.add(11)
+    expect(routerFor(FAR4)).toBe(12)
+    f.eth.change({ up: false })
+    f.eth.change({ up: true })
+    expect(traffic(FAR4, 3).at(-1)).toBe(11)
+  })
+
   it('packets that waited for a dead router leave by the other one; a silent return is noticed', () => {
     twoDefaultRoutes()
     alive.delete(11)
