@@ -93,7 +93,7 @@ export const MISTAKES: readonly Found[] = [
   {
     name: 'a member that was slow once counts as slow for ever',
     file: 'src/distributed/cluster/health.ts',
-    right: ' || next <= -BETTER_AFTER',
+    right: ' && next > -BETTER_AFTER',
     wrong: '',
   },
 ]

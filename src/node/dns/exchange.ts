@@ -54,7 +54,7 @@ interface Query {
 }
 
 /** Each exchange has a new port and each query a random ID, so that answers are hard to forge (RFC 5452). */
-export class Exchange {
+export class DnsExchange {
   readonly server: ServerAddress
   /** The reply that says whether the records exist, and the last one with an error code. Both are without OPT. */
   answer: Uint8Array | null = null

@@ -6,7 +6,7 @@ import type { SocketHost } from '../../stack/socket/host.ts'
 import { FLAG, HEADER_BYTES } from './constants.ts'
 import { withOpt } from './edns.ts'
 import type { Question, ServerAddress } from './exchange.ts'
-import { askServers, type Outcome, type Patience } from './inquiry.ts'
+import { askServers, type InquiryResult, type InquiryTimes } from './inquiry.ts'
 import { DnsQuestion, LOWER } from './question.ts'
 import { aged, shortestTtl } from './ttl.ts'
 
@@ -14,9 +14,9 @@ import { aged, shortestTtl } from './ttl.ts'
 const ASKED_MAX = 256
 const ANSWERS_MAX = 1_000
 /** A client's own timeout is usually 5 s, with two attempts. A server's turn ends before the first one does. */
-export const FORWARDING: Patience = { stepMs: 1_500, turnMs: 4_000, limitMs: 10_000 }
+export const FORWARDING: InquiryTimes = { stepMs: 1_500, turnMs: 4_000, limitMs: 10_000 }
 
-type Inquire = (question: Question) => Promise<Outcome>
+type Inquire = (question: Question) => Promise<InquiryResult>
 
 interface Kept {
   readonly answer: Uint8Array

@@ -7,13 +7,13 @@ import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { RCODE } from './constants.ts'
-import { Exchange, type Question, type ServerAddress } from './exchange.ts'
+import { DnsExchange, type Question, type ServerAddress } from './exchange.ts'
 
 /** Longest time before a change of the servers is noticed, in ms. */
 const LOOK_MS = 1_000
 
 /** Times in ms. */
-export interface Patience {
+export interface InquiryTimes {
   /** How long a server is silent before the next one is asked too. */
   readonly stepMs: number
   /** How long a silent server may still overrule a later one that knows no such record. */
@@ -22,12 +22,12 @@ export interface Patience {
   readonly limitMs: number
 }
 
-export interface Inquiry extends Question, Patience {
+export interface Inquiry extends Question, InquiryTimes {
   /** Called when a server knows no such record, but an earlier one still has its turn. */
   readonly onDenied?: () => void
 }
 
-export interface Outcome {
+export interface InquiryResult {
   /** The answer without its OPT record. After a failure, the last error that a server sent, if any. */
   readonly answer: Uint8Array | null
   /** What each server did, if none said whether the records exist. */
@@ -41,22 +41,22 @@ export function askServers(
   { runtime }: SocketHost,
   servers: () => readonly ServerAddress[],
   inquiry: Inquiry,
-): Promise<Outcome> {
+): Promise<InquiryResult> {
   const { stepMs, turnMs, limitMs } = inquiry
   const { clock, timers } = runtime
   const begin = clock.now()
-  const exchanges = new Map<string, Exchange>()
+  const exchanges = new Map<string, DnsExchange>()
   let endMs = limitMs
   return new Promise(resolve => {
     const timer = new Timer(() => step())
     let isEnded = false
     const wake = (): void => void (isEnded || timers.arm(timer, clock.now()))
-    const exchangeWith = (server: ServerAddress): Exchange => {
+    const exchangeWith = (server: ServerAddress): DnsExchange => {
       const key = `${server.address} ${server.port}`
-      if (!exchanges.has(key)) exchanges.set(key, new Exchange(runtime, server, inquiry, wake))
+      if (!exchanges.has(key)) exchanges.set(key, new DnsExchange(runtime, server, inquiry, wake))
       return exchanges.get(key)!
     }
-    const end = (outcome: Outcome): void => {
+    const end = (outcome: InquiryResult): void => {
       isEnded = true
       for (const exchange of exchanges.values()) exchange.close()
       timers.cancel(timer)
@@ -103,7 +103,7 @@ export function askServers(
 const isDenial = (answer: Uint8Array): boolean =>
   (answer[3]! & 15) === RCODE.NXDOMAIN || (answer[6]! | answer[7]!) === 0
 
-function failureOf(exchanges: readonly Exchange[]): Outcome {
+function failureOf(exchanges: readonly DnsExchange[]): InquiryResult {
   const asked = exchanges.filter(({ firstMs }) => firstMs !== null)
   return {
     answer: asked.findLast(({ error }) => error !== null)?.error ?? null,

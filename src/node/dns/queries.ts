@@ -3,7 +3,7 @@ import { formatAddress, fromV4Word, fromWords } from '../../stack/base/address/a
 import { u16 } from '../../stack/base/bytes.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
-import { askServers, type Outcome } from './inquiry.ts'
+import { askServers, type InquiryResult } from './inquiry.ts'
 import { isDnsName, readName } from './names-text.ts'
 import { skipName } from './question.ts'
 import { shortestTtl } from './ttl.ts'
@@ -28,7 +28,7 @@ function ask(
   name: string,
   type: number,
   onDenied = (): void => {},
-): Promise<Outcome> {
+): Promise<InquiryResult> {
   return askServers(host, () => servers().map(address => ({ address, port: DNS_PORT })), {
     query: queryFor(name, type),
     isSecure: false,
@@ -40,7 +40,7 @@ function ask(
 }
 
 /** What the servers say about the addresses of one type. */
-export interface AddressAnswer extends Omit<Outcome, 'answer'> {
+export interface AddressAnswer extends Omit<InquiryResult, 'answer'> {
   readonly found: readonly string[]
   /** Whether the name has no records of any type. */
   readonly isMissing?: boolean

@@ -6,12 +6,12 @@ import {
   type BatchCipher,
   type Carrier,
   type CarrierEvents,
-  type Outlet,
   TRAIN_OFFSET,
   TRAIN_SEGMENT_FIELD,
   TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
   type TunnelHost,
+  type TunnelOutlet,
 } from '../../../src/stack/driver/wireguard/carrier.ts'
 import { parseConf } from '../../../src/stack/driver/wireguard/conf.ts'
 import { type WireguardLink, wireguardDriver } from '../../../src/stack/driver/wireguard/driver.ts'
@@ -67,8 +67,8 @@ export class MemoryCarrier implements Carrier {
   endpoint: Int32Array
   /** Its further addresses, which the routes never choose as a source. */
   readonly aliases: Int32Array[] = []
-  called: Outlet | null = null
-  private readonly outlets = new Map<string, Outlet>()
+  called: TunnelOutlet | null = null
+  private readonly outlets = new Map<string, TunnelOutlet>()
   /** Trains that the socket takes before it is full. */
   room = Number.POSITIVE_INFINITY
   readonly events: CarrierEvents
@@ -103,8 +103,10 @@ export class MemoryCarrier implements Carrier {
     return [this.endpoint, ...this.aliases].find(each => formatEndpoint(each) === text)
   }
 
-  private outletOf(to: string): Outlet {
-    const outlet: Outlet = this.outlets.get(to) ?? { send: (...call) => this.send(...call, this.own(to)) }
+  private outletOf(to: string): TunnelOutlet {
+    const outlet: TunnelOutlet = this.outlets.get(to) ?? {
+      send: (...call) => this.send(...call, this.own(to)),
+    }
     this.outlets.set(to, outlet)
     return outlet
   }

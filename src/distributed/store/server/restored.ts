@@ -62,7 +62,7 @@ export async function clusterIn(journal: Journal): Promise<bigint> {
   return 0n
 }
 
-export interface Survivor extends Pick<StoreClient, 'look'> {
+export interface SurvivingStore extends Pick<StoreClient, 'look'> {
   /** Ids of its store, then of that store's predecessors. */
   readonly stores: readonly bigint[]
   readonly people: PeopleRecords
@@ -79,7 +79,7 @@ export interface Survivor extends Pick<StoreClient, 'look'> {
  * entries are committed, and leaving one out could lose an acknowledged change.
  * @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND`
  */
-export async function readSurvivor(disk: Disk, folder: string): Promise<Survivor> {
+export async function readSurvivor(disk: Disk, folder: string): Promise<SurvivingStore> {
   refuseIncomplete(folder, await disk.list(folder))
   const found = await recover(disk, folder, null)
   const { snapshot, index: log } = found

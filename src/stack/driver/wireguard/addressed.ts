@@ -13,7 +13,7 @@ import {
 import { errnoName } from '../../host/host-error.ts'
 import { type Shim, STREAM_FRAGMENT_MAX } from '../../host/shim.ts'
 import { SOCK_DGRAM, type SocketCalls } from '../../host/socket-calls.ts'
-import type { Carrier, CarrierEvents, Outlet } from './carrier.ts'
+import type { Carrier, CarrierEvents, TunnelOutlet } from './carrier.ts'
 import { endpointAddress } from './endpoint.ts'
 import { NativeCarrier } from './native.ts'
 
@@ -32,7 +32,7 @@ const MSG_PEEK = 2
 const [SCOPE, OWN, DATAGRAM_WORDS] = [5, 6, 14 + 2 * STREAM_FRAGMENT_MAX]
 
 /** An address of the host, with its socket. */
-interface OwnAddress extends Outlet {
+interface OwnAddress extends TunnelOutlet {
   /** Closes the socket if the host has lost the address. @returns whether it is still open */
   check(): boolean
   close(): void
@@ -42,7 +42,7 @@ export class AddressedCarrier implements Carrier {
   readonly port: number
   readonly trains: Int32Array
   readonly bytes: Uint8Array
-  called: Outlet | null = null
+  called: TunnelOutlet | null = null
   private readonly shim: Shim & SocketCalls
   private readonly arenaId: number
   private readonly events: CarrierEvents

@@ -35,7 +35,7 @@ export const TRAIN_BYTES_MAX = 65_507
 export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024
 
 /** A way out with one source address. If the host loses that address, its routes choose another. */
-export interface Outlet {
+export interface TunnelOutlet {
   /**
    * Sends trains `first` to `end`, without `end`. A train that the host refuses is dropped and reported.
    * @returns the first train that is still to be sent; if that is not `end`, `ready` follows when there is room
@@ -44,13 +44,13 @@ export interface Outlet {
 }
 
 /** A UDP port of the host. For its own `send`, the host's routes choose the source address. */
-export interface Carrier extends Outlet {
+export interface Carrier extends TunnelOutlet {
   readonly port: number
   /** The trains of the last `receive`, and their bytes. */
   readonly trains: Int32Array
   readonly bytes: Uint8Array
   /** The outlet with the address to which those trains were sent; null if there is none. */
-  readonly called: Outlet | null
+  readonly called: TunnelOutlet | null
   /** @returns the number of trains that have arrived; 0 if none */
   receive(): number
   close(): void

@@ -17,7 +17,7 @@ import { putbq, putq, type Queue, qenable, WR } from '../../streams/queue.ts'
 import { holdsRead } from '../../streams/read-bound.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { driverControl } from '../driver-control.ts'
-import type { Carrier, CarrierEvents, Outlet, TunnelHost } from './carrier.ts'
+import type { Carrier, CarrierEvents, TunnelHost, TunnelOutlet } from './carrier.ts'
 import type { WireguardConf } from './conf.ts'
 import { formatEndpoint, makeEndpoint } from './endpoint.ts'
 import { TunnelOutbox } from './outbox.ts'
@@ -137,7 +137,7 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
     return this.runtime.wallMs()
   }
 
-  send(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
+  send(message: Uint8Array, to: Int32Array, outlet: TunnelOutlet | null): void {
     this.sender.queueHandshake(message, to, outlet)
   }
 

@@ -12,13 +12,13 @@ import {
   JOB_LENGTH,
   JOB_TO,
   JOB_WORDS,
-  type Outlet,
   TRAIN_BYTES_MAX,
   TRAIN_DATAGRAMS_MAX,
   TRAIN_OFFSET,
   TRAIN_SEGMENT_FIELD,
   TRAIN_SIZE_FIELD,
   TRAIN_WORDS,
+  type TunnelOutlet,
 } from './carrier.ts'
 import { copyEndpoint, sameEndpoint } from './endpoint.ts'
 import { DATA, DATA_COUNTER, DATA_HEADER_BYTES, DATA_OVERHEAD_BYTES, RECEIVER } from './messages.ts'
@@ -34,7 +34,7 @@ export class TunnelOutbox {
   private readonly jobs = new Int32Array(MESSAGES_MAX * JOB_WORDS)
   private readonly trains = new Int32Array(MESSAGES_MAX * TRAIN_WORDS)
   /** The outlet of each train; null for the carrier itself. */
-  private readonly outlets: (Outlet | null)[] = new Array(MESSAGES_MAX).fill(null)
+  private readonly outlets: (TunnelOutlet | null)[] = new Array(MESSAGES_MAX).fill(null)
   /** The session of the messages that are not encrypted yet. */
   private session: TunnelSession | null = null
   private jobCount = 0
@@ -58,7 +58,7 @@ export class TunnelOutbox {
   }
 
   /** Adds a message of the handshake. There must be room. */
-  addFinished(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
+  addFinished(message: Uint8Array, to: Int32Array, outlet: TunnelOutlet | null): void {
     this.arena.bytes.set(message, this.place(message.length, to, outlet))
   }
 
@@ -88,7 +88,7 @@ export class TunnelOutbox {
   }
 
   /** Appends a message to the last train, or begins a new train. @returns the message's offset */
-  private place(size: number, to: Int32Array, outlet: Outlet | null): number {
+  private place(size: number, to: Int32Array, outlet: TunnelOutlet | null): number {
     const { trains, block } = this
     const at = block.wptr
     block.wptr += size

@@ -1,7 +1,7 @@
 /** The state of a peer and of its sessions. `tunnel.ts` has the rules that change it. */
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { Candidates } from './candidates.ts'
-import type { Outlet } from './carrier.ts'
+import type { TunnelOutlet } from './carrier.ts'
 import type { PeerConf } from './conf.ts'
 import { CookieJar } from './cookies.ts'
 import { ENDPOINT_WORDS } from './endpoint.ts'
@@ -47,7 +47,7 @@ export class TunnelSession {
 export interface HandshakeAttempt extends SentInitiation {
   readonly peer: TunnelPeer
   readonly to: Int32Array
-  readonly outlet: Outlet | null
+  readonly outlet: TunnelOutlet | null
   readonly sentAt: number
 }
 
@@ -60,7 +60,7 @@ export class TunnelPeer implements PeerSecrets {
   /** The source of the last authentic message, or else the configured endpoint that was tried last. */
   readonly endpoint = new Int32Array(ENDPOINT_WORDS)
   /** The outlet with the address that the peer calls; null where the host's routes choose the source. */
-  outlet: Outlet | null = null
+  outlet: TunnelOutlet | null = null
   /** Whether `outlet` follows the peer's messages. The side that calls follows its host's routes instead, and so roams. */
   isCaller: boolean
   readonly candidates = new Candidates()

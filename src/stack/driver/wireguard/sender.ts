@@ -6,7 +6,7 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { getq } from '../../streams/queue.ts'
-import type { Carrier, Outlet } from './carrier.ts'
+import type { Carrier, TunnelOutlet } from './carrier.ts'
 import { DATA_OVERHEAD_BYTES } from './messages.ts'
 import type { TunnelOutbox } from './outbox.ts'
 import type { TunnelPeer, TunnelSession } from './peer.ts'
@@ -23,7 +23,7 @@ export class TunnelSender {
   isBlocked = false
   /** Peers to which a keepalive is due. */
   readonly keepalives = new Set<TunnelPeer>()
-  private readonly handshakes: { message: Uint8Array; to: Int32Array; outlet: Outlet | null }[] = []
+  private readonly handshakes: { message: Uint8Array; to: Int32Array; outlet: TunnelOutlet | null }[] = []
   private readonly q: AnyQueue
   private readonly tunnel: Tunnel
   private readonly outbox: TunnelOutbox
@@ -47,7 +47,7 @@ export class TunnelSender {
   }
 
   /** @param to - borrowed */
-  queueHandshake(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
+  queueHandshake(message: Uint8Array, to: Int32Array, outlet: TunnelOutlet | null): void {
     if (this.handshakes.length === HANDSHAKES_MAX) this.tunnel.counters['tx-full']++
     else this.handshakes.push({ message, to: to.slice(), outlet })
   }

@@ -9,7 +9,7 @@ import { milliseconds, seconds } from '../../base/time.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { AllowedIps } from './allowed-ips.ts'
-import type { Outlet } from './carrier.ts'
+import type { TunnelOutlet } from './carrier.ts'
 import type { WireguardConf } from './conf.ts'
 import { ANSWERABLE_MAX, HandshakeGate } from './cookies.ts'
 import { TUNNEL_COUNTERS, type TunnelCounters } from './counters.ts'
@@ -48,7 +48,7 @@ export interface TunnelEffects {
   random(bytes: number): Uint8Array
   wallMs(): number
   /** Sends a handshake message or a cookie reply. @param to - borrowed */
-  send(message: Uint8Array, to: Int32Array, outlet: Outlet | null): void
+  send(message: Uint8Array, to: Int32Array, outlet: TunnelOutlet | null): void
   /** Sends a data message without a packet. */
   sendKeepalive(peer: TunnelPeer): void
   /** Sends packets that have waited for a session, before any others. @param packets - consumed */
@@ -72,7 +72,7 @@ export class Tunnel {
   /** The time of the current call, in µs. As an argument it would be allocated for each packet. */
   now = 0
   /** The outlet with the address to which the message of the current call was sent. */
-  called: Outlet | null = null
+  called: TunnelOutlet | null = null
   /** No timer is due before this time, in µs. */
   pollAt = NEVER
   private readonly effects: TunnelEffects
@@ -234,7 +234,12 @@ export class Tunnel {
     this.sendHandshake(peer, message, to, outlet)
   }
 
-  private sendHandshake(peer: TunnelPeer, message: Uint8Array, to: Int32Array, outlet: Outlet | null): void {
+  private sendHandshake(
+    peer: TunnelPeer,
+    message: Uint8Array,
+    to: Int32Array,
+    outlet: TunnelOutlet | null,
+  ): void {
     peer.cookies.stamp(message, this.now)
     peer.handshakeSentAt = this.now
     peer.sentBytes += message.length

@@ -13,7 +13,7 @@ import { isSamePair } from '../../../trust/certificates/keys.ts'
 import type { CertifiedKey } from '../../../trust/credentials.ts'
 import { type ListReceipt, receiptFor } from '../revocation-lists.ts'
 import { RepeatedJob } from './repeated-job.ts'
-import { type Clocks, Succession } from './succession.ts'
+import { CertificateSuccession, type Clocks } from './succession.ts'
 
 /** Difference between two clocks that certificates tolerate, in ms. */
 const SKEW_MS = BACKDATE_MS
@@ -71,7 +71,7 @@ export class Renewal {
   private readonly files: RenewalFiles | null
   private readonly renewing: RepeatedJob
   private readonly fetching: RepeatedJob
-  private readonly succession: Succession
+  private readonly succession: CertificateSuccession
   private readonly registered: RegisteredChain
   private parsed: { readonly own: CertifiedKey; readonly holder: KeyHolder } | null = null
   private waiting: WaitingCertificate | null = null
@@ -95,7 +95,7 @@ export class Renewal {
     this.source = source
     this.files = files
     // The share differs from node to node, to spread the load.
-    this.succession = new Succession(1 / 2 + runtime.random.unit() / 6)
+    this.succession = new CertificateSuccession(1 / 2 + runtime.random.unit() / 6)
     this.renewing = new RepeatedJob(runtime, 'trust.not-renewed', () => this.renewIfDue())
     this.fetching = new RepeatedJob(runtime, 'trust.no-revocations', () => this.fetchList())
   }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { BACKDATE_MS } from '../../../trust/certificates/issue.ts'
-import { Succession, type Validity } from './succession.ts'
+import { CertificateSuccession, type Validity } from './succession.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -9,7 +9,7 @@ const issuedAt = (ms: number): Validity => ({ fromMs: ms - BACKDATE_MS, untilMs:
 
 /** Renews for some days. Errors are in hours. @returns the first hour at which the peer refuses the node, or null */
 function firstRefusal(share: number, own: number, authority: number, peer: number, days = 4): number | null {
-  const succession = new Succession(share)
+  const succession = new CertificateSuccession(share)
   let current = issuedAt(0)
   let next: Validity | null = null
   for (let nowMs = 6 * HOUR_MS; nowMs < days * DAY_MS; nowMs += succession.reviewMs(current, next)) {

@@ -27,7 +27,7 @@ const issuedMsOf = ({ fromMs }: Validity): number => fromMs + BACKDATE_MS
 const lifeMsOf = (one: Validity): number => Math.max(0, one.untilMs - issuedMsOf(one))
 const isValid = ({ fromMs, untilMs }: Validity, atMs: number): boolean => fromMs <= atMs && atMs <= untilMs
 
-export class Succession {
+export class CertificateSuccession {
   private readonly share: number
 
   /** @param share - part of a certificate's life after which it is renewed */
