@@ -337,7 +337,13 @@ it('no socket binds the port of an outgoing connection, until TIME-WAIT is over'
     await listen(b, socket => socket.resume())
     const socket = await a.run(() => connected('b'))
     const port = socket.localPort!
-    const places = [{}, { host: '0.0.0.0' }, { host: a.address }, { host: '127.0.0.1' }, { ipv6Only: true }]
+    const places = [
+      {},
+      { host: '0.0.0.0' },
+      { host: a.address },
+      { host: '127.0.0.1' },
+      { host: '::', ipv6Only: true },
+    ]
     const seen: string[] = []
     for (const place of places) seen.push(await a.run(() => listening({ port, ...place })))
     expect(seen).toEqual(['EADDRINUSE', 'EADDRINUSE', 'EADDRINUSE', 'free', 'free'])
