@@ -25,8 +25,10 @@ beforeAll(async () => {
     const links = [{ name: 'w0', driver: 'wire', wire: 'w', addresses: addresses.map(one => `${one}/24`) }]
     return world.start(checkNodeConfig({ version: 1, name, links, ...more }))
   }
-  served = serveDns(await start('servers', [...SERVERS, CLOSED]), SERVERS, asked => habit(asked))
-  node = await start('n1', ['10.0.0.9'], { dns: { servers: [FIRST, SECOND, THIRD, CLOSED] } })
+  const servers = await start('servers', [...SERVERS, CLOSED], { forwarding: true })
+  served = serveDns(servers, SERVERS, asked => habit(asked))
+  const routes = [{ to: '10.7.0.0/16', link: 'w0' }]
+  node = await start('n1', ['10.0.0.9'], { routes, dns: { servers: [FIRST, SECOND, THIRD, CLOSED] } })
 })
 beforeEach(async () => {
   // Ends the queries of the last test, and refills the allowance for ICMP errors.
@@ -80,6 +82,16 @@ describe('dns: the resolver', () => {
       [2, 3, 5, 9, 17, 25],
       [4, 5, 7, 11, 19, 27],
     ])
+  })
+
+  it.each([
+    ['a router', '10.7.0.1'],
+    ['the node', '10.8.0.1'],
+  ])('asks the next server at once if %s has no route to the first', async (_, lost) => {
+    known = { servers: [lost, FIRST], search: [] }
+    const beginMs = world.nowMs
+    expect([await find('plain.test'), await find('missing.test')]).toEqual([BOTH, []])
+    expect(world.nowMs - beginMs).toBeLessThan(500)
   })
 
   it('says what each server did, in the error and once in the log', async () => {

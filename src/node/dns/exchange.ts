@@ -62,12 +62,12 @@ export class DnsExchange {
   /** What the server did, for a message. */
   trouble = 'does not answer'
   hasReplied = false
-  failures = 0
   /** When the first query was sent, and when the next is due, in ms of the inquiry. */
   firstMs: number | null = null
   dueMs = 0
   private lastMs = 0
   private sends = 0
+  private failures = 0
   private isUnreachable = false
   private lacksEdns = false
   private isClosed = false
@@ -86,6 +86,11 @@ export class DnsExchange {
 
   get isOver(): boolean {
     return this.failures >= FAILURES_MAX && !this.queries.at(-1)!.isOpen
+  }
+
+  /** Whether the next server need not wait for this one. */
+  get hasFailed(): boolean {
+    return this.failures > 0 || this.isUnreachable
   }
 
   /** Whether an answer is worth waiting for, although a later server has given one. */

@@ -91,7 +91,7 @@ export function askServers(
         }
         if (exchange.dueMs <= nowMs) exchange.send(nowMs)
         const firstMs = exchange.firstMs!
-        if (exchange.failures === 0) startMs = Math.max(startMs, firstMs + stepMs)
+        if (!exchange.hasFailed) startMs = Math.max(startMs, firstMs + stepMs)
         nextMs = Math.min(nextMs, exchange.dueMs, denier === undefined ? endMs : firstMs + turnMs)
       }
       if (!timer.armed) timers.arm(timer, after(begin, milliseconds(Math.ceil(nextMs))))

@@ -19,8 +19,8 @@ const NAMES_MAX = 1_000
 /** Most questions that are out at once, and most that there are with those that wait for their turn. */
 const OUT_MAX = 256
 const ASKED_MAX = 8_192
-/** Wait for the second family once the first has addresses, in ms. Some servers ignore one type (RFC 4074). */
-const OTHER_FAMILY_MS = 3_000
+/** Wait for AAAA once A has addresses, in ms. Some servers ignore that type (RFC 4074). */
+const AAAA_MS = 3_000
 /** Longest time for which the lack of an address is cached, in seconds. */
 const DENIAL_SECONDS_MAX = 5
 const FAILURES_MAX = 256
@@ -113,15 +113,16 @@ export class DnsResolver {
     return failure ?? []
   }
 
-  /** @returns the answers in the order of the types, without one that is late although another has addresses */
+  /** @returns the answers in the order of the types, without a late one for AAAA if A has addresses */
   private async askTypes(name: string, types: readonly number[]): Promise<AddressAnswer[]> {
     const asked = types.map(type => this.ask(name, type))
     const answers: AddressAnswer[] = []
     const all = asked.map(({ answer }, i) => answer.then(given => (answers[i] = given)))
     if ((await Promise.race(all)).found.length === 0) return Promise.all(all)
     const done = new AbortController()
-    const heard = Promise.all(asked.map(({ denied }, i) => Promise.race([all[i], denied])))
-    await Promise.race([heard, pause(this.host.runtime, OTHER_FAMILY_MS, done.signal)])
+    const [first, second] = asked.map(({ denied }, i) => Promise.race([all[i], denied]))
+    await first
+    await Promise.race([second, pause(this.host.runtime, AAAA_MS, done.signal)])
     done.abort()
     return answers.flat()
   }

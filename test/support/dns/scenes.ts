@@ -126,6 +126,7 @@ export const SCENES: Record<string, Scene> = {
   slow: { servers: [slow(2_500, knows)], found: BOTH, ...waits(2_600) },
   slower: { servers: [slow(9_000, knows)], found: BOTH, ...waits(9_100) },
   'slow-aaaa': { servers: [when(isAaaa, slow(2_500, knows))], found: BOTH, ...waits(2_600) },
+  'slow-a': { servers: [when(isA, slow(4_000, knows))], found: BOTH, ...waits(4_100) },
   'slow-a-missing-aaaa': { servers: [when(isA, slow(4_000, knows), denies)], found: V4, ...waits(4_100) },
   'slow-without-edns': {
     servers: [slow(2_500, when(hasEdns, fails(RCODE.FORMERR)))],
@@ -138,7 +139,7 @@ export const SCENES: Record<string, Scene> = {
   'slow-then-refused': { servers: [slow(4_500, knows), fails(RCODE.REFUSED)], found: BOTH, ...waits(4_600) },
   'lost-once': { servers: [when(isFirst, silent)], found: BOTH, ...waits(1_100) },
   'ignores-aaaa': { servers: [when(isAaaa, silent)], found: V4, ...waits(3_100) },
-  'ignores-a': { servers: [when(isA, silent)], found: V6, glibc: [], ...waits(3_100) },
+  'ignores-a': { servers: [when(isA, silent)], found: V6, glibc: [], ...waits(10_100) },
   'ignores-aaaa-missing': { servers: [when(isAaaa, silent, denies)], found: [], ...waits(10_100) },
   'ignores-aaaa-search': {
     servers: [when(isAaaa, silent, when(inOne, denies))],
