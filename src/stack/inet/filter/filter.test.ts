@@ -155,6 +155,22 @@ describe.each([FOUR, SIX])('filter: connections of $from', ends => {
     expect(open()).toBe('accept')
   })
 
+  it('past connections of a transport whose end it cannot see keep out no new one', () => {
+    forwarding(OUTWARD, '', 16)
+    const sctp = (port: number): string => {
+      const one = (ends: PacketEnds, ...ports: number[]): Uint8Array =>
+        ipOf(ends, 132, Uint8Array.of(0, ports[0]!, 0, ports[1]!, ...new Uint8Array(12)))
+      router.offer('a0', one(ends, port, 80))
+      return router.offer('b0', one(reversed(ends), 80, port))
+    }
+    expect(accepted(16, sctp)).toBe(16)
+    router.wait(3_000)
+    expect(accepted(16, sctp)).toBe(16)
+    expect(router.filter.list().connections.tracked).toBe(16)
+    router.wait(300_000)
+    expect(router.offer('a0', tcpOf(ends, SYN))).toBe('accept')
+  })
+
   it('drops a new connection when all entries are of open ones', () => {
     forwarding(OUTWARD, '', 16)
     for (let port = 1; port <= 16; port++) connect({ ...ends, ports: [port, 80] })

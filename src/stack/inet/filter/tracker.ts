@@ -220,10 +220,10 @@ export class Tracker {
     if ((words[entry + STATE]! & REPLIED) !== 0) words[entry + STATE]! |= IN_USE
     else if (this.direction === 1) {
       words[entry + STATE]! |= REPLIED
-      // Each ICMP request can create its entry again, and a flood of them must not keep new connections out.
-      words[entry + STREAM_FROM] = packet.isIcmp
-        ? NEVER
-        : this.nowSeconds + STREAM_AGE_SECONDS + repliedSeconds
+      // Pings, and connections whose end is not seen here, would pile up and keep new connections out.
+      const { protocol } = packet
+      const mayStream = protocol === IPPROTO_UDP || !(packet.isIcmp || this.hasPorts(protocol))
+      words[entry + STREAM_FROM] = mayStream ? this.nowSeconds + STREAM_AGE_SECONDS + repliedSeconds : NEVER
     }
     const isReplied = (words[entry + STATE]! & REPLIED) !== 0
     words[entry + EXPIRES] = this.nowSeconds + (isReplied ? repliedSeconds : unrepliedSeconds)
