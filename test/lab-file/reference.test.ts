@@ -28,7 +28,7 @@ const SEE = {
   'nodes.NAME.ownProcess': '[Shared processes](lab-file.md#shared-processes)',
   'nodes.NAME.routes': '[Static routes](../guides/routes.md#static-routes)',
   'nodes.NAME.services': '[Node keys](lab-file.md#node-keys)',
-  'nodes.NAME.modules[].onFault': '[When a module fails](lab-file.md#when-a-module-fails)',
+  'nodes.NAME.modules[].onFault': '[Failed modules](lab-file.md#failed-modules-in-a-lab)',
   'nodes.NAME.wireguard': '[WireGuard in a lab](../guides/wireguard.md#use-wireguard-in-a-lab)',
   'nodes.NAME.ipc': '[Attach to a node](../guides/sockets.md#attach-to-a-node-in-another-process)',
   'nodes.NAME.ports': '[Published ports](lab-file.md#published-ports)',
