@@ -68,7 +68,7 @@ export class MemoryCarrier implements Carrier {
   /** Its further addresses, which the routes never choose as a source. */
   readonly aliases: Int32Array[] = []
   called: TunnelOutlet | null = null
-  private readonly outlets = new Map<string, TunnelOutlet>()
+  readonly outlets = new Map<string, TunnelOutlet>()
   /** Trains that the socket takes before it is full. */
   room = Number.POSITIVE_INFINITY
   readonly events: CarrierEvents

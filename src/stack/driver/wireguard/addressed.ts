@@ -19,7 +19,11 @@ import { NativeCarrier } from './native.ts'
 
 /** Most addresses with a socket. For any further one, the host's routes choose the source. */
 export const ADDRESSES_MAX = 256
-/** How long an address is taken to be the host's without another look, in ms. */
+/** Most of those at which no peer has been heard. Anybody can send to an address, so the oldest of them makes room. */
+export const UNPROVEN_MAX = 16
+/** Most addresses of which it is remembered that they have got no socket. */
+const REFUSED_MAX = 16
+/** How long an address is taken to be the host's, or to get no socket, without another look, in ms. */
 const CHECKED_MS = 1_000
 
 /** Levels and names for setsockopt(2). */
@@ -54,6 +58,9 @@ export class AddressedCarrier implements Carrier {
   /** Index of the socket that was read last. */
   private turn = 0
   private readonly peeked = new Int32Array(DATAGRAM_WORDS)
+  /** Addresses that have lately got no socket. */
+  private readonly refused: IpAddress[] = []
+  private forgetRefused: NodeJS.Timeout | undefined
 
   /** @param arenaId - the shim's number of the stack's arena */
   constructor(shim: Shim, arenaId: number, port: number, events: CarrierEvents) {
@@ -81,6 +88,8 @@ export class AddressedCarrier implements Carrier {
     this.called = entry.address
     if (entry.address !== null) return entry.socket.receive()
     if (this.shim.datagramMove(this.any.fd, this.bytes, this.peeked, 0, MSG_PEEK) < 0) return 0
+    // All traffic to such an address stays with this socket, so it needs whole batches.
+    if (this.isRefused()) return this.any.receive()
     this.called = this.find(endpointAddress(this.peeked, OWN), this.peeked[SCOPE]!)
     return this.any.receive(1)
   }
@@ -90,8 +99,27 @@ export class AddressedCarrier implements Carrier {
   }
 
   close(): void {
+    clearTimeout(this.forgetRefused)
     for (const address of this.addresses.values()) address.close()
     this.any.close()
+  }
+
+  /** Whether the next datagram of `any` is for an address that has got no socket. */
+  private isRefused(): boolean {
+    for (const { words } of this.refused) {
+      let same = 0
+      while (same < words.length && words[same] === this.peeked[OWN + same]) same++
+      if (same === words.length) return true
+    }
+    return false
+  }
+
+  private refuse(own: IpAddress, reason: string): null {
+    const { refused } = this
+    if (refused.length === 0) this.forgetRefused = setTimeout(() => refused.splice(0), CHECKED_MS).unref()
+    if (refused.push(own) > REFUSED_MAX) refused.shift()
+    this.events.unbound?.(formatAddress(own), reason)
+    return null
   }
 
   private find(own: IpAddress, senderScope: number): OwnAddress | null {
@@ -100,10 +128,11 @@ export class AddressedCarrier implements Carrier {
     const key = `${formatAddress(own)}%${scope}`
     const known = this.addresses.get(key)
     if (known !== undefined) return known
-    if (this.addresses.size === ADDRESSES_MAX) for (const address of this.addresses.values()) address.check()
+    // A host that gets an address has often lost one, and a client never sends through the socket of either.
+    const unproven = [...this.addresses.values()].filter(address => address.check() && !address.isProven)
+    if (unproven.length === UNPROVEN_MAX || this.addresses.size === ADDRESSES_MAX) unproven[0]?.close()
     if (this.addresses.size < ADDRESSES_MAX) return this.open(key, own, scope)
-    this.events.unbound?.(formatAddress(own), `peers have called more than ${ADDRESSES_MAX} addresses`)
-    return null
+    return this.refuse(own, `peers have called more than ${ADDRESSES_MAX} addresses`)
   }
 
   private open(key: string, own: IpAddress, scope: number): OwnAddress | null {
@@ -112,14 +141,12 @@ export class AddressedCarrier implements Carrier {
     shim.packetOption(any.fd, ...SO_REUSEPORT, 1)
     const fd = this.bind(own, scope, this.port)
     shim.packetOption(any.fd, ...SO_REUSEPORT, 0)
-    if (fd < 0) {
-      events.unbound?.(formatAddress(own), errnoName(-fd))
-      return null
-    }
+    if (fd < 0) return this.refuse(own, errnoName(-fd))
     let isOpen = true
     let isChecked = false
     const timer = setTimeout(() => (isChecked = false), CHECKED_MS).unref()
     const address: OwnAddress = {
+      isProven: false,
       // For IPv6, the kernel would go on sending from an address that it has lost.
       send: (bytes, trains, first, end) => (address.check() ? socket : any).send(bytes, trains, first, end),
       check: () => {

@@ -1,11 +1,12 @@
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { EventEmitter, once } from 'node:events'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { outerEndpoint } from '../../../../test/support/driver/wireguard.ts'
 import { until } from '../../../../test/support/until.ts'
 import { ERRNO } from '../../host/host-error.ts'
 import { type Shim, tryShim } from '../../host/shim.ts'
 import { SOCK_DGRAM, type SocketCalls } from '../../host/socket-calls.ts'
 import { titled } from '../../host/testing/requirements.ts'
-import { ADDRESSES_MAX } from './addressed.ts'
+import { ADDRESSES_MAX, AddressedCarrier, UNPROVEN_MAX } from './addressed.ts'
 import { type Carrier, JOB_LENGTH, TRAIN_WORDS } from './carrier.ts'
 import { ENDPOINT_WORDS, formatEndpoint } from './endpoint.ts'
 import { tunnelHost } from './host.ts'
@@ -49,6 +50,100 @@ async function datagramsOf(carrier: Carrier, count: number): Promise<[string | n
   return got
 }
 
+/** Does what the core does when the last read had an authentic message. */
+function prove({ called }: Carrier): void {
+  if (called !== null) called.isProven = true
+}
+
+describe.skipIf(!hasNativeWay(shim))(
+  titled('wireguard/addressed', hasNativeWay(shim) ? '' : 'the native addon has no cipher'),
+  () => {
+    /** Starts a server whose timers the test drives, and which cannot bind the addresses in `lacking`. */
+    function start() {
+      vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+      const [lacking, unbound, open] = [new Set<string>(), [] as string[], new Set<number>()]
+      const watched: Partial<Shim & SocketCalls> = {
+        socketBind: (fd, address, port) =>
+          lacking.has(address) ? -ERRNO.EADDRNOTAVAIL : shim!.socketBind(fd, address, port),
+        attach: (...call) => {
+          const poll = shim!.attach(...call)
+          open.add(poll)
+          return poll
+        },
+        detach: poll => {
+          open.delete(poll)
+          return shim!.detach(poll)
+        },
+      }
+      const own = new Proxy(watched, { get: (_, name: keyof Shim) => watched[name] ?? shim![name] }) as Shim
+      const arenaId = shim!.bindArena(new Uint8Array(64))
+      const reports = new EventEmitter()
+      const client = listen('native')
+      const server = new AddressedCarrier(own, arenaId, 0, {
+        ready: () => reports.emit('ready'),
+        failed: () => {},
+        unbound: address => unbound.push(address),
+      })
+      onTestFinished(() => {
+        server.close()
+        const timers = vi.getTimerCount()
+        vi.useRealTimers()
+        shim!.releaseArena(arenaId)
+        expect([open.size, timers]).toEqual([0, 0])
+      })
+      /** Sends datagrams to an address. @returns the number of reads that they took */
+      async function call(address: string, count = 1): Promise<number> {
+        const train = Int32Array.of(...outerEndpoint(address, server.port), 0, 40, 40)
+        for (let i = 0; i < count; i++) client.send(BYTES, train, 0, 1)
+        let reads = 0
+        for (let left = count; left > 0; reads++) {
+          await once(reports, 'ready')
+          left -= server.receive()
+        }
+        return reads
+      }
+      return { server, lacking, unbound, open, call }
+    }
+
+    it('keeps few sockets for strangers, who take none from a peer', async () => {
+      const { server, unbound, open, call } = start()
+      await call('127.0.0.2')
+      prove(server)
+      const outlet = server.called
+      for (let i = 0; i <= ADDRESSES_MAX; i++) await call(`127.1.${i >> 7}.${1 + (i & 127)}`)
+      await call('127.0.0.3')
+      expect([server.called !== null, unbound, open.size]).toEqual([true, [], UNPROVEN_MAX + 2])
+      await call('127.0.0.2')
+      expect(server.called).toBe(outlet)
+    })
+
+    it('reads batches for addresses that get no socket, and tries them again a second later', async () => {
+      const { server, lacking, unbound, call } = start()
+      const addresses = ['127.0.0.2', '127.0.0.3']
+      for (const address of addresses) lacking.add(address)
+      for (const address of [...addresses, ...addresses]) expect(await call(address, 20)).toBeLessThan(20)
+      expect([unbound, server.called]).toEqual([addresses, null])
+      await call('127.0.0.4')
+      expect(server.called).not.toBeNull()
+      lacking.clear()
+      vi.advanceTimersByTime(1_000)
+      await call('127.0.0.2')
+      expect(server.called).not.toBeNull()
+    })
+
+    it('closes the sockets of addresses that a roaming host has lost', async () => {
+      const { server, lacking, open, call } = start()
+      for (const address of ['127.0.0.2', '127.0.0.3', '127.0.0.4']) {
+        await call(address)
+        prove(server)
+        expect(open.size).toBe(2)
+        lacking.add(address)
+        vi.advanceTimersByTime(1_000)
+      }
+    })
+  },
+)
+
 describe('wireguard/carrier', () => {
   it.for(WAYS.flatMap(from => WAYS.map(to => [from, to] as const)))(
     'trains of the %s way arrive at the %s way as their datagrams',
@@ -81,6 +176,7 @@ describe('wireguard/carrier', () => {
     const call = async (address: string): Promise<string | null> => {
       client.send(BYTES, Int32Array.of(...outerEndpoint(address, server.port), 0, 40, 40), 0, 1)
       await datagramsOf(server, 1)
+      prove(server)
       ;(server.called ?? server).send(BYTES, server.trains, 0, 1)
       return (await datagramsOf(client, 1))[0]![0]
     }
@@ -90,14 +186,15 @@ describe('wireguard/carrier', () => {
     const trains = addresses.slice(2).flatMap(address => [...outerEndpoint(address, server.port), 0, 40, 40])
     client.send(BYTES, Int32Array.from(trains), 0, addresses.length - 2)
     await until(() => {
-      while (server.receive() > 0);
+      while (server.receive() > 0) prove(server)
       return unbound.length > 0
     })
-    expect([unbound, await call(addresses.at(-2)!), await call(addresses.at(-1)!)]).toEqual([
-      [addresses.at(-1), addresses.at(-1)],
+    expect([unbound[0], await call(addresses.at(-2)!), await call(addresses.at(-1)!)]).toEqual([
+      addresses.at(-1),
       `${addresses.at(-2)}:${server.port}`,
       `127.0.0.1:${server.port}`,
     ])
+    expect(new Set(unbound).size).toBe(1)
     const other = shim!.socketOpen(4, SOCK_DGRAM, 0)
     onTestFinished(() => void shim!.fdClose(other))
     const SO_REUSEPORT = [1, 15] as const

@@ -36,6 +36,8 @@ export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024
 
 /** A way out with one source address. If the host loses that address, its routes choose another. */
 export interface TunnelOutlet {
+  /** The core sets this when an authentic message arrives at the address. Until then, the carrier may give it up. */
+  isProven?: boolean
   /**
    * Sends trains `first` to `end`, without `end`. A train that the host refuses is dropped and reported.
    * @returns the first train that is still to be sent; if that is not `end`, `ready` follows when there is room

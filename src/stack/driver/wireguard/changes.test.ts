@@ -217,6 +217,19 @@ describe('wireguard: changes', () => {
       )
   })
 
+  it('only an authentic message proves an address to the carrier, on either side', () => {
+    start([FIRST])
+    secondsToAnswer()
+    const isProven = ({ carrier }: TunnelMember, to: string): boolean =>
+      carrier.outlets.get(at(to))?.isProven === true
+    net.inject(...net.sent.map(datagram => ({ ...datagram, to: at(SECOND) })))
+    expect([isProven(client, '192.0.2.1'), isProven(server, FIRST), isProven(server, SECOND)]).toEqual([
+      true,
+      true,
+      false,
+    ])
+  })
+
   it('warns if it cannot answer from that address, and the peer gets no response', () => {
     start([SECOND])
     const host = net.host.bind(net)

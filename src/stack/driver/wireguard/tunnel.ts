@@ -178,6 +178,7 @@ export class Tunnel {
   private receivedAuthentic(peer: TunnelPeer, from: Int32Array, at: number): void {
     peer.answerDueAt = NEVER
     this.postponePersistent(peer)
+    if (this.called !== null) this.called.isProven = true
     if (peer.isCaller) peer.outlet = this.called
     if (sameEndpoint(peer.endpoint, 0, from, at)) return
     peer.prefersEndpoint = true
