@@ -268,11 +268,46 @@ describe('wireguard: changes', () => {
     )
   })
 
-  it("a client follows its host's routes at once, although its old address remains", () => {
-    start([FIRST])
-    secondsToAnswer()
+  /** Lets the session expire, and the server begin the next. @returns whether its packet came within `wait` s */
+  function callClient(wait: number): boolean {
+    net.advance(200)
+    server.send(innerPacket(2, 1))
+    net.advance(wait)
+    return client.take().length > 0
+  }
+
+  function changeRoutes(): void {
     client.carrier.aliases.push(client.carrier.endpoint)
     client.carrier.endpoint = outerEndpoint('198.51.100.1')
-    expect([ping(), net.sent.at(-1)!.to]).toEqual([true, at('198.51.100.1')])
+  }
+
+  it.each(['client', 'server'])(
+    "a client follows its host's routes at once, although its old address remains, in a session of the %s",
+    initiator => {
+      start([FIRST])
+      secondsToAnswer()
+      if (initiator === 'server') expect(callClient(1)).toBe(true)
+      changeRoutes()
+      expect([ping(), net.sent.at(-1)!.to]).toEqual([true, at('198.51.100.1')])
+    },
+  )
+
+  it('a client answers from its old address if the peer hears no other', () => {
+    start([FIRST])
+    secondsToAnswer()
+    net.advance(20)
+    changeRoutes()
+    net.passes = ({ from }) => formatEndpoint(from) !== at('198.51.100.1')
+    expect([callClient(6), ping()]).toEqual([true, true])
+  })
+
+  it('a client answers at once from an address that its routes have never chosen', () => {
+    start([FIRST])
+    secondsToAnswer()
+    net.advance(20)
+    client.carrier.aliases.push(outerEndpoint('198.51.100.1'))
+    server = net.add(2, peerSection(1, `Endpoint = ${at('198.51.100.1')}`))
+    expect(callClient(1)).toBe(true)
+    expect(net.from(1, RESPONSE).map(({ from }) => formatEndpoint(from))).toEqual([at('198.51.100.1')])
   })
 })

@@ -63,6 +63,8 @@ export class TunnelPeer implements PeerSecrets {
   outlet: TunnelOutlet | null = null
   /** Whether `outlet` follows the peer's messages. The side that calls follows its host's routes instead, and so roams. */
   isCaller: boolean
+  /** The outlet at which the last authentic message arrived. */
+  heardAt: TunnelOutlet | null = null
   readonly candidates = new Candidates()
   /** Whether the next initiation goes to `endpoint`, whichever candidate's turn it is. */
   prefersEndpoint = false

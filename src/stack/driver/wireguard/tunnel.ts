@@ -179,6 +179,7 @@ export class Tunnel {
     peer.answerDueAt = NEVER
     this.postponePersistent(peer)
     if (this.called !== null) this.called.isProven = true
+    peer.heardAt = this.called
     if (peer.isCaller) peer.outlet = this.called
     if (sameEndpoint(peer.endpoint, 0, from, at)) return
     peer.prefersEndpoint = true
@@ -284,7 +285,8 @@ export class Tunnel {
     if (this.now - peer.initiationAcceptedAt < INITIATION_GAP) return 'handshake-limited'
     peer.timestamp = timestamp
     peer.initiationAcceptedAt = this.now
-    peer.isCaller = true
+    // A server that calls back where it was called from must not end a client's roaming, unless it hears no response.
+    if (this.called !== peer.heardAt || peer.unconfirmed > 0) peer.isCaller = true
     peer.receivedBytes += message.length
     this.receivedAuthentic(peer, from, 0)
     const [index, remoteIndex] = [this.newIndex(), i32le(message, SENDER)]
