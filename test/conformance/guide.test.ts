@@ -7,8 +7,8 @@ import { parseTranscript, play, showCase } from './transcript.ts'
 
 const GUIDE = readFileSync('docs/guides/scripting-tcp.md', 'utf8')
 const REFERENCE = readFileSync('docs/reference/tcp-script.md', 'utf8')
-const blocks = (language: string): string[] =>
-  [...GUIDE.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'gm'))].map(match => match[1]!)
+const blocks = (language: string, page = GUIDE): string[] =>
+  [...page.matchAll(new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'gm'))].map(match => match[1]!)
 
 const quoted = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
 /** An expected answer as a pattern: `…` is anything. */
@@ -51,7 +51,7 @@ describe('docs/guides/scripting-tcp.md', () => {
   })
 
   it('the transcript is what is said', () => {
-    const [text] = blocks('transcript')
+    const [text] = blocks('transcript', REFERENCE)
     const { cases } = parseTranscript(text!)
     expect(cases.length).toBe(1)
     expect(showCase(play(cases[0]!))).toBe(showCase(cases[0]!))
