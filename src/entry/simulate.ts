@@ -28,6 +28,13 @@ const encode: Parameters<typeof simulator>[0] = (topology, entries) =>
  * Runs a test of unmodified Node.js programs on a simulated network, in virtual time, once for each seed.
  *
  * The implementation relies on undocumented parts of Node.js. The interface is as stable as the other entry points.
+ *
+ * When the test runner's timeout ends the test, the simulation prints the seed, a command that repeats it, and what
+ * each host is waiting for. It prints the same report when the process exits, or gets a SIGINT or SIGTERM that the
+ * runner handles. In a worker of the test runner, the command includes `--config` only if your npm script does.
+ *
+ * On Node 20 and 22, `--test-timeout` kills the whole test file. A simulation therefore stops one second earlier, or
+ * after four fifths of a timeout that is shorter than 5 s.
  * @example
  * ```js
  * import { simulate } from 'putnext/simulate'

@@ -11,11 +11,35 @@ import type { LabEvent, LabLink } from '../topology/topology.ts'
 /** Most effects that a run keeps apart by their targets. */
 const EFFECTS_MAX = 256
 
-/** The effect of one fault in one run. docs/reference/simulate.md defines `count` for each kind. */
+/**
+ * The effect of one fault in one run. A fault has acted if its `count` is not zero. Each kind counts these things:
+ *
+ * - `partition`, `cut`: dropped packets, including those in flight.
+ * - `loss`, `duplicate`, `reorder`, `corrupt`: affected packets. Each of these keys of `impair` or `link` is a fault of
+ *   its own.
+ * - Any other `impair` or `link`, and a random `impair`: packets that entered the link in an impaired direction.
+ * - `crash`: hosts that were running, even if idle. A `restart()` of a running host counts as a crash.
+ * - `power-off`, and the events `rot` and `restore`: hosts that had power, even if their program had crashed.
+ * - `pause`: pauses in which a packet, a timer or a call of `run` had to wait.
+ * - `clock`: faults during which the host was running while time passed, or read the time of day.
+ * - The event `disk`: operations that failed or stalled. With `full=yes`, any operation counts.
+ * - `loseUnsynced`: files that a program had changed or opened for writing before a power-off, even if synced.
+ * - `workTime`: operations of background work or PostgreSQL that took time, and synchronous changes to files.
+ *
+ * Repairs, planned stops and workloads are not faults. Neither is an impairment such as `loss: '0%'`.
+ *
+ * A test warns of up to 12 faults that acted in no seed. It identifies a fault by the line of its call, and its hosts:
+ *
+ * - If one call has the same hosts in every seed, as in a loop over all hosts, the fault must act on each host or link.
+ *   Repeated faults of one call on the same hosts count as one.
+ * - If a call's hosts or kinds vary with the seed, it is enough that one of its faults acts.
+ * - For `sim.faults`, each kind in `kinds` must act. With the default kinds, one fault must act. If it injected faults
+ *   of the network, one of those must act too.
+ */
 export interface SimFaultEffect {
   /** The kind of fault, such as `partition`, `loss`, `crash` or `loseUnsynced`. */
   readonly kind: string
-  /** The hosts or the link. It is empty for options and random faults. */
+  /** The hosts or the link, such as `a--b from=a`. Empty for options, random faults, and after a run's first 256. */
   readonly target: string
   /** The fault's origin: a call such as `sim.cut`, the random faults of `sim.faults`, or an option of `simulate`. */
   readonly by: 'call' | 'random' | 'option'

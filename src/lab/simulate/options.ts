@@ -32,15 +32,25 @@ export const simulateSchema = v.strictObject({
   lab: v.optional(v.strictObject({ nodes: asInLab, autopush: asInLab, modules }), {}),
   /** Maximum virtual duration of a run. Default: 24 hours. */
   limit: v.optional(period, '24h'),
-  /** Maximum real time to wait while the virtual clock is stopped. Default: 30 seconds. */
+  /**
+   * Maximum real time to wait while the virtual clock is stopped. For a server's initial data, it applies to each
+   * statement. Default: 30 seconds.
+   */
   realLimit: v.optional(period, '30s'),
   /** Base folder for relative paths. Default: the working directory. */
   directory: v.optional(v.string(), '.'),
-  /** True records every run, and false records no run. By default only a failing seed is recorded. */
+  /**
+   * True records every run, and false records no run. By default only a failing seed is recorded. Its recording keeps
+   * at least the last 100,000 entries, but at most about 10,000 for a single instant. A second test that fails with the
+   * same seed gets a name such as `seed-17-2.jsonl.gz`.
+   */
   record: v.optional(v.boolean()),
-  /** Runs each passing seed again, and fails if the two runs differ. */
+  /**
+   * Runs each passing seed again, and fails if the two runs differ. The hosts' folders have the same paths in both
+   * runs. Warnings about deprecated or experimental features are ignored, because Node prints each only once.
+   */
   twice: v.optional(v.boolean(), false),
-  /** Prints the effect of each fault, and the number of different runs, once all seeds have passed. */
+  /** Prints the effects of up to 64 faults, and the number of different runs, once all seeds have passed. */
   summary: v.optional(v.boolean()),
   /** Fails a seed whose verdict has a warning, and a test with a fault that acted on nothing in any seed. */
   strict: v.optional(v.boolean()),
@@ -67,10 +77,16 @@ const restartSchema = v.strictObject({
 
 /** The options of every kind of host. */
 export const hostEntries = {
+  /** Further DNS names. Case and a trailing dot are ignored. Not `localhost`, a wildcard or another host's name. */
   names: v.optional(
     v.pipe(v.array(v.string()), v.maxLength(NAMES_MAX, `must have at most ${NAMES_MAX} names`)),
     [],
   ),
+  /**
+   * Restarts the program after a failure. After `exit(0)`, `stop()`, `crash()` or `powerOff()`, the host stays down. A
+   * paused host restarts only once it is resumed. Setting `process.exitCode` causes no restart, and fails the test at
+   * its end. Work that cannot be simulated still fails the test.
+   */
   restart: v.optional(
     v.union([v.boolean(), restartSchema], "must be true, or as { after: '1s', limit: 10 }"),
     false,
@@ -114,18 +130,44 @@ export interface TransformedCode {
 }
 
 export interface LoaderHooks {
-  /** Returns the JavaScript for a file, or undefined to load it as usual. */
+  /**
+   * Returns the JavaScript for a file, or undefined to load it as usual. It must be synchronous, and is also called for
+   * the files of packages. The result is cached until the file changes, so use the same function in all tests. Jest's
+   * coverage does not count a transformed file. c8 and Node count it only if you return `{ code, map }`.
+   */
   readonly transform?:
     | ((text: string, file: string) => TransformedCode | string | null | undefined)
     | undefined
-  /** Returns an absolute path or another name to import, or undefined to resolve the name as usual. */
+  /**
+   * Returns an absolute path or another name to import, or undefined to resolve the name as usual. It must be
+   * synchronous, and is also called for the imports of packages.
+   */
   readonly resolve?: ((name: string, from: string) => string | null | undefined) | undefined
 }
 
 export type HostOrName = string | { readonly name: string }
-/** The options of `simulate`. docs/reference/simulate.md describes each option and its default. */
+/**
+ * The options of `simulate`. docs/reference/simulate.md describes each option and its default.
+ *
+ * With `loseUnsynced`, half of the power-offs leave a file exactly as it was at some moment since its last sync. In the
+ * other half, its sectors reach the disk in any order, or not at all.
+ *
+ * For that, Putnext keeps a copy of each changed file in memory. It remembers the file's last 1,024 unsynced changes,
+ * and up to 32 MiB of the data that they replaced. A power-off does not return to an older version, but a file that has
+ * only grown can still end anywhere.
+ *
+ * After every 32 MiB of changes, all files count as synced. Creating, renaming or removing a name counts as 1 KiB. The
+ * test fails if the changed files are larger than 128 MiB in total at that point.
+ */
 export type SimulateOptions = v.InferInput<typeof simulateSchema> &
-  LoaderHooks & { signal?: AbortSignal | undefined }
+  LoaderHooks & {
+    /**
+     * Aborts the test as the runner's timeout does. Recording then begins after half a second of real time. Pass the
+     * test's signal in concurrent tests of vitest, and in a test of `node:test` that imports Putnext only after it has
+     * started.
+     */
+    signal?: AbortSignal | undefined
+  }
 export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
   readonly hooks: LoaderHooks
   /** The file, line and column of the call of `simulate`. */
@@ -134,7 +176,23 @@ export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
 /** The options of `sim.faults`, which injects random faults. */
 export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
 
-/** The options of a host's `stop`. */
+/**
+ * The options of a host's `stop`. `signal` is SIGTERM (the default), SIGINT, SIGQUIT, SIGHUP, SIGUSR1 or SIGUSR2.
+ * `grace` is the virtual time after which the host is killed, 10 s by default. A node with services shuts down as in a
+ * lab, and refuses both options.
+ *
+ * As in Node, a program without a handler ignores SIGUSR1. A program with a handler waits for background work, and for
+ * timers and sockets on which it has not called `unref()`. It then emits `beforeExit` and `exit`. Unlike in Node, an
+ * open `MessagePort` or `BroadcastChannel` does not keep it running.
+ *
+ * A paused host is resumed, so that it can handle the signal. For a host that is down, `stop` resolves at once with the
+ * way it ended. A second `stop` sends another signal, and the grace period that ends first applies. `sim.happen('stop
+ * shop for=5s')` stops a host with the defaults, and starts it 5 s after it has ended.
+ *
+ * To send a signal without a grace period, call `host.run(() => process.kill(process.pid, 'SIGHUP'))`. The program may
+ * then end by that signal, or exit with 128 plus its number. A program that kills itself unasked fails the test. With
+ * the option `restart`, the host restarts after either.
+ */
 export type HostStopOptions = v.InferInput<typeof stopSchema>
 
 export const restartPolicy = (restart: boolean | RestartPolicy): RestartPolicy | undefined =>

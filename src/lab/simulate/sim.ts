@@ -37,7 +37,31 @@ type StartOptions = v.InferInput<typeof programSchema>
  * @sealed
  */
 export type Sim = Readonly<ReturnType<typeof simOf>>
-/** A simulated host, which runs a program and has its own network stack. @sealed */
+/**
+ * A simulated host, which runs a program and has its own network stack. docs/reference/simulate.md lists its members.
+ * Its program differs from one under Node in these small ways:
+ *
+ * - `import` cannot load a `data:` URL or a path with a query string, and fails inside `eval`.
+ * - A `.wasm` file can be imported only with `import source` or `import.source()`, if your Node has that syntax.
+ * - `syncBuiltinESMExports()` does not update named imports.
+ * - `structuredClone(process.env)` throws. Write `{ ...process.env }`.
+ * - To use a simulated proxy, set `HTTP_PROXY` and `NODE_USE_ENV_PROXY` in `env`, or call `http.setGlobalProxyFromEnv`.
+ * - `connect` fails the test on a subclass of `net.Socket` that was made with `util.inherits`. So do HTTP/2's
+ *   `respondWithFile` and `respondWithFD`.
+ * - File operations pass the errors of some invalid arguments to the callback, where Node would throw. A crash discards
+ *   the operations that have not started, and closes the host's files.
+ * - A file's timestamp comes from the clock of the host that changes it, and reading changes none. If native code
+ *   changes a file, the timestamp is the time at which `stat` first sees the change. Files that existed before the run
+ *   appear no newer than its start.
+ * - Immediates may run between two timers that are due at the same time.
+ * - An event that Node creates gets its `timeStamp` when that property is first read. There are no performance entries
+ *   for `gc`.
+ * - SQLite keeps `trusted_schema` on, and accepts `'now'` in a `CHECK`, an index or a generated column. Both cause a
+ *   warning.
+ * - A stopped program's memory is released, unless a shared object still refers to the program, or it had an open
+ *   HTTP/2 stream. Starting a host fails if the heap is 75% full.
+ * @sealed
+ */
 export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof hostOf<Exports>>>
 /** A host that runs a real server. The server's data is in `folder`, and clients connect to `url`. @sealed */
 export type SimServer = Omit<SimHost, 'run' | 'restarts'> & { readonly url: string }
@@ -148,11 +172,12 @@ function hostOf<Exports>(run: SeedRun, name: string) {
     restart: plain('restart', 'restart'),
     /** Freezes the program and its stack until `continue` is called. */
     pause: plain('pause', 'pause'),
-    /** Resumes a paused host. */
+    /** Resumes a paused host. Waiting data arrives before overdue timers fire. */
     continue: plain('continue', 'continue'),
     /**
      * Gives the host's clock an offset or a drift, such as `{ wall: '-5s', speed: 1.01 }`. Without an argument, it
-     * removes the offset and stops the drift, but keeps the error that the drift has accumulated.
+     * removes the offset and stops the drift, but keeps the error that the drift has accumulated. `speed` also affects
+     * the delay and rate of the host's links.
      */
     clock: (error?: { wall?: string; speed?: number }) => run.happen(eventOf('clock', name, error)),
   }
@@ -172,7 +197,8 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
     },
     /**
      * Starts a host. `source` is either the path of a Node.js program, or an object with the keys of a node in a lab
-     * file, such as `services`.
+     * file, such as `services`. The service `nfs` serves real files, so its packets differ between runs. If the test
+     * runs as root, give that service `squash: 'none'`.
      */
     host<Exports = Untyped>(
       name: string,
@@ -212,7 +238,7 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
       onLink('impair', a, b, { ...values, keep: 'yes' }),
     /** Restores the settings of the link between two hosts. A cut or partition stays in effect. */
     reset: (a: HostOrName, b: HostOrName) => run.resetLink(`${nameOf(a)}--${nameOf(b)}`),
-    /** Runs an event in the syntax of lab files, such as `pause shop for=2s`. */
+    /** Runs an event in the syntax of lab files, such as `pause shop for=2s`. Its `reset` also ends cuts. */
     happen: (event: string) => run.happen(event),
     /** Injects random faults, which depend on the seed. All of them have ended when the promise resolves. */
     faults(options: DrawOptions): Promise<void> {
