@@ -311,6 +311,24 @@ describe('services that move, and faults', () => {
     expect(own.api.txn).toBe(send)
   })
 
+  it('an instance that is abandoned before the store confirms its start runs no more calls', async () => {
+    const node = lab.lab.node('a')
+    const own = await until(connectStore(node, { address: node.config.services.names!.store[0]! }))
+    const module = tally()
+    const latest = (): ServiceModule => {
+      own.api.txn = () => new Promise(() => {})
+      return module
+    }
+    const place = { name: 'tally', node: 'a', host: node, store: own, names: node.names! }
+    const service = new HostedService({ ...place, module, latest })
+    expect(await until(client.call(RUN, 1))).toBe(1)
+    expect(service.isRunning).toBe(false)
+    service.abandon()
+    void client.call(RUN, 2).catch(() => {})
+    await lab.world.run(1_000)
+    expect(ran.map(([, call]) => call)).toEqual([1])
+  })
+
   it('a node that stood still does not run calls any more', async () => {
     await host('a')
     await until(client.call(RUN, 1))

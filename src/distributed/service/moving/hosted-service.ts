@@ -86,6 +86,8 @@ export class HostedService {
   /** The lease under which this node is a candidate. */
   private seat: KeptLease | null = null
   private instance: ServiceInstance | null = null
+  /** An instance that may serve calls already, while the store has yet to confirm its start. */
+  private opening: ServiceInstance | null = null
   /** The last module version that ran on this node. */
   private proven: ServiceModule | null = null
   private retryAt: Instant | null = null
@@ -306,7 +308,7 @@ export class HostedService {
       const former = wayBack === null ? this.proven : null
       const begin = (module: ServiceModule): Promise<ServiceInstance> =>
         ServiceInstance.start({ ...place, module }, store, revision, seat, left)
-      instance = await this.start(begin, former)
+      instance = this.opening = await this.start(begin, former)
       // Remove the saved sessions: they go stale once calls run, and an instance that dies saves no new ones.
       if (sessions !== null) await store.remove(keys.sessions)
       await instance.open(sessions === null ? [] : readSessions(xdr, sessions.value))
@@ -317,6 +319,8 @@ export class HostedService {
     } catch (error) {
       await instance?.end()
       if (!seat.signal.aborted) await this.failed(store, errorText(error), revision, wayBack)
+    } finally {
+      this.opening = null
     }
   }
 
@@ -466,6 +470,7 @@ export class HostedService {
   abandon(): void {
     this.stopLooking()
     this.instance?.abandon()
+    this.opening?.abandon()
   }
 
   private stopLooking(): void {
