@@ -1,13 +1,14 @@
 /** A node in a user's namespace: it follows its interface, and leaves a device that it did not make as it was. */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
 import { createNamespace, deleteNamespace, insideNamespace } from '../../src/stack/host/namespace.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
 import { shim as loaded, missing, missingProgram, titled } from '../../src/stack/host/testing/requirements.ts'
 import { IFF_NO_PI, IFF_TUN, OFFLOAD_CSUM } from '../../src/stack/host/tun.ts'
+import type { Ether } from '../../src/stack/inet/ether/ether.ts'
 import { ROOT } from '../project/tree.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
@@ -173,6 +174,17 @@ describe.skipIf(reason !== '')(titled('a node in a namespace of the user', reaso
     await start({ ...prepare('ethernet'), ignoreDown: true })
     ip('link set far down')
     await until(() => status().state === 'no carrier')
+    expect(logged('ip.link')).toEqual([])
+  })
+
+  it('with ignoreDown, still asks for a lease when the carrier is back', async () => {
+    await start({ ...prepare('ethernet'), ignoreDown: true, dhcp: true }, { services: {} })
+    const ether = node!.links.get('d0')!.stream.find('ether').state as Ether
+    const linkUp = vi.spyOn(ether.dhcp!, 'linkUp')
+    ip('link set far down')
+    await until(() => status().state === 'no carrier')
+    ip('link set far up')
+    await until(() => linkUp.mock.calls.length > 0)
     expect(logged('ip.link')).toEqual([])
   })
 

@@ -5,6 +5,8 @@ import type { InterfaceState, Tun } from '../../stack/driver/tun.ts'
 import { watchLink } from '../../stack/host/netlink/link-watch.ts'
 import { LinkControl } from '../../stack/host/netlink/links.ts'
 import type { KernelLink } from '../../stack/host/netlink/rtnetlink.ts'
+import type { Ether } from '../../stack/inet/ether/ether.ts'
+import { type Queue, WR } from '../../stack/streams/queue.ts'
 import type { Runtime, StackEvent } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { DeviceLinkConfig, EthernetLinkConfig } from '../config/config.ts'
@@ -69,6 +71,16 @@ class DeviceFollower {
     const isBack = !last.up || (last.mtu < IPV6_MTU_MIN && link.mtu >= IPV6_MTU_MIN)
     if (link.up && (isBack || reported === null)) this.restore(link, isBack)
     this.tun.follow(this.stateOf(link))
+    if (link.up && !link.noCarrier && (!last.up || last.noCarrier)) this.askAgain()
+  }
+
+  /** `ignoreDown` hides the outage from all modules, but what a link has learned may belong to another network now. */
+  private askAgain(): void {
+    const { config, stream, tun } = this
+    if (config.driver !== 'ethernet' || !config.ignoreDown || !(config.dhcp || config.slaac)) return
+    const ether = stream.instances().find(({ queue }) => queue.info.name === 'ether')
+    for (const isUp of [false, true]) (ether?.queue.state as Ether | undefined)?.setCarrier(isUp)
+    tun.host.onReady(WR(stream.bottom as Queue<Tun>))
   }
 
   /** @returns undefined if the interface is not in the namespace, and null if the kernel cannot be asked now */
