@@ -71,6 +71,11 @@ export const DIFFERENCES: Readonly<Record<string, Steps>> = {
       'data for 2001:db8:ffff::1 from 2001:db8:1::ff:fe00:2 to #1, 1500 bytes',
     ],
   },
+  'a prefix leaves the link when its address is a duplicate': {
+    'routers, a derived address is taken: the prefix again': [
+      'data for 2001:db8:1::5 from fe80::ff:fe00:2 to #5',
+    ],
+  },
   'after a cable has moved, the old router is tried first': {
     'routers, the cable moves: a datagram': ['data for 2001:db8:ffff::1 from 2001:db8:2::ff:fe00:2 to #3'],
   },

@@ -1,10 +1,11 @@
 /**
  * Derives a link's configuration from its DHCP lease and from what its routers have advertised. The result depends on
- * nothing else, so the order in which they spoke leaves no trace. `learned-link.ts` applies it.
+ * no earlier one, so the order in which they spoke leaves no trace. `learned-link.ts` applies it.
  */
 import {
   type AddressWords,
   formatV4Word,
+  formatV6Words,
   fromV4Word,
   type IpAddress,
   type Prefix,
@@ -42,6 +43,8 @@ interface LinkIdentity {
   readonly name: string
   readonly zone: number
   readonly mac: MacAddress
+  /** The addresses that it gave up as duplicates. */
+  readonly lost: { has(address: string): boolean }
 }
 
 export function deriveConfiguration(
@@ -63,6 +66,7 @@ export function deriveConfiguration(
         each.words[1] === w1 &&
         (!('length' in each) || each.length === 64),
     )
+  const ownIn = ([w0, w1]: AddressWords): AddressWords => [w0, w1, ...interfaceIdentifier(link.mac)]
   const isStale = (each: (typeof all)[number]): boolean => each.attachment < attachment
   for (const each of [...all.filter(each => !isStale(each)), ...all.filter(isStale)]) {
     switch (each.kind) {
@@ -75,7 +79,11 @@ export function deriveConfiguration(
       }
       case 'on-link':
         // An address with the prefix's length brings this route with it.
-        if (each.length !== 64 || !hasSubnet('address', each.words))
+        if (
+          each.length !== 64 ||
+          !hasSubnet('address', each.words) ||
+          link.lost.has(formatV6Words(...ownIn(each.words)))
+        )
           routes.push({
             prefix: { address: v6(each.words), length: each.length },
             gateway: null,
@@ -83,7 +91,7 @@ export function deriveConfiguration(
           })
         break
       case 'address': {
-        const words: AddressWords = [each.words[0], each.words[1], ...interfaceIdentifier(link.mac)]
+        const words = ownIn(each.words)
         addresses.push({ address: v6(words), length: hasSubnet('on-link', words) ? 64 : 128 })
         sources.push({
           words,

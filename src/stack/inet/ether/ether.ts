@@ -70,7 +70,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   /** Called for each answer of a neighbour, and for each new hardware address. */
   onNeighbour: ((entry: number, isConfirmed: boolean) => void) | null = null
   closed = false
-  private hasCarrier = true
+  hasCarrier = true
   /** Whether the state machines have yet to hear that the carrier is back, and the earliest time for that. */
   private isLinkUpDue = false
   private linkUpNotBefore = 0
@@ -199,13 +199,17 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   addressAdded(address: IpAddress, isTaken: boolean): void {
     this.lostAddresses.remove(formatAddress(address))
     this.claims.add(address, this.ip.now(), isTaken ? 'taken' : this.isEager ? 'eager' : 'usual')
-    this.groups.addressChanged(address, true)
+    this.groups.followAddresses()
   }
 
   addressRemoved(address: IpAddress): void {
     this.claims.remove(address)
-    this.groups.addressChanged(address, false)
+    this.groups.followAddresses()
     if (formatAddress(address) === this.linkLocal) this.linkLocal = null
+  }
+
+  anycastChanged(): void {
+    this.groups.followAddresses()
   }
 
   groupChanged(group: AddressWords, sources: readonly AddressWords[] | null): void {
@@ -319,6 +323,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
       `${link.name}: ${formatMac(macHigh, macLow)} has the address ${text} already, so this node gave it up; give one of them another address`,
     )
     if (isLeased) this.dhcp?.lost()
+    else this.learned?.update()
   }
 
   /** @returns a function that gives the link one of its present addresses again */

@@ -7,7 +7,7 @@ import { seconds } from '../../base/time.ts'
 import { ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import type { GroupChoice, GroupMember } from '../../transport/groups.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
-import { removeAddress } from '../ip/control.ts'
+import { addAddress, removeAddress, setForwarding } from '../ip/control.ts'
 import { addressSum6 } from '../wire/ipv6.ts'
 
 let f: EtherFixture
@@ -137,6 +137,24 @@ describe('ether/groups', () => {
     expect(reports()).toEqual([])
     removeAddress(f.ip, 'eth0', 'fe80::ff:fe00:2')
     expect(reports()).toEqual([record('0300')])
+  })
+
+  it('RFC 4291 §2.8: a router is also in the groups of its anycast addresses', () => {
+    /** The kind of each record, and the end of its group. */
+    const reports = (): string[] => {
+      f.test.advance(seconds(10))
+      const all = messages(f.frames().filter(({ to }) => to === '33:33:00:00:00:16'))
+      return [...new Set(all.map(text => `${text.slice(-40, -38)} ${text.slice(-6)}`))]
+    }
+    setForwarding(f.ip, true)
+    expect(reports()).toEqual(['04 000000'])
+    addAddress(f.ip, 'eth0', 'fd00::102/120')
+    addAddress(f.ip, 'eth0', 'fd00::203/127')
+    expect(reports()).toEqual(['04 000102', '04 000100', '04 000203'])
+    removeAddress(f.ip, 'eth0', 'fd00::102')
+    expect(reports()).toEqual(['03 000102', '03 000100'])
+    setForwarding(f.ip, false)
+    expect(reports()).toEqual(['03 000000'])
   })
 
   it('a link that goes takes its memberships along', () => {

@@ -1,5 +1,6 @@
 /** Reports the groups of a link to routers and switches (`group-reports.ts`): IGMP for IPv4, MLD for IPv6. */
-import { type AddressWords, type IpAddress, isMapped } from '../../base/address/address.ts'
+import { type AddressWords, isMapped, network } from '../../base/address/address.ts'
+import { hasAnycast } from '../ip/addresses/addresses.ts'
 import type { GroupRecord } from '../wire/group-records.ts'
 import type { GroupLink } from './group-link.ts'
 import { GroupReports } from './group-reports.ts'
@@ -12,6 +13,8 @@ export class LinkGroups {
   readonly igmp: GroupReports
   readonly mld: GroupReports
   private readonly ether: GroupLink
+  /** The solicited-node groups that were joined, by their last word. */
+  private solicited = new Map<number, AddressWords>()
 
   constructor(ether: GroupLink) {
     const { identity } = ether.ip.runtime
@@ -38,6 +41,7 @@ export class LinkGroups {
   clear(): void {
     this.igmp.clear()
     this.mld.clear()
+    this.solicited.clear()
   }
 
   /** @param sources - as `GroupRecord.sources` */
@@ -49,17 +53,18 @@ export class LinkGroups {
     } else if (isReported(group)) this.mld.change(group, sources, now)
   }
 
-  /**
-   * Joins or leaves an address's solicited-node group (RFC 4861 §7.2.1). @param isThere - true if added, false if
-   * removed
-   */
-  addressChanged({ family, words }: IpAddress, isThere: boolean): void {
-    if (family === 4) return
+  /** Joins the solicited-node groups of the link's addresses, a router's anycast ones too (RFC 4861 §7.2.1). */
+  followAddresses(): void {
+    const { claims, ip, link } = this.ether
+    const addresses = claims.all.flatMap(({ address }) => (address.family === 6 ? [address.words] : []))
+    for (const own of ip.forwarding ? ip.addresses.all : [])
+      if (own.interface === link && hasAnycast(own.prefix)) addresses.push(network(own.prefix).address.words)
+    const before = this.solicited
     // Addresses with the same low 24 bits share the group.
-    const others = this.ether.claims.all.filter(
-      ({ address }) => address.family === 6 && ((address.words[3] ^ words[3]) & 0xffffff) === 0,
-    )
-    if (others.length === (isThere ? 1 : 0)) this.change(solicitedNode(words), isThere ? null : [])
+    const wanted = new Map(addresses.map(solicitedNode).map(group => [group[3], group]))
+    this.solicited = wanted
+    for (const [key, group] of before) if (!wanted.has(key)) this.change(group, [])
+    for (const [key, group] of wanted) if (!before.has(key)) this.change(group, null)
   }
 }
 

@@ -47,11 +47,12 @@ export class LearnedLink implements Learned {
   }
 
   update(why?: string): void {
-    const { dhcp, ip, link, mac, slaac } = this.ether
+    const { dhcp, ip, link, lostAddresses: lost, mac, slaac } = this.ether
     if (link === null) return
     const lease = dhcp?.held ?? null
     const statements = slaac?.statements ?? { all: [], attachment: 0 }
-    const wanted = deriveConfiguration({ name: link.name, zone: link.zone, mac }, lease, statements, ip.now())
+    const identity = { name: link.name, zone: link.zone, mac, lost }
+    const wanted = deriveConfiguration(identity, lease, statements, ip.now())
     const text = JSON.stringify(wanted)
     const { faults } = this
     if (text === this.applied && faults.size === 0) return

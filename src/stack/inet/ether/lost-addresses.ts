@@ -16,6 +16,10 @@ export class LostAddresses {
     this.notBefore = now + backoff(WAIT_FIRST, WAIT_MAX, this.conflicts++)
   }
 
+  has(address: string): boolean {
+    return this.lost.has(address)
+  }
+
   remove(address: string): void {
     this.lost.delete(address)
   }

@@ -284,6 +284,7 @@ describe('ether: frames up', () => {
     }
     for (const isRouter of [false, true, false]) {
       setForwarding(f.ip, isRouter)
+      noise()
       const answer = isRouter ? [NDP_SOLICITED | NDP_ROUTER] : []
       expect(['2001:db8::', 'fe80::', 'fd00::'].map(flagsFor)).toEqual([answer, answer, []])
       expect(isOwnAddress(f.ip, parseAddress('2001:db8::')!)).toBe(isRouter)

@@ -37,12 +37,23 @@ const own = (id: number, length = 64): string => `2001:db8:${id}::ff:fe00:2/${le
 const count = (kind: string): number => node.sent.get(kind)?.length ?? 0
 
 describe('ether/routers', () => {
-  it('RFC 4861 §6.3.7: asks three times, and no more once a router has answered', () => {
-    node.pass(60)
-    expect(count('solicit')).toBe(3)
+  it('RFC 4861 §6.3.7: asks ever more slowly (RFC 7559), and no more once a router has answered', () => {
+    node.pass(100)
+    expect(count('solicit')).toBe(5)
+    node.pass(5 * HOUR)
+    const [before, last] = node.sent.get('solicit')!.slice(-2)
+    expect(Math.round((last! - before!) / HOUR)).toBe(1)
+    node.sent.clear()
     node.plug({ id: 2, routers: [{ id: 1, prefixes: [] }] })
     node.pass(60)
-    expect([count('solicit'), routes('::/0').length]).toEqual([4, 1])
+    expect([count('solicit'), routes('::/0').length]).toEqual([1, 1])
+  })
+
+  it('finds the router behind a switch whose port forwards only after 30 s', () => {
+    node.pass(30)
+    lan.routers = [{ id: 1, prefixes: [{ id: 1 }] }]
+    node.pass(45)
+    expect(addresses()).toEqual([own(1)])
   })
 
   it('RFC 4861 §6.3.4: a default router lasts as long as it says', () => {
@@ -224,6 +235,17 @@ describe('ether: the carrier is back', () => {
     lan.routers = []
     node.pass(LIFETIME)
     expect(ether.lostAddresses['lost'].size).toBe(0)
+  })
+
+  it('RFC 4861 §6.3.4: the prefix of a duplicate stays on the link', () => {
+    const { ether, ip } = node
+    const before = routes('2001:db8:1::/64')
+    const { prefix } = ip.addresses.all.find(({ prefix }) => prefix.address.words[1] === 0x10000)!
+    ether.lost(prefix.address, 2, 9)
+    expect([addresses(), routes('2001:db8:1::/64').length]).toEqual([[own(2)], 1])
+    node.plug(lan)
+    node.pass(10)
+    expect([addresses(), routes('2001:db8:1::/64')]).toEqual([[own(1), own(2)], before])
   })
 
   it('path MTUs are forgotten', () => {

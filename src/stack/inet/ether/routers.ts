@@ -8,6 +8,7 @@
  * stale: they rank last, and are soon dropped.
  */
 import { type AddressWords, isLinkLocalV6, isMulticastV6, maskWord } from '../../base/address/address.ts'
+import { backoff } from '../../base/delay.ts'
 import type { Random } from '../../base/prng.ts'
 import { IPV6_MTU_MIN } from '../../base/wire.ts'
 import type { AdvertisedPrefix, AdvertisedRoute, Advertisement } from '../wire/router.ts'
@@ -32,7 +33,8 @@ const SECOND = 1_000_000
 // RFC 4861 §10
 const SOLICITATION_DELAY = SECOND
 const SOLICITATION_INTERVAL = 4 * SECOND
-const SOLICITATIONS_MAX = 3
+/** RFC 7559 §2: the interval doubles up to this, since a switch may drop the first solicitations. */
+const SOLICITATION_INTERVAL_MAX = 3_600 * SECOND
 const TWO_HOURS = 7_200 * SECOND
 /** How long stale statements wait for a slower router to confirm them. */
 const STALE_WAIT = 10 * SECOND
@@ -217,7 +219,7 @@ export class Routers {
   expire(now: number): number {
     if (this.askAt <= now) {
       this.askedAt = now
-      this.askAt = ++this.solicited < SOLICITATIONS_MAX ? now + SOLICITATION_INTERVAL : Infinity
+      this.askAt = now + backoff(SOLICITATION_INTERVAL, SOLICITATION_INTERVAL_MAX, this.solicited++)
       this.host.solicitRouters()
     }
     if (this.changeAt <= now) this.revise(now)

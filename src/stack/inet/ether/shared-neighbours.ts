@@ -50,6 +50,7 @@ export class FollowerEther extends Ether {
 
   override addressAdded(): void {}
   override addressRemoved(): void {}
+  override anycastChanged(): void {}
   override groupChanged(): void {}
 
   override solicit(entry: number): void {

@@ -8,7 +8,9 @@ import { Routers } from './routers.ts'
 export const makeRouters = (ether: Ether): Routers =>
   new Routers(
     {
-      solicitRouters: () => sendRouterSolicitation(ether, sourceOf(ether)),
+      solicitRouters: () => {
+        if (ether.hasCarrier) sendRouterSolicitation(ether, sourceOf(ether))
+      },
       changed: () => ether.learned?.update(),
       schedule: at => ether.schedule(at),
     },

@@ -144,6 +144,7 @@ export function resizeSubnet(ip: Ip, owner: IpInterface, prefix: Prefix): void {
   const before = ip.addresses.resize(owner, prefix)
   disconnectSubnet(ip, owner, network(before))
   connectSubnet(ip, owner, prefix)
+  owner.keeper?.anycastChanged()
 }
 
 function disconnectSubnet(ip: Ip, owner: IpInterface, subnet: Prefix): void {
@@ -278,6 +279,7 @@ export function setForwarding(ip: Ip, on: boolean): void {
   ip.forwarding = on
   // Only a router has anycast addresses.
   ip.destinations.invalidate()
+  for (const link of ip.interfaces) link?.keeper?.anycastChanged()
 }
 
 /** Sets the default TTL and hop limit, 1 to 255. */

@@ -215,7 +215,7 @@ export class AddressTable {
 
   /**
    * Whether an address is the subnet-router anycast address of one of our IPv6 subnets (RFC 4291 §2.6.1), and is not
-   * assigned as well. A subnet of two addresses has none (RFC 6164).
+   * assigned as well.
    * @param link - consider only the subnets of this link
    */
   isAnycast(w0: number, w1: number, w2: number, w3: number, link: IpInterface | null = null): boolean {
@@ -223,7 +223,7 @@ export class AddressTable {
     for (const own of this.list) {
       const { address, length } = own.prefix
       const { words } = address
-      if (address.family !== 6 || length >= 127 || (link !== null && own.interface !== link)) continue
+      if (!hasAnycast(own.prefix) || (link !== null && own.interface !== link)) continue
       const isZone = w0 === LINK_LOCAL_WORD && w1 === own.interface.zone
       if (
         (words[0] & maskWord(length)) === w0 &&
@@ -246,3 +246,6 @@ export class AddressTable {
     )
   }
 }
+
+/** Whether a subnet has a subnet-router anycast address. One of two addresses has none (RFC 6164). */
+export const hasAnycast = ({ address, length }: Prefix): boolean => address.family === 6 && length < 127

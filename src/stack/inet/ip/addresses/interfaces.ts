@@ -38,6 +38,8 @@ export interface AddressKeeper {
   /** @param isTaken - the address was taken over from another node, so announce it at once */
   addressAdded(address: IpAddress, isTaken: boolean): void
   addressRemoved(address: IpAddress): void
+  /** Called when forwarding or a prefix length has changed, on which a router's anycast addresses depend. */
+  anycastChanged(): void
   /**
    * @param sources - the sources whose datagrams to the group are wanted: null for all, empty if the group has no
    * members left
