@@ -45,3 +45,8 @@ export const FLAG = { QR: 0x8000, AA: 0x0400, TC: 0x0200, RD: 0x0100, RA: 0x0080
 export const OPCODE_MASK = 0x7800
 /** Size of an OPT record without options, in bytes. */
 export const OPT_BYTES = 11
+
+/** Maps ASCII to lower case, since names are case-insensitive. */
+export const LOWER = Uint8Array.from({ length: 256 }, (_, byte) =>
+  byte >= 65 && byte <= 90 ? byte + 32 : byte,
+)

@@ -12,9 +12,9 @@ import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { DNS_TLS_PORT, DNS_TLS_PROTOCOLS, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
+import { DNS_TLS_PORT, DNS_TLS_PROTOCOLS, FLAG, HEADER_BYTES, LOWER, RCODE, TYPE } from './constants.ts'
 import { withOpt, withoutOpt } from './edns.ts'
-import { LOWER, skipName } from './question.ts'
+import { skipName } from './question.ts'
 import { recordsOf } from './records.ts'
 
 /** Time from a query to its first repeat, in ms. It doubles with each one. */

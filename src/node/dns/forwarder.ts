@@ -3,11 +3,11 @@
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
-import { FLAG, HEADER_BYTES } from './constants.ts'
+import { FLAG, HEADER_BYTES, LOWER } from './constants.ts'
 import { withOpt } from './edns.ts'
 import type { Question, ServerAddress } from './exchange.ts'
 import { askServers, type InquiryResult, type InquiryTimes } from './inquiry.ts'
-import { DnsQuestion, LOWER } from './question.ts'
+import { DnsQuestion } from './question.ts'
 import { aged, shortestTtl } from './ttl.ts'
 
 /** Maximum concurrent forwarded queries. Further ones get SERVFAIL. */

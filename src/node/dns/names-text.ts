@@ -2,8 +2,7 @@
  * DNS names as text: lower case, without the final dot. Special characters are escaped as `\DDD`, so a name with one
  * matches none of our names.
  */
-import { LABEL_BYTES_MAX, NAME_BYTES_MAX } from './constants.ts'
-import { LOWER } from './question.ts'
+import { LABEL_BYTES_MAX, LOWER, NAME_BYTES_MAX } from './constants.ts'
 
 const PLAIN = /^[!-[\]-~]$/
 const BACKSLASH = 0x5c

@@ -9,6 +9,7 @@ import {
   FLAG,
   HEADER_BYTES,
   LABEL_BYTES_MAX,
+  LOWER,
   NAME_BYTES_MAX,
   OPCODE_MASK,
   OPT_BYTES,
@@ -21,11 +22,6 @@ import {
 const RECORDS_MAX = 8
 const FNV_BASIS = 0x811c9dc5
 const FNV_PRIME = 0x01000193
-
-/** Maps ASCII to lower case, since names are case-insensitive. */
-export const LOWER = Uint8Array.from({ length: 256 }, (_, byte) =>
-  byte >= 65 && byte <= 90 ? byte + 32 : byte,
-)
 
 export class DnsQuestion {
   /** Where the name begins, and where the question ends. */

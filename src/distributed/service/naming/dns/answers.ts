@@ -3,10 +3,10 @@
  * hash, a comparison and a copy, and allocates nothing. A change of the zone discards all cached messages.
  */
 
-import { FLAG, HEADER_BYTES, RCODE, TYPE, UDP_BYTES } from '../../../../node/dns/constants.ts'
+import { FLAG, HEADER_BYTES, LOWER, RCODE, TYPE, UDP_BYTES } from '../../../../node/dns/constants.ts'
 import { appendOpt } from '../../../../node/dns/edns.ts'
 import { readName } from '../../../../node/dns/names-text.ts'
-import { DnsQuestion, LOWER } from '../../../../node/dns/question.ts'
+import { DnsQuestion } from '../../../../node/dns/question.ts'
 import { DnsWriter } from '../../../../node/dns/writer.ts'
 import { u16 } from '../../../../stack/base/bytes.ts'
 import { type CopyContext, copyBytes } from '../../../../stack/streams/mblk/copy.ts'
