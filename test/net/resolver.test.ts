@@ -8,8 +8,18 @@ import { addressesIn, queryFor } from '../../src/node/dns/queries.ts'
 import { DnsResolver, type Known } from '../../src/node/dns/resolver.ts'
 import type { Node } from '../../src/node/node.ts'
 import { resolveName } from '../../src/stack/socket/connect-name.ts'
-import { CLOSED, playScenes, SCENES, SEARCH, SERVERS, serversOf } from '../support/dns/scenes.ts'
-import { BOTH, denies, fails, type Habit, knows, serveDns, silent, when } from '../support/dns/servers.ts'
+import { CLOSED, knowsOther, playScenes, SCENES, SEARCH, SERVERS, serversOf } from '../support/dns/scenes.ts'
+import {
+  BOTH,
+  denies,
+  fails,
+  type Habit,
+  knows,
+  serveDns,
+  silent,
+  slow,
+  when,
+} from '../support/dns/servers.ts'
 
 const [FIRST, SECOND, THIRD] = SERVERS as [string, string, string]
 const events: string[] = []
@@ -150,6 +160,40 @@ describe('dns: the resolver', () => {
     expect(await find('a.test')).toEqual([])
   })
 
+  it.each([
+    ['an address', knowsOther],
+    ['the lack of a name', denies],
+  ])('forgets %s when the network changes', async (_, former) => {
+    habit = former
+    expect(await find('a.test')).not.toEqual(BOTH)
+    habit = knows
+    node.runtime.networkChanges++
+    expect(await find('a.test')).toEqual(BOTH)
+  })
+
+  it('drops what the former network has told a running lookup', async () => {
+    habit = when(({ type }) => type === TYPE.A, knowsOther, silent)
+    const found = resolver.find('a.test')
+    await world.run(500)
+    habit = knows
+    node.runtime.networkChanges++
+    expect(await world.until(found)).toEqual(BOTH)
+  })
+
+  it.each([
+    ['silent', silent, 40],
+    ['refusing', fails(RCODE.REFUSED), 60],
+  ])(
+    'fails with two search domains, a %s and a silent server in the stated time',
+    async (_, first, seconds) => {
+      habit = when(({ server }) => server === FIRST, first, silent)
+      known = { servers: [FIRST, SECOND], search: SEARCH }
+      const beginMs = world.nowMs
+      expect(await find('a')).toBeNull()
+      expect(Math.round((world.nowMs - beginMs) / 1_000)).toBe(seconds)
+    },
+  )
+
   it('lets a burst of lookups take turns', async () => {
     habit = knows
     const all = Array.from({ length: 200 }, (_, i) => resolver.find(`h${i}.test`))
@@ -158,6 +202,21 @@ describe('dns: the resolver', () => {
 })
 
 describe('dns: the forwarder', () => {
+  it.each([
+    ['cached', knowsOther],
+    ['on its way', slow(700, knowsOther)],
+  ])('drops an answer that is %s when the network changes', async (state, former) => {
+    const forwarder = new Forwarder(node, [{ address: FIRST, port: 53 }])
+    const ask = async () =>
+      addressesIn((await forwarder.ask(queryFor('a.test', TYPE.A), 512))!, 'a.test', TYPE.A)
+    habit = former
+    const early = ask()
+    await world.run(500)
+    habit = knows
+    node.runtime.networkChanges++
+    expect(await world.until(state === 'cached' ? ask() : early)).toEqual(['10.9.0.1'])
+  })
+
   it.each([
     ['slower', ['10.9.0.1']],
     ['referral', ['10.9.0.1']],

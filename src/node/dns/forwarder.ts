@@ -1,4 +1,4 @@
-/** Forwards queries that a server cannot answer, and caches the answers for their TTL. */
+/** Forwards queries that a server cannot answer, and caches the answers for their TTL or until the network changes. */
 
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
@@ -25,9 +25,11 @@ interface Kept {
 }
 
 export class Forwarder {
+  /** Set it to false on a host that is not told when the network changes. */
+  caches = true
   private readonly host: SocketHost
   private readonly servers: readonly ServerAddress[]
-  /** Answers without OPT records, by flags and question; the oldest first. */
+  /** Answers without OPT records, by network, flags and question; the oldest first. */
   private readonly kept = new BoundedMap<string, Kept>(ANSWERS_MAX)
   private readonly asked = new Map<string, Promise<Uint8Array | null>>()
   private readonly question = new DnsQuestion()
@@ -50,7 +52,7 @@ export class Forwarder {
     this.question.read(query, 0, query.length)
     const { end, hasEdns, isSecure, ownBytes } = this.question
     const bare = bareQuery(query, end)
-    const key = `${isSecure} ${Buffer.from(bare).toString('latin1')}`
+    const key = `${this.host.runtime.networkChanges} ${isSecure} ${Buffer.from(bare).toString('latin1')}`
     const found = this.find(key) ?? (await this.askOnce(key, { query: bare, isSecure }, inquire))
     if (found === null) return null
     const isLong = found.length + ownBytes > limit
@@ -91,7 +93,7 @@ export class Forwarder {
 
   private keep(key: string, answer: Uint8Array): void {
     const seconds = shortestTtl(answer)
-    if (seconds === 0 || this.isClosed) return
+    if (seconds === 0 || this.isClosed || !this.caches) return
     const since = this.host.runtime.clock.now()
     this.kept.set(key, { answer, since, until: after(since, milliseconds(seconds * 1_000)) })
   }

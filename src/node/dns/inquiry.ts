@@ -1,6 +1,6 @@
 /**
  * Asks DNS servers one question. One timer sends every query; a reply or an error only changes what is due next. All
- * queries stay answerable until the inquiry ends.
+ * queries stay answerable until the inquiry ends, or the network changes.
  */
 
 import { after, milliseconds } from '../../stack/base/time.ts'
@@ -11,6 +11,8 @@ import { DnsExchange, type Question, type ServerAddress } from './exchange.ts'
 
 /** Longest time before a change of the servers is noticed, in ms. */
 const LOOK_MS = 1_000
+/** Most new starts of an inquiry after a change of the network, so that a flapping link cannot starve it. */
+const RESTARTS_MAX = 2
 
 /** Times in ms. */
 export interface InquiryTimes {
@@ -47,6 +49,8 @@ export function askServers(
   const begin = clock.now()
   const exchanges = new Map<string, DnsExchange>()
   let endMs = limitMs
+  let { networkChanges } = runtime
+  let restarts = 0
   return new Promise(resolve => {
     const timer = new Timer(() => step())
     let isEnded = false
@@ -64,6 +68,13 @@ export function askServers(
     }
     const step = (): void => {
       const nowMs = Math.floor((clock.now() - begin) / 1_000)
+      if (networkChanges !== runtime.networkChanges && nowMs < endMs && restarts++ < RESTARTS_MAX) {
+        // The same address may be another server now.
+        for (const exchange of exchanges.values()) exchange.close()
+        exchanges.clear()
+        endMs = Math.min(2 * limitMs, nowMs + limitMs)
+      }
+      networkChanges = runtime.networkChanges
       const listed = servers().map(exchangeWith)
       const all = [...exchanges.values()]
       const found = all.find(({ answer }) => answer !== null && !isDenial(answer))

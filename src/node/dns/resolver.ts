@@ -72,13 +72,16 @@ export class DnsResolver {
     const before = this.known()
     if (known.length > 0 || before.servers.length === 0 || !isDnsName(name)) return known
     const types = family === 0 ? [TYPE.A, TYPE.AAAA] : [family === 4 ? TYPE.A : TYPE.AAAA]
+    const { runtime } = this.host
+    const { networkChanges } = runtime
     let result = await this.search(name.toLowerCase(), before.search, types)
     const { search } = this.known()
-    if ((typeof result === 'string' || result.length === 0) && search.join() !== before.search.join())
+    const isUnfound = typeof result === 'string' || result.length === 0
+    // A result combines several answers, and some may be those of the former network.
+    if (networkChanges !== runtime.networkChanges || (isUnfound && search.join() !== before.search.join()))
       result = await this.search(name.toLowerCase(), search, types)
     if (typeof result !== 'string') return result
     this.failures.set(name, result)
-    const { runtime } = this.host
     const now = runtime.clock.now()
     if (this.quietUntil === null || now >= this.quietUntil) {
       this.quietUntil = after(now, milliseconds(WARN_MS))
@@ -133,9 +136,10 @@ export class DnsResolver {
   }
 
   private ask(name: string, type: number): Asked {
-    const keyNow = (): string => `${type} ${name} ${this.known().servers.join()}`
+    const { runtime } = this.host
+    const keyNow = (): string => `${type} ${name} ${runtime.networkChanges} ${this.known().servers.join()}`
     const key = keyNow()
-    const { clock } = this.host.runtime
+    const { clock } = runtime
     const kept = this.kept.get(key)
     if (kept !== undefined && kept.until > clock.now()) return settled(kept.answer)
     const known = this.asked.get(key)
@@ -154,7 +158,7 @@ export class DnsResolver {
       const answer = await queryAddresses(this.host, () => this.known().servers, name, type, onDenied)
       const seconds = answer.found.length > 0 ? answer.seconds : Math.min(answer.seconds, DENIAL_SECONDS_MAX)
       this.kept.delete(key)
-      // If the servers have changed, the answer may be that of either network.
+      // After a change of the network or the servers, the answer may be that of either.
       if (seconds > 0 && key === keyNow())
         this.kept.set(key, { answer, until: after(clock.now(), milliseconds(seconds * 1_000)) })
       return answer

@@ -140,6 +140,12 @@ export class Runtime {
    * @internal
    */
   readonly processorUsage: (() => ProcessorUsage) | null
+  /**
+   * Counts the signs that a link may be on another network: a returning carrier, or another learned configuration.
+   * What DNS servers have said holds only while it stays the same.
+   * @internal
+   */
+  networkChanges = 0
   /** @kept */
   readonly scheduler: Scheduler
   /** Arms and cancels timers. A module creates its timers with {@link timer}. */

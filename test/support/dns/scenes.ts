@@ -52,7 +52,7 @@ const inTwo = ({ name }: Asked): boolean => name.endsWith('.two.test')
 const NS = record('test', TYPE.NS, wireName('ns.test'))
 const refers: Habit = () => ({ flags: 0, sections: [[], [NS]] })
 const cuts: Habit = () => ({ flags: FLAG.RA | FLAG.TC })
-const knowsOther: Habit = ({ name, type }) => ({ sections: [[address(name, type, 2)]] })
+export const knowsOther: Habit = ({ name, type }) => ({ sections: [[address(name, type, 2)]] })
 const answers =
   (records: (name: string, type: number) => number[][]): Habit =>
   ({ name, type }) => ({ sections: [records(name, type)] })

@@ -59,6 +59,7 @@ export class OutsideNode {
             client,
             servers.map(address => ({ address, port: DNS_PORT })),
           )
+    if (this.dns !== null) this.dns.caches = false
   }
 
   /** @param path - the node's control port */

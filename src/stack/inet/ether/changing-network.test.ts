@@ -162,3 +162,28 @@ describe('ether: a network that changes', () => {
     },
   )
 })
+
+it('counts a change of the network for a returning carrier and for another lease, but not for renewals', () => {
+  const server: PlayedServer = {
+    subnet: 1,
+    host: 5,
+    length: 24,
+    hasRouter: true,
+    manner: 'refuses',
+    isTerse: false,
+  }
+  const lan: PlayedLan = { id: 0, routers: [{ id: 1, prefixes: [{ id: 1 }], names: 1 }], server }
+  const node = new PluggedNode(lan)
+  onTestFinished(() => node.finish())
+  const isChangedBy = (act: () => unknown, seconds: number): boolean => {
+    const before = node.ip.runtime.networkChanges
+    act()
+    node.pass(seconds)
+    return node.ip.runtime.networkChanges !== before
+  }
+  node.pass(30)
+  expect(isChangedBy(() => {}, 2 * LIFETIME)).toBe(false)
+  expect(isChangedBy(() => node.plug(lan), 0.001)).toBe(true)
+  node.pass(30)
+  expect(isChangedBy(() => Object.assign(server, { host: 6 }), 2 * LIFETIME)).toBe(true)
+})

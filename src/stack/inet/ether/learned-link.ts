@@ -25,6 +25,8 @@ export class LearnedLink implements Learned {
   private faults = new Set<string>()
   /** The last configuration, as JSON. */
   private applied = ''
+  /** The part of it that tells one network from another. */
+  private network = ''
 
   constructor(ether: Ether) {
     this.ether = ether
@@ -59,6 +61,9 @@ export class LearnedLink implements Learned {
     this.applied = text
     this.faults = new Set()
     this.names = wanted.names
+    const place = JSON.stringify([wanted.addresses, wanted.names, wanted.routes.map(keyOf).sort()])
+    if (place !== this.network) ip.runtime.networkChanges++
+    this.network = place
     link.advertise(wanted.advertised)
     this.setAddresses(link, wanted.addresses, lease, why)
     this.setRoutes(link, wanted.routes)

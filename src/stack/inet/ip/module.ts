@@ -208,6 +208,7 @@ function learnLink(ip: Ip, from: IpInterface, mp: Mblk): void {
       'ip.link-frames',
       `${from.name} carries Ethernet frames: push the module "ether" on it`,
     )
+  if (info.up && !wasUp) ip.runtime.networkChanges++
   if (from.learn(info.mtu, info.capabilities, info.up && isPackets)) ip.destinations.invalidate()
   if (from.up !== wasUp || (isKnown && from.up && from.mtu !== oldMtu))
     ip.runtime.event('info', 'ip.link', `${from.name} is ${from.up ? 'up' : 'down'}, mtu ${from.mtu}`)

@@ -31,6 +31,7 @@ interface RouteRow {
 export interface OwnedTables {
   readonly addresses: readonly AddressRow[]
   readonly routes: readonly RouteRow[]
+  readonly networkChanges: number
   /** Settings that links have learned from routers and DHCP servers. */
   readonly links: readonly {
     readonly name: string
@@ -76,6 +77,7 @@ export class StackTables {
     return {
       addresses: addresses.all.map(addressRow),
       routes: routes.all.map(routeRow),
+      networkChanges: this.ip.runtime.networkChanges,
       links: interfaces
         .filter(link => link !== null)
         .map(({ name, mtu, advertised, keeper }) => ({
@@ -108,6 +110,7 @@ export class StackTables {
       link?.advertise(advertised)
       if (names !== null && link?.keeper instanceof FollowerEther) link.keeper.names = names
     }
+    this.ip.runtime.networkChanges = first.networkChanges
     destinations.invalidate()
   }
 
