@@ -1,6 +1,8 @@
 /** The built-in filter lets no forbidden packet pass after something has gone wrong. */
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
+import type { ControlContext } from '../../src/node/control/context.ts'
+import { postFilter } from '../../src/node/control/filter.ts'
 import { NodeGuard } from '../../src/node/guard/node-guard.ts'
 import { changeModules } from '../../src/node/links/link-modules.ts'
 import { Node } from '../../src/node/node.ts'
@@ -130,4 +132,12 @@ it('the watchdog, which bypasses modules, is updated when a new configuration ha
   const updated = new Promise<void>(resolve => vi.spyOn(guard, 'update').mockImplementation(() => resolve()))
   node.events.add('info', 'node.changed', 'links w')
   await updated
+})
+
+it('logs a typed rule that comes with the commands for its table and chain', async () => {
+  await start([])
+  const logged = vi.spyOn(node.events, 'add')
+  const commands = 'add table inet t\nadd chain inet t c\nadd rule inet t c drop'
+  await postFilter({ node, body: { commands, source: 'command' } } as unknown as ControlContext)
+  expect(logged).toHaveBeenCalledWith('info', 'filter.changed', commands.replaceAll('\n', '; '))
 })

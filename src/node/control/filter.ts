@@ -8,6 +8,18 @@ import type { ControlContext } from './context.ts'
 /** Most bytes of a trace that wait for a slow reader. Further lines are left out. */
 const TRACE_BYTES_MAX = 1024 * 1024
 
+/** Most characters of commands in the log. */
+const LOGGED_LENGTH_MAX = 200
+
+const isShort = (commands: string): boolean =>
+  commands.length <= LOGGED_LENGTH_MAX && !commands.includes('\n')
+
+/** Keeps the end, since `filter add` puts the commands that create a table and a chain before the user's rule. */
+function oneLine(commands: string): string {
+  const line = commands.trim().split('\n').join('; ')
+  return line.length <= LOGGED_LENGTH_MAX ? line : `…${line.slice(-LOGGED_LENGTH_MAX)}`
+}
+
 export async function getFilter({ node, url: { searchParams } }: ControlContext): Promise<FilterListing> {
   const link = searchParams.get('link') ?? undefined
   const filter = await findFilter(node, link)
@@ -25,7 +37,7 @@ export async function postFilter({ node, body }: ControlContext): Promise<Change
   const filter = await findFilter(node, link)
   if (node.whole === null) filter.change(commands, source, replace)
   else await node.whole.changeFilter(request)
-  const what = commands.length <= 200 && !commands.includes('\n') ? commands : `the commands of ${source}`
+  const what = source === 'command' || isShort(commands) ? oneLine(commands) : `the commands of ${source}`
   node.events.add('info', 'filter.changed', link === undefined ? what : `${link}: ${what}`)
   const warnings = [filter.gap()?.text, filter.unseen].filter(Boolean)
   return { chains: filter.chains(), warning: warnings.join('\n') || undefined }
