@@ -6,7 +6,7 @@ import { hostedDrivers } from '../../stack/streams/hosted-driver.ts'
 import { driverName } from '../config/network.ts'
 import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
-import type { NodeLink } from './link.ts'
+import { isWireguard, type NodeLink } from './link.ts'
 
 /** The state of one link in the status of a node. */
 export interface LinkStatus {
@@ -21,6 +21,8 @@ export interface LinkStatus {
   readonly upper?: string
   /** MTU in bytes, for a link that follows an interface of the kernel or has a user's driver. */
   readonly mtu?: number
+  /** Present for a WireGuard link: whether any peer has completed a handshake since the link was opened. */
+  readonly hasHandshake?: boolean
   /** False for a wire whose other end is not attached. */
   readonly joined: boolean
 }
@@ -52,6 +54,9 @@ function ownMtu({ config, stream }: NodeLink, { interfaces }: InterfacesView): n
   return own && (seen?.mtu ?? own.mtu())
 }
 
+const hasHandshake = ({ stream: { bottom } }: NodeLink): boolean =>
+  (bottom.info.describe?.(bottom.state) as { hasHandshake?: boolean } | undefined)?.hasHandshake === true
+
 export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
   const { config, stream, isJoined } = link
   const upper = upperOf(config)
@@ -66,6 +71,7 @@ export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus 
     state: state === 'up' ? (seen?.down ?? state) : state,
     ...(mtu !== undefined && { mtu }),
     joined: isJoined(),
+    ...(isWireguard(config) && { hasHandshake: hasHandshake(link) }),
     ...(lacksCarrier(link, network) && { state: 'no carrier' }),
     ...(upper !== undefined && { upper }),
   }

@@ -22,7 +22,7 @@ import { Lockstep } from '../../../src/stack/streams/lockstep.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import { messageFrom } from '../../../src/stack/streams/mblk/pullup.ts'
-import type { StackEvent } from '../../../src/stack/streams/runtime.ts'
+import type { Runtime, StackEvent } from '../../../src/stack/streams/runtime.ts'
 import { Stream } from '../../../src/stack/streams/stream.ts'
 import { flat } from '../../../src/stack/streams/testing/messages.ts'
 
@@ -213,8 +213,13 @@ export class TunnelNetwork {
   add(n: number, ...rest: string[]): TunnelMember {
     const runtime = this.time.add(n, event => this.events.push(event))
     Object.assign(runtime, { wallMs: () => 1e12 + this.seconds * 1_000 })
+    return new TunnelMember(this, this.open(runtime, n, ...rest))
+  }
+
+  /** Opens the link of member `n` on any stack. */
+  open(runtime: Runtime, n: number, ...rest: string[]): Stream {
     const driver = wireguardDriver(this.host(`192.0.2.${n}`), parseConf(confText(n, ...rest), `wg${n}.conf`))
-    return new TunnelMember(this, Stream.open(runtime, driver))
+    return Stream.open(runtime, driver)
   }
 
   carry(datagram: OuterDatagram): void {

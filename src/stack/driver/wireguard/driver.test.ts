@@ -114,6 +114,20 @@ describe.each(CIPHERS)('wireguard/driver, with the $way cipher', ({ cipher }) =>
     expect(right.take()).toHaveLength(1)
   })
 
+  it("blames the host's network, not the keys, if the host could not send the handshake", () => {
+    const a = net.add(1, peerSection(2, AT_B))
+    const described = () => a.stream.bottom.info.describe!(a.link)
+    a.send(innerPacket(1, 2))
+    a.link.failed('tx', 'ENETUNREACH')
+    net.advance(6)
+    const { text } = net.events.find(({ name }) => name === 'wireguard.no-answer')!
+    expect([text.includes('ENETUNREACH'), text.includes('keys')]).toEqual([true, false])
+    expect(described()).toMatchObject({ hasHandshake: false })
+    const b = net.add(2, peerSection(1))
+    net.advance(6)
+    expect([b.take().length, described()]).toMatchObject([1, { hasHandshake: true }])
+  })
+
   it('§5.1: stays silent for strangers, replays and damaged initiations', () => {
     const [, b] = connected()
     const initiation = net.from(1, INITIATION)[0]!

@@ -52,6 +52,9 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
   private readonly unfound = new Set<TunnelPeer>()
   /** Reasons of the socket's failures that are in the log already. */
   private readonly reported = new Set<string>()
+  /** The last time that the host refused to send, in µs, and its reason. */
+  private refusedAt = Number.NEGATIVE_INFINITY
+  private refusal = ''
   private isClosed = false
 
   /** @param q - the write queue */
@@ -78,6 +81,12 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
     })
     this.arm()
     for (const peer of this.tunnel.peers.values()) this.lookUp(peer)
+  }
+
+  /** The UDP ports of the link and of its peers' endpoints, for the packet filter's warnings. */
+  get outerPorts(): { readonly own: number; readonly peers: readonly number[] } {
+    const peers = new Set(this.conf.peers.flatMap(({ endpoint }) => endpoint?.port ?? []))
+    return { own: this.carrier.port, peers: [...peers] }
   }
 
   service(): void {
@@ -115,6 +124,10 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
 
   failed(direction: 'rx' | 'tx', code: string): void {
     this.tunnel.counters[direction === 'rx' ? 'rx-errors' : 'tx-errors']++
+    if (direction === 'tx') {
+      this.refusedAt = this.runtime.clock.now()
+      this.refusal = code
+    }
     const text = `the host cannot ${direction === 'rx' ? 'receive' : 'send'} a datagram (${code})`
     this.warnOnce(code, `${text}; check its own network and firewall`)
   }
@@ -154,7 +167,11 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
   }
 
   unanswered(peer: TunnelPeer, at: Int32Array): void {
-    const advice = "check Endpoint and the keys, and that the peer lists this link's public key"
+    const keys = "check Endpoint and the keys, and that the peer lists this link's public key"
+    const network = `the host cannot send (${this.refusal}): check its own network and firewall, since the tunnel does not use the node's other links`
+    const isRefused = this.refusedAt >= peer.attempts.at(-1)!.sentAt
+    // The carrier does not say whose datagram was refused.
+    const advice = !isRefused ? keys : this.conf.peers.length === 1 ? network : `${network}; or ${keys}`
     this.report('warn', 'no-answer', peer, `${formatEndpoint(at)} does not answer the handshake; ${advice}`)
   }
 
@@ -222,10 +239,11 @@ export function wireguardDriver(host: TunnelHost, conf: WireguardConf): DriverIn
     read: { put: putnext },
     write: { put: writePut, service: q => q.state.service() },
     counters: link => link.tunnel.counters,
-    describe: ({ carrier, mtu }) => ({
+    describe: ({ carrier, mtu, tunnel }) => ({
       file: conf.file,
       port: carrier.port,
       peers: conf.peers.length,
+      hasHandshake: tunnel.counters.handshakes > 0,
       mtu,
       way: host.kind,
     }),

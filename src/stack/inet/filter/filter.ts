@@ -181,16 +181,16 @@ export class RuleFilter {
     this.unseen = this.warnOfUnseen()
   }
 
-  /** Warns, once for each, of rules for traffic that "ether" handles below this filter. Call it when links change. */
+  /** Warns, once for each, of rules for traffic that bypasses this filter. Call it when links change. */
   warnOfUnseen(): string | null {
     const found = [...rulesForUnseen(this.program, this.links())].filter(([rule]) => !this.warned.has(rule))
     if (found.length === 0) return null
     for (const [rule] of found) this.warned.add(rule)
     const more = found.length - WARNED_RULES_MAX
     const text = [
-      ...found.slice(0, WARNED_RULES_MAX).map(([, line]) => line),
+      ...found.slice(0, WARNED_RULES_MAX).map(([, { text }]) => text),
       ...(more > 0 ? [`and ${more} more rules`] : []),
-      'The module "ether" handles that traffic below this filter. To filter it, put the module "filter" below "ether" on the link.',
+      ...new Set(found.map(([, { advice }]) => advice)),
     ].join('\n  ')
     this.runtime.event('warn', 'filter.unseen', text)
     return text

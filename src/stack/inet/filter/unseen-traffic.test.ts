@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
+import { peerSection, TunnelNetwork } from '../../../../test/support/driver/wireguard.ts'
 import { IpFixture } from '../../../../test/support/inet/ip-fixture.ts'
 import { icmp6, prefix, routerAdvertisement } from '../../../../test/support/inet/lan-frames.ts'
 import { TestLink } from '../../../../test/support/inet/test-link.ts'
@@ -96,4 +97,23 @@ describe('a rule for traffic that "ether" handles below the filter', () => {
     const learned = f.ip.addresses.all.filter(({ prefix }) => prefix.address.words[0] === 0x20010db8)
     expect([warnings().length, learned.length]).toEqual([count, count])
   })
+})
+
+it.each([
+  [1, chain('udp dport 51820 drop')],
+  [1, chain('iifname eth0 udp dport 51820 counter accept', 'input', 'ip6')],
+  [1, chain('udp sport 51820 drop', 'output')],
+  [1, chain('udp dport 4500 drop', 'output')],
+  [0, chain('udp dport 51820 accept; udp dport 53 drop; tcp dport 51820 drop')],
+  [0, chain('iifname wg0 udp dport 51820 drop')],
+  [0, chain('udp dport 51820 drop', 'forward')],
+])("warns of %i rules for WireGuard's outer ports: %#", (count, rules) => {
+  const filter = start()
+  addEthernet(false)
+  const stream = new TunnelNetwork().open(f.test.runtime, 1, peerSection(2, 'Endpoint = 192.0.2.2:4500'))
+  f.control.link(stream, { name: 'wg0', addresses: [] })
+  f.test.settle()
+  filter.change(rules, 'rules')
+  const warning = expect.stringMatching(/encrypted datagrams of wg0\n.*machine's firewall\.$/)
+  expect(warnings()).toEqual(new Array(count).fill(warning))
 })

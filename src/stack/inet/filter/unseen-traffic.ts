@@ -1,4 +1,4 @@
-/** Finds the rules for traffic that the module "ether" handles below a filter. They cannot act on it. */
+/** Finds the rules for traffic that bypasses a filter: what "ether" handles below it, and WireGuard's datagrams. */
 import { DHCP_CLIENT_PORT, DHCP_SERVER_PORT } from '../../base/dhcp.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, IPPROTO_ICMPV6, IPPROTO_IGMP, IPPROTO_UDP } from '../../base/wire.ts'
 import type { AnyQueue } from '../../streams/module.ts'
@@ -12,7 +12,19 @@ import { joinWords } from './rules/values.ts'
 /** A link as rules name it, and the write queue by which packets leave the filter for it. */
 export type LinkBelow = readonly [name: string, out: AnyQueue]
 
+/** Why a rule cannot act, and what to do instead. */
+export interface UnseenWarning {
+  readonly text: string
+  readonly advice: string
+}
+
 type Field = readonly [word: number, low: number | bigint, high?: bigint]
+
+/** The UDP ports of a WireGuard link and of its peers' endpoints. */
+interface OuterPorts {
+  readonly own: number
+  readonly peers: readonly number[]
+}
 
 interface Traffic {
   readonly name: string
@@ -22,6 +34,12 @@ interface Traffic {
   readonly fields: readonly Field[]
 }
 
+const BELOW_ETHER =
+  'The module "ether" handles that traffic below this filter. To filter it, put the module "filter" below "ether" on the link.'
+const ON_MACHINE =
+  "WireGuard's encrypted datagrams use a socket of the machine. To filter them, use the machine's firewall."
+/** Most ports of one link's peers that are checked. */
+const PEER_PORTS_MAX = 8
 const PROTOCOL_WORDS = [field.F_PROTOCOL, field.F_NEXT_HEADER]
 const FROM_LINK_LOCAL: Field = [field.F_SOURCE, 0xfe80n << 112n, (0xfe80n << 112n) + (1n << 64n) - 1n]
 const GO_ON: RuleStatement = { kind: 'verdict', verdict: { kind: 'continue' }, text: '' }
@@ -62,6 +80,25 @@ function* trafficOf(hasDhcp: boolean): Generator<Traffic> {
     ]
     const marks = ports.map(([word]) => word)
     if (hasDhcp) yield { name: 'DHCP', path, marks, fields: [...protocol(IPPROTO_UDP, true), ...ports] }
+  }
+}
+
+function* tunnelTraffic({ own, peers }: OuterPorts): Generator<Traffic> {
+  for (const path of [PATH_INPUT, PATH_OUTPUT]) {
+    const words = [field.F_SOURCE_PORT, field.F_DESTINATION_PORT]
+    const [near, far] = path === PATH_INPUT ? words.reverse() : words
+    const ports: Field[] = [
+      [near!, own],
+      ...peers.slice(0, PEER_PORTS_MAX).map((port): Field => [far!, port]),
+    ]
+    for (const port of ports)
+      for (const isV4 of [true, false])
+        yield {
+          name: 'encrypted datagrams',
+          path,
+          marks: [port[0]],
+          fields: [...protocol(IPPROTO_UDP, isV4), port],
+        }
   }
 }
 
@@ -106,26 +143,40 @@ function walk(
 }
 
 /** @returns a warning for each such rule */
-export function rulesForUnseen(program: FilterProgram, links: readonly LinkBelow[]): Map<FilterRule, string> {
-  const warnings = new Map<FilterRule, string>()
-  for (const [link, out] of links) {
-    let ether: AnyQueue | null = out
-    while (ether !== null && ether.info.name !== 'ether') ether = ether.next
-    if (ether === null) continue
-    for (const { name, path, marks, fields } of trafficOf((ether.state as { dhcp: unknown }).dhcp !== null)) {
-      const side = path === PATH_INPUT ? field.F_IN_LINK : field.F_OUT_LINK
-      const all: Field[] = [...fields, [side, joinWords(field.linkNameWords(link))]]
-      const known = new Map(all.map(([word, low, high = low]) => [word, [low, high] as const]))
-      const report = (rule: FilterRule): void => {
-        const text = `${rule.place}: "${ruleText(rule)}" does not act on the ${name} of ${link}`
-        if (!warnings.has(rule)) warnings.set(rule, text)
-      }
-      for (const { compiled } of [...program.untracked[path]!, ...program.tracked[path]!]) {
-        const { table, chain } = compiled
-        const isV4 = known.get(field.F_NF_PROTOCOL)![0] === field.NF_IPV4
-        if (table.family !== (isV4 ? 'ip6' : 'ip')) walk(table, chain, { marks, known, report }, new Map())
-      }
+export function rulesForUnseen(
+  program: FilterProgram,
+  links: readonly LinkBelow[],
+): Map<FilterRule, UnseenWarning> {
+  const warnings = new Map<FilterRule, UnseenWarning>()
+  /** @param via - the link on which a rule would expect the traffic of `link` */
+  const check = ({ name, path, marks, fields }: Traffic, link: string, via: string, advice: string): void => {
+    const side = path === PATH_INPUT ? field.F_IN_LINK : field.F_OUT_LINK
+    const all: Field[] = [...fields, [side, joinWords(field.linkNameWords(via))]]
+    const known = new Map(all.map(([word, low, high = low]) => [word, [low, high] as const]))
+    const report = (rule: FilterRule): void => {
+      const text = `${rule.place}: "${ruleText(rule)}" does not act on the ${name} of ${link}`
+      if (!warnings.has(rule)) warnings.set(rule, { text, advice })
     }
+    for (const { compiled } of [...program.untracked[path]!, ...program.tracked[path]!]) {
+      const { table, chain } = compiled
+      const isV4 = known.get(field.F_NF_PROTOCOL)![0] === field.NF_IPV4
+      if (table.family !== (isV4 ? 'ip6' : 'ip')) walk(table, chain, { marks, known, report }, new Map())
+    }
+  }
+  for (const [link, out] of links) {
+    let below: AnyQueue | null = out
+    while (below !== null && below.info.name !== 'ether' && below.info.name !== 'wireguard')
+      below = below.next
+    if (below?.info.name === 'ether') {
+      const hasDhcp = (below.state as { dhcp: unknown }).dhcp !== null
+      for (const traffic of trafficOf(hasDhcp)) check(traffic, link, link, BELOW_ETHER)
+      continue
+    }
+    const ports = (below?.state as { outerPorts?: OuterPorts } | undefined)?.outerPorts
+    if (ports === undefined) continue
+    // A rule for the tunnel's own link is about the packets inside. The empty name stands for a link of the machine.
+    for (const via of ['', ...links.map(([name]) => name).filter(name => name !== link)])
+      for (const traffic of tunnelTraffic(ports)) check(traffic, link, via, ON_MACHINE)
   }
   return warnings
 }

@@ -56,8 +56,8 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
       ...(hint === undefined ? [] : [`  hint: ${hint}`]),
     ]),
     ...status.links.map(
-      ({ name: link, driver, addresses, modules, state, mtu = 1_500, upper }) =>
-        `  link ${link} (${driver}): ${state}; ${mtu === 1_500 ? '' : `mtu ${mtu}; `}${addresses.join(', ') || (upper ? `below ${upper}` : 'no address')}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
+      ({ name: link, driver, addresses, modules, state, mtu = 1_500, upper, hasHandshake }) =>
+        `  link ${link} (${driver}): ${state}${hasHandshake === false ? ', no handshake yet' : ''}; ${mtu === 1_500 ? '' : `mtu ${mtu}; `}${addresses.join(', ') || (upper ? `below ${upper}` : 'no address')}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
     ),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
     `  services: ${servicesText(services, status.transport, Object.keys(status.unhealthyServices ?? {}))}`,
