@@ -1,11 +1,15 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { BROADCAST_MAC, EtherFixture } from '../../../../test/support/inet/ether-fixture.ts'
 import { ipv4Packet, udpDatagram } from '../../../../test/support/inet/packets.ts'
+import { TestLink } from '../../../../test/support/inet/test-link.ts'
 import { DHCP_ACK, DHCP_DECLINE, DHCP_DISCOVER, DHCP_NAK, DHCP_OFFER, DHCP_REQUEST } from '../../base/dhcp.ts'
 import { seconds } from '../../base/time.ts'
 import { ARP_REPLY, ETHERTYPE_ARP, ETHERTYPE_IPV4 } from '../../base/wire.ts'
+import { LINK_FRAMES } from '../../streams/link-info.ts'
+import { filterModule, type LinkFilter } from '../filter/module.ts'
 import { describeIp } from '../ip/control.ts'
 import { ARP_SIZE, emitArp } from '../wire/arp.ts'
+import { makeEtherModule } from './module.ts'
 
 const SERVER = [192, 0, 2, 1]
 const ADDRESS = [192, 0, 2, 50]
@@ -137,6 +141,16 @@ describe('ether/dhcp', () => {
       name: 'ether.dhcp-refused',
       text: expect.stringContaining('192.0.2.1 refuses the address 192.0.2.50'),
     })
+  })
+
+  it('a module below gets no frame before it knows that the link carries frames', () => {
+    const { stream } = new TestLink(f.test.runtime, { capabilities: LINK_FRAMES })
+    stream.push(filterModule, { rules: 'table inet f { chain o { type filter hook output priority 0; }; }' })
+    stream.push(makeEtherModule(f.ip), { dhcp: true })
+    f.control.link(stream, { name: 'eth1' })
+    f.test.settle()
+    const { counters } = (stream.find('filter').state as LinkFilter).filter
+    expect([counters.malformed, counters.accepted > 0]).toEqual([0, true])
   })
 
   it('the module taken off takes its routes with it', () => {

@@ -8,7 +8,6 @@ import { formatMac, localMac } from '../../base/address/mac.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import {
   CTL_LINK_INFO,
-  CTL_LINK_QUERY,
   controlCode,
   LINK_FRAMES,
   makeLinkInfo,
@@ -59,11 +58,13 @@ function open(ip: Ip, q: Queue<Ether>, options: unknown): Ether {
 
 function writePut(q: Queue<Ether>, mp: Mblk): void {
   if (mp.type === M_DATA) return packetOutput(q.state, mp)
-  // IP sends this query once the stream is linked, and again after any change to it.
-  if (mp.type === M_CTL && controlCode(mp) === CTL_LINK_QUERY) attach(q)
   putnext(q, mp)
 }
 
+/**
+ * IP asks for the link's report once the stream is linked, and again after any change to it. The first frame must wait
+ * for that report, which tells the modules below that they see frames.
+ */
 function attach(q: Queue<Ether>): void {
   const link = q.state.ip.interfaces.find(each => each?.out.stream === q.stream)
   if (link) q.state.attach(link)
@@ -80,6 +81,7 @@ function readPut(q: Queue<Ether>, mp: Mblk): void {
 
 /** Reports a packet link to the modules above. The link below must carry frames, or no receiver would understand us. */
 function sendInfo(q: Queue<Ether>, mp: Mblk): void {
+  attach(q)
   const info = readLinkInfo(mp)
   if (info?.up === true && (info.capabilities & LINK_FRAMES) === 0) {
     freemsg(mp)
