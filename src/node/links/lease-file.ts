@@ -30,6 +30,7 @@ const keptSchema = v.object({
     routes: v.array(v.object({ destination: word, length, gateway: word })),
     dns: v.array(word),
     search: v.array(v.string()),
+    mtu: v.exactOptional(integer(0, 0xffff)),
   }),
 })
 

@@ -45,6 +45,7 @@ export const OPTION = {
   dns: 6,
   hostName: 12,
   domain: 15,
+  mtu: 26,
   staticRoutes: 33,
   vendor: 43,
   requested: 50,

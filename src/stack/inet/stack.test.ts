@@ -130,7 +130,7 @@ describe('inet/stack', () => {
     const stack = new InetStack(t.runtime)
     const { ip } = stack.cores
     const link = ip.interfaces[1]!
-    link.advertise({ mtu: 0, hopLimit: 33, sources: [] })
+    link.advertise({ mtu4: 0, mtu6: 0, hopLimit: 33, sources: [] })
     stack.setLimits(9)
     expect([ip.hopLimit, ip.hopLimit6(link)]).toEqual([9, 9])
     stack.setLimits()

@@ -24,6 +24,8 @@ export interface PlayedServer {
   host: number
   length: 24 | 25
   hasRouter: boolean
+  /** Sent only to a client that asks for it; 0 for none. */
+  mtu?: number
   /** What it does with a request for a wrong address; `refuses-all` refuses the right one too. */
   manner: 'refuses' | 'silent' | 'refuses-all'
   /** Whether it renews without a mask and other options. */
@@ -229,7 +231,8 @@ export class PluggedNode extends EtherFixture {
     const address = [10, 0, server.subnet, server.host]
     const time = [51, 4, ...word(LIFETIME)]
     const mask = [1, 4, ...word(-1 << (32 - server.length))]
-    const lease = [...time, ...mask, 6, 4, ...own, ...(server.hasRouter ? [3, 4, ...own] : [])]
+    const mtu = server.mtu && options.get(55)?.includes(26) ? [26, 2, ...word(server.mtu).slice(2)] : []
+    const lease = [...time, ...mask, ...mtu, 6, 4, ...own, ...(server.hasRouter ? [3, 4, ...own] : [])]
     if (type === DHCP_DISCOVER) answer(DHCP_OFFER, own, address, lease)
     if (type !== DHCP_REQUEST || hex(options.get(54) ?? own) !== hex(own)) return
     const isRight = hex(options.get(50) ?? message.subarray(12, 16)) === hex(address)

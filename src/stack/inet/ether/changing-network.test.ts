@@ -27,6 +27,9 @@ function expectFresh(node: PluggedNode, families: readonly (4 | 6)[]): void {
   fresh.pass(30)
   for (const family of families)
     expect(node.view(family), JSON.stringify(node.lan)).toEqual(fresh.view(family))
+  const { server } = node.lan!
+  if (families.includes(4) && server !== undefined && server.manner !== 'refuses-all')
+    expect(fresh.ether.link!.mtu4).toBe(server.mtu === 576 || server.mtu === 1_400 ? server.mtu : 1_500)
   fresh.finish()
 }
 
@@ -78,6 +81,7 @@ class RandomLans {
   private options = () => ({
     length: this.pick(24 as const, 25 as const),
     hasRouter: this.pick(true, true, false),
+    mtu: this.pick(0, 68, 576, 1_400, 9_000),
   })
   private flags = () => ({
     onLink: this.pick(true, true, false),

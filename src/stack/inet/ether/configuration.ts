@@ -11,7 +11,7 @@ import {
   type Prefix,
 } from '../../base/address/address.ts'
 import type { MacAddress } from '../../base/address/mac.ts'
-import type { Advertised6 } from '../ip/addresses/interfaces.ts'
+import type { Advertised } from '../ip/addresses/interfaces.ts'
 import type { DhcpReply } from '../wire/dhcp.ts'
 import { interfaceIdentifier } from './interface-identifier.ts'
 import type { NameServers } from './link-configurer.ts'
@@ -25,6 +25,8 @@ const PREFERENCE_STEP = 256
 const ON_LINK_METRIC = 256
 /** Maximum routes per lease, so that a server cannot fill the routing table. */
 export const LEASE_ROUTES_MAX = 512
+/** A lease's MTU is ignored below the size that every host must accept (RFC 791 §3.1). */
+const LEASE_MTU_MIN = 576
 
 export interface LearnedRoute {
   readonly prefix: Prefix
@@ -36,7 +38,7 @@ export interface LinkConfiguration {
   readonly addresses: readonly Prefix[]
   readonly routes: readonly LearnedRoute[]
   readonly names: NameServers
-  readonly advertised: Advertised6
+  readonly advertised: Advertised
 }
 
 interface LinkIdentity {
@@ -56,7 +58,7 @@ export function deriveConfiguration(
   const addresses = lease === null ? [] : [{ address: fromV4Word(lease.address), length: lease.prefixLength }]
   const routes = lease === null ? [] : routesOf(lease)
   const names = { servers: lease?.dns.map(formatV4Word) ?? [], search: [...(lease?.search ?? [])] }
-  const sources: Advertised6['sources'][number][] = []
+  const sources: Advertised['sources'][number][] = []
   const parameters = { mtu: 0, 'hop-limit': 0 }
   const hasSubnet = (kind: 'address' | 'on-link', [w0, w1]: AddressWords): boolean =>
     all.some(
@@ -115,11 +117,14 @@ export function deriveConfiguration(
     addresses,
     routes,
     names,
-    advertised: { mtu: parameters.mtu, hopLimit: parameters['hop-limit'], sources },
+    advertised: { mtu4: mtuOf(lease), mtu6: parameters.mtu, hopLimit: parameters['hop-limit'], sources },
   }
 }
 
 const v6 = (words: AddressWords): IpAddress => ({ family: 6, words })
+
+const mtuOf = (lease: DhcpReply | null): number =>
+  lease?.mtu !== undefined && lease.mtu >= LEASE_MTU_MIN ? lease.mtu : 0
 
 /** Shorter prefixes come first, so that the default route is included if not all routes fit. */
 const routesOf = ({ routes }: DhcpReply): LearnedRoute[] =>

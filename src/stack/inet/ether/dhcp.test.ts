@@ -7,7 +7,7 @@ import { seconds } from '../../base/time.ts'
 import { ARP_REPLY, ETHERTYPE_ARP, ETHERTYPE_IPV4 } from '../../base/wire.ts'
 import { LINK_FRAMES } from '../../streams/link-info.ts'
 import { filterModule, type LinkFilter } from '../filter/module.ts'
-import { describeIp } from '../ip/control.ts'
+import { describeIp, pathMtu } from '../ip/control.ts'
 import { ARP_SIZE, emitArp } from '../wire/arp.ts'
 import { makeEtherModule } from './module.ts'
 
@@ -70,6 +70,14 @@ function bind(more: number[] = []): void {
   answer(request.message, DHCP_ACK, ADDRESS, more)
 }
 
+/** The request that follows a loss of the carrier. */
+function askedAgain(): Uint8Array {
+  f.test.advance(seconds(20))
+  f.eth.change({ up: false })
+  f.eth.change({ up: true })
+  return asked().message
+}
+
 describe('ether/dhcp', () => {
   it('a lease becomes an address, its subnet and a default route', () => {
     bind()
@@ -125,12 +133,27 @@ describe('ether/dhcp', () => {
     ['another mask and no router changes both', [1, 4, 255, 255, 0, 0], '192.0.2.50/16', false],
   ])('a later grant with %s', (_what, network, address, isRouted) => {
     bind()
-    f.test.advance(seconds(20))
-    f.eth.change({ up: false })
-    f.eth.change({ up: true })
-    answer(asked().message, DHCP_ACK, ADDRESS, [], network)
+    answer(askedAgain(), DHCP_ACK, ADDRESS, [], network)
     expect([addresses().filter(text => text.includes('.')), hasDefaultRoute()]).toEqual([[address], isRouted])
     expect(f.test.events.map(({ name }) => name)).not.toContain('ether.address-gone')
+  })
+
+  it('RFC 2132 §5.1: a lease lowers the MTU of IPv4 within bounds, until it names another', () => {
+    bind([26, 2, 1_400 >> 8, 1_400 & 255])
+    const mtu = (): number => pathMtu(f.ip, 4, 0, 0, 0xffff, 0xc0000201 | 0)
+    const after = (...option: number[]): number => {
+      answer(askedAgain(), DHCP_ACK, ADDRESS, option)
+      return mtu()
+    }
+    answer(askedAgain(), DHCP_ACK, ADDRESS, [], [])
+    expect([mtu(), f.ether.link!.mtu6]).toEqual([1_400, 1_500])
+    expect([
+      after(),
+      after(26, 2, 2, 64),
+      after(26, 2, 2, 63),
+      after(26, 2, 35, 40),
+      after(26, 1, 5),
+    ]).toEqual([1_500, 576, 1_500, 1_500, 1_500])
   })
 
   it('a refusal is logged with its server, and sends nothing', () => {

@@ -350,6 +350,7 @@ function describeInterface(ip: Ip, link: IpInterface): Record<string, unknown> {
     index: link.index,
     up: link.up,
     mtu: link.mtu,
+    ...(link.mtu4 === link.mtu ? {} : { mtu4: link.mtu4 }),
     ...(link.mtu6 === link.mtu ? {} : { mtu6: link.mtu6 }),
     loopback: link.loopback,
     capabilities: capabilityNames(link.capabilities),

@@ -10,7 +10,7 @@ import { FollowerEther } from '../ether/shared-neighbours.ts'
 import type { AddressRole, OwnAddress } from '../ip/addresses/addresses.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
 import { sourcesOf } from '../ip/addresses/groups.ts'
-import type { Advertised6 } from '../ip/addresses/interfaces.ts'
+import type { Advertised } from '../ip/addresses/interfaces.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { IpRoute } from '../ip/routing/routes.ts'
 
@@ -36,7 +36,7 @@ export interface OwnedTables {
   readonly links: readonly {
     readonly name: string
     readonly mtu: number
-    readonly advertised: Advertised6
+    readonly advertised: Advertised
     readonly names: NameServers | null
   }[]
 }

@@ -62,6 +62,8 @@ export interface DhcpReply {
   readonly dns: readonly number[]
   /** Domains that short names are looked up in. */
   readonly search: readonly string[]
+  /** The interface MTU in bytes, if the server names one (RFC 2132 §5.1). */
+  readonly mtu?: number
   /** URL of a boot service, if the server names one. */
   readonly bootUrl?: string
 }
@@ -107,6 +109,7 @@ export function emitDhcp(
       OPTION.staticRoutes,
       OPTION.dns,
       OPTION.domain,
+      OPTION.mtu,
       OPTION.renewal,
       OPTION.rebinding,
       OPTION.search,
@@ -140,6 +143,7 @@ export function readDhcp(bytes: ReadonlyBytes, at: number, end: number, mac: Mac
   const prefixLength = Math.clz32(~mask)
   const type = options.get(OPTION.type)?.[0]
   if (type === undefined || maskWord(prefixLength) !== mask) return null
+  const mtu = options.get(OPTION.mtu)
   return {
     type,
     xid: i32(bytes, at + FIELD.xid),
@@ -153,6 +157,7 @@ export function readDhcp(bytes: ReadonlyBytes, at: number, end: number, mac: Mac
     routes: readClasslessRoutes(options.get(OPTION.classlessRoutes)) ?? readOlderRoutes(options),
     dns: hosts(options.get(OPTION.dns)),
     search: readSearch(options.get(OPTION.search), options.get(OPTION.domain)),
+    ...(mtu?.length === 2 ? { mtu: u16(mtu, 0) } : {}),
     ...readBootUrl(options.get(DHCP_BOOT_URL)),
   }
 }

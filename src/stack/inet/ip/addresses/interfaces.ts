@@ -49,10 +49,11 @@ export interface AddressKeeper {
   detached(): void
 }
 
-/** What the routers of a link have advertised for IPv6, apart from addresses and routes. */
-export interface Advertised6 {
-  /** 0 for none, as is the hop limit. */
-  readonly mtu: number
+/** What the DHCP server and the IPv6 routers of a link have said, apart from addresses and routes. */
+export interface Advertised {
+  /** 0 for none, as are the next two. */
+  readonly mtu4: number
+  readonly mtu6: number
   readonly hopLimit: number
   /** The addresses that were derived from prefixes, each with the routers that advertise its prefix. */
   readonly sources: readonly {
@@ -75,9 +76,11 @@ export class IpInterface {
   readonly out: AnyQueue
   /** Largest packet to send: the link's or the configured MTU, whichever is less. */
   mtu: number
+  /** The same for IPv4, which a DHCP server may lower (RFC 2132 §5.1). */
+  mtu4: number
   /** The same for IPv6, which a router may lower (RFC 4861 §6.3.4). */
   mtu6: number
-  advertised: Advertised6 = { mtu: 0, hopLimit: 0, sources: [] }
+  advertised: Advertised = { mtu4: 0, mtu6: 0, hopLimit: 0, sources: [] }
   /** `LINK_*` bits. */
   capabilities = 0
   up = true
@@ -98,17 +101,18 @@ export class IpInterface {
     this.isTunnel = options.isTunnel === true
     this.out = out
     this.mtuLimit = options.mtu ?? MTU_MAX
-    this.mtu = this.mtu6 = Math.min(this.mtuLimit, MTU_DEFAULT)
+    this.mtu = this.mtu4 = this.mtu6 = Math.min(this.mtuLimit, MTU_DEFAULT)
   }
 
   mtuOf(family: number): number {
-    return family === 4 ? this.mtu : this.mtu6
+    return family === 4 ? this.mtu4 : this.mtu6
   }
 
   /** Routes have to be looked up again after this. */
-  advertise(advertised: Advertised6): void {
+  advertise(advertised: Advertised): void {
     this.advertised = advertised
-    this.mtu6 = Math.min(this.mtu, advertised.mtu || MTU_MAX)
+    this.mtu4 = Math.min(this.mtu, advertised.mtu4 || MTU_MAX)
+    this.mtu6 = Math.min(this.mtu, advertised.mtu6 || MTU_MAX)
   }
 
   /**

@@ -14,7 +14,7 @@ import {
   isMulticastV6,
 } from '../../../base/address/address.ts'
 import type { OwnAddress } from '../addresses/addresses.ts'
-import type { Advertised6, IpInterface } from '../addresses/interfaces.ts'
+import type { Advertised, IpInterface } from '../addresses/interfaces.ts'
 
 const SCOPE_HOST = 1
 const SCOPE_LINK = 2
@@ -87,7 +87,7 @@ function isSame(a: AddressWords, b: AddressWords): boolean {
 }
 
 /** What routers have advertised about an address; null if it was not derived from their prefixes. */
-function advertisedOf(own: OwnAddress): Advertised6['sources'][number] | null {
+function advertisedOf(own: OwnAddress): Advertised['sources'][number] | null {
   for (const source of own.interface.advertised.sources)
     if (isSame(source.words, own.prefix.address.words)) return source
   return null
