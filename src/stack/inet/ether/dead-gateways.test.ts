@@ -109,6 +109,21 @@ describe('ether: routers that die', () => {
     expect(routerFor(far)).toBe(11)
   })
 
+  it.each([
+    [FAR4, () => addRoute(f.ip, { prefix: 'default', gateway: '192.0.2.11' })],
+    [FAR6, () => advertise(11, MEDIUM)],
+  ])('the only router towards %s is logged once when it dies, and when it is back', (far, setUp) => {
+    setUp()
+    traffic('192.0.2.99', 5)
+    traffic(far, 3)
+    alive.delete(11)
+    traffic(far, 70)
+    alive.add(11)
+    expect(traffic(far, 3).at(-1)).toBe(11)
+    const names = f.test.events.map(({ name }) => name).filter(name => name.startsWith('ether.router-'))
+    expect(names).toEqual(['ether.router-dead', 'ether.router-back'])
+  })
+
   it('a dead router is probed as soon as the carrier is back', () => {
     twoDefaultRoutes()
     alive.delete(11)

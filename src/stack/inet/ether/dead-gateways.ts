@@ -26,6 +26,8 @@ export class DeadGateways {
   private readonly ether: GatewayLink
   /** Dead gateways. The list is bounded by the number of routes, because each entry had a route at its last probe. */
   private dead: DeadGateway[] = []
+  /** Gateways that do not answer but stay in use, because their routes have no fallback. Bounded in the same way. */
+  private irreplaceable: AddressWords[] = []
 
   constructor(ether: GatewayLink) {
     this.ether = ether
@@ -37,7 +39,10 @@ export class DeadGateways {
     if (link === null) return false
     const { gateways } = ip.routes
     const wasDead = ip.routes.isDead(link, gateways.find(address))
-    if (!ip.routes.markDead(link, gateways.find(address))) return false
+    if (!ip.routes.markDead(link, gateways.find(address))) {
+      if (!wasDead) this.noteIrreplaceable(link, address)
+      return false
+    }
     ip.destinations.invalidate()
     const probeAt = now + PROBE_INTERVAL_US
     this.dead = [...this.without(address), { address, probeAt }]
@@ -45,6 +50,15 @@ export class DeadGateways {
     if (!wasDead)
       this.report('warn', 'ether.router-dead', address, 'does not answer; other routes come first')
     return true
+  }
+
+  private noteIrreplaceable(link: IpInterface, address: AddressWords): void {
+    const { routes } = this.ether.ip
+    const isUsed = (each: AddressWords): boolean => routes.usesGateway(link, routes.gateways.find(each))
+    this.irreplaceable = this.irreplaceable.filter(isUsed)
+    if (!isUsed(address) || this.irreplaceable.some(each => isSame(each, address))) return
+    this.irreplaceable.push(address)
+    this.report('warn', 'ether.router-dead', address, 'does not answer, and no other route can replace it')
   }
 
   /**
@@ -65,10 +79,14 @@ export class DeadGateways {
   answered(address: AddressWords): void {
     const { ip, link } = this.ether
     const others = this.without(address)
-    if (link === null || others.length === this.dead.length) return
-    this.dead = others
-    ip.routes.markAlive(link, ip.routes.gateways.find(address))
-    ip.destinations.invalidate()
+    const wasDead = others.length < this.dead.length
+    if (link === null || !(wasDead || this.irreplaceable.some(each => isSame(each, address)))) return
+    this.irreplaceable = this.irreplaceable.filter(each => !isSame(each, address))
+    if (wasDead) {
+      this.dead = others
+      ip.routes.markAlive(link, ip.routes.gateways.find(address))
+      ip.destinations.invalidate()
+    }
     this.report('info', 'ether.router-back', address, 'answers again')
   }
 

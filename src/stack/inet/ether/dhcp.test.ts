@@ -156,6 +156,20 @@ describe('ether/dhcp', () => {
     ]).toEqual([1_500, 576, 1_500, 1_500, 1_500])
   })
 
+  it('logs what a later grant changes, and once that a lease is not confirmed', () => {
+    bind([6, 4, ...SERVER])
+    answer(askedAgain(), DHCP_ACK, ADDRESS, [6, 4, ...SERVER])
+    answer(askedAgain(), DHCP_ACK, ADDRESS, [], [1, 4, 255, 255, 255, 0, 3, 4, 192, 0, 2, 9])
+    askedAgain()
+    f.test.advance(seconds(200))
+    expect(
+      f.test.events.filter(({ name }) => name.startsWith('ether.dhcp-')).map(({ text }) => text),
+    ).toEqual([
+      'eth0: the lease has changed: router 192.0.2.9 (was 192.0.2.1), name servers none (was 192.0.2.1)',
+      'eth0: no DHCP server confirms the lease of 192.0.2.50; it stays in use, but this may be another network',
+    ])
+  })
+
   it('a refusal is logged with its server, and sends nothing', () => {
     answer(asked().message, DHCP_OFFER, EVERYBODY)
     answer(asked().message, DHCP_NAK, EVERYBODY)

@@ -6,7 +6,7 @@ import { formatV4Word, LIMITED_BROADCAST } from '../../base/address/address.ts'
 import { MAC_BROADCAST } from '../../base/address/mac.ts'
 import { putU16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
-import { DHCP_CLIENT_PORT, DHCP_SERVER_PORT } from '../../base/dhcp.ts'
+import { DHCP_CLIENT_PORT, DHCP_DISCOVER, DHCP_SERVER_PORT } from '../../base/dhcp.ts'
 import {
   ETHERTYPE_IPV4,
   IPPROTO_UDP,
@@ -32,7 +32,7 @@ import {
   ipv4TotalLength,
 } from '../wire/ipv4.ts'
 import { checkUdp, emitUdp, udpChecksum, udpLength } from '../wire/udp.ts'
-import { DhcpClient, type DhcpHost } from './dhcp-client.ts'
+import { DhcpClient, type DhcpHost, type DhcpState } from './dhcp-client.ts'
 import type { Ether } from './ether.ts'
 import type { AddressGiver, DhcpLeaseStore } from './link-configurer.ts'
 import { packetOutput } from './output.ts'
@@ -46,6 +46,8 @@ export class Dhcp implements DhcpHost, AddressGiver {
   private readonly ether: Ether
   private readonly client: DhcpClient
   private readonly hostName: string
+  /** The last lease that was logged as unconfirmed. */
+  private unconfirmed: DhcpReply | null = null
 
   constructor(ether: Ether, hostName: string) {
     this.ether = ether
@@ -58,6 +60,10 @@ export class Dhcp implements DhcpHost, AddressGiver {
     const kept = this.store?.read() ?? null
     if (kept === null) this.client.start(now)
     else this.client.resume(kept.lease, now + kept.leftMs * 1_000, now)
+  }
+
+  get state(): DhcpState {
+    return this.client.state
   }
 
   get held(): DhcpReply | null {
@@ -95,16 +101,34 @@ export class Dhcp implements DhcpHost, AddressGiver {
   }
 
   refused(server: number, address: number, isHeeded: boolean): void {
-    const { ip, link } = this.ether
     const who = server === 0 ? 'a DHCP server' : `the DHCP server ${formatV4Word(server)}`
     const next = isHeeded
       ? "if this goes on, see that server's log"
       : 'the node waits for the server that gave it'
-    ip.runtime.event(
-      'warn',
-      'ether.dhcp-refused',
-      `${link?.name}: ${who} refuses the address ${formatV4Word(address)}; ${next}`,
-    )
+    this.log('warn', 'ether.dhcp-refused', `${who} refuses the address ${formatV4Word(address)}; ${next}`)
+  }
+
+  /** Called when the client looks for any server. If it still has a lease, its requests for that went unanswered. */
+  private logUnconfirmed(): void {
+    const { held } = this
+    if (held === null || held === this.unconfirmed) return
+    this.unconfirmed = held
+    const text = `no DHCP server confirms the lease of ${formatV4Word(held.address)}`
+    this.log('warn', 'ether.dhcp-unconfirmed', `${text}; it stays in use, but this may be another network`)
+  }
+
+  private logChanges(before: DhcpReply, lease: DhcpReply): void {
+    const old = settingsOf(before)
+    const changes = Object.entries(settingsOf(lease))
+      .filter(([name, value]) => value !== old[name])
+      .map(([name, value]) => `${name} ${value || 'none'} (was ${old[name] || 'none'})`)
+    if (changes.length > 0)
+      this.log('info', 'ether.dhcp-changed', `the lease has changed: ${changes.join(', ')}`)
+  }
+
+  private log(level: 'info' | 'warn', name: string, text: string): void {
+    const { ip, link } = this.ether
+    ip.runtime.event(level, name, `${link?.name}: ${text}`)
   }
 
   /** Describes the DHCP state for display. */
@@ -138,7 +162,10 @@ export class Dhcp implements DhcpHost, AddressGiver {
     ether.counters['dhcp-in']++
     const before = this.held
     this.client.received(reply, ether.ip.now())
-    if (this.held !== null && this.held !== before) this.store?.write(this.held)
+    const { held } = this
+    if (held === null || held === before) return
+    this.store?.write(held)
+    if (before !== null) this.logChanges(before, held)
   }
 
   private read(mp: Mblk): DhcpReply | null {
@@ -161,6 +188,7 @@ export class Dhcp implements DhcpHost, AddressGiver {
 
   send(request: DhcpRequest, to: number): void {
     const { ether, hostName } = this
+    if (request.type === DHCP_DISCOVER) this.logUnconfirmed()
     const mp = ether.block(MESSAGE_BYTES)
     if (mp === null) return
     const { bytes } = mp.dblk
@@ -187,3 +215,11 @@ export class Dhcp implements DhcpHost, AddressGiver {
     packetOutput(ether, mp)
   }
 }
+
+/** What a lease says apart from its address, in the words of the log. */
+const settingsOf = ({ routes, dns, search, mtu }: DhcpReply): Record<string, string> => ({
+  router: routes.flatMap(({ length, gateway }) => (length === 0 ? formatV4Word(gateway) : [])).join(' '),
+  'name servers': dns.map(formatV4Word).join(' '),
+  'search domains': search.join(' '),
+  MTU: `${mtu ?? ''}`,
+})

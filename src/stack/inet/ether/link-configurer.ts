@@ -33,6 +33,8 @@ export interface DhcpLeaseStore {
 export interface AddressGiver {
   /** Set it before the link is below IP. */
   store: DhcpLeaseStore | null
+  /** A state of RFC 2131 §4.4, such as `bound`. */
+  readonly state: string
   /** The lease that a server has granted. */
   readonly held: DhcpReply | null
   /** The same, if IP has accepted its address. */

@@ -117,6 +117,10 @@ export class RouteTable {
     return this.through(link, nextHop).some(({ failure }) => failure !== 0)
   }
 
+  usesGateway(link: IpInterface, nextHop: number): boolean {
+    return nextHop !== 0 && this.through(link, nextHop).length > 0
+  }
+
   private through(link: IpInterface, nextHop: number): PlacedRoute[] {
     return this.list.filter(route => route.interface === link && route.nextHop === nextHop)
   }
