@@ -1,5 +1,8 @@
 /** Nodes of one process on wires that carry Ethernet frames: a host on each side of a router. */
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { HANG_MS, until } from '../../../test/support/until.ts'
 import type { InetStack } from '../../stack/inet/stack.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
@@ -63,6 +66,30 @@ describe('node/ethernet', () => {
     expect(await ping(a, 'fd00:2::2')).toMatchObject({ kind: 'reply', ttl: 63 })
     expect(await ping(a, '10.0.2.2', 1)).toMatchObject({ kind: 'error' })
   })
+
+  it.each([undefined, 1_400])(
+    'the status shows that a kept lease is unconfirmed, and its MTU of %s',
+    async mtu => {
+      const directory = mkdtempSync(join(tmpdir(), 'putnext-lease-'))
+      onTestFinished(() => rmSync(directory, { recursive: true }))
+      const leaseFile = join(directory, 'lease.json')
+      const times = { leaseSeconds: 3_600, renewalSeconds: 0, rebindingSeconds: 0 }
+      const subnet = {
+        address: 0x0a000009,
+        prefixLength: 24,
+        server: 0x0a000001,
+        routes: [],
+        dns: [],
+        search: [],
+      }
+      // Release 0.6.0 wrote no MTU.
+      const lease = { type: 5, xid: 1, ...subnet, ...times, mtu }
+      writeFileSync(leaseFile, JSON.stringify({ version: 1, grantedMs: Date.now(), lease }))
+      const [link] = (await start('a', { links: [{ ...wire('lan'), dhcp: true, leaseFile }] })).status().links
+      expect([link!.addresses[0], link!.mtu4]).toEqual(['10.0.0.9/24', mtu])
+      expect(link!.dhcp).toMatch(/^(rebooting|selecting)$/)
+    },
+  )
 
   it('the status of a link has the addresses that it got since, those that reach furthest first', async () => {
     const node = await start('a', { links: [wire('lan')] })

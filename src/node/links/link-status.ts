@@ -6,6 +6,7 @@ import { hostedDrivers } from '../../stack/streams/hosted-driver.ts'
 import { driverName } from '../config/network.ts'
 import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
+import { dhcpOf } from './lease-file.ts'
 import { isWireguard, type NodeLink } from './link.ts'
 
 /** The state of one link in the status of a node. */
@@ -23,6 +24,12 @@ export interface LinkStatus {
   readonly mtu?: number
   /** Present for a WireGuard link: whether any peer has completed a handshake since the link was opened. */
   readonly hasHandshake?: boolean
+  /** MTU of IPv4 in bytes, if a DHCP server has lowered it. */
+  readonly mtu4?: number
+  /** MTU of IPv6 in bytes, if a router has lowered it. */
+  readonly mtu6?: number
+  /** State of the link's DHCP client (RFC 2131 §4.4). `bound` means that a server has confirmed the lease. */
+  readonly dhcp?: string
   /** False for a wire whose other end is not attached. */
   readonly joined: boolean
 }
@@ -57,6 +64,14 @@ function ownMtu({ config, stream }: NodeLink, { interfaces }: InterfacesView): n
 const hasHandshake = ({ stream: { bottom } }: NodeLink): boolean =>
   (bottom.info.describe?.(bottom.state) as { hasHandshake?: boolean } | undefined)?.hasHandshake === true
 
+type LearnedStatus = Pick<LinkStatus, 'mtu4' | 'mtu6' | 'dhcp'>
+
+function learnedOf({ config, stream }: NodeLink, { interfaces }: InterfacesView): LearnedStatus {
+  const { mtu4, mtu6 } = (interfaces.find(({ name }) => name === config.name) ?? {}) as LearnedStatus
+  const dhcp = dhcpOf(stream)?.state
+  return { ...(mtu4 && { mtu4 }), ...(mtu6 && { mtu6 }), ...(dhcp && { dhcp }) }
+}
+
 export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
   const { config, stream, isJoined } = link
   const upper = upperOf(config)
@@ -70,6 +85,7 @@ export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus 
     modules: stream.modules,
     state: state === 'up' ? (seen?.down ?? state) : state,
     ...(mtu !== undefined && { mtu }),
+    ...learnedOf(link, network),
     joined: isJoined(),
     ...(isWireguard(config) && { hasHandshake: hasHandshake(link) }),
     ...(lacksCarrier(link, network) && { state: 'no carrier' }),

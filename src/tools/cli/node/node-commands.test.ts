@@ -160,6 +160,13 @@ describe('cli/node run', () => {
 })
 
 describe('cli/node status, stop', () => {
+  it('says that DHCP waits for a server', async () => {
+    const link = '{name: w0, driver: wire, wire: lan, ethernet: true, dhcp: true, addresses: [10.0.0.1/24]}'
+    file = configFile('n1', `links: [${link}]\n`)
+    await start()
+    expect((await run('node status n1')).stdout).toContain('; DHCP selecting (waits for a server); ')
+  })
+
   it('shows all nodes, and one with its events', async () => {
     expect((await run('node status')).stdout).toBe('no node is running\n')
     const node = await start()

@@ -55,10 +55,7 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
       `  warning: ${message}`,
       ...(hint === undefined ? [] : [`  hint: ${hint}`]),
     ]),
-    ...status.links.map(
-      ({ name: link, driver, addresses, modules, state, mtu = 1_500, upper, hasHandshake }) =>
-        `  link ${link} (${driver}): ${state}${hasHandshake === false ? ', no handshake yet' : ''}; ${mtu === 1_500 ? '' : `mtu ${mtu}; `}${addresses.join(', ') || (upper ? `below ${upper}` : 'no address')}${modules.length === 0 ? '' : `; modules ${modules.join(', ')}`}`,
-    ),
+    ...status.links.map(linkLine),
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
     `  services: ${servicesText(services, status.transport, Object.keys(status.unhealthyServices ?? {}))}`,
     ...(status.transport === undefined ? [] : [`  transport of RPC: ${status.transport}`]),
@@ -159,4 +156,18 @@ async function ended(client: ControlClient, name: string, signal: AbortSignal): 
       })
     await delay(STOP_POLL_MS, undefined, { signal })
   }
+}
+
+function linkLine(link: NodeStatus['links'][number]): string {
+  const { name, driver, addresses, modules, state, mtu = 1_500, mtu4, mtu6, dhcp = 'bound', upper } = link
+  const parts = [
+    link.hasHandshake === false ? `${state}, no handshake yet` : state,
+    mtu !== 1_500 && `mtu ${mtu}`,
+    mtu4 && `IPv4 mtu ${mtu4}`,
+    mtu6 && `IPv6 mtu ${mtu6}`,
+    addresses.join(', ') || (upper ? `below ${upper}` : 'no address'),
+    dhcp !== 'bound' && `DHCP ${dhcp} (waits for a server)`,
+    modules.length > 0 && `modules ${modules.join(', ')}`,
+  ]
+  return `  link ${name} (${driver}): ${parts.filter(Boolean).join('; ')}`
 }
