@@ -10,7 +10,8 @@ import {
   type Operation,
   OperationKind,
 } from '../../src/distributed/store/protocol/store-types.ts'
-import { CLIENT_LIMITS, ClientQuotas } from '../../src/distributed/store/server/client-limits.ts'
+import { CLIENT_LIMITS } from '../../src/distributed/store/server/client-limits.ts'
+import { ClientQuotas } from '../../src/distributed/store/server/client-quotas.ts'
 import { ServedStore } from '../../src/distributed/store/server/served.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'

@@ -3,7 +3,6 @@
  * need. Clients are identified by address, since connections are cheap. A lease granted before a restart is counted
  * again at its first renewal.
  */
-import type { RefusalReason } from '../protocol/refusal.ts'
 
 export interface ClientLimits {
   /** Maximum pending transactions and reads. */
@@ -25,97 +24,4 @@ export const CLIENT_LIMITS: ClientLimits = {
   transactions: 64,
   watches: 1_024,
   leases: 1_000_000,
-}
-
-const REFUSED = {
-  requests: 'requests-limit',
-  bytes: 'bytes-limit',
-  transactions: 'transactions-limit',
-  watches: 'watches-limit',
-  leases: 'leases-limit',
-} as const satisfies Record<keyof ClientLimits, RefusalReason>
-
-type Held = Record<keyof ClientLimits, number>
-
-export class ClientQuotas {
-  readonly limits: ClientLimits
-  private readonly clients = new Map<string, Held>()
-  /** The client that holds each lease. */
-  private readonly holders = new Map<bigint, string>()
-
-  constructor(limits: ClientLimits) {
-    this.limits = limits
-  }
-
-  /**
-   * Reserves amounts under several limits, all or nothing.
-   * @returns the refusal for the exceeded limit; null on success
-   */
-  take(client: string, wanted: Partial<Held>): RefusalReason | null {
-    const held = this.heldBy(client)
-    const names = Object.keys(wanted) as (keyof Held)[]
-    const full = names.find(name => held[name] + wanted[name]! > this.limits[name])
-    if (full !== undefined) return REFUSED[full]
-    for (const name of names) held[name] += wanted[name]!
-    this.clients.set(client, held)
-    return null
-  }
-
-  give(client: string, taken: Partial<Held>): void {
-    const held = this.clients.get(client)!
-    for (const name of Object.keys(taken) as (keyof Held)[]) held[name] -= taken[name]!
-    this.forget(client, held)
-  }
-
-  /** Fast path of {@link take}, for one request. */
-  takeRequest(client: string, bytes: number): RefusalReason | null {
-    const held = this.heldBy(client)
-    const { limits } = this
-    if (held.requests >= limits.requests) return REFUSED.requests
-    if (held.bytes + bytes > limits.bytes) return REFUSED.bytes
-    if (held.requests === 0) this.clients.set(client, held)
-    held.requests++
-    held.bytes += bytes
-    return null
-  }
-
-  giveRequest(client: string, bytes: number): void {
-    const held = this.clients.get(client)!
-    held.requests--
-    held.bytes -= bytes
-    if (held.requests === 0) this.forget(client, held)
-  }
-
-  private forget(client: string, held: Held): void {
-    if (Object.values(held).every(count => count === 0)) this.clients.delete(client)
-  }
-
-  /** Records which client holds a lease. Its quota was already reserved with `take`. */
-  holds(client: string, lease: bigint): void {
-    this.holders.set(lease, client)
-  }
-
-  /** Counts a renewed lease that was granted before the store started. It is never refused, even over the limit. */
-  adopt(client: string, lease: bigint): void {
-    const held = this.heldBy(client)
-    held.leases++
-    this.clients.set(client, held)
-    this.holds(client, lease)
-  }
-
-  private heldBy(client: string): Held {
-    return this.clients.get(client) ?? { requests: 0, bytes: 0, transactions: 0, watches: 0, leases: 0 }
-  }
-
-  isHeld(lease: bigint): boolean {
-    return this.holders.has(lease)
-  }
-
-  /** Releases the quota of a lease that has ended. */
-  ended(lease: bigint): void {
-    const client = this.holders.get(lease)
-    if (client === undefined) return
-    this.holders.delete(lease)
-    this.give(client, { leases: 1 })
-  }
 }

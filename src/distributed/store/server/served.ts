@@ -16,7 +16,8 @@ import {
   type Txn,
   type TxnReply,
 } from '../protocol/store-types.ts'
-import type { ClientLimits, ClientQuotas } from './client-limits.ts'
+import type { ClientLimits } from './client-limits.ts'
+import type { ClientQuotas } from './client-quotas.ts'
 import { StoreService } from './service.ts'
 
 /** Bytes counted for an operation or a comparison, in addition to its key and value. */
