@@ -8,6 +8,7 @@ export type {
   TcpConnectOptions,
   TcpListenOptions,
 } from '../transport/tcp-options.ts'
+export type { CodedError } from './coded-error.ts'
 export { createSocket, DatagramSocket, type Dgram, dgramOn } from './dgram/dgram.ts'
 export type {
   AddressInfo,
@@ -28,7 +29,7 @@ export {
   UdpEndpoint,
   type UdpError,
 } from './endpoint.ts'
-export type { CodedError, SystemCallError } from './errors.ts'
+export type { SystemCallError } from './errors.ts'
 export type { Hosts, Keepalive, SocketHost } from './host.ts'
 export type { Net } from './net/net.ts'
 export {
@@ -44,16 +45,13 @@ export { TcpListener } from './tcp/listener.ts'
 
 // @kept A helper with which the sockets imitate those of Node.js.
 
+export { argumentTypeError, coded, type ErrorKind, received } from './coded-error.ts'
 export {
-  argumentTypeError,
   badPortError,
   bufferSizeError,
-  coded,
-  type ErrorKind,
   errnoNameOf,
   missingArgumentError,
   outOfBoundsError,
-  received,
   systemError,
   usageError,
 } from './errors.ts'

@@ -1,7 +1,8 @@
 /** Errors of node:net: system errors in Node's wording, and the `ERR_*` errors for invalid calls. */
 import { getSystemErrorMap, inspect } from 'node:util'
 import { StackError } from '../../base/errors.ts'
-import { type CodedError, coded, received, type SystemCallError, uvStatus } from '../errors.ts'
+import { type CodedError, coded, received } from '../coded-error.ts'
+import { type SystemCallError, uvStatus } from '../errors.ts'
 
 export const closedError = (): CodedError => coded(Error, 'ERR_SOCKET_CLOSED', 'Socket is closed')
 

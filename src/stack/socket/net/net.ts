@@ -17,7 +17,8 @@ export type {
   TcpConnectOptions,
   TcpListenOptions,
 } from '../../transport/tcp-options.ts'
-export type { CodedError, SystemCallError } from '../errors.ts'
+export type { CodedError } from '../coded-error.ts'
+export type { SystemCallError } from '../errors.ts'
 export type { Hosts, Keepalive, SocketHost } from '../host.ts'
 export { TcpConnection } from '../tcp/connection.ts'
 export { TcpListener } from '../tcp/listener.ts'

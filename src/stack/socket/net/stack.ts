@@ -3,7 +3,7 @@
  * call.
  */
 import { requireNode } from '../../base/other-runtime.ts'
-import { coded, received } from '../errors.ts'
+import { coded, received } from '../coded-error.ts'
 import type { SocketHost } from '../host.ts'
 
 const SHAPES = {

@@ -4,7 +4,7 @@
  */
 import { isIP, type Socket } from 'node:net'
 import tls from 'node:tls'
-import { coded } from '../errors.ts'
+import { coded } from '../coded-error.ts'
 import type { SocketHost } from '../host.ts'
 import { whileReplaced } from '../while-replaced.ts'
 import { fromRequest, readCall } from './arguments.ts'

@@ -8,7 +8,7 @@ import net, {
 } from 'node:net'
 import { isUint8Array } from 'node:util/types'
 import type { SocketName } from '../../transport/names.ts'
-import { argumentTypeError } from '../errors.ts'
+import { argumentTypeError } from '../coded-error.ts'
 
 const { BoundSocket } = net as { BoundSocket?: new () => object }
 

@@ -1,7 +1,7 @@
 /** Checks the arguments of the zero-copy calls, so that an invalid argument throws at once in any connection state. */
 import { types } from 'node:util'
 import { Mblk } from '../../streams/mblk/mblk.ts'
-import { argumentTypeError } from '../errors.ts'
+import { argumentTypeError } from '../coded-error.ts'
 
 /** @throws TypeError `ERR_INVALID_ARG_TYPE` */
 export function checkMessage(mp: unknown): void {
