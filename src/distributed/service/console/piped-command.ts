@@ -1,7 +1,8 @@
 /** A command of one client, with pipes in place of a terminal. It loses no output, and ends when its client leaves. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { withholdDescriptors } from '../../../stack/host/process/inherited-descriptors.ts'
 import { type PipedProgram, spawnPiped, whenClosed } from '../../../stack/host/process/pipes.ts'
-import { hangUpSession, shellExitCode, withholdDescriptors } from '../../../stack/host/process/processes.ts'
+import { hangUpSession, shellExitCode } from '../../../stack/host/process/processes.ts'
 import type { TerminalProgram } from '../../../stack/host/process/terminal.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
 import type { ConsoleClient } from './client.ts'

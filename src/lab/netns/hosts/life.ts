@@ -3,7 +3,7 @@
 import { closeSync, openSync, rmSync } from 'node:fs'
 import { hostNowUs } from '../../../node/watch/host-clock.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { withholdDescriptors } from '../../../stack/host/process/processes.ts'
+import { withholdDescriptors } from '../../../stack/host/process/inherited-descriptors.ts'
 import { setSysctl } from '../../../stack/host/sysctl.ts'
 import { compiledFile } from '../../base/compiled-file.ts'
 import { openHostPorts } from '../../state/host-ports.ts'

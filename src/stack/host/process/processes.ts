@@ -1,12 +1,11 @@
-/** Helpers for other local processes: process trees, signals and inherited descriptors. @see proc(5) */
-import { readdirSync, readFileSync } from 'node:fs'
+/** Helpers for other local processes: process trees and signals. @see proc(5) */
+import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import { tryShim } from '../shim.ts'
+import { numbersIn } from './inherited-descriptors.ts'
 
 /** A shell reports death by signal as this value plus the signal number. */
 const SIGNAL_EXIT = 128
-const STDERR = 2
 /** Time between SIGHUP and SIGKILL, and the interval at which it is checked whether the processes are gone, in ms. */
 const HANGUP_MS = 2_000
 const HANGUP_POLL_MS = 50
@@ -68,23 +67,5 @@ export async function hangUpSession(session: number): Promise<void> {
   for (let waitedMs = 0; isLeft && waitedMs < 2 * HANGUP_MS; waitedMs += HANGUP_POLL_MS) {
     await delay(HANGUP_POLL_MS)
     isLeft = signalAll(waitedMs < HANGUP_MS ? 0 : 'SIGKILL')
-  }
-}
-
-/**
- * Keeps inherited descriptors from leaking to children. Call it before starting a process that outlives this one, or
- * that process would hold on to a flock(1) lock or a pipe whose reader waits for EOF. Node itself withholds only the
- * first few descriptors.
- */
-export function withholdDescriptors(): void {
-  const shim = tryShim()
-  for (const fd of numbersIn('/proc/self/fd')) if (fd > STDERR) shim?.closeOnExec(fd)
-}
-
-function numbersIn(directory: string): number[] {
-  try {
-    return readdirSync(directory).map(Number).filter(Number.isInteger)
-  } catch {
-    return []
   }
 }

@@ -5,7 +5,8 @@ import { ReadStream } from 'node:tty'
 import { StackError } from '../../base/errors.ts'
 import { type Advice, hostError, orThrow } from '../host-error.ts'
 import { loadShim, type Shim, shimHint } from '../shim.ts'
-import { hangUpSession, shellExitCode, withholdDescriptors } from './processes.ts'
+import { withholdDescriptors } from './inherited-descriptors.ts'
+import { hangUpSession, shellExitCode } from './processes.ts'
 
 export interface TerminalSize {
   readonly columns: number

@@ -19,7 +19,7 @@ import { forwardConnection, PUBLISHED_CONNECTIONS_MAX } from '../../../../node/p
 import { StackError } from '../../../../stack/base/errors.ts'
 import { resetSocket } from '../../../../stack/base/reset-socket.ts'
 import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
-import { withholdDescriptors } from '../../../../stack/host/process/processes.ts'
+import { withholdDescriptors } from '../../../../stack/host/process/inherited-descriptors.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import type { DiskImages } from '../managed/disk-images.ts'
 import { imagesFolder, Keeper, type LifeControl, lifeOf } from '../managed/keeper.ts'
