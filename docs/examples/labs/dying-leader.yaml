@@ -6,7 +6,7 @@
 version: 1
 name: dying-leader
 mode: sim
-seed: 10 # n2 follows n1 then; with another seed it may be n3
+seed: 11 # n2 follows n1 then; with another seed it may be n3
 
 defaults:
   node: { services: { store: { directory: data, replicated: true } } }

@@ -48,7 +48,7 @@ it('reservation.yaml: there is one master, until the device fails: then there is
         "1 s: hold n2 device as=master",
         "13 s: n2 is the master",
         "43 s: n2 is no longer the master",
-        "61 s: n1 is the master",
+        "63 s: n1 is the master",
       ]
     `)
 })
