@@ -197,6 +197,18 @@ describe('upgrade: going back', () => {
     expect(fleet.sizes).toEqual([1])
   })
 
+  it('does not blame the package for a problem that only the first report shows', () => {
+    const fleet = new Fleet(3)
+    fleet.run(undefined, ({ given }) => given === 1)
+    const untilMs = fleet.nowMs + 15_000
+    const upgrade = fleet.run(({ name, health }) =>
+      name === 'n00' && fleet.nowMs < untilMs
+        ? { reportedAtMs: -1, health: { ...health, problems: ['no answer yet'] } }
+        : { reportedAtMs: 0, health: { ...health, problems: [] } },
+    )
+    expect(upgrade.state).toBe('done')
+  })
+
   it('does not blame the package for the refusal of an earlier assignment', () => {
     const fleet = new Fleet(3)
     fleet.run(undefined, ({ given }) => given === 1)

@@ -160,7 +160,10 @@ export class Rollout {
       if (leak !== null) return back(leak)
       if (condition === 'healthy') continue
       unready.push(name)
-      if (condition === 'unhealthy' && nowMs - sinceMs >= Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS)))
+      const patienceMs = Math.min(timeoutMs, Math.max(watchMs, WARM_UP_MS))
+      // One report shows only a moment, such as the start of a node that has recovered or died since.
+      const isConfirmed = fault !== null || node.reportedAtMs - sinceMs >= patienceMs / 2
+      if (condition === 'unhealthy' && nowMs - sinceMs >= patienceMs && isConfirmed)
         return back(`${name} fails its checks: ${health.problems.concat(fault ?? []).join('; ')}`)
       if (condition === 'unhealthy' || nowMs - sinceMs < timeoutMs) continue
       if (isPresent) return back(`${name} does not serve with it after ${seconds(timeoutMs)}`)
