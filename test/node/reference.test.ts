@@ -22,7 +22,7 @@ const SEE = {
   guard: '[When a node is killed](node-config.md#when-a-node-is-killed)',
   links: '[Links](node-config.md#links)',
   'links[].silent': '[Direct server return](../distributed/farm.md#nat-or-direct-server-return)',
-  'links[].modules[].onFault': '[When a module fails](node-config.md#when-a-module-fails)',
+  'links[].modules[].onFault': '[When a module fails](modules.md#when-a-module-fails)',
   'links[].mtu': '[When the interface changes](node-config.md#when-the-interface-changes)',
   'links[].joinDatagrams': '[Joined datagrams](../internals/turn.md#joined-datagrams)',
   'links[].memory': '[Shared memory](node-config.md#shared-memory-between-nodes)',
