@@ -66,7 +66,8 @@ it.each<[string, () => Promise<AggregateError>]>([
   ['https', () => errorOf(https.get('https://b:80'))],
   ['http2', () => errorOf(http2.connect('http://b'))],
   ['http2 over TLS', () => errorOf(http2.connect('https://b:80'))],
-  ['fetch', () => fetch('http://b').catch(error => error.cause)],
+  // The fetch of Node 26 wraps the socket's error once more.
+  ['fetch', () => fetch('http://b').catch(({ cause }) => cause.cause ?? cause)],
 ])('%s never returns to an address that was too slow', (_, open) =>
   withPair(
     async (a, b) => {
