@@ -12,7 +12,8 @@ const places = addresses.map(address => ({ address, port: 7379 }))
 const recorder = new Recorder(() => Math.round(performance.now() * 1_000))
 const random = new Prng(Number(seed))
 const clients = new Clients({ recorder, random, stores: [{ name: 'shared', places, isWaiting: true }] })
-const hosts = [kernelHost(), kernelHost()]
+// With options, each call gives a host of its own.
+const hosts = [kernelHost({}), kernelHost({})]
 for (const host of hosts) clients.begin(host)
 
 /** Operations that were answered. */
