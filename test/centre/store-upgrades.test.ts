@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest'
 import type { CentreOverview } from '../../src/distributed/service/centre/protocol/overview.ts'
 import { MemberWish } from '../../src/distributed/store/protocol/store-types.ts'
-import { sized } from '../support/run-size.ts'
 import { type Flaw, StoreSite, type StoreSiteOptions } from './store-site.ts'
 
 interface Case extends Flaw, StoreSiteOptions {
@@ -14,14 +13,12 @@ interface Case extends Flaw, StoreSiteOptions {
 }
 
 const DROPS = ['both', 'inbound', 'outbound', 'clients', 'all but members'] as const
-const USUAL: Case[] = [
+const CASES: Case[] = [
   { drops: 'both', reaches: 1 },
   { drops: 'clients', reaches: 1, leader: 's3' },
   { drops: 'both', afterMs: 20_000, reaches: 3, stalls: true },
   { drops: 'all but members', afterMs: 5_000, reaches: 1 },
   { drops: 'both', hasTrust: true, reaches: 1 },
-]
-const FURTHER: Case[] = [
   { drops: 'outbound', on: ['s2'], leader: 's2', reaches: 2 },
   { drops: 'clients', members: 1, reaches: 1, stalls: true },
   ...DROPS.flatMap(drops => [
@@ -44,20 +41,17 @@ const FURTHER: Case[] = [
 ]
 
 describe('a version that breaks the store', () => {
-  it.each([...USUAL, ...FURTHER.slice(0, sized(0, FURTHER.length))])(
-    'is undone, and no write fails: %j',
-    async given => {
-      const site = await StoreSite.open(given)
-      await site.install(given.leader)
-      await site.upgrade('2', given)
-      const { state, reached } = await site.ended()
-      expect(state).toBe('taken-back')
-      expect(reached - (given.others ?? 0)).toBeLessThanOrEqual(given.reaches)
-      await site.settleOn('1')
-      if (given.stalls !== true) expect(site.writes.longestMs).toBeLessThan(5_000)
-      await site.end()
-    },
-  )
+  it.each(CASES)('is undone, and no write fails: %j', async given => {
+    const site = await StoreSite.open(given)
+    await site.install(given.leader)
+    await site.upgrade('2', given)
+    const { state, reached } = await site.ended()
+    expect(state).toBe('taken-back')
+    expect(reached - (given.others ?? 0)).toBeLessThanOrEqual(given.reaches)
+    await site.settleOn('1')
+    if (given.stalls !== true) expect(site.writes.longestMs).toBeLessThan(5_000)
+    await site.end()
+  })
 
   it('is left by a member without any centre, also after a power failure', async () => {
     const site = await StoreSite.open()
@@ -118,7 +112,7 @@ describe('a good version', () => {
     { centres: ['s1', 's2'], fault: 'power-off' },
     { centres: ['c1'], fault: 'kill' },
   ]
-  it.each(OUTAGES.slice(0, sized(1, OUTAGES.length)))(
+  it.each(OUTAGES)(
     'goes on after the active centre has failed, while an upgraded member leads: %j',
     async ({ fault, ...options }) => {
       const site = await StoreSite.open(options)
