@@ -6,6 +6,7 @@ import { RCODE, TYPE } from '../../src/node/dns/constants.ts'
 import { Forwarder } from '../../src/node/dns/forwarder.ts'
 import { addressesIn, queryFor } from '../../src/node/dns/queries.ts'
 import { DnsResolver, type Known } from '../../src/node/dns/resolver.ts'
+import { NodeDns } from '../../src/node/gateway/relay/node-dns.ts'
 import type { Node } from '../../src/node/node.ts'
 import { resolveName } from '../../src/stack/socket/connect-name.ts'
 import { CLOSED, knowsOther, playScenes, SCENES, SEARCH, SERVERS, serversOf } from '../support/dns/scenes.ts'
@@ -202,6 +203,23 @@ describe('dns: the resolver', () => {
 })
 
 describe('dns: the forwarder', () => {
+  it('of a gateway follows the servers of its node, and keeps no answer', async () => {
+    let current: string[] = []
+    const dns = new NodeDns(node, () => Promise.resolve(current))
+    const ask = async () => {
+      const answer = await dns.ask(queryFor('a.test', TYPE.A), 512, await dns.servers())
+      return addressesIn(answer!, 'a.test', TYPE.A)
+    }
+    expect(await dns.servers()).toEqual([])
+    current = [FIRST]
+    habit = knowsOther
+    expect(await world.until(ask())).not.toEqual(['10.9.0.1'])
+    current = [SECOND]
+    habit = knows
+    expect(await world.until(ask())).toEqual(['10.9.0.1'])
+    expect(served.log.map(({ server }) => server)).toEqual([FIRST, SECOND])
+  })
+
   it.each([
     ['cached', knowsOther],
     ['on its way', slow(700, knowsOther)],

@@ -238,13 +238,14 @@ export class GatewayNames implements GatewayPart {
   private async forward(query: GuestQuery): Promise<GuestAnswer> {
     const { name, type: asked, bytes, limit } = query
     const { outside } = this.context.options
-    if (outside && (asked === TYPE.A || asked === TYPE.AAAA || outside.dns === null)) {
+    const servers = outside && asked !== TYPE.A && asked !== TYPE.AAAA ? await outside.dns.servers() : []
+    if (outside && servers.length === 0) {
       const found = isPlainName(name) ? await outside.find(name) : []
       this.counters[found === null ? 'unanswered' : 'forwarded']++
       if (found === null) return RCODE.SERVFAIL
       return found.length === 0 ? RCODE.NXDOMAIN : this.remember(name, found)
     }
-    const answer = await (outside?.dns?.ask(bytes, limit) ?? (await this.openUpstream()).ask(query))
+    const answer = await (outside?.dns.ask(bytes, limit, servers) ?? (await this.openUpstream()).ask(query))
     this.counters[answer === null ? 'unanswered' : 'forwarded']++
     if (answer === null || !isPlainName(name)) return answer ?? RCODE.SERVFAIL
     if (u16(answer, 6) > 0 && !this.list.hasName(name)) this.list.addLookup(name)

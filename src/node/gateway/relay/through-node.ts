@@ -12,9 +12,8 @@ import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import type { EventLog } from '../../base/event-log.ts'
 import { portPathBeside } from '../../base/state-dir.ts'
 import { ControlClient } from '../../control/client.ts'
-import { DNS_PORT } from '../../dns/constants.ts'
-import { Forwarder } from '../../dns/forwarder.ts'
 import type { EchoResult } from '../../network/network.ts'
+import { NodeDns } from './node-dns.ts'
 
 const UNREACHABLE: Readonly<Record<string, UnreachableKind>> = {
   ERR_NETWORK_UNREACHABLE: 'net',
@@ -40,8 +39,7 @@ export class OutsideNode {
   /** Connections that ended with unsent data while a close waited for them. */
   broken = 0
   readonly client: IpcClient
-  /** Asks the node's name servers; null if it has none. */
-  readonly dns: Forwarder | null
+  readonly dns: NodeDns
   private readonly control: ControlClient
   /** Connections on the node, with their sockets once they are joined. */
   private readonly open = new Map<TcpConnection, Socket | null>()
@@ -49,23 +47,17 @@ export class OutsideNode {
   private readonly awaited = new WeakSet<Socket>()
   private readonly pings = new Set<AbortController>()
 
-  private constructor(control: ControlClient, client: IpcClient, servers: readonly string[]) {
+  private constructor(control: ControlClient, client: IpcClient) {
     this.control = control
     this.client = client
-    this.dns =
-      servers.length === 0
-        ? null
-        : new Forwarder(
-            client,
-            servers.map(address => ({ address, port: DNS_PORT })),
-          )
-    if (this.dns !== null) this.dns.caches = false
+    this.dns = new NodeDns(client, () =>
+      control.json<{ dns: { servers: string[] } }>('GET', '/names').then(({ dns }) => dns.servers),
+    )
   }
 
   /** @param path - the node's control port */
   static async attach(path: string, events?: EventLog): Promise<OutsideNode> {
     const control = new ControlClient(path)
-    const { dns } = await control.json<{ dns: { servers: string[] } }>('GET', '/names')
     const port = await control.programs(portPathBeside(path)).catch(error => {
       if (error.code !== 'ERR_SHIM_MISSING') throw error
       throw new StackError('ERR_NOT_SUPPORTED', 'the node has no port for programs', {
@@ -79,7 +71,7 @@ export class OutsideNode {
         'gateway.node-gone',
         `the node ${client.node.name} is gone, so the program has no network`,
       )
-    return new OutsideNode(control, client, dns.servers)
+    return new OutsideNode(control, client)
   }
 
   /** Named ports of the host's loopback, and redirects to it, stay with the host. */
