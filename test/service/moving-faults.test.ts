@@ -329,6 +329,16 @@ describe('services that move, and faults', () => {
     expect(ran.map(([, call]) => call)).toEqual([1])
   })
 
+  it('an instance that is abandoned while its module starts never runs a call', async () => {
+    const { start } = tally()
+    await host('a', tally({ start: context => lab.world.delay(2_000).then(() => start(context)) }))
+    await lab.world.run(1_000)
+    hosted.get('a')!.abandon()
+    void client.call(RUN, 1).catch(() => {})
+    await lab.world.run(4_000)
+    expect(ran).toEqual([])
+  })
+
   it('a node that stood still does not run calls any more', async () => {
     await host('a')
     await until(client.call(RUN, 1))

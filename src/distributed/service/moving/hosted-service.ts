@@ -99,6 +99,7 @@ export class HostedService {
   private releasedNumber = 0n
   private acting: Promise<void> = Promise.resolve()
   private isOver = false
+  private isAbandoned = false
 
   /** @throws StackError `ERR_BAD_ARGUMENT` */
   constructor(options: HostOptions) {
@@ -311,6 +312,7 @@ export class HostedService {
       instance = this.opening = await this.start(begin, former)
       // Remove the saved sessions: they go stale once calls run, and an instance that dies saves no new ones.
       if (sessions !== null) await store.remove(keys.sessions)
+      if (this.isAbandoned) return
       await instance.open(sessions === null ? [] : readSessions(xdr, sessions.value))
       await store.put(keys.running, here, { lease: seat.grant.lease })
       seat.check()
@@ -468,6 +470,7 @@ export class HostedService {
 
   /** Stops as if the node's process had died. */
   abandon(): void {
+    this.isAbandoned = true
     this.stopLooking()
     this.instance?.abandon()
     this.opening?.abandon()
