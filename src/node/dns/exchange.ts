@@ -88,7 +88,7 @@ export class DnsExchange {
     return this.failures >= FAILURES_MAX && !this.queries.at(-1)!.isOpen
   }
 
-  /** Whether the next server need not wait for this one. */
+  /** True after an error or an ICMP report, so that the next server is asked at once. */
   get hasFailed(): boolean {
     return this.failures > 0 || this.isUnreachable
   }

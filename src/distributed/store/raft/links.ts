@@ -247,7 +247,7 @@ export class Links implements Others {
       : `no answer comes from ${silent.join(' and ')}. Start members, or repair the network between them`
   }
 
-  /** Whether a member has stopped answering. Only one that is called regularly can be judged, as in an election. */
+  /** Whether a member has stopped answering. Valid only while it is being called, as during an election. */
   isSilent(member: Member): boolean {
     const { answeredAt, roundTripMs } = this.linkTo(member).line
     const silenceMs = Math.max(SLOW_MS, 2 * (this.options.electionMs + roundTripMs))

@@ -84,7 +84,11 @@ export class Replication {
     return this.voters.every(peer => matchOf(peer) >= index)
   }
 
-  /** Whether a voter has answered after `since`, to a round after `round`, and has nearly caught up. */
+  /**
+   * Whether a voter answers, and has nearly caught up.
+   * @param since - its last answer must have arrived after this time
+   * @param round - and must belong to a round that began after this time
+   */
   isThere(id: bigint, since: number, round: number): boolean {
     const peer = this.peers.get(id) ?? this.own
     return (
