@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { pushable } from '../../stack/module/outbound.ts'
-import { forgetFallen, isStopper, undoInsert } from '../../stack/streams/fallen.ts'
+import { forgetFallen, isStopper, undoInsert } from '../../stack/streams/checks/fallen.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig } from '../config/config.ts'

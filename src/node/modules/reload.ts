@@ -1,8 +1,8 @@
 /** Replaces the running instances of an edited module: all instances on a node, or none. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { fallenOn, isStopper } from '../../stack/streams/fallen.ts'
-import { type HostedDriver, hostedDrivers } from '../../stack/streams/hosted-driver.ts'
+import { fallenOn, isStopper } from '../../stack/streams/checks/fallen.ts'
+import { type HostedDriver, hostedDrivers } from '../../stack/streams/checks/hosted-driver.ts'
 import { dismiss } from '../../stack/streams/instance.ts'
 import type { AnyDriver, AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

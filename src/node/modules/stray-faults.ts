@@ -6,10 +6,10 @@
 import { pathToFileURL } from 'node:url'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
-import { reportCodeFault } from '../../stack/streams/code-failure.ts'
-import { isOutdated } from '../../stack/streams/fallen.ts'
+import { reportCodeFault } from '../../stack/streams/checks/code-failure.ts'
+import { isOutdated } from '../../stack/streams/checks/fallen.ts'
+import { placeOfError } from '../../stack/streams/checks/open-error.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
-import { placeOfError } from '../../stack/streams/open-error.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 
 /** Minimum interval between events for errors that remove no module, in µs. */

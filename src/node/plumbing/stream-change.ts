@@ -1,7 +1,7 @@
 /** Changes to the modules of one stream, in two steps, so that several processors make a change all or none. */
 
 import type { LinkFilter } from '../../stack/inet/filter/module.ts'
-import { undoInsert } from '../../stack/streams/fallen.ts'
+import { undoInsert } from '../../stack/streams/checks/fallen.ts'
 import { noteOptions, openedWith, restoreOptions } from '../../stack/streams/instance.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'

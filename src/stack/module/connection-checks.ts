@@ -1,8 +1,8 @@
 /** Checks the definition of a connection module, the arguments of its calls, and the results of its hooks. */
 import { StackError } from '../base/errors.ts'
 import { isBytes, resultError } from '../base/user-code.ts'
-import { isPromise } from '../streams/async-hook.ts'
-import { type Call, misuse, shown } from '../streams/checked/misuse.ts'
+import { isPromise } from '../streams/checks/async-hook.ts'
+import { type Call, misuse, shown } from '../streams/checks/calls/misuse.ts'
 
 const HOOKS = ['greet', 'isReady', 'up', 'down', 'upEnd', 'downEnd']
 

@@ -1,8 +1,8 @@
 /** Ends a connection whose connection module has refused the data, or has a bug. Both ends get an error. */
 import type { ErrorCode } from '../base/errors.ts'
+import { resetConnection } from '../streams/checks/drain.ts'
+import { reportFault, standingAbove } from '../streams/checks/fallen.ts'
 import { makeError } from '../streams/condition.ts'
-import { resetConnection } from '../streams/drain.ts'
-import { reportFault, standingAbove } from '../streams/fallen.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { put } from '../streams/putnext.ts'
 import { isListener } from '../streams/stream-kinds.ts'

@@ -7,9 +7,9 @@
  */
 import { StackError } from '../base/errors.ts'
 import { withSite } from '../base/user-code.ts'
-import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
-import { type Call, misuse } from '../streams/checked/misuse.ts'
-import { isStopper } from '../streams/fallen.ts'
+import { isPromise, warnOfPromise } from '../streams/checks/async-hook.ts'
+import { type Call, misuse } from '../streams/checks/calls/misuse.ts'
+import { isStopper } from '../streams/checks/fallen.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'

@@ -2,9 +2,9 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
-import { isPromise, warnOfPromise } from '../streams/async-hook.ts'
-import { shown } from '../streams/checked/misuse.ts'
-import { listedName } from '../streams/code-failure.ts'
+import { isPromise, warnOfPromise } from '../streams/checks/async-hook.ts'
+import { shown } from '../streams/checks/calls/misuse.ts'
+import { listedName } from '../streams/checks/code-failure.ts'
 import {
   CTL_LINK_INFO,
   controlCode,

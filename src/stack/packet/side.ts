@@ -1,8 +1,8 @@
 /** One direction of a packet module's instance: lends packets to the module's hook, and carries out its verdicts. */
-import { isFirstWarning, isPromise, warnOfPromise } from '../streams/async-hook.ts'
-import { putnext } from '../streams/checked/queues.ts'
+import { isFirstWarning, isPromise, warnOfPromise } from '../streams/checks/async-hook.ts'
+import { putnext } from '../streams/checks/calls/queues.ts'
+import { lastPassed } from '../streams/checks/last-passed.ts'
 import { policyOf } from '../streams/instance.ts'
-import { lastPassed } from '../streams/last-passed.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'

@@ -1,6 +1,6 @@
 /** Finds the hooks that the author of a module has guessed, and that Putnext never calls. */
 import { StackError } from '../base/errors.ts'
-import { isGenerator } from '../streams/declaration.ts'
+import { isGenerator } from '../streams/checks/declaration.ts'
 import type { Runtime } from '../streams/runtime.ts'
 
 /** Other functions may be the author's helpers, so they get no warning. */

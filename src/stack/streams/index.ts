@@ -32,7 +32,7 @@ export {
   narrowLink,
   readIoctl,
   readLinkInfo,
-} from './checked/control.ts'
+} from './checks/calls/control.ts'
 export {
   adjmsg,
   allocb,
@@ -64,7 +64,7 @@ export {
   unlinkb,
   unprepend,
   unshare,
-} from './checked/messages.ts'
+} from './checks/calls/messages.ts'
 export {
   bcanput,
   bcanputnext,
@@ -85,8 +85,8 @@ export {
   releaseq,
   rmvq,
   WR,
-} from './checked/queues.ts'
-export type { ModuleFailure } from './failures.ts'
+} from './checks/calls/queues.ts'
+export type { ModuleFailure } from './checks/failures.ts'
 export type { Ioctl } from './ioctl.ts'
 export {
   CTL_LINK_INFO,
@@ -183,9 +183,9 @@ export type { Program } from './stream-head.ts'
 
 // @kept A part of the stream head, the scheduler or the arena.
 
-export { carryError, headFlush, makeIoctl } from './checked/control.ts'
-export { dropEmptyHead } from './checked/messages.ts'
-export { deliver } from './checked/queues.ts'
+export { carryError, headFlush, makeIoctl } from './checks/calls/control.ts'
+export { dropEmptyHead } from './checks/calls/messages.ts'
+export { deliver } from './checks/calls/queues.ts'
 export { readError } from './condition.ts'
 export { retire } from './instance.ts'
 export { IOC_ARGUMENT_BYTES_MAX } from './ioctl.ts'

@@ -1,7 +1,7 @@
 /** A module instance's open options, and its closing. */
 
 import type { StackError } from '../base/errors.ts'
-import { failureOf, reportCodeFault } from './code-failure.ts'
+import { failureOf, reportCodeFault } from './checks/code-failure.ts'
 import type { AnyQueue, FaultPolicy } from './module.ts'
 import { dropDeferred, FLUSHALL, flushq, getq } from './queue.ts'
 import { isDatagramSocket, isListener } from './stream-kinds.ts'

@@ -5,7 +5,7 @@
  */
 import { assert } from '../base/assert.ts'
 import { isBuiltIn } from './built-in.ts'
-import { ModuleKeeper } from './keeper.ts'
+import { ModuleKeeper } from './checks/keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Holder, Mblk } from './mblk/mblk.ts'
 import { messageBytes } from './mblk/message.ts'

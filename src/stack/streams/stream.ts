@@ -10,9 +10,9 @@
 import { StackError } from '../base/errors.ts'
 import { callGuarded } from '../base/rethrow.ts'
 import { isBuiltIn } from './built-in.ts'
-import { checkSent, handOn } from './checked/sent.ts'
-import { checkPolicyOf, mustBePolicy } from './declaration.ts'
-import { drain, isByteStream, moveQueued, resetConnection } from './drain.ts'
+import { checkSent, handOn } from './checks/calls/sent.ts'
+import { checkPolicyOf, mustBePolicy } from './checks/declaration.ts'
+import { drain, isByteStream, moveQueued, resetConnection } from './checks/drain.ts'
 import {
   fallenOn,
   forgetFailures,
@@ -25,9 +25,11 @@ import {
   reportFault,
   standingAbove,
   stopperOf,
-} from './fallen.ts'
-import { announceFault } from './fault-notice.ts'
-import { watchLoss } from './held-data.ts'
+} from './checks/fallen.ts'
+import { announceFault } from './checks/fault-notice.ts'
+import { watchLoss } from './checks/held-data.ts'
+import { asModule, ModuleKeeper } from './checks/keeper.ts'
+import { locateOpenError } from './checks/open-error.ts'
 import {
   closeModule,
   dismiss,
@@ -40,7 +42,6 @@ import {
   retire,
 } from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
-import { asModule, ModuleKeeper } from './keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { INSPECT } from './mblk/print.ts'
@@ -56,7 +57,6 @@ import {
   isDriver,
   type LowerInfo,
 } from './module.ts'
-import { locateOpenError } from './open-error.ts'
 import { fault, put, putnext } from './putnext.ts'
 import {
   bcanputnext,

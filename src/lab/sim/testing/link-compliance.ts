@@ -6,6 +6,7 @@ import { textOf } from '../../../stack/base/user-code.ts'
 import { ETHERNET_HEADER_SIZE, IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import { makeWire, type WireEnd } from '../../../stack/driver/wire.ts'
 import { DriverInstance } from '../../../stack/module/driver/instance.ts'
+import { placeOfError } from '../../../stack/streams/checks/open-error.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -18,7 +19,6 @@ import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/module.ts'
-import { placeOfError } from '../../../stack/streams/open-error.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
 import { strayWrite } from '../../../stack/streams/testing/compliance-cause.ts'

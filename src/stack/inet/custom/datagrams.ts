@@ -1,6 +1,6 @@
 /** A running protocol without connections. */
 import { isBytes } from '../../base/user-code.ts'
-import { type Call, misuse, shown } from '../../streams/checked/misuse.ts'
+import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
 import { dupmsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'

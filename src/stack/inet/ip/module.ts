@@ -5,8 +5,8 @@
 
 import { StackError } from '../../base/errors.ts'
 import { builtIn } from '../../streams/built-in.ts'
+import { isStopper } from '../../streams/checks/fallen.ts'
 import { readError } from '../../streams/condition.ts'
-import { isStopper } from '../../streams/fallen.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {

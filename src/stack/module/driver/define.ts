@@ -3,16 +3,16 @@ import { StackError } from '../../base/errors.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
 import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
 import { PacketModuleOptions } from '../../packet/options.ts'
-import { isPromise } from '../../streams/async-hook.ts'
+import { isPromise } from '../../streams/checks/async-hook.ts'
 import {
   driverFlush,
   headFlush,
   makeLinkInfo,
   makeLinkQuery,
   nakIoctl,
-} from '../../streams/checked/control.ts'
-import { freemsg } from '../../streams/checked/messages.ts'
-import { getq, putnext, putq, qreply } from '../../streams/checked/queues.ts'
+} from '../../streams/checks/calls/control.ts'
+import { freemsg } from '../../streams/checks/calls/messages.ts'
+import { getq, putnext, putq, qreply } from '../../streams/checks/calls/queues.ts'
 import { readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'

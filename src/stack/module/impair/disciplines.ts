@@ -2,7 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
 import { copySite, hasSite, placeIn, resultError, textOf, withPlace } from '../../base/user-code.ts'
-import { errorLocators } from '../../streams/open-error.ts'
+import { errorLocators } from '../../streams/checks/open-error.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type AnyDiscipline, dropTail, type QueueOptions } from './discipline.ts'
 import { fqCodel } from './fq-codel.ts'

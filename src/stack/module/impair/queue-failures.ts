@@ -1,6 +1,6 @@
 /** Keeps a failed queue in `runtime.failures` for as long as either direction of its link drops everything. */
-import { noteCodeFailure } from '../../streams/code-failure.ts'
-import type { ModuleFailure } from '../../streams/failures.ts'
+import { noteCodeFailure } from '../../streams/checks/code-failure.ts'
+import type { ModuleFailure } from '../../streams/checks/failures.ts'
 import type { Stream } from '../../streams/stream.ts'
 
 export type QueueFailure = Pick<ModuleFailure, 'module' | 'reason' | 'place'>

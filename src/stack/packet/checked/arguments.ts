@@ -2,8 +2,8 @@
 import { formatAddress as formatIp, type IpAddress, parseAddress } from '../../base/address/address.ts'
 import { type MacAddress, parseMac } from '../../base/address/mac.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
-import { mustBeBytes } from '../../streams/checked/arguments.ts'
-import { type Call, misuse, shown } from '../../streams/checked/misuse.ts'
+import { mustBeBytes } from '../../streams/checks/calls/arguments.ts'
+import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
 import { type PacketAddress, packetAddress } from '../address.ts'
 import { PacketCursor } from '../reader.ts'
 

@@ -6,7 +6,7 @@
 
 import { AssertionError, assert } from '../../base/assert.ts'
 import { rethrow } from '../../base/rethrow.ts'
-import { lastPassed } from '../last-passed.ts'
+import { lastPassed } from '../checks/last-passed.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
 import {
   type BlockKeeper,

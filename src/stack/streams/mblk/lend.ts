@@ -1,4 +1,4 @@
-/** Marks the messages that a user's protocol or queue may only read. The calls in `checked/` refuse all else. */
+/** Marks the messages that a user's protocol or queue may only read. The calls in `checks/calls/` refuse all else. */
 import type { Mblk } from './mblk.ts'
 
 /** Lends a message until it is freed, or until {@link endLoan}. @returns `mp` */

@@ -1,7 +1,8 @@
 /** Finds lines of a user's module: in stack traces, in its source, and by tracing its use of messages. */
+
+import { framesOf, placeInStack } from '../checks/stack-frames.ts'
 import type { Arena } from '../mblk/arena.ts'
 import type { Dblk, Mblk } from '../mblk/mblk.ts'
-import { framesOf, placeInStack } from '../stack-frames.ts'
 import type { Clue } from './mistake.ts'
 
 /** Most uses that a trace keeps for each block. */

@@ -3,7 +3,7 @@
  * V8 would inline shared code.
  */
 import { builtIn } from '../../../stack/streams/built-in.ts'
-import { putnext as checkedPutnext } from '../../../stack/streams/checked/queues.ts'
+import { putnext as checkedPutnext } from '../../../stack/streams/checks/calls/queues.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { AnyModule, PutProcedure } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'

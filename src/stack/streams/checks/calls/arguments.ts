@@ -1,6 +1,6 @@
 /** The checks of the plain arguments of the checked calls. */
-import type { Arena } from '../mblk/arena.ts'
-import type { AnyQueue } from '../module.ts'
+import type { Arena } from '../../mblk/arena.ts'
+import type { AnyQueue } from '../../module.ts'
 import { type Call, misuse, shown } from './misuse.ts'
 
 /** @param name - of the parameter */

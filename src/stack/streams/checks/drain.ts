@@ -1,12 +1,13 @@
 /** Has a module pass on its data before a reset or a change of the plumbing, and resets a connection that loses some. */
+
+import { makeError } from '../condition.ts'
+import { M_DATA } from '../mblk/types.ts'
+import type { AnyQueue } from '../module.ts'
+import { put } from '../putnext.ts'
+import { getq, putq, QUEUE_MESSAGES_MAX } from '../queue.ts'
 import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
-import { makeError } from './condition.ts'
 import { noteFailure } from './fallen.ts'
 import { lastPassed } from './last-passed.ts'
-import { M_DATA } from './mblk/types.ts'
-import type { AnyQueue } from './module.ts'
-import { put } from './putnext.ts'
-import { getq, putq, QUEUE_MESSAGES_MAX } from './queue.ts'
 
 type Stream = AnyQueue['stream']
 

@@ -1,6 +1,6 @@
 /** The errors of the checked calls. */
-import { StackError } from '../../base/errors.ts'
-import type { Arena } from '../mblk/arena.ts'
+import { StackError } from '../../../base/errors.ts'
+import type { Arena } from '../../mblk/arena.ts'
 
 /** A checked call. Its name begins the message, and the stack trace begins at its caller. */
 // biome-ignore lint/suspicious/noExplicitAny: the calls have all kinds of parameters

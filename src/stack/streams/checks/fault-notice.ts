@@ -1,12 +1,12 @@
 /** Reports the fault of a module or driver to the rest of its stream. */
-import { StackError } from '../base/errors.ts'
-import { makeError } from './condition.ts'
+import { StackError } from '../../base/errors.ts'
+import { makeError } from '../condition.ts'
+import { chosenPolicy } from '../instance.ts'
+import type { AnyQueue } from '../module.ts'
+import { put } from '../putnext.ts'
+import { failIoctls, Head } from '../stream-head.ts'
+import { announceAgain, isDatagramSocket, outlivesModules } from '../stream-kinds.ts'
 import { resetConnection } from './drain.ts'
-import { chosenPolicy } from './instance.ts'
-import type { AnyQueue } from './module.ts'
-import { put } from './putnext.ts'
-import { failIoctls, Head } from './stream-head.ts'
-import { announceAgain, isDatagramSocket, outlivesModules } from './stream-kinds.ts'
 
 /**
  * An M_ERROR ends a stream for its program, and no reload could undo that. So listeners and the sockets of services get

@@ -1,15 +1,15 @@
 /**
  * Runs the code of one instance of a user's module, and marks the blocks that the instance holds. The calls in
- * `checked/` compare these marks with the instance that is running. See docs/internals/stack.md.
+ * `calls/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
-import type { Timer } from '../base/timers.ts'
+import type { Timer } from '../../base/timers.ts'
+import { hasBuiltInCode } from '../built-in.ts'
+import type { Arena } from '../mblk/arena.ts'
+import type { BlockKeeper, Mblk } from '../mblk/mblk.ts'
+import { M_DATA, M_PROTO } from '../mblk/types.ts'
+import type { AnyModule, AnyQueue } from '../module.ts'
 import { isPromise, warnOfPromise } from './async-hook.ts'
-import { hasBuiltInCode } from './built-in.ts'
 import { lastPassed } from './last-passed.ts'
-import type { Arena } from './mblk/arena.ts'
-import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
-import { M_DATA, M_PROTO } from './mblk/types.ts'
-import type { AnyModule, AnyQueue } from './module.ts'
 
 const ADVICE = 'remove "async"; to act later, queue the message and use runtime.timer or qenable'
 

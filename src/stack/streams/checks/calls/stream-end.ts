@@ -1,9 +1,10 @@
 /** Checks that the end of a connection's data does not overtake the data. The reader would take a part for the whole. */
+
+import type { Mblk } from '../../mblk/mblk.ts'
+import { M_DATA } from '../../mblk/types.ts'
+import type { AnyQueue } from '../../module.ts'
 import { isByteStream } from '../drain.ts'
 import { pendingBytes, warnAtEnd } from '../held-data.ts'
-import type { Mblk } from '../mblk/mblk.ts'
-import { M_DATA } from '../mblk/types.ts'
-import type { AnyQueue } from '../module.ts'
 import { type Call, misuse } from './misuse.ts'
 
 /** `ORDREL_IND` and `ORDREL_REQ` of `transport/primitives.ts`, which this layer cannot import. */

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { allocb, dupmsg, freemsg } from './mblk/alloc.ts'
-import type { Mblk } from './mblk/mblk.ts'
-import { linkb, prepend } from './mblk/message.ts'
-import type { AnyQueue, DriverInfo, ModuleInfo } from './module.ts'
-import { put, putnext } from './putnext.ts'
-import { getq, putq } from './queue.ts'
-import { Stream } from './stream.ts'
-import { makeTestRuntime } from './testing/runtime.ts'
+import { allocb, dupmsg, freemsg } from '../mblk/alloc.ts'
+import type { Mblk } from '../mblk/mblk.ts'
+import { linkb, prepend } from '../mblk/message.ts'
+import type { AnyQueue, DriverInfo, ModuleInfo } from '../module.ts'
+import { put, putnext } from '../putnext.ts'
+import { getq, putq } from '../queue.ts'
+import { Stream } from '../stream.ts'
+import { makeTestRuntime } from '../testing/runtime.ts'
 
 const sink: DriverInfo<object> = {
   name: 'sink',

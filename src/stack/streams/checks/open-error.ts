@@ -1,7 +1,7 @@
 /** Adds the place to an error from the `open` of a user's module. Commands and labs show only an error's message. */
-import { StackError } from '../base/errors.ts'
-import { isBuiltIn } from './built-in.ts'
-import type { AnyModule } from './module.ts'
+import { StackError } from '../../base/errors.ts'
+import { isBuiltIn } from '../built-in.ts'
+import type { AnyModule } from '../module.ts'
 import { placeInStack } from './stack-frames.ts'
 
 /** For each module and queue's `init` from a file, a function that finds the file and line of an error. */

@@ -1,15 +1,15 @@
 /** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
 
-import { builtIn } from './built-in.ts'
+import { builtIn } from '../built-in.ts'
+import { givenPolicy, notePolicy, openedWith, policyOf } from '../instance.ts'
+import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from '../link-info.ts'
+import { freemsg } from '../mblk/alloc.ts'
+import type { Mblk } from '../mblk/mblk.ts'
+import { M_DATA, M_PCPROTO, M_PROTO } from '../mblk/types.ts'
+import type { AnyModule, AnyQueue } from '../module.ts'
+import { putnext } from '../putnext.ts'
 import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
 import type { ModuleFailure } from './failures.ts'
-import { givenPolicy, notePolicy, openedWith, policyOf } from './instance.ts'
-import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from './link-info.ts'
-import { freemsg } from './mblk/alloc.ts'
-import type { Mblk } from './mblk/mblk.ts'
-import { M_DATA, M_PCPROTO, M_PROTO } from './mblk/types.ts'
-import type { AnyModule, AnyQueue } from './module.ts'
-import { putnext } from './putnext.ts'
 
 type Stream = AnyQueue['stream']
 

@@ -2,11 +2,11 @@
  * Checks that the caller holds the message that it uses. In a procedure or timer of a user's module the caller is
  * known, and must be the block's keeper. Elsewhere the caller may be a program, so only certain mistakes are refused.
  */
-import { StackError } from '../../base/errors.ts'
+import { StackError } from '../../../base/errors.ts'
+import { freeb } from '../../mblk/alloc.ts'
+import { type BlockKeeper, type BorrowedMblk, byProgram, isKeeper, type Mblk } from '../../mblk/mblk.ts'
+import type { AnyQueue } from '../../module.ts'
 import type { ModuleKeeper } from '../keeper.ts'
-import { freeb } from '../mblk/alloc.ts'
-import { type BlockKeeper, type BorrowedMblk, byProgram, isKeeper, type Mblk } from '../mblk/mblk.ts'
-import type { AnyQueue } from '../module.ts'
 import type { Call } from './misuse.ts'
 import { FOREIGN, LENT, notLive, PASSED, QUEUED, violation } from './sent.ts'
 

@@ -2,8 +2,8 @@
  * Notices a module that assigns to the fields of a message after `putnext`. No call is involved, so the fields are
  * compared. Between the end of `putnext` and the module's next call or return, only the module can have changed them.
  */
-import { StackError } from '../base/errors.ts'
-import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
+import { StackError } from '../../base/errors.ts'
+import type { BlockKeeper, Mblk } from '../mblk/mblk.ts'
 
 const FIELDS = ['rptr', 'wptr', 'cont', 'type'] as const
 

@@ -3,13 +3,13 @@
  * warning. It fails if the stack runs out of memory because of it.
  */
 
-import { StackError } from '../base/errors.ts'
+import { StackError } from '../../base/errors.ts'
+import type { Arena } from '../mblk/arena.ts'
+import type { Mblk } from '../mblk/mblk.ts'
+import { wholeBlock } from '../mblk/mblk.ts'
+import type { AnyQueue } from '../module.ts'
 import { failureOf, noteCodeFailure } from './code-failure.ts'
 import type { ModuleKeeper } from './keeper.ts'
-import type { Arena } from './mblk/arena.ts'
-import type { Mblk } from './mblk/mblk.ts'
-import { wholeBlock } from './mblk/mblk.ts'
-import type { AnyQueue } from './module.ts'
 
 type Runtime = AnyQueue['stream']['runtime']
 

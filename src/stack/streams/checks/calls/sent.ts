@@ -1,6 +1,7 @@
 /** The checks at a stream's head, and the errors of ownership. Every node loads this file, unlike `ownership.ts`. */
+
+import type { BlockKeeper, Mblk } from '../../mblk/mblk.ts'
 import { lastPassed } from '../last-passed.ts'
-import type { BlockKeeper, Mblk } from '../mblk/mblk.ts'
 import { type Call, misuse, shown } from './misuse.ts'
 
 const ONCE = 'A message is passed on, queued or freed exactly once'

@@ -1,6 +1,6 @@
 /** Checks the shape of a value that is meant to be a `ModuleInfo`. */
-import { StackError } from '../base/errors.ts'
-import type { AnyModule } from './module.ts'
+import { StackError } from '../../base/errors.ts'
+import type { AnyModule } from '../module.ts'
 
 /** Each required member with its type, and an example for the error message. */
 const MEMBERS = [

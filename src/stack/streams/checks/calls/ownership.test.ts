@@ -1,11 +1,11 @@
 import { inspect } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import * as s from '../index.ts'
-import { RETIRED_MAX } from '../mblk/arena.ts'
-import { chainOf, flat } from '../testing/messages.ts'
-import { numberedPacket, packetNumber } from '../testing/packets.ts'
-import { insertBetween, makeRig, type Rig } from '../testing/probe.ts'
-import { makeTestRuntime, type TestRuntime } from '../testing/runtime.ts'
+import * as s from '../../index.ts'
+import { RETIRED_MAX } from '../../mblk/arena.ts'
+import { chainOf, flat } from '../../testing/messages.ts'
+import { numberedPacket, packetNumber } from '../../testing/packets.ts'
+import { insertBetween, makeRig, type Rig } from '../../testing/probe.ts'
+import { makeTestRuntime, type TestRuntime } from '../../testing/runtime.ts'
 
 type Put = (q: s.AnyQueue, mp: s.Mblk) => unknown
 

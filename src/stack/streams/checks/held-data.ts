@@ -1,9 +1,10 @@
 /** Tells how much of a connection's data a module holds, and whether a change of the plumbing has lost any. */
+
+import type { Mblk } from '../mblk/mblk.ts'
+import { M_DATA, M_PROTO } from '../mblk/types.ts'
+import type { AnyModule, AnyQueue } from '../module.ts'
 import { isByteStream } from './drain.ts'
 import type { ModuleKeeper } from './keeper.ts'
-import type { Mblk } from './mblk/mblk.ts'
-import { M_DATA, M_PROTO } from './mblk/types.ts'
-import type { AnyModule, AnyQueue } from './module.ts'
 
 /** Bytes of a user's chain, as far as it is intact. */
 function keptSize(mp: Mblk): number {

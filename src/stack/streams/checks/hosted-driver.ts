@@ -1,5 +1,5 @@
 /** The streams of a node's links that have a user's driver, or lie below one. The node fills these tables. */
-import type { AnyDriver, AnyQueue } from './module.ts'
+import type { AnyDriver, AnyQueue } from '../module.ts'
 
 type Stream = AnyQueue['stream']
 
