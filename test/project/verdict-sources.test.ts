@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
-import { DROP_COUNTERS } from '../../src/stack/streams/drops.ts'
+import { DROP_COUNTERS } from '../../src/stack/streams/health/drops.ts'
 import { ROOT } from './tree.ts'
 
 const SHORTAGE = /'((?:[a-z-]+-)?(?:no-buffers|no-memory|no-blocks|pressure))'/g

@@ -2,7 +2,7 @@
 import { driverControl } from '../../stack/driver/index.ts'
 import { pushable } from '../../stack/module/outbound.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
-import type { VerdictProbe } from '../../stack/streams/deviations.ts'
+import type { VerdictProbe } from '../../stack/streams/health/deviations.ts'
 import {
   CTL_LINK_INFO,
   controlCode,

@@ -2,7 +2,7 @@
 import type { Node } from '../../node/node.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { CLEAN_VERDICT, uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
-import { Deviations } from '../../stack/streams/deviations.ts'
+import { Deviations } from '../../stack/streams/health/deviations.ts'
 
 const verdictOf = (node: Node): Verdict => verdictAt({ node: node.name }, node.verdict())
 

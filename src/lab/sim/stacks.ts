@@ -4,7 +4,7 @@ import { impairModule, makeWire, type WireOptions } from '../../stack/driver/ind
 import { InetStack } from '../../stack/inet/stack.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
-import { Lockstep } from '../../stack/streams/lockstep.ts'
+import { Lockstep } from '../../stack/streams/checks/lockstep.ts'
 import { Arena, type ArenaOptions } from '../../stack/streams/mblk/arena.ts'
 import type { AnyDriver } from '../../stack/streams/module.ts'
 import type { Runtime, StackEvent } from '../../stack/streams/runtime.ts'

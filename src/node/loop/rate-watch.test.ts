@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Pace } from '../../stack/streams/pace.ts'
+import { Pace } from '../../stack/streams/health/pace.ts'
 import { makeTestRuntime } from '../../stack/streams/testing/runtime.ts'
 import { RateWatch } from './rate-watch.ts'
 

@@ -1,5 +1,5 @@
 /** Reports the time in which the CPU, and not a link, set the rate of heavy traffic. */
-import type { PacedLink } from '../../stack/streams/pace.ts'
+import type { PacedLink } from '../../stack/streams/health/pace.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { LoadBoard } from './load-board.ts'
 import {

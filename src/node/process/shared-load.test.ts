@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { makeCounters } from '../../stack/base/counters.ts'
 import { instant } from '../../stack/base/time.ts'
 import { TUN_COUNTERS } from '../../stack/driver/tun.ts'
-import { Deviations } from '../../stack/streams/deviations.ts'
+import { Deviations } from '../../stack/streams/health/deviations.ts'
 import { LOAD_CHECK_MS, SharedLoad } from './shared-load.ts'
 
 const PERIOD_US = LOAD_CHECK_MS * 1_000

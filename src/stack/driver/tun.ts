@@ -18,8 +18,8 @@ import { NO_PACKET, POLL_READABLE, POLL_WRITABLE, type Shim } from '../host/shim
 import { openTun, type TunDevice } from '../host/tun.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
-import { GSO_REFUSED, GSO_UNKNOWN } from '../streams/drops.ts'
 import { driverFlush } from '../streams/flush.ts'
+import { GSO_REFUSED, GSO_UNKNOWN } from '../streams/health/drops.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import {
   CTL_LINK_QUERY,

@@ -10,7 +10,7 @@ import { tagBytes } from '../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { makeHangup } from '../streams/condition.ts'
-import { NO_MEMORY, OVERRUN, type PacedDriver } from '../streams/drops.ts'
+import { NO_MEMORY, OVERRUN, type PacedDriver } from '../streams/health/drops.ts'
 import {
   LINK_CSUM,
   LINK_FRAMES,

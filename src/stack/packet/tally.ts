@@ -1,5 +1,5 @@
 import { type Counters, makeCounters } from '../base/counters.ts'
-import { type DropCause, NO_MEMORY } from '../streams/drops.ts'
+import { type DropCause, NO_MEMORY } from '../streams/health/drops.ts'
 
 /** Most reasons of a module with a counter of their own. Further ones count as `dropped`. */
 const REASONS_MAX = 64

@@ -211,4 +211,4 @@ export {
 
 // @deprecated Use `Stream`, which is the same class.
 
-export { Plumbing } from './former-names.ts'
+export { Plumbing } from './checks/former-names.ts'

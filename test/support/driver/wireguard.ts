@@ -18,7 +18,7 @@ import { type WireguardLink, wireguardDriver } from '../../../src/stack/driver/w
 import { ENDPOINT_WORDS, formatEndpoint, makeEndpoint } from '../../../src/stack/driver/wireguard/endpoint.ts'
 import { portableCipher } from '../../../src/stack/driver/wireguard/portable.ts'
 import { formatKey, KeyPair } from '../../../src/stack/driver/wireguard/primitives.ts'
-import { Lockstep } from '../../../src/stack/streams/lockstep.ts'
+import { Lockstep } from '../../../src/stack/streams/checks/lockstep.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import { messageFrom } from '../../../src/stack/streams/mblk/pullup.ts'

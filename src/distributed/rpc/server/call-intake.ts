@@ -4,7 +4,7 @@
  */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { NO_MEMORY } from '../../../stack/streams/drops.ts'
+import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { allocb, dupmsg, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../../stack/streams/mblk/message.ts'

@@ -3,7 +3,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { callGuarded, followsFromAbort, rethrow } from '../../../stack/base/rethrow.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { NO_MEMORY } from '../../../stack/streams/drops.ts'
+import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'

@@ -13,7 +13,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
-import { NO_MEMORY } from '../../../stack/streams/drops.ts'
+import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import {
   CTL_LINK_INFO,
   controlCode,

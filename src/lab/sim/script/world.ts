@@ -5,7 +5,7 @@
 
 import type { Duration } from '../../../stack/base/time.ts'
 import { InetStack } from '../../../stack/inet/stack.ts'
-import { Lockstep } from '../../../stack/streams/lockstep.ts'
+import { Lockstep } from '../../../stack/streams/checks/lockstep.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'

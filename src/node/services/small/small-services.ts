@@ -10,7 +10,7 @@
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { dropAnswersAfterHangup } from '../../../stack/socket/hangup.ts'
-import { NO_MEMORY } from '../../../stack/streams/drops.ts'
+import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'

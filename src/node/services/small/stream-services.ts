@@ -9,7 +9,7 @@
 import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
-import { NO_MEMORY } from '../../../stack/streams/drops.ts'
+import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { canputnext } from '../../../stack/streams/queue.ts'

@@ -10,8 +10,8 @@ import { vlanOf } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { readError } from '../../streams/condition.ts'
-import type { DropCause } from '../../streams/drops.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
+import type { DropCause } from '../../streams/health/drops.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
   CTL_LINK_INFO,

@@ -10,7 +10,7 @@ import { freemsg, messageFrom, readMessage } from '../../streams/checks/calls/me
 import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
 import { checkHeld } from '../../streams/checks/calls/ownership.ts'
 import { putnext, putq } from '../../streams/checks/calls/queues.ts'
-import { NO_MEMORY, OVERRUN } from '../../streams/drops.ts'
+import { NO_MEMORY, OVERRUN } from '../../streams/health/drops.ts'
 import { LINK_FRAMES, type LinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'

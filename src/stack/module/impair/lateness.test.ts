@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Pace } from '../../streams/pace.ts'
+import { Pace } from '../../streams/health/pace.ts'
 import { Lateness } from './lateness.ts'
 
 /** A link of `delayUs` whose traffic has begun with an exact second. */

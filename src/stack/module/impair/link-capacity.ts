@@ -1,5 +1,5 @@
 /** How much one direction of a link may hold: by the user's `limitBytes`, and by Putnext's own bounds. */
-import type { VerdictProbe } from '../../streams/deviations.ts'
+import type { VerdictProbe } from '../../streams/health/deviations.ts'
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { ImpairSettings } from './impair-options.ts'

@@ -1,7 +1,7 @@
 /** Reports the lateness of one direction of a link to the stack's verdict, and its traffic to the stack's `Pace`. */
-import type { VerdictProbe } from '../../streams/deviations.ts'
+import type { VerdictProbe } from '../../streams/health/deviations.ts'
+import type { Pace, PacedLink } from '../../streams/health/pace.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
-import type { Pace, PacedLink } from '../../streams/pace.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { isTcpPacket } from './flow-fields.ts'
 import { type ImpairSettings, isHarmless } from './impair-options.ts'

@@ -1,7 +1,7 @@
 /** Reports failed code to the verdict. Unlike `runtime.failures`, the verdict keeps it after a fix or a dismissal. */
 
 import { textOf } from '../../base/user-code.ts'
-import type { Deviations } from '../deviations.ts'
+import type { Deviations } from '../health/deviations.ts'
 import type { AnyQueue } from '../module.ts'
 import type { ModuleFailure } from './failures.ts'
 import { placeOfError } from './open-error.ts'

@@ -1,7 +1,7 @@
 /** The base for tests of modules: a runtime with a manual clock, seeded randomness and a poisoned arena. */
 
 import type { Duration, ManualClock } from '../../base/time.ts'
-import { Lockstep } from '../lockstep.ts'
+import { Lockstep } from '../checks/lockstep.ts'
 import { Arena, type ArenaOptions } from '../mblk/arena.ts'
 import type { Runtime, StackEvent } from '../runtime.ts'
 

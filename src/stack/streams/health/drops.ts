@@ -2,9 +2,9 @@
  * Counts the drops that no setting asked for, and gives them to the verdict. A part either has its counters watched, or
  * calls {@link UnaskedDrops.count}, which allocates nothing after the first drop of a place.
  */
-import type { Counters } from '../base/counters.ts'
-import type { Deviation, DeviationKind } from '../base/verdict.ts'
-import type { AnyQueue } from './module.ts'
+import type { Counters } from '../../base/counters.ts'
+import type { Deviation, DeviationKind } from '../../base/verdict.ts'
+import type { AnyQueue } from '../module.ts'
 
 /** The fields of a deviation that do not depend on its place. */
 export type DropCause = Pick<Deviation, 'kind' | 'unit' | 'text' | 'remedy'>

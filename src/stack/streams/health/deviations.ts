@@ -1,7 +1,7 @@
 /** The one place to which all parts of a stack report their deviations from the user's settings. */
 
-import type { Deviation, Verdict } from '../base/verdict.ts'
-import { uniteVerdicts } from '../base/verdict-sum.ts'
+import type { Deviation, Verdict } from '../../base/verdict.ts'
+import { uniteVerdicts } from '../../base/verdict-sum.ts'
 
 /** Most deviations that a stack lists. Beyond that, those of a kind are added up under one place. */
 export const DEVIATIONS_MAX = 256

@@ -2,7 +2,7 @@
  * Detects that a stack's memory stays full, and names its main holder. Otherwise packets would stop without
  * explanation.
  */
-import type { Arena } from './mblk/arena.ts'
+import type { Arena } from '../mblk/arena.ts'
 
 const LOOK_EVERY_US = 1_000_000
 /** How long memory must stay full before it is reported, in µs. Anything shorter counts as a burst. */

@@ -1,8 +1,8 @@
 /** Runs stacks in one virtual time, which advances only on request, from one deadline to the next. */
-import { Prng } from '../base/prng.ts'
-import { type Duration, ManualClock } from '../base/time.ts'
-import type { Arena } from './mblk/arena.ts'
-import { Runtime, type StackEvent } from './runtime.ts'
+import { Prng } from '../../base/prng.ts'
+import { type Duration, ManualClock } from '../../base/time.ts'
+import type { Arena } from '../mblk/arena.ts'
+import { Runtime, type StackEvent } from '../runtime.ts'
 
 /** Maximum turns at one instant before a livelock is assumed. */
 const TURNS_MAX = 100_000
