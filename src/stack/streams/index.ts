@@ -34,6 +34,18 @@ export {
   readLinkInfo,
 } from './checks/calls/control.ts'
 export {
+  getBytes,
+  getUint8,
+  getUint16,
+  getUint24,
+  getUint32,
+  setBytes,
+  setUint8,
+  setUint16,
+  setUint24,
+  setUint32,
+} from './checks/calls/fields.ts'
+export {
   adjmsg,
   allocb,
   allocHeader,

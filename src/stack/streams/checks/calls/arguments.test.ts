@@ -1,9 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import * as s from '../../index.ts'
+import { endLoan, lend } from '../../mblk/lend.ts'
+import { toProgram } from '../../mblk/mblk.ts'
 import { chainOf, flat } from '../../testing/messages.ts'
 import { makeRig } from '../../testing/probe.ts'
 import { makeTestRuntime, type TestRuntime } from '../../testing/runtime.ts'
 import * as control from './control.ts'
+import * as fields from './fields.ts'
 import * as messages from './messages.ts'
 import * as queues from './queues.ts'
 
@@ -115,7 +118,9 @@ describe('a wrong argument is refused, and changes nothing', () => {
 it('exports no unchecked call that takes a size or gives a message away, but those for heads and multiplexors', () => {
   const same = Object.entries(s).filter(
     ([name, value]) =>
-      typeof value === 'function' && /^[a-z]/.test(name) && !(name in { ...control, ...messages, ...queues }),
+      typeof value === 'function' &&
+      /^[a-z]/.test(name) &&
+      !(name in { ...control, ...fields, ...messages, ...queues }),
   )
   expect(same.map(([name]) => name).sort()).toEqual(
     ['after', 'between', 'microseconds', 'milliseconds', 'readError', 'seconds']
@@ -176,4 +181,107 @@ it('pulls up a message that is larger than the largest block', () => {
   expect(joined.cont).toBeNull()
   expect(Buffer.compare(flat(joined), data)).toBe(0)
   s.freemsg(joined)
+})
+
+describe('the fields of a header', () => {
+  const WIDTHS = [
+    [1, s.getUint8, s.setUint8],
+    [2, s.getUint16, s.setUint16],
+    [3, s.getUint24, s.setUint24],
+    [4, s.getUint32, s.setUint32],
+  ] as const
+  const HIGH = Buffer.from(TEN.map(byte => 0xf0 + byte))
+
+  /** Runs `check` for each place of `size` bytes, in chains with short and empty blocks. */
+  function everywhere(
+    size: number,
+    check: (chain: s.UniqueMblk, at: number, expected: Buffer) => void,
+  ): void {
+    for (const cuts of [[], [4], [1, 2, 3, 5, 9]])
+      for (let at = 0; at + size <= HIGH.length; at++) {
+        const [chain, expected] = [s.allocb(arena, 0)!, Buffer.from(HIGH)]
+        s.linkb(chain, chainOf(arena, HIGH, cuts))
+        s.linkb(chain, s.allocb(arena, 0)!)
+        check(chain, at, expected)
+        expect(Buffer.from(flat(chain))).toEqual(expected)
+        s.freemsg(chain)
+      }
+  }
+
+  it.each(WIDTHS)('of %i bytes are read and written as a Buffer does it', (size, get, set) => {
+    everywhere(size, (chain, at, expected) => {
+      expect(get(chain, at)).toBe(HIGH.readUIntBE(at, size))
+      const value = 0x8a7b_6c5d >>> (32 - 8 * size)
+      set(chain, at, value)
+      expected.writeUIntBE(value, at, size)
+    })
+  })
+
+  it.each([0, 1, 6, 10])('may be a range of %i bytes, whose copies are counted', size => {
+    everywhere(size, (chain, at, expected) => {
+      const [to, before] = [Buffer.alloc(size + 2), arena.copies.stack.bytes]
+      s.getBytes(chain, at, to, 1, size + 1)
+      expect([...to]).toEqual([0, ...HIGH.subarray(at, at + size), 0])
+      s.setBytes(chain, at, TEN, 10 - size)
+      expected.set(TEN.subarray(10 - size), at)
+      expect(arena.copies.stack.bytes - before).toBe(2 * size)
+    })
+  })
+
+  function expectRefusal(call: () => unknown, text: string): void {
+    expect(call).toThrow(text)
+    try {
+      call()
+    } catch (error) {
+      expect((error as Error).stack!.split('\n')[1]).toContain('arguments.test.ts')
+    }
+    expect(flat(mp)).toEqual(TEN)
+  }
+
+  it.each(WIDTHS)('of %i bytes must fit in the message, and their values in them', (size, get, set) => {
+    for (const at of [11 - size, 10]) {
+      const text = `${size} bytes at offset ${at} do not fit in the message, which has 10`
+      expectRefusal(() => get(mp, at), `${get.name}: ${text}`)
+      expectRefusal(() => set(mp, at, 255), `${set.name}: ${text}`)
+    }
+    for (const at of [-1, 0.5, any('1')])
+      expectRefusal(() => set(mp, at, 255), 'the offset in the message must')
+    for (const value of [256 ** size, -1, 1.5, Number.NaN, any('1'), any(1n), any(undefined)])
+      expectRefusal(() => set(mp, 0, value), `must be a whole number from 0 to ${256 ** size - 1}, not`)
+    set(mp, 0, 256 ** size - 1)
+    expect(get(mp, 0)).toBe(256 ** size - 1)
+  })
+
+  it('refuse a range that does not fit', () => {
+    expectRefusal(() => s.setBytes(mp, 1, HIGH), 'setBytes: 10 bytes at offset 1 do not fit in the message')
+    expectRefusal(() => s.getBytes(mp, 1, Buffer.alloc(10)), 'getBytes: 10 bytes at offset 1 do not fit')
+    expectRefusal(() => s.setBytes(mp, 0, HIGH, 8, 11), 'end must be a whole number from 8 to 10, not 11')
+    expectRefusal(() => s.setBytes(mp, 0, any('ab')), 'must be a Buffer or Uint8Array, not "ab"')
+  })
+
+  it('are written only to unshared blocks, and then not in part', () => {
+    const tail = s.dupb(mp.cont!)!
+    expectRefusal(
+      () => s.setUint32(mp, 2, 0),
+      'shared with another message; call pullupmsg(mp, 6) and unshare',
+    )
+    expectRefusal(() => s.setBytes(mp, 0, HIGH), 'setBytes: the bytes at offset 0 are shared')
+    expectRefusal(() => s.setUint8(any(tail), 0, 9), 'call unshare(mp) first')
+    s.setUint32(mp, 0, 7)
+    mp = s.unshare(s.pullupmsg(mp, 6)!)!
+    s.setUint16(mp, 4, 0xffff)
+    expect([...flat(mp).subarray(0, 7), s.getUint8(tail, 0)]).toEqual([0, 0, 0, 7, 255, 255, 6, 4])
+    s.freemsg(tail)
+  })
+
+  it('of a borrowed message are read, and not written', () => {
+    lend(mp)
+    expect(s.getUint16(mp, 3)).toBe(0x0304)
+    expectRefusal(() => s.setUint8(mp, 0, 9), 'setUint8: the message is only lent to you')
+    expectRefusal(() => s.setBytes(mp, 0, HIGH), 'setBytes: the message is only lent to you')
+    endLoan(mp)
+    expectRefusal(() => s.setUint8(mp, 0, 9), 'setUint8: the message has been passed on')
+    s.freemsg(toProgram(mp))
+    expect(() => s.getUint8(mp, 0)).toThrow('getUint8: the message has been freed')
+  })
 })

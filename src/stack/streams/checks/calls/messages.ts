@@ -11,7 +11,7 @@ import * as sum from '../../mblk/sum.ts'
 import { QPCTL } from '../../mblk/types.ts'
 import { mustBeArena, mustBeBytes, mustBePlace, mustBeWhole, mustFit, mustStayInBlock } from './arguments.ts'
 import { type Call, misuse, shown } from './misuse.ts'
-import { acquired, checkBlock, checkBorrowed, checkHeld, release } from './ownership.ts'
+import { acquired, checkBlock, checkBorrowed, checkHeld, checkNotPassed, release } from './ownership.ts'
 
 /**
  * Allocates a message of one empty block. The caller owns it.
@@ -113,14 +113,6 @@ export function dupmsg(mp: BorrowedMblk): Mblk | null {
   return acquired(alloc.dupmsg(mp))
 }
 
-/** The next module may have changed a message already, so the caller's copy of it would be wrong. */
-function checkNotPassed(call: Call, borrowed: BorrowedMblk): number {
-  const size = checkBorrowed(call, borrowed)
-  const mp = borrowed as Mblk
-  if (mp.giver !== null && mp.giver === mp.dblk.arena.running) checkBlock(call, mp, mp, true)
-  return size
-}
-
 /** Once a message has a twin, either may be the one that travels on. So both count as made by their holder. */
 function noteOriginal(call: Call, borrowed: BorrowedMblk): void {
   checkNotPassed(call, borrowed)
@@ -216,7 +208,10 @@ export function copyBytes(
   copy.copyBytes(context, place, to, toOffset, from, fromOffset, length)
 }
 
-/** The memory of an unshared block, for writing from `rptr` to `wptr` and up to `dblk.lim`. */
+/**
+ * The memory of an unshared block, for writing from `rptr` to `wptr` and up to `dblk.lim`. It is usually the whole
+ * arena, and its indexes are not checked. To write a header, use `setUint16` and its relatives.
+ */
 export function bytes(mp: UniqueMblk): Uint8Array {
   checkBlock(bytes, mp, mp, true)
   if (mp.dblk.ref === 1) return mp.dblk.bytes

@@ -90,6 +90,14 @@ export function checkHeld(call: Call, mp: Mblk, mayBeQueued = false): number {
   return size
 }
 
+/** The next module may have changed a message already, so the caller's copy of it would be wrong. */
+export function checkNotPassed(call: Call, borrowed: BorrowedMblk): number {
+  const size = checkBorrowed(call, borrowed)
+  const mp = borrowed as Mblk
+  if (mp.giver !== null && mp.giver === mp.dblk.arena.running) checkBlock(call, mp, mp, true)
+  return size
+}
+
 /** Makes the caller the holder of a message that a call returns. @returns `mp` */
 export function acquired<Message extends Mblk | null>(mp: Message): Message {
   if (mp === null) return mp
