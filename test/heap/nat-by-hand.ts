@@ -2,9 +2,10 @@
  * The example NAT without the kit, as fast as a careful author would write it: no allocation, and bounds checked. It
  * knows neither frames nor source routes, and gives no reasons.
  */
+
+import { type PacketAddress, packetAddress } from '../../src/stack/base/address/packet-address.ts'
 import { i32, putI32, putU16, u16 } from '../../src/stack/base/bytes.ts'
 import { fold, sumBytes, swapSum } from '../../src/stack/base/checksum.ts'
-import { type PacketAddress, packetAddress } from '../../src/stack/packet/address.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../src/stack/streams/mblk/mblk.ts'
 import { msgdsize } from '../../src/stack/streams/mblk/message.ts'
 import { pullupmsg, unshare } from '../../src/stack/streams/mblk/pullup.ts'

@@ -1,6 +1,6 @@
 /// <reference types="node" preserve="true" />
 /** The functions that the author of a connection module writes. Each may throw a `StackError` to reset the connection. */
-import type { PacketModuleOptions } from '../packet/options.ts'
+import type { PacketModuleOptions } from '../base/module-options.ts'
 import type { SocketName } from '../transport/names.ts'
 
 /** The connection on which a connection module runs. */

@@ -6,8 +6,8 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { PacketModuleOptions } from '../base/module-options.ts'
 import { noteSite } from '../base/user-code.ts'
-import { PacketModuleOptions } from '../packet/options.ts'
 import { unusedHookWarner } from '../packet/unused-hooks.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { isPromise } from '../streams/checks/async-hook.ts'

@@ -2,6 +2,7 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { PacketModuleOptions } from '../base/module-options.ts'
 import { isPromise, warnOfPromise } from '../streams/checks/async-hook.ts'
 import { shown } from '../streams/checks/calls/misuse.ts'
 import { listedName } from '../streams/checks/code-failure.ts'
@@ -29,7 +30,6 @@ import {
 import { Packet } from './checked/packet.ts'
 import { splitPacket } from './headers.ts'
 import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'
-import { PacketModuleOptions } from './options.ts'
 import { PacketSide } from './side.ts'
 import { PacketTally } from './tally.ts'
 import { unusedHookWarner } from './unused-hooks.ts'

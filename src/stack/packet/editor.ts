@@ -1,5 +1,6 @@
 /** Owns one message at a time, writes its bytes, and mends the checksums that cover them (RFC 1624). */
 
+import type { PacketAddress } from '../base/address/packet-address.ts'
 import { fold, swapSum } from '../base/checksum.ts'
 import {
   IPPROTO_ICMP,
@@ -17,7 +18,6 @@ import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO } from 
 import { adjmsg, dropEmptyHead } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
-import type { PacketAddress } from './address.ts'
 import type { PacketFault } from './layout.ts'
 import { PacketCursor } from './reader.ts'
 

@@ -1,5 +1,6 @@
 /** Adds and removes headers, and splits super-packets. A call that returns false has dropped the packet. */
 
+import type { PacketAddress } from '../base/address/packet-address.ts'
 import { putI32, putU16, u16 } from '../base/bytes.ts'
 import { fold } from '../base/checksum.ts'
 import { partsOf } from '../base/quotient.ts'
@@ -12,7 +13,6 @@ import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO } from 
 import { adjmsg, dropEmptyHead, prepend } from '../streams/mblk/message.ts'
 import { pseudoHeaderSum, segment } from '../streams/mblk/segmentation.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
-import type { PacketAddress } from './address.ts'
 import type { PacketWriter } from './writer.ts'
 
 const HOP_LIMIT = 64

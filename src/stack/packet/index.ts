@@ -3,6 +3,8 @@
 // Built-in code imports the unchecked classes and calls.
 
 export { type MacAddress, parseMac } from '../base/address/mac.ts'
+export { type PacketAddress, packetAddress } from '../base/address/packet-address.ts'
+export type { PacketModuleOptions } from '../base/module-options.ts'
 export {
   ACK,
   CWR,
@@ -21,7 +23,6 @@ export {
   SYN,
   URG,
 } from '../base/wire.ts'
-export { type PacketAddress, packetAddress } from './address.ts'
 export type { PacketSpec, PortsSpec, TcpOptionSpec, TcpSpec } from './build-spec.ts'
 export { type AnyPacketAddress, formatAddress } from './checked/arguments.ts'
 export { buildFragments, buildMessage, buildPacket } from './checked/build.ts'
@@ -40,4 +41,3 @@ export { PacketReader } from './checked/reader.ts'
 export { definePacketModule, type PacketModule, type PacketModuleInstance } from './define.ts'
 export type { HoldLimits } from './held.ts'
 export type { PacketFault } from './layout.ts'
-export type { PacketModuleOptions } from './options.ts'

@@ -2,6 +2,7 @@
 
 import { fromV4Word, fromWords, type IpAddress } from '../base/address/address.ts'
 import type { MacAddress } from '../base/address/mac.ts'
+import type { PacketAddress } from '../base/address/packet-address.ts'
 import { isTagType, TAG_AT } from '../base/vlan.ts'
 import * as wire from '../base/wire.ts'
 import * as arp from '../inet/wire/arp.ts'
@@ -10,7 +11,6 @@ import * as icmp from '../inet/wire/icmp.ts'
 import { TIME_TO_LIVE } from '../inet/wire/ipv4.ts'
 import { HOP_LIMIT } from '../inet/wire/ipv6.ts'
 import * as tcp from '../inet/wire/tcp.ts'
-import type { PacketAddress } from './address.ts'
 import { PacketLayout } from './layout.ts'
 
 export const VLAN_MASK = 0x0fff

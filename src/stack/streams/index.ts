@@ -6,6 +6,7 @@
 // Built-in modules import the unchecked calls from their own files.
 
 export { ERROR_CODES, type ErrorCode, StackError, type StackErrorOptions } from '../base/errors.ts'
+export { readOptions } from '../base/module-options.ts'
 export {
   after,
   between,

@@ -4,10 +4,10 @@
  * server's downwards. So faults see a server on the loopback as they see one outside.
  */
 
+import { type PacketAddress, packetAddress } from '../../../stack/base/address/packet-address.ts'
 import { ACK, IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import type { GuestLoopback } from '../../../stack/host/guest/loopback.ts'
 import { localhostBeside } from '../../../stack/host/guest/subnets.ts'
-import { type PacketAddress, packetAddress } from '../../../stack/packet/address.ts'
 import { PacketCursor } from '../../../stack/packet/reader.ts'
 import { PacketWriter } from '../../../stack/packet/writer.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'

@@ -1,8 +1,8 @@
 /** Makes a `DriverInfo` of a few functions. It handles link queries, flushes, requests and flow control for them. */
 import { StackError } from '../../base/errors.ts'
+import { PacketModuleOptions } from '../../base/module-options.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
 import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
-import { PacketModuleOptions } from '../../packet/options.ts'
 import { isPromise } from '../../streams/checks/async-hook.ts'
 import {
   driverFlush,

@@ -1,5 +1,5 @@
 /** The types with which a user writes a driver. See docs/reference/drivers.md. */
-import type { PacketModuleOptions } from '../../packet/options.ts'
+import type { PacketModuleOptions } from '../../base/module-options.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 

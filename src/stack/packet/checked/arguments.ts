@@ -1,10 +1,10 @@
 /** Checks and converts the arguments of the calls on packets. Text that was seen before costs no allocation. */
 import { formatAddress as formatIp, type IpAddress, parseAddress } from '../../base/address/address.ts'
 import { type MacAddress, parseMac } from '../../base/address/mac.ts'
+import { type PacketAddress, packetAddress } from '../../base/address/packet-address.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { mustBeBytes } from '../../streams/checks/calls/arguments.ts'
 import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
-import { type PacketAddress, packetAddress } from '../address.ts'
 import { PacketCursor } from '../reader.ts'
 
 /** An IP address: text, the result of `packetAddress`, or the result of a packet's `source()` or `destination()`. */

@@ -123,7 +123,7 @@ it('exports no unchecked call that takes a size or gives a message away, but tho
       !(name in { ...control, ...fields, ...messages, ...queues }),
   )
   expect(same.map(([name]) => name).sort()).toEqual(
-    ['after', 'between', 'microseconds', 'milliseconds', 'readError', 'seconds']
+    ['after', 'between', 'microseconds', 'milliseconds', 'readError', 'readOptions', 'seconds']
       .concat('bandOf dropDeferred failIoctls fault isDriver makeCopyCounts makePair'.split(' '))
       .concat('retire', 'typeName', 'writeText')
       .sort(),

@@ -1,5 +1,5 @@
-import { parseAddress } from '../base/address/address.ts'
-import { StackError } from '../base/errors.ts'
+import { StackError } from '../errors.ts'
+import { parseAddress } from './address.ts'
 
 /**
  * A host's IPv4 address, its IPv6 address, or both, as int32 words. {@link packetAddress} creates one. A packet is
