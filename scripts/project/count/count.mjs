@@ -137,7 +137,7 @@ const checksModules = ({ root }) =>
   /\bunprepend\b/.test(readFileSync(join(root, 'dist/streams/index.js'), 'utf8'))
 
 /** @param {readonly string[]} cells */
-const row = ([first = '', ...others]) => first.padEnd(12) + others.map(cell => cell.padStart(13)).join('')
+const row = ([first = '', ...others]) => first.padEnd(14) + others.map(cell => cell.padStart(13)).join('')
 
 /** @param {Comparison} comparison */
 function describe({ work, before, after, ratios, isSlower }) {
@@ -195,7 +195,7 @@ function main() {
     console.log(row(['for each', 'instructions', 'after', 'ratio', 'system calls', 'after', 'ratio']))
   const comparisons = works.map(work => {
     const comparison = compare(work, steadyCount(old, work, before), steadyCount(current, work, after))
-    if (work === 'user-module' && checksModules(current) !== checksModules(old)) comparison.isSlower = false
+    if (work.endsWith('-module') && checksModules(current) !== checksModules(old)) comparison.isSlower = false
     if (!json) console.log(describe(comparison))
     return comparison
   })

@@ -25,6 +25,7 @@ const PORT = 7000
 /** Exchanges that are under way at the same time. */
 const LANES = 8
 const MODULES = 16
+const IP_UDP_BYTES = 28
 const PAYLOAD = Buffer.alloc(200, 'x')
 const REQUEST = Buffer.from('GET / HTTP/1.1\r\nHost: server\r\n\r\n')
 
@@ -107,17 +108,41 @@ async function datagrams(load) {
   return units => run(units / 2)
 }
 
-/** @param {Load} load @param {boolean} areUsers false for built-in modules @returns {Promise<Run>} */
-async function modules(load, areUsers = false) {
-  const { putnext, Stream } = await load('./streams')
+/** @param {Load} load @param {'built-in' | 'plain' | 'packet'} kind @returns {Promise<Run>} */
+async function modules(load, kind) {
+  const { freemsg, putnext, Stream } = await load('./streams')
   const { discardDriver, nullModule } = await load('./driver')
+  const { buildPacket, definePacketModule } = kind === 'packet' ? await load('./packet') : {}
   const { checkNodeConfig, Node } = await load('./node')
   const { runtime } = await Node.start(checkNodeConfig({ version: 1, name: 'n1', control: false }))
   const stream = Stream.open(runtime, discardDriver)
   for (let n = 0; n < MODULES; n++) {
     // Each module has code of its own, as real ones do. V8 would inline a shared procedure.
     const put = new Function('putnext', `return function put${n}(q, mp) { putnext(q, mp) }`)(putnext)
-    stream.push(areUsers ? { ...nullModule, name: `null${n}`, write: { put } } : nullModule)
+    const down = new Function(`return function down${n}(packet) { if (packet.size > 1500) packet.drop() }`)()
+    const name = `mine${n}`
+    const plain = {
+      name,
+      hiwat: 65_536,
+      lowat: 16_384,
+      open: () => null,
+      close() {},
+      read: { put },
+      write: { put },
+    }
+    stream.push(
+      kind === 'built-in' ? nullModule : kind === 'plain' ? plain : definePacketModule({ name, down }),
+    )
+  }
+  if (kind === 'packet') {
+    // Every message below gets this block again, and so is a valid datagram.
+    const first = runtime.arena.take(PAYLOAD.length)
+    const payload = PAYLOAD.length - IP_UDP_BYTES
+    first.dblk.bytes.set(
+      buildPacket({ source: '10.0.1.2', destination: SERVER, udp: {}, payload }),
+      first.rptr,
+    )
+    freemsg(first)
   }
   // This work allocates nothing, so the queues might stay young for ever. Each hop would then pay for a write barrier.
   setFlagsFromString('--expose-gc')
@@ -128,6 +153,7 @@ async function modules(load, areUsers = false) {
       mp.wptr += PAYLOAD.length
       stream.putmsg(mp)
     }
+    if (runtime.failures?.list().length > 0) throw new Error('a module has failed')
   }
 }
 
@@ -154,8 +180,17 @@ async function connections(load) {
 export const WORK = {
   segment: { prepare: segments, units: 16_000, warmUps: 6 },
   datagram: { prepare: datagrams, units: 16_000, warmUps: 6 },
-  module: { prepare: modules, units: 1_600_000, warmUps: 6 },
-  'user-module': { prepare: (/** @type {Load} */ load) => modules(load, true), units: 800_000, warmUps: 6 },
+  module: { prepare: (/** @type {Load} */ load) => modules(load, 'built-in'), units: 1_600_000, warmUps: 6 },
+  'user-module': {
+    prepare: (/** @type {Load} */ load) => modules(load, 'plain'),
+    units: 800_000,
+    warmUps: 6,
+  },
+  'packet-module': {
+    prepare: (/** @type {Load} */ load) => modules(load, 'packet'),
+    units: 400_000,
+    warmUps: 6,
+  },
   request: { prepare: requests, units: 4_000, warmUps: 6 },
   // After about 6,500 connections the first ports are used again, which takes new paths through the code.
   connection: { prepare: connections, units: 1_000, warmUps: 11 },
