@@ -128,10 +128,21 @@ function records(flushes: boolean, side: 'read' | 'write' = 'write'): s.AnyModul
   })
 }
 
+/** Makes many more timers after those of `module`, and leaves them idle. */
+const withTimers = (module: s.AnyModule): s.AnyModule => ({
+  ...module,
+  open(q, options) {
+    const state = module.open(q, options)
+    for (let i = 0; i < 100; i++) q.stream.runtime.timer(q, () => {})
+    return state
+  },
+})
+
 const same = (mp: s.Mblk): s.Mblk => mp
 const HOLDERS: [string, () => s.AnyModule, string][] = [
   ['has sent more than it got', () => delay(same, '####'), '####a####b'],
   ['keeps the bytes in a buffer', () => delay(toBytes), 'ab'],
+  ['has made many timers since', () => withTimers(delay(toBytes)), 'ab'],
 ]
 
 describe.each(HOLDERS)('a module that waits for a timer, and %s,', (_, make, whole) => {
@@ -162,6 +173,19 @@ describe('bytes in a buffer', () => {
     const { stream, write, events } = connection()
     stream.push(records(false))
     write('abc')
+    stream.pop()
+    expect(events()).toEqual(['stream.bytes-missing'])
+  })
+
+  it('cause a warning although the module has added more bytes before', () => {
+    const { stream, write, events } = connection()
+    const sizes = [20, 5]
+    const put = (q: s.AnyQueue, mp: s.Mblk): void => {
+      s.freemsg(mp)
+      s.putnext(q, toMessage(q, Buffer.alloc(sizes.shift()!)))
+    }
+    stream.push(plain({ write: { put } }))
+    for (const text of ['ten bytes!', 'ten bytes!']) write(text)
     stream.pop()
     expect(events()).toEqual(['stream.bytes-missing'])
   })
@@ -218,6 +242,20 @@ describe('bytes in a buffer', () => {
     write('defghijk')
     expect([received(), events()]).toEqual(['ABCDEFGHIJK', []])
   })
+})
+
+it.each(['fired', 'cancelled'])('a module that drops bytes is popped at once when its timer has %s', end => {
+  const { stream, write, wait, received } = connection()
+  const { timers, clock } = stream.runtime
+  stream.push(plain({ write: { put: (_, mp) => s.freemsg(mp) } }))
+  const timer = stream.runtime.timer(stream.find('mine'), () => {})
+  for (const ms of [10, 20]) timers.arm(timer, s.after(clock.now(), s.milliseconds(ms)))
+  write('dropped')
+  if (end === 'fired') wait(50)
+  else timers.cancel(timer)
+  stream.pop()
+  write('kept')
+  expect(received()).toBe('kept')
 })
 
 describe('while a pop waits', () => {

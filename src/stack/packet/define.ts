@@ -3,9 +3,10 @@
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
-import { isPromise, warnOfPromise } from '../streams/checks/async-hook.ts'
+import { isPromise } from '../streams/checks/async-hook.ts'
 import { shown } from '../streams/checks/calls/misuse.ts'
 import { listedName } from '../streams/checks/code-failure.ts'
+import { runnerOf } from '../streams/checks/keeper.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -80,8 +81,6 @@ interface Instance<S> extends PacketModuleInstance<S> {
 /** Drivers whose streams carry a program's data, without headers. */
 const SOCKET_DRIVERS: readonly string[] = ['tcp', 'udp', 'icmp']
 const HOOKS = ['open', 'up', 'down', 'overhead'] as const
-const ADVICE =
-  'remove "async", and load data at the top of the file. To decide on a packet later, use packet.hold()'
 
 /**
  * Creates a module for a link from functions that inspect, change, answer, hold or drop one packet at a time. Flow
@@ -99,7 +98,7 @@ export function definePacketModule<S = undefined>(
   const warnOfHooks = unusedHookWarner(module, 'open, up, down and overhead')
   const stateOf = (q: Queue<Instance<S>>, options: PacketModuleOptions, former: unknown): S => {
     const state = open?.(options, former) as S
-    warnOfPromise(q.stream.runtime, module.name, 'open', state, ADVICE)
+    if (isPromise(state)) runnerOf('packet', q).review('open', state)
     options.refuseUnknown()
     return state
   }
@@ -181,6 +180,8 @@ function putOf<S>(
   passOther: PutProcedure<Instance<S>>,
 ) {
   type Q = Queue<Instance<S>>
+  if (!work) return passOther
+  const hook = work
   const emitters = new WeakMap<Q, (mp: Mblk) => void>()
   const putParts = (q: Q, mp: Mblk): void => {
     const { packet, framed, tally } = q.state
@@ -190,20 +191,20 @@ function putOf<S>(
     if (!splitPacket(splitter, emitters.get(q)!)) tally.countDrop(splitter.dropped)
   }
   function put(q: Q, mp: Mblk): void {
-    if (mp.type !== M_DATA || !work) return passOther(q, mp)
-    if (splits && (mp.offload & OFFLOAD_GSO) !== 0) return putParts(q, mp)
+    if (mp.type !== M_DATA) return passOther(q, mp)
+    if ((mp.offload & OFFLOAD_GSO) !== 0 && splits) return putParts(q, mp)
     const instance = q.state
-    const side = isUp ? instance.up : instance.down
+    const side = isUp === true ? instance.up : instance.down
     const packet = side.lend(mp, instance.framed)
     let result: unknown
     try {
       // A call for each direction, so that V8 sees one function at each.
-      if (isUp) {
+      if (isUp === true) {
         instance.seen.up++
-        result = work(packet, instance.state)
+        result = hook(packet, instance.state)
       } else {
         instance.seen.down++
-        result = work(packet, instance.state)
+        result = hook(packet, instance.state)
       }
     } catch (error) {
       side.abandon(packet)
@@ -228,7 +229,7 @@ function overheadOf<S>(q: Queue<Instance<S>>, overhead: PacketModule<S>['overhea
   const bytes: unknown = (overhead ? overhead(q.state.state) : 0) ?? 0
   if (Number.isInteger(bytes)) return bytes as number
   if (!isPromise(bytes)) throw new TypeError(`"overhead" must return a number of bytes, not ${shown(bytes)}`)
-  warnOfPromise(q.stream.runtime, q.info.name, 'overhead', bytes, ADVICE)
+  runnerOf('packet', q).review('overhead', bytes)
   return 0
 }
 

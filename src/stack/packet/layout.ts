@@ -82,7 +82,7 @@ export class PacketLayout {
     this.viewBlock(mp)
     let size = this.contiguous
     for (let bp = mp.cont; bp !== null; bp = bp.cont) size += bp.wptr - bp.rptr
-    if (!framed && this.viewed === mp.bytes && this.parsePlain(this.data, mp.rptr, size)) return null
+    if (!framed && this.viewed === mp.bytes && this.parsePlain(this.data, mp.rptr, size) === true) return null
     return this.parse(0, size, framed)
   }
 

@@ -1,6 +1,7 @@
 /** One direction of a packet module's instance: lends packets to the module's hook, and carries out its verdicts. */
-import { isFirstWarning, isPromise, warnOfPromise } from '../streams/checks/async-hook.ts'
+import { isFirstWarning, isPromise } from '../streams/checks/async-hook.ts'
 import { putnext } from '../streams/checks/calls/queues.ts'
+import { failInstance, runnerOf } from '../streams/checks/keeper.ts'
 import { lastPassed } from '../streams/checks/last-passed.ts'
 import { policyOf } from '../streams/instance.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -42,10 +43,12 @@ export class PacketSide implements PacketOwner {
 
   /** Opens a message for the hook. @param mp - consumed */
   lend(mp: Mblk, framed: boolean): Packet {
-    this.turn = this.turn + 1 === PACKETS_IN_TURN ? 0 : this.turn + 1
-    let packet = this.ring[this.turn] as Packet | null
+    const turn = this.turn + 1 === PACKETS_IN_TURN ? 0 : this.turn + 1
+    this.turn = turn
+    let packet = this.ring[turn] as Packet | null
     // A hook that is still running has sent something, and the answers have come around.
-    if (packet === null || !packet['access'].isOver || packet['access'].isHeld) packet = this.replacePacket()
+    if (packet === null || packet['access'].isOver === false || packet['access'].isHeld === true)
+      packet = this.replacePacket()
     packet['access'].begin(mp, framed)
     return packet
   }
@@ -60,14 +63,19 @@ export class PacketSide implements PacketOwner {
   /** Passes a packet on after its hook has returned, unless the hook has decided otherwise. */
   finish(packet: Packet, result: unknown): void {
     const access = packet['access']
-    if (typeof result === 'object' && isPromise(result)) this.reviewPromise(access, result)
+    const { keeper } = this.queue
+    if (result !== undefined && isPromise(result)) this.reviewPromise(access, result)
     // The hook has caught the error of a wrong call, so its verdict cannot be trusted.
-    if (this.queue.keeper?.violation) return this.abandon(packet)
-    if (access.isHeld || access.isOver) return
+    if (keeper !== null && keeper.violation !== null) return this.abandon(packet)
+    if (access.isHeld === true || access.isOver === true) return
     access.isOver = true
     access.mustOwn(definePacketModule)
     const mp = access.cursor.take()
-    if (mp !== null) return putnext(this.queue, mp)
+    if (mp === null) this.countLoss(access)
+    else putnext(this.queue, mp)
+  }
+
+  private countLoss(access: PacketAccess): void {
     this.tally.countDrop(access.cursor.dropped)
     if (access.isTakenAndKept) this.warnOfTake()
   }
@@ -92,19 +100,15 @@ export class PacketSide implements PacketOwner {
 
   private reviewPromise(access: PacketAccess, promise: PromiseLike<unknown>): void {
     const { queue } = this
-    // The process would hear of the error too, but could not tell the instance.
-    promise.then(undefined, error => this.fail(error))
-    if (access.isHeld) return
     const isStrict = policyOf(RD(queue)) === 'stop'
     const outcome = isStrict ? 'the packet is dropped, because onFault is "stop"' : 'the packet has passed'
     const hook = queue.isRead ? 'up' : 'down'
-    warnOfPromise(queue.stream.runtime, queue.info.name, hook, promise, `${ADVICE}. As it is, ${outcome}`)
-    if (isStrict && !access.isOver) access.drop(definePacketModule, 'async-hook')
+    runnerOf('packet', queue).review(hook, promise, access.isHeld, `${ADVICE}. As it is, ${outcome}`)
+    if (isStrict && !access.isHeld && !access.isOver) access.drop(definePacketModule, 'async-hook')
   }
 
   fail(error: unknown): void {
-    this.queue.stream.runtime.refresh()
-    this.queue.stream.moduleFault(this.queue, error)
+    failInstance(this.queue, error)
   }
 
   hold(access: PacketAccess): void {

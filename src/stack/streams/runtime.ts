@@ -276,7 +276,7 @@ export class Runtime {
         fault(q, null, error)
       }
     })
-    q.keeper?.addTimer(timer)
+    timer.owner = q.keeper
     return timer
   }
 

@@ -120,7 +120,11 @@ export class PacketAccess {
 
   /** True if the message has not been passed on, queued or freed since it was opened. */
   owns({ live, queued, keeper, dblk }: Mblk): boolean {
-    return live && !queued && (keeper === this.keeper || (keeper !== null && keeper === dblk.arena.running))
+    return (
+      live === true &&
+      queued === false &&
+      (keeper === this.keeper || (keeper !== null && keeper === dblk.arena.running))
+    )
   }
 
   mustOwn(call: Call): void {

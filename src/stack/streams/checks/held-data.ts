@@ -1,4 +1,10 @@
-/** Tells how much of a connection's data a module holds, and whether a change of the plumbing has lost any. */
+/**
+ * Tells how much of a connection's data a module holds, and whether a change of the plumbing has lost any.
+ *
+ * A module *owes* the bytes that it has received and not sent. They are *queued*, *kept* as messages elsewhere, or
+ * *hidden*. Hidden bytes are in a buffer of the module's, or were dropped on purpose. Both look the same from outside, so
+ * they count as held only while a timer of the module is armed. Otherwise they cause a warning.
+ */
 
 import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA, M_PROTO } from '../mblk/types.ts'
@@ -52,11 +58,12 @@ class Flow {
     return this.queues.flatMap(q => this.types.map(type => this.keeper?.balance(q, type) ?? 0))
   }
 
-  /** Falls whenever the module passes data on. */
+  /** Bytes received less bytes sent. It falls whenever the module passes data on. */
   get balance(): number {
     return this.balances.reduce((sum, bytes) => sum + bytes, 0)
   }
 
+  /** A surplus in one direction, or of one type, does not make up for a debt in another. */
   get owedBytes(): number {
     const bytes = this.balances.reduce((sum, one) => sum + Math.max(0, one), 0)
     return Math.max(0, bytes - this.inHandBytes)
@@ -87,21 +94,22 @@ class Flow {
     return arrived + made === missing ? missing : arrived
   }
 
-  /** Bytes that went into a user's module, and are nowhere to be seen. It has dropped them, or has them in a buffer. */
-  get hiddenBytes(): number {
-    const missing = this.owedBytes - this.queuedBytes
-    return missing <= 0 ? 0 : Math.max(0, missing - this.keptBytes)
+  /** Bytes that the module certainly has. */
+  get visibleBytes(): number {
+    return this.queuedBytes + this.keptBytes
+  }
+
+  /** The visible bytes, and the hidden ones too while the module waits for a timer. */
+  get heldBytes(): number {
+    return Math.max(this.visibleBytes, this.keeper?.awaitsTimer ? this.owedBytes : 0)
   }
 }
 
 /** Bytes of a connection that an instance keeps as messages outside its queues. */
 export const keptBytes = (read: AnyQueue): number => new Flow(read, false).keptBytes
 
-/** Bytes of a connection that an instance has yet to pass on. Hidden bytes count while it waits for a timer. */
-export function heldBytes(read: AnyQueue): number {
-  const flow = new Flow(read, false)
-  return flow.queuedBytes + flow.keptBytes + (read.keeper?.awaitsTimer ? flow.hiddenBytes : 0)
-}
+/** Bytes of a connection that an instance has yet to pass on. */
+export const heldBytes = (read: AnyQueue): number => new Flow(read, false).heldBytes
 
 /** Bytes of a connection that a user's module has yet to pass on in the direction of `q`, on the queue and elsewhere. */
 export function pendingBytes(q: AnyQueue): { readonly queued: number; readonly kept: number } {
@@ -109,8 +117,6 @@ export function pendingBytes(q: AnyQueue): { readonly queued: number; readonly k
   // If all bytes have passed, the rest is a copy.
   return flow.balance === 0 ? { queued: 0, kept: 0 } : { queued: flow.queuedBytes, kept: flow.keptBytes }
 }
-
-const NO_LOSS = (): boolean => false
 
 /** The stacks on which each version of a module has had its warning, for written and for received data. */
 const warned = [0, 1].map(() => new WeakMap<AnyModule, WeakSet<object>>())
@@ -138,35 +144,76 @@ function warnOfState(read: AnyQueue): void {
   warnOfMissing(read, read.state?.missingBytes ?? 0, 'when it was closed', remedy)
 }
 
+/** Called after a change. @returns true if bytes of the connection were lost */
+type HasLost = () => boolean
+
+const NO_LOSS: HasLost = () => false
+
+/**
+ * Watches a module that holds `held` bytes.
+ * @returns a function that says whether the module has since passed on `bytes` of them
+ */
+function watchSending(flow: Flow, held: number): (bytes: number) => boolean {
+  const { owedBytes, balance } = flow
+  // The module holds just what it owes, so it keeps the size of its data, and each byte can be counted.
+  if (held === owedBytes) return bytes => owedBytes - flow.owedBytes >= bytes
+  // A module that changes the size may send any number of bytes in their place, but not none.
+  return () => flow.balance !== balance
+}
+
+/** A `close` must leave the queues empty, and pass on what the module held. @param warn - of hidden bytes */
+function watchClose(flow: Flow, held: number, warn: (bytes: number) => void): HasLost {
+  const hasSent = watchSending(flow, held)
+  return () => {
+    if (flow.queuedBytes > 0 || (held > 0 && !hasSent(held))) return true
+    warn(flow.missingBytes)
+    return false
+  }
+}
+
+/** The instance goes on after `configure`, so it must pass on only what it no longer has. */
+function watchSet(flow: Flow): HasLost {
+  const held = flow.visibleBytes
+  if (held === 0) return NO_LOSS
+  const hasSent = watchSending(flow, held)
+  return () => {
+    const gone = held - flow.visibleBytes
+    return gone > 0 && !hasSent(gone)
+  }
+}
+
+/** Built-in code has no account, so only its queues tell. */
+function watchBuiltIn(read: AnyQueue): HasLost {
+  const flow = new Flow(read, false)
+  return () => {
+    warnOfState(read)
+    return flow.queuedBytes > 0
+  }
+}
+
 /**
  * Call it before an instance is closed, or before its settings change.
  * @param change - `close` if the whole stream closes
- * @returns a function for afterwards, which says whether bytes of a connection were lost
  */
-export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | 'set'): () => boolean {
+export function watchLoss(read: AnyQueue, change: 'pop' | 'reload' | 'close' | 'set'): HasLost {
   const { keeper, stream, info } = read
+  if (!isByteStream(stream)) return NO_LOSS
   // Built-in modules frame their data, so the peer notices if a close cuts it short.
-  if (!isByteStream(stream) || (change === 'close' && keeper === null)) return NO_LOSS
+  if (keeper === null) return change === 'pop' || change === 'reload' ? watchBuiltIn(read) : NO_LOSS
   const flow = change === 'close' ? new Flow(read.other, true) : new Flow(read, false)
-  if (keeper === null)
-    return () => {
-      if (change === 'set') return false
-      warnOfState(read)
-      return flow.queuedBytes > 0
-    }
-  const [owed, balance] = [flow.owedBytes, flow.balance]
-  const held = change === 'pop' ? heldBytes(read) : flow.queuedBytes + flow.keptBytes
-  const isRoutine = change === 'close' && !keeper.awaitsTimer
-  const remedy =
-    change === 'reload' && info.handOver ? ', unless "handOver" returned them' : ': pass them on in "close"'
-  return () => {
-    if (change !== 'set' && flow.queuedBytes > 0) return true
-    const gone = change === 'set' && held > 0 ? held - flow.queuedBytes - flow.keptBytes : held
-    const sent = owed - flow.owedBytes
-    // A module that converts data may send more or fewer bytes than it held.
-    if (gone > 0 && (held === owed ? sent < gone : flow.balance === balance)) return true
-    if (isRoutine) warnAtEnd(read.other, flow.missingBytes)
-    else if (change !== 'set') warnOfMissing(read, flow.missingBytes, 'when it was closed', remedy)
-    return false
+  const isHandedOver = change === 'reload' && info.handOver
+  const remedy = isHandedOver ? ', unless "handOver" returned them' : ': pass them on in "close"'
+  const warn = (bytes: number): void => warnOfMissing(read, bytes, 'when it was closed', remedy)
+  const warnOnce = (bytes: number): void => warnAtEnd(read.other, bytes)
+  switch (change) {
+    case 'set':
+      return watchSet(flow)
+    case 'pop':
+      return watchClose(flow, flow.heldBytes, warn)
+    case 'reload':
+      // The new version may have got the hidden bytes from `handOver`.
+      return watchClose(flow, flow.visibleBytes, warn)
+    case 'close':
+      return watchClose(flow, flow.visibleBytes, keeper.awaitsTimer ? warn : warnOnce)
   }
 }

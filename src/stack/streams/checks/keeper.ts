@@ -2,22 +2,19 @@
  * Runs the code of one instance of a user's module, and marks the blocks that the instance holds. The calls in
  * `calls/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
-import type { Timer } from '../../base/timers.ts'
 import { hasBuiltInCode } from '../built-in.ts'
 import type { Arena } from '../mblk/arena.ts'
 import type { BlockKeeper, Mblk } from '../mblk/mblk.ts'
-import { M_DATA, M_PROTO } from '../mblk/types.ts'
+import { M_DATA } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
-import { isPromise, warnOfPromise } from './async-hook.ts'
+import { Account } from './account.ts'
+import { isPromise } from './async-hook.ts'
+import type { KindName } from './kinds.ts'
 import { lastPassed } from './last-passed.ts'
+import { HookRunner } from './runner.ts'
 
-const ADVICE = 'remove "async"; to act later, queue the message and use runtime.timer or qenable'
-
-/** The functions whose results Putnext does not use. */
+/** The functions that pass data on, so that a Promise from one of them may do so later. */
 const PROCEDURES = ['put', 'service', 'timer', 'callback']
-
-/** Number of an instance's latest timers that are remembered. */
-const TIMERS_MAX = 8
 
 /** @internal */
 export class ModuleKeeper implements BlockKeeper {
@@ -38,16 +35,12 @@ export class ModuleKeeper implements BlockKeeper {
   dequeuedProto: Mblk | null = null
   /** True once a procedure has returned a Promise. */
   isAsync = false
-  private dataUp = 0
-  private dataDown = 0
-  /** The balances of M_DATA when the instance last sent some. */
-  private settledUp = 0
-  private settledDown = 0
-  private protoUp = 0
-  private protoDown = 0
-  private readonly timers: Timer[] = []
+  /** Number of the instance's timers that are armed. `Timers` counts them. */
+  armedTimers = 0
+  readonly arena: Arena
+  private readonly up = new Account()
+  private readonly down = new Account()
   private readonly name: string
-  private readonly arena: Arena
 
   constructor(queue: AnyQueue, info: AnyModule) {
     this.queue = queue
@@ -66,52 +59,40 @@ export class ModuleKeeper implements BlockKeeper {
 
   /** Makes the instance the holder of a message that arrives at one of its queues. */
   receive(q: AnyQueue, mp: Mblk): void {
-    let size = 0
-    for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
+    let size = mp.wptr - mp.rptr
+    mp.keeper = this
+    for (let bp = mp.cont; bp !== null; bp = bp.cont) {
       bp.keeper = this
       size += bp.wptr - bp.rptr
     }
     mp.heldChecks = 0
     this.latest = mp
-    this.owe(q, mp, size)
+    this.account(q).add(mp.type, size)
+  }
+
+  account(q: AnyQueue): Account {
+    return q.isRead === true ? this.up : this.down
   }
 
   /** @param bytes - negative for a message that leaves */
-  owe({ isRead }: AnyQueue, { type }: Mblk, bytes: number): void {
-    if (type === M_DATA) {
-      if (isRead) this.dataUp += bytes
-      else this.dataDown += bytes
-      if (bytes >= 0) return
-      if (isRead) this.settledUp = this.dataUp
-      else this.settledDown = this.dataDown
-    } else if (type === M_PROTO) this.oweProto(isRead, bytes)
-  }
-
-  private oweProto(isRead: boolean, bytes: number): void {
-    if (isRead) this.protoUp += bytes
-    else this.protoDown += bytes
+  owe(q: AnyQueue, mp: Mblk, bytes: number): void {
+    this.account(q).add(mp.type, bytes)
   }
 
   /** Bytes of M_DATA or M_PROTO that the instance has received in one direction, less those that it has sent. */
-  balance({ isRead }: AnyQueue, type: number): number {
-    // Unchecked calls leave no trace in the balance.
-    if (hasBuiltInCode(this.queue.info)) return 0
-    if (type === M_DATA) return isRead ? this.dataUp : this.dataDown
-    return isRead ? this.protoUp : this.protoDown
-  }
-
-  /** Bytes of M_DATA that may still be in the instance. Headers that it has added earlier do not make up for them. */
-  missingBytes(q: AnyQueue): number {
+  balance(q: AnyQueue, type: number): number {
+    // Unchecked calls leave no trace in the account.
     if (!this.usesCheckedCalls) return 0
-    return this.balance(q, M_DATA) - Math.min(0, q.isRead ? this.settledUp : this.settledDown)
+    return type === M_DATA ? this.account(q).data : this.account(q).proto
   }
 
-  addTimer(timer: Timer): void {
-    if (this.timers.push(timer) > TIMERS_MAX) this.timers.shift()
+  /** Bytes of M_DATA that may still be in the instance. See {@link Account.unsent}. */
+  missingBytes(q: AnyQueue): number {
+    return this.usesCheckedCalls ? this.account(q).unsent : 0
   }
 
   get awaitsTimer(): boolean {
-    return this.timers.some(({ armed }) => armed)
+    return this.armedTimers > 0
   }
 
   /** Calls the put procedure of one of the instance's queues. @param mp - consumed */
@@ -125,12 +106,10 @@ export class ModuleKeeper implements BlockKeeper {
     try {
       result = q.put(q, mp)
     } catch (error) {
-      throw this.takeViolation() ?? error
-    } finally {
-      arena.running = outer
-      lastPassed.check(this)
+      throw this.leaveWith(error, outer)
     }
-    if (mp.keeper === this && mp.live) q.stream.runtime.leaks.isNeeded = true
+    this.leave(outer)
+    if (mp.live === true && mp.keeper === this) q.stream.runtime.leaks.isNeeded = true
     if (result !== undefined || this.violation !== null) this.review('put', result)
   }
 
@@ -149,13 +128,24 @@ export class ModuleKeeper implements BlockKeeper {
     try {
       result = work.call(self, argument)
     } catch (error) {
-      throw this.takeViolation() ?? error
-    } finally {
-      arena.running = outer
-      lastPassed.check(this)
+      throw this.leaveWith(error, outer)
     }
+    this.leave(outer)
     if (result !== undefined || this.violation !== null) this.review(hook, result)
     return result
+  }
+
+  /** @param outer - the module that was running before this one */
+  private leave(outer: BlockKeeper | null): void {
+    this.arena.running = outer
+    if (lastPassed.mp !== null) lastPassed.check(this)
+  }
+
+  /** @returns the reason of the failure: a misuse comes before the exception, which may only be its consequence */
+  private leaveWith(error: unknown, outer: BlockKeeper | null): unknown {
+    const reason = this.takeViolation() ?? error
+    this.leave(outer)
+    return reason
   }
 
   private takeViolation(): Error | null {
@@ -165,24 +155,27 @@ export class ModuleKeeper implements BlockKeeper {
   }
 
   private review(hook: string, result: unknown): void {
-    if (isPromise(result) && PROCEDURES.includes(hook)) this.follow(result)
+    if (isPromise(result)) {
+      this.isAsync ||= PROCEDURES.includes(hook)
+      runnerOf('plain', this.queue).review(hook, result)
+    }
     if (this.violation !== null) throw this.takeViolation()
-    warnOfPromise(this.queue.stream.runtime, this.name, hook, result, ADVICE)
   }
 
-  /** The process would hear of a rejection too, but could not tell the instance, which may be closed by then. */
-  private follow(promise: PromiseLike<unknown>): void {
-    this.isAsync = true
-    promise.then(undefined, error => this.fail(error))
-  }
-
-  /** Makes the instance fail outside its procedures. */
   fail(error: unknown): void {
-    const { queue } = this
-    queue.stream.runtime.refresh()
-    queue.stream.moduleFault(queue, error)
+    failInstance(this.queue, error)
   }
 }
+
+/** Makes the instance of `q` fail outside its procedures. */
+export function failInstance(q: AnyQueue, error: unknown): void {
+  q.stream.runtime.refresh()
+  q.stream.moduleFault(q, error)
+}
+
+/** Judges the Promises of the instance of `q`. Few modules return any, so an instance does not keep a runner. */
+export const runnerOf = (kind: KindName, q: AnyQueue): HookRunner =>
+  new HookRunner(kind, q.info, q.stream.runtime, error => failInstance(q, error))
 
 /** Runs a function of the module of `q`. Not for the data path. */
 export function asModule<Result>(q: AnyQueue, hook: string, work: () => Result): Result {

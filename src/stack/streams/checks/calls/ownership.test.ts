@@ -465,3 +465,77 @@ describe('mistakes that would otherwise go unnoticed', () => {
     expect(test.runtime.failures.list()[0]!.place).toMatch(/ownership\.test\.ts:\d+$/)
   })
 })
+
+describe('the short way of putnext', () => {
+  type Change = (bp: s.Mblk, q: s.AnyQueue) => unknown
+  const OFFLOADS = ['offload', 'csumStart', 'csumOffset', 'gsoSize']
+  const FIELDS = ['type', 'band', 'rptr', 'wptr', 'cont', 'offload', 'gsoSize']
+  const VALUES = [0, s.OFFLOAD_GSO_UDP, -1, 1.5, 2 ** 30, undefined]
+  const asGso = (bp: s.Mblk): s.Mblk => Object.assign(bp, { offload: s.OFFLOAD_GSO_UDP, gsoSize: 8 })
+  const CHANGES: Change[] = [
+    () => {},
+    bp => s.freeb(bp),
+    bp => (bp.cont = bp.cont === null ? null : bp.cont.cont),
+    bp => (bp.wptr = bp.rptr),
+    bp => (bp.wptr = bp.dblk.lim + 1),
+    bp => (bp.rptr = bp.dblk.base - 1),
+    bp => (bp.rptr += 0.5),
+    (bp, q) => s.putq(q, bp),
+    (bp, q) => s.putnext(q, bp),
+    (bp, q) => {
+      const earlier = s.dupb(bp)!
+      s.putnext(q, earlier)
+      earlier.rptr++
+    },
+    ...FIELDS.flatMap(field =>
+      VALUES.map(
+        (value): Change =>
+          bp =>
+            Reflect.set(bp, field, value),
+      ),
+    ),
+    ...OFFLOADS.flatMap(field =>
+      VALUES.map(
+        (value): Change =>
+          bp =>
+            Reflect.set(asGso(bp), field, value),
+      ),
+    ),
+  ]
+
+  /** All that follows when a module changes one block of a message, and then sends the message with `pass`. */
+  function outcome(pass: Put, blocks: number, block: number, change: Change): unknown {
+    const own = makeTestRuntime({ arenaOptions: { sizeBytes: 1 << 20, poison: false } })
+    const ownRig = makeRig(own)
+    const seen: unknown[] = []
+    const chain = (mp: s.Mblk | null): s.Mblk[] => (mp === null ? [] : [mp, ...chain(mp.cont)])
+    const put: Put = (q, mp) => {
+      const all = chain(mp)
+      change(all[block]!, q)
+      pass(q, mp)
+      seen.push(all.map(bp => [bp.giver === q.keeper, bp.keeper === q.keeper, bp.at === q]))
+      if (mp.live) mp.wptr--
+    }
+    const q = insertBetween(ownRig, module('mine', { put }, { superDatagrams: true }), undefined)
+    const { keeper, other } = q
+    other.next!.put = (_, mp) => void seen.push(chain(mp).map(bp => [bp.keeper, bp.wptr - bp.rptr]))
+    const message = s.allocb(own.arena, 10, 0)!
+    for (let i = 1; i < blocks; i++) s.linkb(message, s.allocb(own.arena, 10, 0)!)
+    for (const bp of chain(message)) bp.wptr += 10
+    ownRig.top.send(message)
+    const reasons = own.runtime.failures.list().map(({ reason }) => reason.replace(/^put(next)?:/, ''))
+    return [seen, reasons, { ...keeper!.account(other) }]
+  }
+
+  it.each([
+    [1, 0],
+    [2, 0],
+    [2, 1],
+    [3, 2],
+  ])('agrees with the long way of put, for %i blocks of which number %i is changed', (blocks, block) => {
+    for (const [index, change] of CHANGES.entries())
+      expect(outcome(s.putnext, blocks, block, change), `change ${index}`).toEqual(
+        outcome((q, mp) => s.put(q.next!, mp), blocks, block, change),
+      )
+  })
+})

@@ -37,12 +37,17 @@ function outOfRange(call: Call, mp: Mblk, bp: Mblk): Error {
   )
 }
 
+const isInBounds = ({ rptr, wptr, dblk }: Mblk): boolean =>
+  (rptr | 0) === rptr && (wptr | 0) === wptr && rptr >= dblk.base && rptr <= wptr && wptr <= dblk.lim
+
 function sizeOfBlock(call: Call, mp: Mblk, bp: Mblk): number {
-  const { rptr, wptr, dblk } = bp
-  if (rptr >= dblk.base && rptr <= wptr && wptr <= dblk.lim && (rptr | 0) === rptr && (wptr | 0) === wptr)
-    return wptr - rptr
+  if (isInBounds(bp)) return bp.wptr - bp.rptr
   throw outOfRange(call, mp, bp)
 }
+
+/** The usual case, in which {@link checkHeld} has nothing against a block. @param caller - the running module */
+export const isPlainlyHeld = (bp: Mblk, caller: BlockKeeper): boolean =>
+  bp.keeper === caller && bp.live === true && bp.queued === false && isInBounds(bp)
 
 const circle = (call: Call, mp: Mblk): Error =>
   violation(call, mp, mp, 'is a circle of blocks. A block can be in a chain only once: link a dupb of it')

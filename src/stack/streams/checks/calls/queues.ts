@@ -2,7 +2,7 @@
 
 import { freemsg } from '../../mblk/alloc.ts'
 import { isKeeper, type Mblk, OFFLOAD_GSO, toProgram } from '../../mblk/mblk.ts'
-import { M_PROTO } from '../../mblk/types.ts'
+import { M_DATA, M_PROTO } from '../../mblk/types.ts'
 import type { AnyQueue } from '../../module.ts'
 import * as passing from '../../putnext.ts'
 import * as queue from '../../queue.ts'
@@ -12,8 +12,8 @@ import type { ModuleKeeper } from '../keeper.ts'
 import { lastPassed } from '../last-passed.ts'
 import { mustBeQueue, mustBeWhole } from './arguments.ts'
 import { type Call, misuse } from './misuse.ts'
-import { acquired, checkBlock, checkHeld } from './ownership.ts'
-import { handOn } from './sent.ts'
+import { acquired, checkBlock, checkHeld, isPlainlyHeld } from './ownership.ts'
+import { handOn, markPassed } from './sent.ts'
 import { orderMistake } from './stream-end.ts'
 
 /** Most times in a row that a put procedure may give a message of the same size to itself. */
@@ -22,10 +22,19 @@ const SELF_PUTS_MAX = 1_000
 const BYTE_FIELDS = ['type', 'band'] as const
 const OFFSET_FIELDS = ['offload', 'csumStart', 'csumOffset', 'gsoSize'] as const
 
+const isByte = (value: number): boolean => value === (value & 0xff)
+const isOffset = (value: number): boolean => value === (value & 0x3fff_ffff)
+
+function hasSoundOffload({ offload, csumStart, csumOffset, gsoSize }: Mblk): boolean {
+  if (!isOffset(offload) || !isOffset(gsoSize)) return false
+  if (offload === 0) return true
+  return isOffset(csumStart) && isOffset(csumOffset) && (gsoSize > 0 || (offload & OFFLOAD_GSO) === 0)
+}
+
 function wrongField(call: Call, mp: Mblk): Error {
   const field =
-    BYTE_FIELDS.find(name => mp[name] !== (mp[name] & 0xff)) ??
-    OFFSET_FIELDS.find(name => mp[name] !== (mp[name] & 0x3fff_ffff)) ??
+    BYTE_FIELDS.find(name => !isByte(mp[name])) ??
+    OFFSET_FIELDS.find(name => !isOffset(mp[name])) ??
     'gsoSize'
   const text = `mp.${field} cannot be ${String(mp[field])}${field === 'gsoSize' ? ' with this mp.offload' : ''}`
   return misuse(call, mp.dblk.arena, text, 'ERR_MODULE_FAULT')
@@ -35,17 +44,7 @@ function wrongField(call: Call, mp: Mblk): Error {
 function checkOutgoing(call: Call, q: AnyQueue, mp: Mblk): number {
   mustBeQueue(call, q)
   const size = checkHeld(call, mp)
-  const { type, band, offload, csumStart, csumOffset, gsoSize } = mp
-  const isSound =
-    type === (type & 0xff) &&
-    band === (band & 0xff) &&
-    (offload === 0 ||
-      (offload === (offload & 0x3fff_ffff) &&
-        csumStart === (csumStart & 0x3fff_ffff) &&
-        csumOffset === (csumOffset & 0x3fff_ffff) &&
-        (gsoSize > 0 || (offload & OFFLOAD_GSO) === 0))) &&
-    gsoSize === (gsoSize & 0x3fff_ffff)
-  if (!isSound) throw wrongField(call, mp)
+  if (!isByte(mp.type) || !isByte(mp.band) || !hasSoundOffload(mp)) throw wrongField(call, mp)
   return size
 }
 
@@ -89,11 +88,47 @@ function breaksOrder(q: AnyQueue, mp: Mblk): boolean {
   return true
 }
 
-/** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
-export function putnext(q: AnyQueue, mp: Mblk): void {
+/**
+ * {@link send} for the usual case: the running module passes on sound data of one or two blocks that it holds. This
+ * function refuses nothing, so each error has one source. `ownership.test.ts` shows that the two agree.
+ * @returns false if it has done nothing
+ */
+function sendUsual(q: AnyQueue, mp: Mblk, keeper: ModuleKeeper): boolean {
+  const { arena } = keeper
+  const { next } = q
+  if (arena.running !== keeper || keeper.endedSides !== 0 || lastPassed.mp !== null || next === null)
+    return false
+  if (!isPlainlyHeld(mp, keeper) || mp.type !== M_DATA || mp.band !== 0) return false
+  if ((mp.offload !== 0 || mp.gsoSize !== 0) && !hasSoundOffload(mp)) return false
+  const { cont } = mp
+  let size = mp.wptr - mp.rptr
+  if (cont !== null) {
+    if (cont?.cont !== null || !isPlainlyHeld(cont, keeper)) return false
+    size += cont.wptr - cont.rptr
+    markPassed(cont, keeper)
+  }
+  markPassed(mp, keeper)
+  keeper.account(q).addData(0 - size)
+  mp.selfPuts = 0
+  arena.running = null
+  passing.put(next, mp)
+  arena.running = keeper
+  if (mp.live === true && keeper.usesCheckedCalls === true) lastPassed.note(mp, keeper)
+  return true
+}
+
+function sendNext(q: AnyQueue, mp: Mblk): void {
   const keeper = q?.keeper
   if (keeper && mp && (mp.type === M_PROTO || keeper.endedSides !== 0) && breaksOrder(q, mp)) return
   send(putnext, q, q?.next, mp)
+}
+
+/** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
+export function putnext(q: AnyQueue, mp: Mblk): void {
+  const keeper = q?.keeper
+  // Here and in `sendUsual`, comparisons are spelled out: V8 needs a dozen instructions to find that a value is truthy.
+  const mayBeUsual = keeper !== undefined && keeper !== null && mp !== undefined && mp !== null
+  if (!mayBeUsual || sendUsual(q, mp, keeper) === false) sendNext(q, mp)
 }
 
 /** Sends a message back the way it came. @param mp - consumed @see qreply(9F) */

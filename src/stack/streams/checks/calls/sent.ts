@@ -46,9 +46,11 @@ export function handOn(mp: Mblk, giver: BlockKeeper | null): void {
   // The code that gets this message may change the previous one, as TCP does when it links the two.
   const { running } = mp.dblk.arena
   if (running !== null) lastPassed.check(running)
-  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) {
-    bp.giver = giver
-    bp.keeper = 'passed'
-    bp.at = null
-  }
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) markPassed(bp, giver)
+}
+
+export function markPassed(bp: Mblk, giver: BlockKeeper | null): void {
+  bp.giver = giver
+  bp.keeper = 'passed'
+  bp.at = null
 }
