@@ -60,7 +60,12 @@ function undoGlobalLink() {
   }
 }
 
-if (installPackages() && compile()) {
+/** npm runs no "prepack" for an install from git. Its clone is temporary, so the pages need not be restored. */
+const rewritePages = () =>
+  !process.env['_PACOTE_NO_PREPARE_'] ||
+  run('rewriting the links', process.execPath, ['scripts/project/build/packed-pages.mjs', 'rewrite'])
+
+if (installPackages() && compile() && rewritePages()) {
   await provideShim()
   undoGlobalLink()
 } else {

@@ -1,11 +1,17 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { restorePages, rewritePages } from '../../scripts/project/build/packed-pages.mjs'
 import { typeEntries, typesReached } from '../../scripts/project/build/types.mjs'
 import { namedIn } from '../../scripts/project/check/check-docs.mjs'
-import { judgeContents, judgeSize, promisedFiles } from '../../scripts/project/check/check-package.mjs'
-import { filesUnder } from '../../scripts/project/check/source-text.mjs'
-import { ROOT } from './tree.ts'
+import {
+  judgeContents,
+  judgeLinks,
+  judgeSize,
+  promisedFiles,
+} from '../../scripts/project/check/check-package.mjs'
+import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
+import { ROOT, Tree } from './tree.ts'
 
 const MANIFEST = {
   bin: { putnext: 'dist/cli/main.js' },
@@ -76,6 +82,45 @@ describe('check-package', () => {
     }
     const reached = typesReached(typeEntries(MANIFEST), path => files[path]!)
     expect([...reached].sort()).toEqual(Object.keys(files).slice(0, -1).sort())
+  })
+})
+
+describe('the packed pages', () => {
+  const kept =
+    '[home](../README.md#top) [RFC](https://example.org) [x](../src/a/b.x) `[a](../README.md)`\n```\n[a](b)\n```'
+  const page = `[A test](../test/a.test.ts), [\`b.ts\`](../src/b.ts#L1), [run](runs/c.json) ${kept}`
+  const packed = `A test (\`test/a.test.ts\`), \`src/b.ts\`, run (\`docs/runs/c.json\`) ${kept}`
+  const clone = (): Tree =>
+    new Tree({
+      'package.json': JSON.stringify({ files: ['docs', '!docs/**/*.json', 'src/**/*.x'] }),
+      'README.md': '',
+      'CHANGELOG.md': '',
+      'src/a/b.x': '',
+      'docs/page.md': page,
+    })
+
+  it('have a plain path in place of each link to a file that is not packed', () => {
+    using tree = clone()
+    expect(judgeLinks(tree.root)).toHaveLength(3)
+    rewritePages(tree.root)
+    expect(readSource(tree.root, 'docs/page.md')).toBe(packed)
+    expect(judgeLinks(tree.root)).toEqual([])
+  })
+
+  it('are restored, also after an interrupted run', () => {
+    using tree = clone()
+    rewritePages(tree.root)
+    rewritePages(tree.root)
+    restorePages(tree.root)
+    expect(readSource(tree.root, 'docs/page.md')).toBe(page)
+  })
+
+  it('keep an edit that was made meanwhile', () => {
+    using tree = clone()
+    rewritePages(tree.root)
+    writeFileSync(join(tree.root, 'docs/page.md'), 'edited')
+    restorePages(tree.root)
+    expect(readSource(tree.root, 'docs/page.md')).toBe('edited')
   })
 })
 

@@ -35,6 +35,8 @@ const FILES = {
   'compiler/package.json': '{ "name": "typescript", "version": "1.0.0" }',
   'compiler/index.js': 'module.exports = "compiled"',
   'scripts/build': 'require("node:fs").writeFileSync("built", require("typescript"))',
+  'scripts/project/build/packed-pages.mjs':
+    'import { writeFileSync } from "node:fs"; writeFileSync("pages", process.argv[2])',
   'dist/host/shim.js': 'exports.tryShim = () => ({})',
 }
 
@@ -78,10 +80,12 @@ it("installs the build's packages locally, whatever the installer has set, and k
   })
   expect(readFileSync(join(folder, 'built'), 'utf8')).toBe('compiled')
   expect(readdirSync(linked)).toContain('built')
+  expect(readdirSync(folder)).not.toContain('pages')
 })
 
 it("in a global install from git, replaces the link to npm's temporary clone by a folder with the dependencies", () => {
-  const { linked } = prepare({ _PACOTE_NO_PREPARE_: 'git+file:///clone' })
+  const { folder, linked } = prepare({ _PACOTE_NO_PREPARE_: 'git+file:///clone' })
+  expect(readFileSync(join(folder, 'pages'), 'utf8')).toBe('rewrite')
   expect(readdirSync(linked)).not.toContain('built')
   expect(readdirSync(join(linked, 'node_modules'))).toEqual(['library'])
 })

@@ -1,14 +1,27 @@
 // Checks what npm would publish: everything package.json points at is there, every script has its map, every
-// entry point all of its types, no test travels along, and it stays small. Needs dist/ (scripts/setup).
+// entry point all of its types, no test travels along, no page has a dead link, and it stays small.
+// Needs dist/ (scripts/setup).
 // Usage: node scripts/project/check/check-package.mjs
 
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
 import { dirname, join, posix, resolve } from 'node:path'
 import { typeEntries, typesReached } from '../build/types.mjs'
-import { filesUnder, isMain, report } from './source-text.mjs'
+import { namedIn } from './check-docs.mjs'
+import { filesUnder, isMain, readSource, report } from './source-text.mjs'
 
 const PREBUILT = ['x64', 'arm64'].flatMap(cpu =>
   ['glibc/putnext.node', 'musl/putnext.node', 'musl/putnext-enter'].map(
@@ -116,6 +129,43 @@ function judgePrebuilds() {
     : ['prebuilds/ is older than native-shims/: run scripts/build-prebuilds and commit what it writes']
 }
 
+/** @param {string} root of an unpacked tarball @returns {string[]} */
+export function judgeLinks(root) {
+  return filesUnder(root, '.', /\.md$/).flatMap(page =>
+    namedIn(readSource(root, page))
+      .links.filter(link => !/^([a-z]+:|#)/.test(link))
+      .filter(link => !existsSync(join(root, dirname(page), link.replace(/#.*/, ''))))
+      .map(link => `${page}: the link to ${link} is dead in the package`),
+  )
+}
+
+/**
+ * Runs "npm pack" with its scripts, and reads the pages in the tarball. Other checks read the clone's pages meanwhile,
+ * so this packs a copy. The copy needs no build, and leaves out dist/, to which no page links.
+ * @param {readonly string[]} packed paths in the package
+ */
+function judgePackedPages(packed) {
+  const folder = mkdtempSync(join(tmpdir(), 'putnext-pages-'))
+  try {
+    const clone = join(folder, 'clone')
+    const scripts = ['scripts/project/build/packed-pages.mjs', 'scripts/project/check/source-text.mjs']
+    for (const path of [...packed.filter(one => !one.startsWith('dist/')), ...scripts]) {
+      mkdirSync(dirname(join(clone, path)), { recursive: true })
+      cpSync(path, join(clone, path))
+    }
+    writeFileSync(join(clone, 'scripts/prepare.mjs'), '')
+    const options = ['--ignore-scripts=false', '--offline', '--cache', join(folder, 'cache')]
+    execFileSync('npm', ['pack', '--pack-destination', folder, ...options], { cwd: clone, stdio: 'pipe' })
+    execFileSync('tar', ['-xzf', ...filesUnder(folder, '.', /^putnext-.*\.tgz$/)], { cwd: folder })
+    const changed = packed
+      .filter(path => path.endsWith('.md') && readSource(clone, path) !== readSource('.', path))
+      .map(page => `${page}: "npm pack" leaves it changed in the clone`)
+    return [...judgeLinks(join(folder, 'package')), ...changed]
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
 if (isMain(import.meta.url)) {
   const output = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
     encoding: 'utf8',
@@ -137,6 +187,7 @@ if (isMain(import.meta.url)) {
   }
   const problems = [
     ...judgeContents(packed, manifest, new Set([...types, ...maps])),
+    ...judgePackedPages(packed),
     ...judgeSize(installed.bytes),
     ...judgeCommands(manifest),
     ...judgePrebuilds(),
