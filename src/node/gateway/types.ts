@@ -79,7 +79,7 @@ export type ConnectFunction = (flow: NamedFlow) => ConnectAnswer | PromiseLike<C
 export interface GatewayLimits {
   /** Maximum number of concurrent TCP connections. */
   readonly connections: number
-  /** Maximum number of SYNs that wait for a verdict or for the host's `connect`. */
+  /** Maximum number of SYNs that wait for a decision or for the host's `connect`. */
   readonly waitingSyns: number
   /** Maximum number of concurrent UDP flows. */
   readonly udpFlows: number

@@ -18,7 +18,7 @@ export interface HoldLimits {
   readonly packets?: number
   /** Most memory of the blocks that held packets occupy, in bytes. Default 4 MiB. */
   readonly bytes?: number
-  /** Longest wait for a verdict, in ms. Default 5,000. */
+  /** Longest time for which a packet may be held, in ms. Default 5,000. */
   readonly timeoutMs?: number
 }
 

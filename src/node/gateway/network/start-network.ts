@@ -65,7 +65,7 @@ function checkRealTimers(): void {
 export class GuestNetwork {
   /** The node that runs the gateway. */
   readonly node: Node
-  /** The first 10,000 flows, with their verdicts. */
+  /** The first 10,000 flows, each with the action that the gateway took. */
   readonly calls: readonly GatewayCall[]
   /**
    * The CA certificate of the mock servers as PEM, for programs that ignore the environment variables which name it.

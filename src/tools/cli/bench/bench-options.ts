@@ -15,7 +15,7 @@ export function scenarios(load: () => Promise<{ scenarioNames(): readonly string
 
 export const CHECK: OptionSpec = {
   type: 'flag',
-  summary: 'exit with code 3 if a result misses the limit that the benchmark sets for it',
+  summary: 'exit with code 3 if a result misses the threshold that the benchmark sets for it',
 }
 export const ROUNDS: OptionSpec = {
   type: 'integer',
@@ -33,7 +33,7 @@ export const DECIDE: OptionSpec = {
   max: 3_600,
   summary:
     'maximum time for extra rounds, in seconds per scenario. If a result is too close to its ' +
-    'limit to count as passed or failed, the benchmark measures it in extra rounds',
+    'threshold to count as passed or failed, the benchmark measures it in extra rounds',
   fallback: '60. With --rounds or --quick, the default is 0',
 }
 

@@ -33,7 +33,7 @@ export function ConnectionList(): VNode {
             <th>Connection</th>
             <th>Total</th>
             <th>Rate</th>
-            <th>Limit</th>
+            <th>Bottleneck</th>
           </tr>
         </thead>
         <tbody>

@@ -1,4 +1,4 @@
-/** One connection: its limit in a sentence, and its charts under the faults and the page's moment. */
+/** One connection: its bottleneck in a sentence, and its charts under the faults and the page's moment. */
 import type { VNode } from 'preact'
 import type { PlotsAnswer, SecondsSpan } from '../../timeline/connection-answers.ts'
 import { secondsText } from '../format.ts'

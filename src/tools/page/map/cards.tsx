@@ -258,7 +258,7 @@ function Impairments({ name, moment }: { readonly name: string; readonly moment:
         </Action>
         {state?.impair && (
           <Action what={`clear ${name}`} kind="mends">
-            Mend
+            Clear
           </Action>
         )}
       </div>
