@@ -64,7 +64,7 @@ it('logs one fault in a second, with its reason', () => {
 it.each<[string, (kept: CongestionFlow[]) => Pick<CongestionControl, 'ack'>]>([
   ['failed in ack: Cannot read', () => ({ ack: flow => (flow.state as { a: number }).a })],
   ['failed in ack: cwnd is NaN', () => ({ ack: flow => (flow.cwnd = Number.NaN) })],
-  ['failed in ack: it returned a Promise', () => ({ ack: () => Promise.reject(new Error('late')) })],
+  ['failed in ack: ack returned a Promise', () => ({ ack: () => Promise.reject(new Error('late')) })],
   ['set its window while none of its functions ran', kept => ({ ack: flow => kept.push(flow) })],
 ])('is listed with its line until it is registered again, if it %s', (reason, hooks) => {
   const { t, runtime, write } = begin(0)

@@ -23,12 +23,12 @@ export const withFailures = <Failure extends FailedModule>(
 
 export const isOnLink = ({ isOpen, isStopped }: FailedModule): boolean => isOpen || isStopped
 
-/** A node has one failure for each of these names. */
+/** A node has one failure of each kind of code for each of these names. */
 export const failureName = ({ module, stream }: ModuleFailure): string => `${module} on ${stream}`
 
 export function failureText(failure: FailedModule): string {
   const { module, stream, place, count, reason, isOpen, isStopped } = failure
-  const what = `the ${failure.kind === 'driver' ? 'driver' : 'module'} ${module} failed${count > 1 ? ` ${count} times` : ''} on ${stream}`
+  const what = `the ${failure.noun ?? failure.kind ?? 'module'} ${module} failed${count > 1 ? ` ${count} times` : ''} on ${stream}`
   const outcome = isStopped
     ? `, so ${stream} is stopped`
     : isOpen

@@ -6,7 +6,12 @@
 import { formatMac, macOfName } from '../../stack/base/address/mac.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { textOf } from '../../stack/base/user-code.ts'
-import { failureOf, reportCodeFault } from '../../stack/streams/checks/code-failure.ts'
+import {
+  failureOf,
+  recordFailure,
+  reportCodeFault,
+  traceOf,
+} from '../../stack/streams/checks/code-failure.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/streams/checks/hosted-driver.ts'
 import { errorLocators, placeOfError } from '../../stack/streams/checks/open-error.ts'
 import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../stack/streams/link-info.ts'
@@ -65,18 +70,15 @@ class OwnLink implements HostedDriver {
   }
 
   restart(info: AnyDriver): void {
-    const { runtime, name } = this.stream
     const { hasFailed } = this
-    const failure = runtime.failures.list().find(one => one.kind === 'driver' && one.stream === name)
-    runtime.failures.forget(one => one === failure)
     try {
       this.start(info)
     } catch (error) {
       if (!hasFailed) this.resume()
       else this.stop(textOf(error))
-      if (failure !== undefined) runtime.failures.note(failure)
       throw error
     }
+    if (!this.hasFailed) this.stream.runtime.failures.end(source => source === this)
   }
 
   private resume(): void {
@@ -113,7 +115,7 @@ class OwnLink implements HostedDriver {
   private stop(reason: string | null): void {
     this.hasFailed = reason !== null
     this.unlinkAll()
-    this.stream.setDriver(stoppedDriver(this.info, reason))
+    this.stream.setDriver(stoppedDriver(this.info, this.config.ethernet, reason))
     this.linkAll()
   }
 
@@ -130,16 +132,12 @@ class OwnLink implements HostedDriver {
   private fail(error: unknown): void {
     const { runtime, name } = this.stream
     const module = this.info.name
-    const reason = textOf(error)
-    const place = placeOfError(this.info, error)
-    const text = (error instanceof Error && error.stack) || reason
-    runtime.counters['module-faults']++
-    reportCodeFault(
+    const [reason, place] = [textOf(error), placeOfError(this.info, error)]
+    recordFailure(
       runtime,
-      { module, stream: name, reason, place, noun: 'driver' },
-      `${name}/${module} threw, so ${name} is down: ${text}`,
+      { kind: 'driver', module, stream: name, reason, place, source: this },
+      `${name}/${module} threw, so ${name} is down: ${traceOf(error)}`,
     )
-    runtime.failures.note({ module, stream: name, reason, place, isStopped: true, kind: 'driver' })
     this.stop(reason)
   }
 
@@ -214,7 +212,7 @@ export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSu
     if (link === undefined) throw new StackError('ERR_NOT_FOUND', `its lower link ${other} is not open`)
     return link
   })
-  const stream = Stream.open(runtime, stoppedDriver(info, null), { name })
+  const stream = Stream.open(runtime, stoppedDriver(info, config.ethernet, null), { name })
   const own = new OwnLink(config, info, lower, stream)
   hostedDrivers.set(stream, own)
   try {

@@ -2,16 +2,23 @@
 import { MTU_DEFAULT } from '../../stack/base/wire.ts'
 import { driverControl } from '../../stack/driver/driver-control.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
+import { LINK_FRAMES } from '../../stack/streams/link-info.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../stack/streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, LowerInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 
-const DOWN = { mtu: MTU_DEFAULT, capabilities: 0, up: false }
-
-/** @param reason - null unless the driver has failed */
-export function stoppedDriver({ name, lower }: AnyDriver, reason: string | null): AnyDriver {
+/**
+ * @param hasFrames - the link stays one of frames, since its modules may still send some
+ * @param reason - null unless the driver has failed
+ */
+export function stoppedDriver(
+  { name, lower }: AnyDriver,
+  hasFrames: boolean,
+  reason: string | null,
+): AnyDriver {
+  const down = { mtu: MTU_DEFAULT, capabilities: hasFrames ? LINK_FRAMES : 0, up: false }
   const counters = { 'dropped-module-fault': 0 }
   const drop = (_q: AnyQueue, mp: Mblk): void => {
     if (mp.type === M_DATA) counters['dropped-module-fault']++
@@ -33,7 +40,7 @@ export function stoppedDriver({ name, lower }: AnyDriver, reason: string | null)
     open: () => null,
     close() {},
     read: { put: putnext },
-    write: { put: (q, mp) => (mp.type === M_DATA ? drop(q, mp) : driverControl(q, mp, DOWN)) },
+    write: { put: (q, mp) => (mp.type === M_DATA ? drop(q, mp) : driverControl(q, mp, down)) },
     counters: () => counters,
     describe: () => (reason === null ? null : { failed: reason }),
     ...(lower && { lower: below }),

@@ -6,8 +6,8 @@ import { barInspector } from '../../stack/host/process/inspector-bar.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
-import { fallenOn } from '../../stack/streams/checks/fallen.ts'
-import { type AnyModule, isDriver } from '../../stack/streams/module.ts'
+import { endReplaced } from '../../stack/streams/checks/code-failure.ts'
+import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
@@ -105,22 +105,13 @@ export class OwnModules {
     }
     const reload = (): Reloaded[] => {
       admit()
-      // No instance of these is replaced, so their failures stay.
-      const same = modules.filter(info => !isProtocol(info) && (isDriver(info) || this.isInUse(info)))
       const reloaded = [
         ...versions.replaceInstances(runtime, modules),
         ...controls.map(versions.reloadedControl),
         ...queues.map(versions.reloadedQueue),
       ]
       this.register(modules, controls, queues)
-      // A failure on a link lasts until its instance is back, or it gets another queue. Connections that failed are gone.
-      const links = [...runtime.streams].flatMap(stream => (fallenOn(stream).length > 0 ? stream.name : []))
-      runtime.failures.forget(
-        ({ module, stream }) =>
-          !links.includes(stream) &&
-          !same.some(({ name }) => name === module) &&
-          reloaded.some(one => one.module === module && one.kind !== 'queue'),
-      )
+      for (const info of modules) endReplaced(runtime, 'plain', info, isProtocol(info))
       this.note({
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
@@ -165,11 +156,6 @@ export class OwnModules {
     for (const driver of Object.keys(before.autopush)) registry.setAutopush(driver, [])
     for (const [driver, specs] of Object.entries(autopush)) registry.setAutopush(driver, specs)
     return links
-  }
-
-  private isInUse(info: AnyModule): boolean {
-    const { registry } = this.runtime
-    return registry.has(info.name) && registry.find(info.name) === info
   }
 
   /** Writes to the audit log, which opens only after the first modules were loaded. */

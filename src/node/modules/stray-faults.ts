@@ -6,7 +6,7 @@
 import { pathToFileURL } from 'node:url'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
-import { reportCodeFault } from '../../stack/streams/checks/code-failure.ts'
+import { listFailure, reportCodeFault, traceOf } from '../../stack/streams/checks/code-failure.ts'
 import { isOutdated } from '../../stack/streams/checks/fallen.ts'
 import { placeOfError } from '../../stack/streams/checks/open-error.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
@@ -115,7 +115,7 @@ function listFailures(files: readonly Loaded[], error: unknown): void {
       const isListed = failures.list().some(one => one.module === info.name && one.stream !== NO_STREAM)
       if (isListed || isOutdated(runtime, info)) continue
       const cause = { reason: textOf(error), place: placeOfError(info, error) }
-      failures.note({ module: info.name, stream: NO_STREAM, ...cause, isStopped: false })
+      listFailure(runtime, { kind: 'plain', module: info.name, stream: NO_STREAM, ...cause, source: info })
     }
 }
 
@@ -127,8 +127,7 @@ function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown)
   reportedAt.set(runtime, now)
   const names = [...new Set(files.flatMap(({ modules }) => modules.map(({ name }) => name)))]
   const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
-  const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
   const place = placeOfError(files[0]?.modules[0] ?? {}, error)
   const failure = { module: names.join(' or '), stream: NO_STREAM, reason: textOf(error), place }
-  reportCodeFault(runtime, failure, `${who} did not catch an error: ${text}`)
+  reportCodeFault(runtime, failure, `${who} did not catch an error: ${traceOf(error)}`)
 }

@@ -20,7 +20,8 @@ export function failedModulesOf(runtime: Runtime): FailedModule[] {
   const fallen = [...runtime.streams].flatMap(fallenOn).filter(({ stream }) => carriesOn(stream))
   return failures.map(failure => {
     const read = fallen.findLast(
-      ({ info, stream }) => info.name === failure.module && listedName(stream) === failure.stream,
+      ({ info, stream }) =>
+        failure.noun === undefined && info.name === failure.module && listedName(stream) === failure.stream,
     )
     // The list does not know whether a socket without a name is still open.
     const isStopped = failure.isStopped || (read !== undefined && stopperOf(read) !== null)
@@ -51,9 +52,10 @@ export function dismissOn(runtime: Runtime, choice: FailureChoice): FailedModule
 export function uniteFailures(lists: readonly (readonly FailedModule[])[]): FailedModule[] {
   const united = new Map<string, FailedModule>()
   for (const one of lists.flat()) {
-    const first = united.get(failureName(one))
+    const key = `${one.noun} ${failureName(one)}`
+    const first = united.get(key)
     const count = isOnLink(one) ? Math.max(first?.count ?? 0, one.count) : (first?.count ?? 0) + one.count
-    united.set(failureName(one), { ...(first ?? one), count })
+    united.set(key, { ...(first ?? one), count })
   }
   return [...united.values()]
 }

@@ -1,8 +1,8 @@
 /** Checks the definition of a connection module, the arguments of its calls, and the results of its hooks. */
 import { StackError } from '../base/errors.ts'
 import { isBytes, resultError } from '../base/user-code.ts'
-import { isPromise } from '../streams/checks/async-hook.ts'
 import { type Call, misuse, shown } from '../streams/checks/calls/misuse.ts'
+import type { HookRunner } from '../streams/checks/runner.ts'
 
 const HOOKS = ['greet', 'isReady', 'up', 'down', 'upEnd', 'downEnd']
 
@@ -39,22 +39,16 @@ export function copyArgument(call: Call, bytes: unknown, more: readonly unknown[
   throw misuse(call, null, `the data must be a Buffer, a Uint8Array or text, not ${shown(bytes)}`)
 }
 
-function refusePromise(definition: object, hook: string, result: unknown, remedy: string): void {
-  if (!isPromise(result)) return
-  result.then(undefined, () => {})
-  throw resultError(definition, `${hook} returned a Promise, but Putnext cannot wait: ${remedy}`)
-}
-
 /** Checks the result of `up` or `down`. @param size - bytes that it was given */
-export function checkUsed(definition: object, hook: string, used: number, size: number): void {
+export function checkUsed(runner: HookRunner, hook: string, used: number, size: number): void {
   if (Number.isInteger(used) && used >= 0 && used <= size) return
-  refusePromise(definition, hook, used, 'remove "async", and use synchronous calls such as gzipSync')
+  runner.check(hook, used)
   const remedy =
     typeof used === 'number'
       ? `it got ${size}; return 0 to wait for more`
       : 'pass the output to send, and return 0 to wait for more'
   throw resultError(
-    definition,
+    runner.definition,
     `${hook} must return the number of bytes that it used, not ${shown(used)}: ${remedy}`,
   )
 }
@@ -63,9 +57,9 @@ export function checkUsed(definition: object, hook: string, used: number, size: 
  * Reads the result of `isReady`. A mistake must not release data that waits for a key.
  * @param hasWaited - it has returned false before, so it may be a function that returns only false or nothing
  */
-export function readReadiness(definition: object, result: unknown, hasWaited: boolean): boolean {
-  refusePromise(definition, 'isReady', result, 'remove "async", and return a flag of the state')
+export function readReadiness(runner: HookRunner, result: unknown, hasWaited: boolean): boolean {
+  runner.check('isReady', result)
   if (result !== undefined && result !== null) return Boolean(result)
   if (hasWaited) return true
-  throw resultError(definition, `isReady must return true or false, not ${result}`)
+  throw resultError(runner.definition, `isReady must return true or false, not ${result}`)
 }

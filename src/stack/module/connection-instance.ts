@@ -7,9 +7,9 @@
  */
 import { StackError } from '../base/errors.ts'
 import { withSite } from '../base/user-code.ts'
-import { isPromise, warnOfPromise } from '../streams/checks/async-hook.ts'
 import { type Call, misuse } from '../streams/checks/calls/misuse.ts'
 import { isStopper } from '../streams/checks/fallen.ts'
+import { HookRunner } from '../streams/checks/runner.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
@@ -40,7 +40,6 @@ const EMPTY: Buffer = Buffer.alloc(0)
 const NO_NAME: SocketName = { address: '0.0.0.0', family: 4, port: 0 }
 
 const LATE_SEND = 'it works only until your function returns; to send to the peer later, use connection.reply'
-const NO_ASYNC = 'remove "async"; to send to the peer later, use connection.reply'
 
 /** Progress of one direction. */
 interface Flow extends UnusedBytes {
@@ -92,6 +91,7 @@ const isEnd = (q: AnyQueue, mp: Mblk | null): boolean =>
 export class ConnectionInstance<S> {
   readonly state: S
   readonly counters: Record<`${'up' | 'down'}-${'in' | 'out'}`, number>
+  readonly runner: HookRunner
   private readonly read: AnyQueue
   private readonly write: AnyQueue
   private readonly definition: ConnectionModuleDefinition<S>
@@ -111,6 +111,9 @@ export class ConnectionInstance<S> {
     this.write = read.other
     this.definition = definition
     this.state = state
+    this.runner = new HookRunner('connection', definition, read.stream.runtime, error =>
+      this.fail(read, error),
+    )
     this.transport = transport
     this.progress = former?.progress ?? new Progress()
     this.counters = { 'down-in': 0, 'down-out': 0, 'up-in': 0, 'up-out': 0, ...former?.counters }
@@ -143,13 +146,6 @@ export class ConnectionInstance<S> {
     const next = this.isReloaded(read) ? (read.next!.state as ConnectionInstance<S>) : null
     const isInherited = next !== null && (next.state === this.state || next.definition.open.length > 1)
     return isInherited || progress.hasFailed ? 0 : progress.up.absorbed + progress.down.absorbed
-  }
-
-  /** Warns if a hook has returned a Promise. Its rejection counts as an exception of that hook. */
-  watchPromise(q: AnyQueue, hook: string, result: unknown): void {
-    if (!isPromise(result)) return
-    warnOfPromise(q.stream.runtime, this.definition.name, hook, result, NO_ASYNC)
-    result.then(undefined, error => this.fail(q, error))
   }
 
   /** Makes written data wait for the service procedure, which then finds the end behind it. For `socket.end(data)`. */
@@ -287,7 +283,7 @@ export class ConnectionInstance<S> {
     if (progress.hasFailed) return true
     if (!progress.hasStarted || !definition.isReady) return progress.hasStarted
     try {
-      if (readReadiness(definition, definition.isReady(this.state), progress.hasWaited)) return true
+      if (readReadiness(this.runner, definition.isReady(this.state), progress.hasWaited)) return true
       progress.hasWaited = true
       return false
     } catch (error) {
@@ -373,7 +369,7 @@ export class ConnectionInstance<S> {
       do {
         const bytes = flow.unused
         used = (converter ?? unchanged)(bytes, send, state, isLast, connection)
-        checkUsed(this.definition, way, used, bytes.length)
+        checkUsed(this.runner, way, used, bytes.length)
         if (used === 0 && isLast) throw this.protocolError('the data ends within a record')
         if (used === 0 && bytes.length > RECORD_BYTES_MAX)
           throw new StackError(
@@ -397,7 +393,7 @@ export class ConnectionInstance<S> {
     const output = q.isRead ? [] : this.progress.unsent
     flow.output = output
     try {
-      this.watchPromise(q, hook, sender(this.senders[way], this.state, this.connection))
+      this.runner.check(hook, sender(this.senders[way], this.state, this.connection))
     } catch (error) {
       return this.fail(q, error)
     } finally {

@@ -6,11 +6,11 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { noteSite } from '../base/user-code.ts'
 import { unusedHookWarner } from '../packet/unused-hooks.ts'
 import { builtIn } from '../streams/built-in.ts'
-import { isPromise } from '../streams/checks/async-hook.ts'
 import { notePolicy } from '../streams/instance.ts'
 import type { ModuleInfo } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
@@ -85,7 +85,7 @@ export function defineConnectionModule<S>(
       const instance = new ConnectionInstance(q, definition, state, former)
       // Without a connection to reset, data would pass unconverted after a fault.
       if (!instance.isOnSocket) notePolicy(q, 'stop')
-      instance.watchPromise(q, 'open', state)
+      instance.runner.check('open', state)
       return instance
     },
     handOver: q => q.state,

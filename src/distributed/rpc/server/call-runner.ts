@@ -1,6 +1,7 @@
 /** Runs a call: decodes the arguments, calls the handler, encodes the result, then caches and sends the reply. */
 
 import { StackError } from '../../../stack/base/errors.ts'
+import { isPromise } from '../../../stack/base/is-promise.ts'
 import { callGuarded, followsFromAbort, rethrow } from '../../../stack/base/rethrow.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
@@ -363,10 +364,4 @@ export class CallRunner {
       rethrow(error)
     }
   }
-}
-
-function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return (
-    typeof value === 'object' && value !== null && typeof (value as { then?: unknown }).then === 'function'
-  )
 }

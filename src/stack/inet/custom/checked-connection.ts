@@ -11,7 +11,7 @@ import { nameText, type SocketName } from '../../transport/names.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import type { StateName } from '../../transport/states.ts'
 import { checkCallback, checkPayload, checkSize } from './checks.ts'
-import type { ProtocolGuard } from './guards.ts'
+import type { ProtocolRunner } from './guards.ts'
 import type { ProtocolTimer, TransportConnection } from './types.ts'
 
 const NOT_HELD =
@@ -20,7 +20,7 @@ const AFTER_END = 'the data comes after deliverEnd, so it would be lost. Deliver
 
 /** The unchecked calls, and the state that the checks need. */
 interface ConnectionCore extends TransportConnection {
-  readonly guard: ProtocolGuard
+  readonly runner: ProtocolRunner
   readonly reason: CloseReason | null
   readonly peerEnded: boolean
   readonly stateName: StateName
@@ -133,12 +133,12 @@ export class CheckedConnection implements TransportConnection {
       else if (call === this.deliver && size > 0 && core.peerEnded) throw misuse(call, null, AFTER_END)
       return true
     } catch (error) {
-      core.guard.refuse(error)
+      core.runner.refuse(error)
       return false
     }
   }
 
   #refuse(call: Call, text: string): void {
-    this.#core.guard.refuse(misuse(call, null, text))
+    this.#core.runner.refuse(misuse(call, null, text))
   }
 }

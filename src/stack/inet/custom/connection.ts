@@ -23,7 +23,7 @@ import { ConnectionBuffers, HELD_MAX } from './buffers.ts'
 import { COUNTERS, type ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
 import { CheckedConnection } from './checked-connection.ts'
 import type { TransportFraming } from './framing.ts'
-import { checkHandlers, ProtocolGuard, TimerGroup } from './guards.ts'
+import { checkHandlers, type ProtocolRunner, protocolRunner, TimerGroup } from './guards.ts'
 import type { ProtocolTimer, TransportDefinition, TransportHandlers } from './types.ts'
 
 /** Unsent bytes, and blocks, at which the program must wait. */
@@ -53,7 +53,7 @@ export class CustomConnection implements ConnectionEnd {
   readonly local: SocketName
   readonly remote: SocketName
   readonly header: DataView
-  readonly guard: ProtocolGuard
+  readonly runner: ProtocolRunner
   readonly counters = makeCounters(COUNTERS)
   readonly urgentAhead = 0
   isClient = false
@@ -97,7 +97,7 @@ export class CustomConnection implements ConnectionEnd {
     this.local = { ...path.local, port: from }
     this.remote = { ...path.remote, port: to }
     this.header = new DataView(new ArrayBuffer(owner.definition.headerBytes))
-    this.guard = new ProtocolGuard(this.runtime, owner.definition, error => this.failed(error))
+    this.runner = protocolRunner(this.runtime, 'transport', owner.definition, error => this.failed(error))
     this.timers = new TimerGroup(this.runtime)
     this.deadline = this.timer(() => this.expired())
     this.wake = this.timer(() => this.serveWrite())
@@ -110,10 +110,10 @@ export class CustomConnection implements ConnectionEnd {
     this.isClient = q !== null
     this.apply(settings)
     this.deadline.set(PATIENCE_MS)
-    this.guard.run('connection', () => {
+    this.runner.run('connection', () => {
       const { definition } = this.owner
       const handlers = definition.connection(new CheckedConnection(this))
-      checkHandlers(definition, 'connection', handlers, '{ input, ready, probe, reset }')
+      checkHandlers(this.runner, 'connection', handlers, '{ input, ready, probe, reset }')
       this.handlers = handlers
     })
     if (q !== null) this.attach(q)
@@ -130,7 +130,7 @@ export class CustomConnection implements ConnectionEnd {
     this.counters['packets-in']++
     this.softError = 0
     if (this.settings.keepAlive) this.restartKeepAlive()
-    if (!this.isGone) this.guard.call(this.handlers!, 'input', header, data)
+    if (!this.isGone) this.runner.call(this.handlers!, 'input', header, data)
   }
 
   /** As in TCP, an ICMP error ends only a handshake (RFC 5927 §5.2). */
@@ -138,7 +138,7 @@ export class CustomConnection implements ConnectionEnd {
     this.counters['errors-in']++
     const isNews = code !== ERROR_TOO_BIG && this.softError === 0
     if (code !== ERROR_TOO_BIG) this.softError = code
-    if (this.handlers!.pathError) this.guard.call(this.handlers!, 'pathError', pathError(code))
+    if (this.handlers!.pathError) this.runner.call(this.handlers!, 'pathError', pathError(code))
     if (!this.isOpen && errorMeaning(code).hard) this.end('unreachable')
     else if (isNews && this.settings.troubleReports && this.q !== null && canputnext(this.q))
       this.report(tpi.TROUBLE_IND)
@@ -175,7 +175,7 @@ export class CustomConnection implements ConnectionEnd {
     if (!this.isInUse || this.probes++ >= (keepProbes || TCP_SETTINGS.keepProbes))
       return this.abort('timed-out')
     this.deadline.set(keepIntervalMs || TCP_SETTINGS.keepIntervalMs)
-    this.guard.call(this.handlers!, 'probe')
+    this.runner.call(this.handlers!, 'probe')
   }
 
   // ---- calls of the protocol, through `CheckedConnection`
@@ -295,7 +295,7 @@ export class CustomConnection implements ConnectionEnd {
   }
 
   timer(callback: () => void): ProtocolTimer {
-    return this.timers.add(() => this.guard.run('timer', callback))
+    return this.timers.add(() => this.runner.run('timer', callback))
   }
 
   private discard(): void {
@@ -343,7 +343,7 @@ export class CustomConnection implements ConnectionEnd {
   }
 
   serveWrite(): void {
-    if (this.reason === null) this.guard.call(this.handlers!, 'ready')
+    if (this.reason === null) this.runner.call(this.handlers!, 'ready')
   }
 
   /** @param mp - consumed. Urgency is only a hint, so urgent data is sent as ordinary data */
@@ -372,7 +372,7 @@ export class CustomConnection implements ConnectionEnd {
   abort(reason: CloseReason = 'aborted'): void {
     if (this.reason === null && this.handlers !== null && !this.isResetting) {
       this.isResetting = true
-      this.guard.call(this.handlers, 'reset')
+      this.runner.call(this.handlers, 'reset')
     }
     this.end(reason)
     this.discard()

@@ -9,7 +9,7 @@ import { addressArgument, integer } from '../../transport/arguments.ts'
 import type { InstalledProtocol } from '../../transport/custom.ts'
 import { ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
 import { checkCallback, checkPayload, checkSize, isMessage } from './checks.ts'
-import { checkHandlers, ProtocolGuard, protocolFault, TimerGroup } from './guards.ts'
+import { checkHandlers, type ProtocolRunner, protocolFault, protocolRunner, TimerGroup } from './guards.ts'
 import type { ProtocolDefinition, ProtocolHandlers, ProtocolPath, ProtocolPort } from './types.ts'
 
 /** Number of paths that are reused for later datagrams; a power of two. */
@@ -29,7 +29,7 @@ export class DatagramProtocol implements InstalledProtocol {
   private readonly carrier: ProtocolCarrier
   /** The paths that handlers have got, by hash. They never change, so a protocol may keep them. */
   private readonly paths = new Array<WordPath | undefined>(PATHS_MAX)
-  private running: { handlers: ProtocolHandlers; timers: TimerGroup; guard: ProtocolGuard } | null = null
+  private running: { handlers: ProtocolHandlers; timers: TimerGroup; runner: ProtocolRunner } | null = null
 
   constructor(runtime: Runtime, definition: ProtocolDefinition) {
     this.definition = definition
@@ -39,19 +39,19 @@ export class DatagramProtocol implements InstalledProtocol {
   use(definition: ProtocolDefinition): void {
     const { runtime } = this.carrier
     const timers = new TimerGroup(runtime)
-    const guard = new ProtocolGuard(runtime, definition, () => {})
+    const runner = protocolRunner(runtime, 'protocol', definition)
     try {
-      const handlers = definition.start(this.makePort(timers, guard))
-      checkHandlers(definition, 'start', handlers, '{ input }')
+      const handlers = definition.start(this.makePort(timers, runner))
+      checkHandlers(runner, 'start', handlers, '{ input }')
       this.stopVersion()
-      this.running = { handlers, timers, guard }
+      this.running = { handlers, timers, runner }
     } catch (error) {
       timers.close()
-      throw protocolFault(runtime, definition, error)
+      throw protocolFault(runtime, runner, error, false)
     }
   }
 
-  private makePort(timers: TimerGroup, guard: ProtocolGuard): ProtocolPort {
+  private makePort(timers: TimerGroup, runner: ProtocolRunner): ProtocolPort {
     const { carrier } = this
     const { runtime } = carrier
     const port: ProtocolPort = {
@@ -65,7 +65,7 @@ export class DatagramProtocol implements InstalledProtocol {
       },
       timer(callback, ...more: unknown[]) {
         checkCallback(port.timer, callback, more)
-        return timers.add(() => guard.run('timer', callback))
+        return timers.add(() => runner.run('timer', callback))
       },
     }
     return port
@@ -89,13 +89,13 @@ export class DatagramProtocol implements InstalledProtocol {
   }
 
   input(path: WordPath, data: Mblk): void {
-    this.running?.guard.call(this.running.handlers, 'input', this.lasting(path), data)
+    this.running?.runner.call(this.running.handlers, 'input', this.lasting(path), data)
   }
 
   error(path: WordPath, code: number): void {
     const { running } = this
     if (running?.handlers.pathError)
-      running.guard.call(running.handlers, 'pathError', this.lasting(path), pathError(code))
+      running.runner.call(running.handlers, 'pathError', this.lasting(path), pathError(code))
   }
 
   /** The carrier overwrites its path with each datagram, so an answer on a kept path would go to another peer. */
@@ -108,7 +108,7 @@ export class DatagramProtocol implements InstalledProtocol {
   private stopVersion(): void {
     const { running } = this
     running?.timers.close()
-    if (running?.handlers.stop) running.guard.call(running.handlers, 'stop')
+    if (running?.handlers.stop) running.runner.call(running.handlers, 'stop')
   }
 
   stop(): void {

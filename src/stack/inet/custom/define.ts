@@ -4,6 +4,8 @@ import { StackError } from '../../base/errors.ts'
 import { noteSite } from '../../base/user-code.ts'
 import { NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
+import { endReplaced } from '../../streams/checks/code-failure.ts'
+import type { KindName } from '../../streams/checks/kinds.ts'
 import type { DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { Registry } from '../../streams/registry.ts'
@@ -90,7 +92,7 @@ function check(definition: Definition, functions: string[], others: string[]): v
     throw refusal(`${over['ip']} is an extension header of IPv6; 253 and 254 are for experiments`)
 }
 
-function installable<Kind, D extends Definition>(
+function installable<Kind extends KindName, D extends Definition>(
   kind: Kind,
   definition: D,
   claim: (runtime: Runtime) => InstalledProtocol,
@@ -103,11 +105,12 @@ function installable<Kind, D extends Definition>(
   const driver: DriverInfo = builtIn({ name, driver: true, hiwat: 1, lowat: 1, ...procedures })
   // A registry checks the name.
   new Registry().register(driver)
-  return { ...driver, kind, definition, install: runtime => install(runtime, definition, claim) }
+  return { ...driver, kind, definition, install: runtime => install(runtime, kind, definition, claim) }
 }
 
 function install(
   runtime: Runtime,
+  kind: KindName,
   definition: Definition,
   claim: (runtime: Runtime) => InstalledProtocol,
 ): void {
@@ -119,7 +122,7 @@ function install(
   const former = installed.get(name)
   if (former !== undefined) {
     former.use(definition)
-    return runtime.failures.forget(({ module }) => module === name)
+    return endReplaced(runtime, kind, definition, true)
   }
   let protocol: InstalledProtocol | undefined
   try {

@@ -4,110 +4,56 @@ import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { placeIn, resultError, textOf, withPlace } from '../../base/user-code.ts'
-import { isPromise, warnOfPromise } from '../../streams/checks/async-hook.ts'
 import { misuse, shown } from '../../streams/checks/calls/misuse.ts'
-import { reportCodeFault } from '../../streams/checks/code-failure.ts'
+import { recordFailure, traceOf } from '../../streams/checks/code-failure.ts'
+import { HookRunner } from '../../streams/checks/runner.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { ProtocolDefinition, ProtocolTimer } from './types.ts'
 
 type Definition = Pick<ProtocolDefinition, 'name' | 'over'>
 
-const NO_ASYNC =
-  'remove "async", since its arguments are valid only until it returns; to act later, use a timer'
+export type ProtocolRunner = HookRunner<Definition>
 
-const protocolFailure = (definition: Definition, cause: unknown) => ({
-  module: definition.name,
-  stream: 'ip' in definition.over ? 'ip' : 'udp',
-  reason: textOf(cause),
-  place: placeIn(definition, cause),
-})
-
-/** Counts and logs an exception from a user's code. @returns the error for its program */
-export function protocolFault(runtime: Runtime, definition: Definition, cause: unknown): StackError {
-  const { name } = definition
-  runtime.counters['module-faults']++
-  const failure = protocolFailure(definition, cause)
-  reportCodeFault(
+/**
+ * Records an exception from a user's code.
+ * @param isRunning - false for a version that does not start, which is not listed as failed
+ * @returns the error for its program
+ */
+export function protocolFault(
+  runtime: Runtime,
+  { kind, definition }: ProtocolRunner,
+  cause: unknown,
+  isRunning = true,
+): StackError {
+  const { name: module, over } = definition
+  const [reason, place] = [textOf(cause), placeIn(definition, cause)]
+  const fault = { kind, module, stream: 'ip' in over ? 'ip' : 'udp', reason, place }
+  recordFailure(
     runtime,
-    { ...failure, noun: 'protocol' },
-    `${name} threw: ${(cause as Error)?.stack ?? failure.reason}`,
+    { ...fault, source: isRunning ? definition : null },
+    `${module} threw: ${traceOf(cause)}`,
   )
-  const text = withPlace(`${name} failed: ${failure.reason}`, failure.place)
-  return new StackError('ERR_MODULE_FAULT', text, { cause })
+  return new StackError('ERR_MODULE_FAULT', withPlace(`${module} failed: ${reason}`, place), { cause })
 }
 
-/** As {@link protocolFault}, for a protocol that is running. It is listed as failed until it is installed again. */
-export function recordFault(runtime: Runtime, definition: Definition, cause: unknown): StackError {
-  runtime.failures.note({ ...protocolFailure(definition, cause), isStopped: false })
-  return protocolFault(runtime, definition, cause)
-}
-
-/** Checks a result that the stack needs at once. @returns `result` */
-export function refusePromise<Result>(definition: Definition, hook: string, result: Result): Result {
-  if (!isPromise(result)) return result
-  result.then(undefined, () => {})
-  throw resultError(definition, `${hook} returned a Promise, but Putnext cannot wait: remove "async"`)
+/** @param onFault - gets the error for the program, once the failure is recorded */
+export function protocolRunner(
+  runtime: Runtime,
+  kind: 'protocol' | 'transport',
+  definition: Definition,
+  onFault?: (error: StackError) => void,
+): ProtocolRunner {
+  const runner: ProtocolRunner = new HookRunner(kind, definition, runtime, cause => {
+    const error = protocolFault(runtime, runner, cause)
+    onFault?.(error)
+  })
+  return runner
 }
 
 /** @param shape - the handlers that `hook` must return, for the message */
-export function checkHandlers(definition: Definition, hook: string, handlers: unknown, shape: string): void {
-  if (typeof refusePromise(definition, hook, handlers) !== 'object' || handlers === null)
-    throw resultError(definition, `${hook} must return its handlers, ${shape}, not ${shown(handlers)}`)
-}
-
-/** Calls the handlers and timers of one connection, or of one protocol without connections. */
-export class ProtocolGuard {
-  readonly definition: Definition
-  private readonly runtime: Runtime
-  private readonly onFault: (error: StackError) => void
-  /** Number of the protocol's functions on the call stack. */
-  private depth = 0
-
-  constructor(runtime: Runtime, definition: Definition, onFault: (error: StackError) => void) {
-    this.runtime = runtime
-    this.definition = definition
-    this.onFault = onFault
-  }
-
-  call<Handlers>(handlers: Handlers, hook: keyof Handlers & string, first?: unknown, second?: unknown): void {
-    const handler = handlers[hook]
-    if (typeof handler === 'function') this.run(hook, handler as () => unknown, handlers, first, second)
-    else this.fail(resultError(this.definition, `its handlers have no function "${hook}": add it`))
-  }
-
-  /** @param hook - its name, for messages */
-  run(
-    hook: string,
-    work: (first?: never, second?: never) => unknown,
-    self?: unknown,
-    first?: unknown,
-    second?: unknown,
-  ): void {
-    this.depth++
-    try {
-      const result = work.call(self, first as never, second as never)
-      if (isPromise(result)) this.watch(hook, result)
-    } catch (error) {
-      this.fail(error)
-    } finally {
-      this.depth--
-    }
-  }
-
-  /** Ends the function that made a wrong call. In a timer or Promise of its own, an exception would end the program. */
-  refuse(error: unknown): void {
-    if (this.depth > 0) throw error
-    this.fail(error)
-  }
-
-  private watch(hook: string, result: PromiseLike<unknown>): void {
-    warnOfPromise(this.runtime, this.definition.name, hook, result, NO_ASYNC)
-    result.then(undefined, error => this.fail(error))
-  }
-
-  private fail(cause: unknown): void {
-    this.onFault(recordFault(this.runtime, this.definition, cause))
-  }
+export function checkHandlers(runner: ProtocolRunner, hook: string, handlers: unknown, shape: string): void {
+  if (typeof runner.check(hook, handlers) !== 'object' || handlers === null)
+    throw resultError(runner.definition, `${hook} must return its handlers, ${shape}, not ${shown(handlers)}`)
 }
 
 /** Most timers of one connection, or of one protocol without connections. */

@@ -19,7 +19,7 @@ import { REC_OWN, REC_PORTS, TupleTable } from '../tcp/tables/tuple-table.ts'
 import { ProtocolCarrier, type WordPath } from './carrier.ts'
 import { CustomConnection, type CustomConnectionOwner, RETRY_MS } from './connection.ts'
 import { TransportFraming } from './framing.ts'
-import { recordFault, refusePromise, TimerGroup } from './guards.ts'
+import { type ProtocolRunner, protocolRunner, TimerGroup } from './guards.ts'
 import { CustomListening } from './listening.ts'
 import type { ProtocolTimer, TransportDefinition } from './types.ts'
 
@@ -59,6 +59,8 @@ class PathTable extends TupleTable {
 
 export class TransportMultiplexor implements InstalledProtocol, CustomConnectionOwner {
   definition: TransportDefinition
+  /** For the hooks that belong to no connection. */
+  private runner!: ProtocolRunner
   readonly driver: AnyDriver
   readonly framing: TransportFraming
   readonly counters: ProtocolCarrier['counters']
@@ -92,6 +94,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   /** Open connections keep the code that they began with. */
   use(definition: TransportDefinition): void {
     this.definition = definition
+    this.runner = protocolRunner(this.runtime, 'transport', definition)
   }
 
   owed(by: OwingConnections): number {
@@ -120,7 +123,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     const known = this.table.get(path)
     try {
       if (known?.reason === null) return known.input(header, data)
-      const opens = refusePromise(definition, 'opens', definition.opens(header))
+      const opens = this.runner.check('opens', definition.opens(header))
       if (known !== undefined && !opens) return known.input(header, data)
       // A client's own UDP port leads to no listener: a filter guards only the claimed one.
       if (this.carrier.port !== 0 && path.words[LOCAL_PORT] !== this.carrier.port) return
@@ -129,7 +132,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
       if (listener === undefined) this.refuse(path, from, to, header)
       else this.admit(listener, path, from, header, data)
     } catch (error) {
-      recordFault(this.runtime, definition, error)
+      this.runner.fail(error)
     } finally {
       header.isLent = false
     }
@@ -143,7 +146,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   private refuse(path: WordPath, from: number, to: number, header: DataView): void {
     const { definition, framing, reply } = this
     for (let i = 0; i < reply.byteLength; i++) reply.setUint8(i, 0)
-    if (refusePromise(definition, 'refuse', definition.refuse(header, reply)))
+    if (this.runner.check('refuse', definition.refuse(header, reply)))
       this.carrier.send(path, framing.write(to, from, reply, null))
   }
 

@@ -3,7 +3,6 @@ import { StackError } from '../../base/errors.ts'
 import { PacketModuleOptions } from '../../base/module-options.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
 import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
-import { isPromise } from '../../streams/checks/async-hook.ts'
 import {
   driverFlush,
   headFlush,
@@ -13,6 +12,7 @@ import {
 } from '../../streams/checks/calls/control.ts'
 import { freemsg } from '../../streams/checks/calls/messages.ts'
 import { getq, putnext, putq, qreply } from '../../streams/checks/calls/queues.ts'
+import { refusePromise } from '../../streams/checks/runner.ts'
 import { readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -70,8 +70,7 @@ function open(
   const instance = new DriverInstance(q, definition, link)
   try {
     instance.state = definition.open(instance, settingsOf(definition, options))
-    if (isPromise(instance.state))
-      throw new StackError('ERR_MODULE_FAULT', `"open" returned a Promise. ${NO_WAITING}`)
+    refusePromise('driver', definition, 'open', instance.state)
   } catch (error) {
     instance.end()
     throw error

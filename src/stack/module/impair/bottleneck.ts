@@ -18,7 +18,6 @@ import { dropTail } from './discipline.ts'
 import { type ChosenQueue, chooseQueue, ownQueuesOf } from './disciplines.ts'
 import { framingBytes } from './flow-fields.ts'
 import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
-import { forgetQueueFailure, noteQueueFailure } from './queue-failures.ts'
 import { type QueueLink, QueueRunner } from './queue-runner.ts'
 import { SharedCount } from './shared-count.ts'
 import { Transmitter, US_BITS } from './transmitter.ts'
@@ -254,8 +253,7 @@ export class Bottleneck {
 
   /** Call it when the link no longer uses its discipline. */
   endQueue(): void {
-    const failure = this.queue.end()
-    if (failure) forgetQueueFailure(this.stream, failure)
+    this.queue.end()
   }
 
   private unsent(now: Instant): number {
@@ -324,22 +322,15 @@ export class Bottleneck {
   }
 
   private runnerOf(chosen: ChosenQueue): QueueRunner {
-    const { stream } = this
     return new QueueRunner(chosen, {
       ...this.owner,
+      stream: this.stream,
       onDrop: mp => {
         this.meter?.count('drops', packetsIn(mp), this.queue.nowUs)
         this.owner.onDrop(mp)
       },
       onMark: () => this.meter?.count('marks', 1, this.queue.nowUs),
       rateAt: at => this.transmitter.rateAt(at),
-      onFault: text =>
-        stream.runtime.event(
-          'error',
-          'impair.queue-fault',
-          `${stream.name} drops all packets, since ${text}`,
-        ),
-      onStopped: failure => noteQueueFailure(stream, failure),
     })
   }
 

@@ -1,8 +1,9 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
-import { copySite, hasSite, placeIn, resultError, textOf, withPlace } from '../../base/user-code.ts'
+import { copySite, hasSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
 import { errorLocators } from '../../streams/checks/open-error.ts'
+import { refusePromise } from '../../streams/checks/runner.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { type AnyDiscipline, dropTail, type QueueOptions } from './discipline.ts'
 import { fqCodel } from './fq-codel.ts'
@@ -79,13 +80,6 @@ export function placeInQueue(discipline: AnyDiscipline, error: unknown): string 
   return locate?.(error) ?? placeIn(discipline, error)
 }
 
-/** @param result - of a hook. A Promise that rejects later must not end the process. */
-export function refusePromise(discipline: AnyDiscipline, result: unknown): void {
-  if (!(result instanceof Promise)) return
-  result.catch(() => {})
-  throw resultError(discipline, 'it returned a Promise, and the link cannot wait: remove "async"')
-}
-
 /**
  * Tries the queues of both directions, so that wrong ones are refused before anything changes.
  * @returns `options`
@@ -96,7 +90,7 @@ export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()):
     if (isBuiltinQueue(settings.queue)) continue
     const chosen = chooseQueue(settings, own)
     try {
-      refusePromise(chosen.discipline, chosen.discipline.init(chosen.options))
+      refusePromise('queue', chosen.discipline, 'init', chosen.discipline.init(chosen.options))
     } catch (cause) {
       const text = `impair: the queue ${settings.queue} does not start: ${textOf(cause)}`
       throw new StackError('ERR_BAD_CONFIG', withPlace(text, placeInQueue(chosen.discipline, cause)), {

@@ -66,8 +66,8 @@ it.each([
 })
 
 it.each<[string, object]>([
-  ['enqueue: it returned a Promise', { enqueue: async () => {} }],
-  ['dequeue: it returned a Promise', { dequeue: async () => null }],
+  ['enqueue: enqueue returned a Promise', { enqueue: async () => {} }],
+  ['dequeue: dequeue returned a Promise', { dequeue: async () => null }],
   ['dequeue: it gave 7 in place of a packet', { dequeue: () => 7 }],
 ])('a queue that fails in %s stops its link, and the drops are counted', (reason, hooks) => {
   const { arrived, counters, errors } = run(hooks, [0, 0, 0])
@@ -135,7 +135,7 @@ it('fails without an exception if a sent packet is dropped later, and is listed 
 
 it('refuses a link whose queue has an async init, and survives its rejection', () => {
   const init = (() => Promise.reject(new Error('late'))) as never
-  expect(() => run({ init }, [])).toThrow('the queue mine does not start: it returned a Promise')
+  expect(() => run({ init }, [])).toThrow('the queue mine does not start: init returned a Promise')
 })
 
 it.each<[string, object]>([

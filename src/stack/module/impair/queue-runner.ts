@@ -6,11 +6,14 @@
 import type { Counters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
 import { resultError, textOf, withPlace } from '../../base/user-code.ts'
+import { type Fault, listFailure, recordFailure } from '../../streams/checks/code-failure.ts'
+import { HookRunner } from '../../streams/checks/runner.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { endLoan } from '../../streams/mblk/lend.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
+import type { Stream } from '../../streams/stream.ts'
 import { packetsIn } from '../impair-packet.ts'
 import {
   type AnyDiscipline,
@@ -19,16 +22,16 @@ import {
   type QueuedPacket,
   type QueueOptions,
 } from './discipline.ts'
-import { type ChosenQueue, placeInQueue, refusePromise } from './disciplines.ts'
+import { type ChosenQueue, placeInQueue } from './disciplines.ts'
 import { isEcnCapable, markCongestion } from './flow-fields.ts'
 import { fqCodel } from './fq-codel.ts'
 import { GONE, HandlePool, PacketHandle } from './packet-handle.ts'
-import type { QueueFailure } from './queue-failures.ts'
 
 type DropCounter = 'dropped-limit' | 'dropped-codel' | 'dropped-early' | 'dropped-queue-fault'
 
 /** The link, as its queue needs it. */
 export interface QueueLink {
+  readonly stream: Pick<Stream, 'name' | 'runtime'>
   readonly holderName: string
   readonly counters: Counters<DropCounter | 'marked' | 'dropped-no-buffers'>
   random(): Random
@@ -36,9 +39,6 @@ export interface QueueLink {
   /** @param mp - borrowed */
   onDrop(mp: Mblk): void
   onMark(): void
-  onFault(text: string): void
-  /** Called at the fault, and for each packet that arrives afterwards. */
-  onStopped(failure: QueueFailure): void
 }
 
 function problemOf(packet: unknown): string {
@@ -56,12 +56,13 @@ export class QueueRunner implements LinkQueue, Holder {
   leftQueuedUs = 0
   /** The reason why the link drops everything; null while the discipline works. */
   fault: string | null = null
-  private failure: QueueFailure | null = null
+  private failure: Fault | null = null
   /** The discipline's function that is running. */
   private hook: string | null = null
   /** True once the link has got another queue. */
   private hasEnded = false
   private readonly link: QueueLink
+  private readonly runner: HookRunner
   private readonly earlyDrops: DropCounter
   private drops: DropCounter
   private drawnSalt: number | null = null
@@ -78,6 +79,7 @@ export class QueueRunner implements LinkQueue, Holder {
     this.discipline = discipline
     this.options = options
     this.link = link
+    this.runner = new HookRunner('queue', discipline, link.stream.runtime, error => this.fail(error))
     this.handles = new HandlePool(discipline !== fqCodel && discipline !== dropTail)
     this.drops = this.earlyDrops = discipline === fqCodel ? 'dropped-codel' : 'dropped-early'
     this.init()
@@ -131,12 +133,14 @@ export class QueueRunner implements LinkQueue, Holder {
     handle.queuedUs = queuedUs
     this.nowUs = now
     if (this.failure !== null) {
-      this.link.onStopped(this.failure)
+      const { runtime } = this.link.stream
+      // A dismissed failure returns, since dismissing it does not open the link.
+      if (!runtime.failures.has(this)) listFailure(runtime, this.failure)
       return this.free(handle)
     }
     this.hook = 'enqueue'
     try {
-      refusePromise(this.discipline, this.discipline.enqueue(this, handle))
+      this.runner.check('enqueue', this.discipline.enqueue(this, handle))
     } catch (error) {
       this.fail(error)
     }
@@ -148,7 +152,7 @@ export class QueueRunner implements LinkQueue, Holder {
     this.drops = 'dropped-limit'
     this.hook = 'shed'
     try {
-      refusePromise(this.discipline, this.discipline.shed!(this))
+      this.runner.check('shed', this.discipline.shed!(this))
       if (this.packets === before) throw resultError(this.discipline, 'it dropped nothing: call queue.drop')
     } catch (error) {
       this.fail(error)
@@ -201,17 +205,17 @@ export class QueueRunner implements LinkQueue, Holder {
     this.drain(freemsg)
   }
 
-  /** Call it when the link no longer uses the discipline. @returns its failure, if it has failed */
-  end(): QueueFailure | null {
+  /** Call it when the link no longer uses the discipline. */
+  end(): void {
     this.hasEnded = true
-    return this.failure
+    this.link.stream.runtime.failures.end(source => source === this)
   }
 
   private init(): void {
     this.hook = 'init'
     try {
       this.state = this.discipline.init(this.options)
-      refusePromise(this.discipline, this.state)
+      this.runner.check('init', this.state)
     } catch (error) {
       this.fail(error)
     }
@@ -222,12 +226,13 @@ export class QueueRunner implements LinkQueue, Holder {
     if (this.fault !== null || this.hasEnded) return
     const { name } = this.discipline
     const reason = `failed ${this.hook === null ? 'outside its functions' : `in ${this.hook}`}: ${textOf(error)}`
-    this.failure = { module: name, reason, place: placeInQueue(this.discipline, error) }
-    this.fault = withPlace(`the queue ${name} ${reason}`, this.failure.place)
+    const { stream } = this.link
+    const place = placeInQueue(this.discipline, error)
+    this.failure = { kind: 'queue', module: name, stream: stream.name, reason, place, source: this }
+    this.fault = withPlace(`the queue ${name} ${reason}`, place)
     this.drops = 'dropped-queue-fault'
     for (const handle of this.handles.byArrival()) this.free(handle)
-    this.link.onStopped(this.failure)
-    this.link.onFault(this.fault)
+    recordFailure(stream.runtime, this.failure, `${stream.name} drops all packets, since ${this.fault}`)
   }
 
   private holds(packet: unknown): packet is PacketHandle {
@@ -244,7 +249,7 @@ export class QueueRunner implements LinkQueue, Holder {
 
   private wrongResult(packet: unknown): Error {
     const { discipline, packets } = this
-    refusePromise(discipline, packet)
+    this.runner.check('dequeue', packet)
     if (packet === null)
       return resultError(discipline, `it returned null, but ${packets} packets were neither sent nor dropped`)
     return resultError(

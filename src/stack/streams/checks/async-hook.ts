@@ -1,5 +1,7 @@
 /** Warnings that a module gets once, such as for a function that returns a Promise. The stack never waits for one. */
 
+import { isPromise } from '../../base/is-promise.ts'
+
 interface EventSink {
   event(level: 'warn', name: string, text: string): void
 }
@@ -7,8 +9,7 @@ interface EventSink {
 /** The topics that were reported on each stack, by module. */
 const warned = new WeakMap<EventSink, Map<string, Set<string>>>()
 
-export const isPromise = (value: unknown): value is PromiseLike<unknown> =>
-  typeof value === 'object' && typeof (value as PromiseLike<unknown> | null)?.then === 'function'
+export { isPromise }
 
 /** Returns true once for each topic of a module on a stack. */
 export function isFirstWarning(runtime: EventSink, module: string, topic: string): boolean {

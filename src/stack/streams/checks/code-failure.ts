@@ -1,14 +1,20 @@
-/** Reports failed code to the verdict. Unlike `runtime.failures`, the verdict keeps it after a fix or a dismissal. */
+/** Records a failure of users' code of any kind: in the counter, the verdict, the log and the status. */
 
 import { textOf } from '../../base/user-code.ts'
 import type { Deviations } from '../health/deviations.ts'
 import type { AnyQueue } from '../module.ts'
-import type { ModuleFailure } from './failures.ts'
+import type { ModuleFailure, ModuleFailures } from './failures.ts'
+import { KINDS, type KindName } from './kinds.ts'
 import { placeOfError } from './open-error.ts'
 
 interface Reporter {
   readonly deviations: Deviations
   event(level: 'error', name: string, text: string): void
+}
+
+interface Recorder extends Reporter {
+  readonly counters: { 'module-faults': number }
+  readonly failures: ModuleFailures
 }
 
 export interface CodeFailure extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
@@ -28,12 +34,73 @@ export const failureOf = ({ stream, info }: AnyQueue, error: unknown): CodeFailu
   place: placeOfError(info, error),
 })
 
-export function noteCodeFailure({ deviations }: Pick<Reporter, 'deviations'>, failure: CodeFailure): void {
+/** Modules of the three kinds that are pushed on streams can replace each other, so their failures have no noun. */
+const nounOf = (kind: KindName): string | undefined =>
+  KINDS[kind].noun.endsWith('module') ? undefined : KINDS[kind].noun
+
+/** One failure of a user's code. */
+export interface Fault extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
+  readonly kind: KindName
+  /** The version of the code, or the instance, whose replacement ends the failure. Null if it is not to be listed. */
+  readonly source: object | null
+}
+
+/** The text of an error for the log. */
+export const traceOf = (error: unknown): string => (error instanceof Error && error.stack) || textOf(error)
+
+/** @param text - for the log; null if the caller logs it, to limit the rate */
+export function recordFailure(runtime: Recorder, fault: Fault, text: string | null): void {
+  const { kind, module, stream } = fault
+  const noun = nounOf(kind)
+  const hasNamesake = runtime.failures
+    .list()
+    .some(one => one.module === module && one.stream === stream && one.noun !== noun)
+  runtime.counters['module-faults']++
+  noteCodeFailure(runtime, { ...fault, noun: noun ?? 'module' }, hasNamesake)
+  listFailure(runtime, fault)
+  if (text !== null)
+    runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text)
+}
+
+/** Only lists a failure: one that another thread has recorded, or one that was dismissed and still lasts. */
+export function listFailure(
+  { failures }: Pick<Recorder, 'failures'>,
+  { kind, source, module, stream, reason, place }: Fault,
+  isStopped = false,
+): void {
+  const noun = nounOf(kind)
+  const stops = kind === 'queue' || kind === 'driver' ? { kind, isStopped: true } : { isStopped }
+  if (source !== null)
+    failures.add({ module, stream, reason, place, ...stops, ...(noun && { noun }) }, source)
+}
+
+/** Ends the failures of the versions that `code` has replaced. @param isRestarted - also those of this version */
+export function endReplaced(
+  { failures }: Pick<Recorder, 'failures'>,
+  kind: KindName,
+  code: { readonly name: string },
+  isRestarted = false,
+): void {
+  failures.end(
+    (source, { module, noun }) =>
+      module === code.name && noun === nounOf(kind) && (isRestarted || source !== code),
+  )
+}
+
+/**
+ * Tells only the verdict, which keeps a failure also after a fix or a dismissal.
+ * @param hasNamesake - code of another kind has failed under the same name
+ */
+export function noteCodeFailure(
+  { deviations }: Pick<Reporter, 'deviations'>,
+  failure: CodeFailure,
+  hasNamesake = false,
+): void {
   const { noun = 'module', module, stream, place, reason } = failure
   const at = place === null ? '' : ` at ${place}`
   deviations.note({
     kind: 'code',
-    place: `${stream}/${module}`,
+    place: `${stream}/${module}${hasNamesake ? ` (${noun})` : ''}`,
     count: 1,
     unit: 'failure',
     text: `of the ${noun} ${module} on ${stream}${at}: ${reason.replaceAll(/\s*\n\s*/g, ' ')}`,

@@ -8,7 +8,7 @@ import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA, M_PCPROTO, M_PROTO } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
 import { putnext } from '../putnext.ts'
-import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
+import { failureOf, listedName, listFailure, reportCodeFault } from './code-failure.ts'
 import type { ModuleFailure } from './failures.ts'
 
 type Stream = AnyQueue['stream']
@@ -77,7 +77,7 @@ export function noteFailure(
   isStopped: boolean,
 ): void {
   const failure = { module: info.name, stream: listedName(stream), ...cause }
-  stream.runtime.failures.note({ ...failure, isStopped: isStopped && stream.isNamed })
+  listFailure(stream.runtime, { ...failure, kind: 'plain', source: info }, isStopped && stream.isNamed)
 }
 
 /** True if a reload has replaced this version of a module. Its failures are then no news. */
@@ -90,13 +90,13 @@ export function noteLateFailure(read: AnyQueue, cause: Pick<ModuleFailure, 'reas
 }
 
 /** Forgets the failures of some modules on a named stream, unless they last on another socket of that name. */
-export function forgetFailures(stream: Stream, isGone: (module: string) => boolean): void {
+export function forgetFailures(stream: Stream, isGone: (failure: ModuleFailure) => boolean): void {
   const { runtime, name } = stream
   const lastsOn = (other: Stream, module: string): boolean =>
     other !== stream && fallenOn(other).some(({ info }) => info.name === module) && listedName(other) === name
   runtime.failures.forget(
-    ({ module, stream: listed }) =>
-      listed === name && isGone(module) && ![...runtime.streams].some(other => lastsOn(other, module)),
+    one =>
+      one.stream === name && isGone(one) && ![...runtime.streams].some(other => lastsOn(other, one.module)),
   )
 }
 
@@ -107,7 +107,8 @@ export function forgetFallen(stream: Stream, isGone: (read: AnyQueue) => boolean
   const left = fallenOn(stream).filter(read => !gone.includes(read))
   fallen.set(stream, left)
   const has = (queues: readonly AnyQueue[], name: string): boolean => queues.some(q => q.info.name === name)
-  if (stream.isNamed) forgetFailures(stream, module => has(gone, module) && !has(left, module))
+  if (stream.isNamed)
+    forgetFailures(stream, ({ module, noun }) => !noun && has(gone, module) && !has(left, module))
   // This comes last, because it sends messages, at which a module may fail again.
   for (const stopper of gone.map(stopperOf)) if (stopper !== null) stream.remove(stopper)
 }
@@ -132,7 +133,7 @@ export function replaceFallen(read: AnyQueue): void {
   notePolicy(read, givenPolicy(read) ?? givenPolicy(old))
   const failure = stream.runtime.failures
     .list()
-    .find(one => one.module === info.name && one.stream === stream.name)
+    .find(one => !one.noun && one.module === info.name && one.stream === stream.name)
   if (failure !== undefined) replaced.set(read, failure)
   forgetFallen(stream, one => one === old)
 }

@@ -111,7 +111,7 @@ const ROWS = {
     },
     settings: [],
     isOpen: true,
-    later: 'use synchronous calls, such as gzipSync',
+    later: 'use synchronous calls, such as gzipSync. To send to the peer later, use connection.reply',
     failure: 'resets-connection',
   },
   driver: {

@@ -1,6 +1,8 @@
 /** Runs the hooks of users' code of every kind. The table of kinds says what a Promise from each of them means. */
+
+import { isPromise } from '../../base/is-promise.ts'
 import { resultError, textOf } from '../../base/user-code.ts'
-import { isFirstWarning, isPromise } from './async-hook.ts'
+import { isFirstWarning } from './async-hook.ts'
 import { KINDS, type KindName, promiseRule } from './kinds.ts'
 
 interface Log {

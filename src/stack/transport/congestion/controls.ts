@@ -2,6 +2,7 @@
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { readNamedOptions, withoutOptions } from '../../base/named-options.ts'
 import { textOf } from '../../base/user-code.ts'
+import { refusePromise } from '../../streams/checks/runner.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { bbr } from './bbr.ts'
 import type { CongestionControl } from './control.ts'
@@ -50,10 +51,8 @@ export function optionsOf(
     throw new StackError(code, hint ? `${message}; ${hint}` : message)
   }
   try {
-    const result: unknown = control.checkOptions?.(options)
-    if (result instanceof Promise) result.catch(() => {})
-    if (result !== undefined)
-      throw new Error('checkOptions has to throw or return nothing, and cannot be async')
+    if (refusePromise('congestion', control, 'checkOptions', control.checkOptions?.(options)) !== undefined)
+      throw new Error('checkOptions has to throw or return nothing')
   } catch (cause) {
     throw new StackError(code, `${owner} refuses its options: ${textOf(cause)}`, { cause })
   }

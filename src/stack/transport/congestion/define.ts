@@ -2,6 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem } from '../../base/named-options.ts'
 import { copySite, noteSite } from '../../base/user-code.ts'
+import { endReplaced } from '../../streams/checks/code-failure.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CongestionControl } from './control.ts'
 import { congestionControlsOf, congestionNamed } from './controls.ts'
@@ -66,5 +67,5 @@ export function registerCongestionControl(runtime: Runtime, given: CongestionCon
   if (congestionNamed(control.name) !== undefined)
     throw new StackError('ERR_ADDR_IN_USE', `"${control.name}" is built in: give the control another name`)
   congestionControlsOf(runtime).set(control.name, control)
-  runtime.failures.forget(({ module, stream }) => module === control.name && stream === 'tcp')
+  endReplaced(runtime, 'congestion', control)
 }

@@ -1,7 +1,9 @@
 /** Runs the congestion control of one connection. The control sees only copies, and CUBIC replaces it if it fails. */
 
+import { isPromise } from '../../../base/is-promise.ts'
 import { withoutOptions } from '../../../base/named-options.ts'
 import { placeIn, resultError, textOf, withPlace } from '../../../base/user-code.ts'
+import { HookRunner } from '../../../streams/checks/runner.ts'
 import type {
   AckSample,
   CongestionCause,
@@ -77,7 +79,7 @@ class Controller implements FlightController {
     argument: number | CongestionEvent | AckResult,
     cause?: CongestionCause,
   ): boolean {
-    const { tcp, tcb, control, flow, rate } = this
+    const { tcb, control, flow, rate } = this
     try {
       if (hook === 'ack') this.sampleAck(argument as AckResult)
       else if (hook === 'lost')
@@ -90,21 +92,26 @@ class Controller implements FlightController {
       else if (hook === 'event') result = control.event?.(flow, argument as CongestionEvent)
       else if (hook === 'init') result = flow.state = control.init?.(flow)
       else result = flow.ssthresh = control.ssthresh!(flow, argument as number, cause!)
-      if (result instanceof Promise) {
-        result.catch(ignore)
-        throw resultError(control, 'it returned a Promise, and TCP cannot wait: remove "async"')
-      }
+      if (isPromise(result)) this.review(hook, result)
       this.apply()
       return true
     } catch (error) {
-      fallBack(
-        tcp,
-        tcb,
-        `failed in ${hook}: ${textOf(error).slice(0, FAULT_TEXT_MAX)}`,
-        placeIn(control, error),
-      )
+      this.fail(hook, error)
       return false
     }
+  }
+
+  /** A runner is made only now, since a stack has many connections. */
+  private review(hook: CongestionHook, promise: PromiseLike<unknown>): void {
+    new HookRunner('congestion', this.control, this.tcp.host, error => this.fail(hook, error)).review(
+      hook,
+      promise,
+    )
+  }
+
+  private fail(hook: CongestionHook, error: unknown): void {
+    const reason = `failed in ${hook}: ${textOf(error).slice(0, FAULT_TEXT_MAX)}`
+    fallBack(this.tcp, this.tcb, reason, placeIn(this.control, error))
   }
 
   protected sample(): AckSample {
@@ -221,8 +228,6 @@ class UserController extends Controller {
     return { ...this.rate!.sample }
   }
 }
-
-function ignore(): void {}
 
 function refuse(control: CongestionControl, name: string, value: unknown, range: string): never {
   const shown = typeof value === 'string' ? `"${value}"` : textOf(value)

@@ -6,7 +6,7 @@
 import type { IpAddress } from '../../../base/address/address.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { Timer } from '../../../base/timers.ts'
-import { noteCodeFailure } from '../../../streams/checks/code-failure.ts'
+import { recordFailure } from '../../../streams/checks/code-failure.ts'
 import { noteFailure, reportFault } from '../../../streams/checks/fallen.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
@@ -129,9 +129,11 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   }
 
   controlFailed(module: string, reason: string, place: string | null): void {
-    const failure = { module, stream: 'tcp', reason, place }
-    noteCodeFailure(this.runtime, { ...failure, noun: 'congestion control' })
-    this.runtime.failures.note({ ...failure, isStopped: false })
+    recordFailure(
+      this.runtime,
+      { kind: 'congestion', module, stream: 'tcp', reason, place, source: this },
+      null,
+    )
   }
 
   ecnMissing(control: string): void {
