@@ -6,12 +6,7 @@
 import { formatMac, macOfName } from '../../stack/base/address/mac.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { textOf } from '../../stack/base/user-code.ts'
-import {
-  failureOf,
-  recordFailure,
-  reportCodeFault,
-  traceOf,
-} from '../../stack/streams/checks/code-failure.ts'
+import { recordFailure, reportCloseFault, traceOf } from '../../stack/streams/checks/code-failure.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/streams/checks/hosted-driver.ts'
 import { errorLocators, placeOfError } from '../../stack/streams/checks/open-error.ts'
 import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../stack/streams/link-info.ts'
@@ -153,9 +148,7 @@ class OwnLink implements HostedDriver {
       try {
         if (lower === (only ?? lower)) stream.unlink(id)
       } catch (error) {
-        if (this.hasFailed) continue
-        const failure = { ...failureOf(stream.bottom, error), noun: 'driver' }
-        reportCodeFault(stream.runtime, failure, `${stream.name}: ${failure.reason}`, 'stream.close-fault')
+        if (!this.hasFailed) reportCloseFault(stream.bottom, error, 'driver')
       }
   }
 

@@ -1,5 +1,6 @@
 /** Makes a `DriverInfo` of a few functions. It handles link queries, flushes, requests and flow control for them. */
 import { StackError } from '../../base/errors.ts'
+import { isPromise } from '../../base/is-promise.ts'
 import { PacketModuleOptions } from '../../base/module-options.ts'
 import { didYouMean } from '../../base/text/did-you-mean.ts'
 import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
@@ -12,7 +13,6 @@ import {
 } from '../../streams/checks/calls/control.ts'
 import { freemsg } from '../../streams/checks/calls/messages.ts'
 import { getq, putnext, putq, qreply } from '../../streams/checks/calls/queues.ts'
-import { refusePromise } from '../../streams/checks/runner.ts'
 import { readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -69,8 +69,9 @@ function open(
 ): DriverInstance {
   const instance = new DriverInstance(q, definition, link)
   try {
-    instance.state = definition.open(instance, settingsOf(definition, options))
-    refusePromise('driver', definition, 'open', instance.state)
+    const { runner } = instance
+    const settings = runner.check('settings', settingsOf(definition, options))
+    instance.state = runner.check('open', definition.open(instance, settings))
   } catch (error) {
     instance.end()
     throw error
@@ -88,7 +89,7 @@ function transmit(definition: Definition, link: DriverInstance, mp: Mblk): void 
   if (size === 0 || size > link.bytesMax) return link.discard(mp, 'dropped-size')
   link.counters['tx-packets']!++
   link.counters['tx-bytes']! += size
-  return definition.send(mp, link.state, link)
+  link.runner.check('send', definition.send(mp, link.state, link))
 }
 
 function writePut(definition: Definition, q: Queue<DriverInstance>, mp: Mblk): void {
@@ -138,9 +139,8 @@ function setLower(definition: Definition, lower: LowerEnd, up: boolean, mtu = lo
   if (up === lower.up && mtu === lower.mtu) return
   lower.up = up
   lower.mtu = mtu
-  const result = definition.changed?.(lower.owner.state, lower.owner)
+  lower.owner.runner.check('changed', definition.changed?.(lower.owner.state, lower.owner))
   lower.owner.update()
-  return result
 }
 
 /** Logs a change that the lower link itself reports. Its first report is no change. */
@@ -157,16 +157,12 @@ function reportLower(definition: Definition, lower: LowerEnd, up: boolean, mtu?:
 
 function receiveFinished(definition: Definition, lower: LowerEnd, mp: Mblk): void {
   const link = lower.owner
-  /** The caller reports a Promise that `receive` has returned. */
-  let result: unknown
   const isWhole = finishOffloads(mp, lower.hasFrames, packet => {
     // The driver may have failed while it answered an earlier segment.
     if (link.isClosed) return freemsg(packet)
-    const returned = definition.receive!(packet, lower, link.state, link)
-    result ??= returned
+    link.runner.check('receive', definition.receive!(packet, lower, link.state, link))
   })
   if (!isWhole) link.count('dropped-offload')
-  return result as undefined
 }
 
 function lowerPut(definition: Definition, q: Queue<LowerEnd>, mp: Mblk): void {
@@ -176,12 +172,10 @@ function lowerPut(definition: Definition, q: Queue<LowerEnd>, mp: Mblk): void {
     const link = lower.owner
     const wasReceiving = link.isReceiving
     link.isReceiving = true
-    const result =
-      mp.offload === 0
-        ? definition.receive!(mp, lower, link.state, link)
-        : receiveFinished(definition, lower, mp)
+    if (mp.offload === 0) link.runner.check('receive', definition.receive!(mp, lower, link.state, link))
+    else receiveFinished(definition, lower, mp)
     link.isReceiving = wasReceiving
-    return result
+    return
   }
   if (type === M_FLUSH) return headFlush(q, mp)
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
@@ -236,16 +230,24 @@ export function defineDriver<State, Settings = undefined>(
     driver: true,
     name: definition.name,
     packets: 'ip',
-    checkOptions: options => void settingsOf(definition, options),
+    checkOptions(options) {
+      const settings = settingsOf(definition, options)
+      // `open` reads the settings again, and reports this.
+      if (isPromise(settings)) settings.then(undefined, () => {})
+    },
     open: (q, options, _former, link = PLAIN_LINK) => open(definition, q, options, link),
     close({ state: link }) {
       link.end()
-      definition.close?.(link.state)
+      link.runner.check('close', definition.close?.(link.state))
     },
     read: { put: putnext, service: q => void passQueued(q) },
     write: { put: (q, mp) => writePut(definition, q, mp), service: q => writeService(definition, q) },
     counters: ({ counters }) => counters,
-    describe: ({ state, mtu, up }) => ({ ...definition.describe?.(state), mtu, up }),
+    describe: ({ state, runner, mtu, up }) => ({
+      ...runner.check('describe', definition.describe?.(state)),
+      mtu,
+      up,
+    }),
     ...(definition.receive && { lower: lowerSide(definition) }),
   }
   return driver

@@ -10,6 +10,9 @@ import { freemsg, messageFrom, readMessage } from '../../streams/checks/calls/me
 import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
 import { checkHeld } from '../../streams/checks/calls/ownership.ts'
 import { putnext, putq } from '../../streams/checks/calls/queues.ts'
+import { reportCloseFault } from '../../streams/checks/code-failure.ts'
+import { failInstance } from '../../streams/checks/keeper.ts'
+import { HookRunner } from '../../streams/checks/runner.ts'
 import { NO_MEMORY, OVERRUN } from '../../streams/health/drops.ts'
 import { LINK_FRAMES, type LinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -68,6 +71,7 @@ export class LowerEnd implements LowerLink {
 export class DriverInstance implements DriverLink {
   readonly name: string
   readonly runtime: Runtime
+  readonly runner: HookRunner
   readonly hasFrames: boolean
   readonly lower: readonly LowerEnd[]
   readonly counters: Record<string, number> = {
@@ -94,10 +98,11 @@ export class DriverInstance implements DriverLink {
 
   constructor(
     read: AnyQueue,
-    definition: Pick<DriverDefinition<unknown>, 'mtu' | 'overhead'>,
+    definition: Pick<DriverDefinition<unknown>, 'name' | 'mtu' | 'overhead'>,
     link: DriverLinkSettings,
   ) {
     this.read = read
+    this.runner = new HookRunner('driver', definition, read.stream.runtime, error => this.failLate(error))
     this.name = read.stream.name
     this.runtime = read.stream.runtime
     this.hasFrames = link.hasFrames
@@ -254,6 +259,12 @@ export class DriverInstance implements DriverLink {
         fault(this.read, null, error)
       }
     }
+  }
+
+  /** A Promise may be rejected when a reload has closed this instance, and the link has another. */
+  private failLate(error: unknown): void {
+    if (!this.isClosed) failInstance(this.read, error)
+    else if (!this.read.keeper?.hasFailed) reportCloseFault(this.read, error, 'driver')
   }
 
   end(): void {

@@ -108,6 +108,12 @@ export function noteCodeFailure(
   })
 }
 
+/** Reports an exception of an instance that is closing. There is nothing left to stop, or to list. */
+export function reportCloseFault(q: AnyQueue, error: unknown, noun = 'module'): void {
+  noteCodeFailure(q.stream.runtime, { ...failureOf(q, error), noun })
+  q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${traceOf(error)}`)
+}
+
 /** Reports an exception to the verdict, and then to the log. @param text - for the log */
 export function reportCodeFault(
   runtime: Reporter,

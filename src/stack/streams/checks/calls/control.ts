@@ -1,5 +1,6 @@
 /** The calls on control messages as users get them: each checks its arguments, and then calls the built-in one. */
 import { ERROR_CODES, type ErrorCode, StackError } from '../../../base/errors.ts'
+import { isPromise } from '../../../base/is-promise.ts'
 import * as condition from '../../condition.ts'
 import * as flush from '../../flush.ts'
 import * as ioctl from '../../ioctl.ts'
@@ -9,7 +10,7 @@ import type { BorrowedMblk, Mblk } from '../../mblk/mblk.ts'
 import { FLUSHBAND, FLUSHRW, M_FLUSH, M_IOCACK, M_IOCNAK, M_IOCTL, typeName } from '../../mblk/types.ts'
 import type { AnyQueue } from '../../module.ts'
 import { BAND_MAX } from '../../queue.ts'
-import { warnOfPromise } from '../async-hook.ts'
+import { runnerOf } from '../keeper.ts'
 import { mustBeArena, mustBeQueue, mustBeWhole } from './arguments.ts'
 import { type Call, misuse, shown } from './misuse.ts'
 import { acquired, checkBorrowed, checkHeld } from './ownership.ts'
@@ -125,13 +126,8 @@ export function answerIoctl(q: AnyQueue, mp: Mblk, action: () => unknown): void 
     if (!(error instanceof StackError)) throw error
     return reply(answerIoctl, ioctl.nakIoctl, q, mp, error)
   }
-  warnOfPromise(
-    q.stream.runtime,
-    q.info.name,
-    'the action of answerIoctl',
-    answer,
-    'call ackIoctl when it is done',
-  )
+  if (isPromise(answer))
+    runnerOf('plain', q).review('the action of answerIoctl', answer, false, 'call ackIoctl when it is done')
   reply(answerIoctl, ioctl.ackIoctl, q, mp, answer)
 }
 
