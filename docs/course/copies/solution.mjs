@@ -6,8 +6,7 @@ export const HEADER_BYTES = 4
 
 /** Writes the header into the first four bytes of a message: the offset of its data, high byte first. */
 export function writeHeader(packet, offset) {
-  const memory = streams.bytes(packet)
-  for (let i = 0; i < HEADER_BYTES; i++) memory[packet.rptr + i] = offset >>> (24 - 8 * i)
+  streams.setUint32(packet, 0, offset)
 }
 
 /**

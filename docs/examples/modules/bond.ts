@@ -1,12 +1,12 @@
 // A bond with failover: it sends over the first lower link that works, and receives from all.
 // With the option `probeMs`, the bonds at both ends exchange hellos, and so notice a dead link that has a carrier.
 import { type DriverLink, defineDriver, type LowerLink } from 'putnext/driver'
-import { freemsg, type Mblk, messageBytes, readMessage } from 'putnext/streams'
+import { freemsg, getUint8, getUint16, type Mblk, messageBytes } from 'putnext/streams'
 
 /** A broadcast frame with an EtherType for experiments, 0x88b6. One byte follows: 1 if we hear the other end. */
 const HELLO = [255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 0, 0x88, 0xb6]
+const [TYPE_AT, HEARS_AT, HELLO_TYPE] = [12, 14, 0x88b6]
 const MISSED_MAX = 3
-const head = new Uint8Array(HELLO.length + 1)
 
 interface Leg {
   readonly lower: LowerLink
@@ -32,11 +32,7 @@ function probe(bond: Bond, link: DriverLink): void {
   choose(bond, link)
 }
 
-function isHello(mp: Mblk): boolean {
-  if (messageBytes(mp) < head.length) return false
-  readMessage(mp, 0, head, 0, head.length, 'stack')
-  return head[12] === HELLO[12] && head[13] === HELLO[13]
-}
+const isHello = (mp: Mblk): boolean => messageBytes(mp) > HEARS_AT && getUint16(mp, TYPE_AT) === HELLO_TYPE
 
 export const bond = defineDriver({
   name: 'bond',
@@ -56,7 +52,7 @@ export const bond = defineDriver({
   },
   receive(mp, from, { legs }, link) {
     if (!link.hasFrames || !isHello(mp)) return link.deliver(mp)
-    Object.assign(legs[from.index]!, { missed: 0, hearsUs: head[HELLO.length] === 1 })
+    Object.assign(legs[from.index]!, { missed: 0, hearsUs: getUint8(mp, HEARS_AT) === 1 })
     freemsg(mp)
   },
   describe: ({ active }) => ({ active: active?.lower.name ?? null }),

@@ -12,7 +12,7 @@
  *   | header, with protocol 253 | nonce, 12 bytes | the whole packet, AES-128-GCM | tag, 16 bytes |
  */
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto'
-import { Packet, PacketReader, packetAddress } from 'putnext/packet'
+import { Packet, PacketReader } from 'putnext/packet'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -29,7 +29,7 @@ import {
   narrowLink,
   putnext,
   readMessage,
-  StackError,
+  readOptions,
   unshare,
 } from 'putnext/streams'
 
@@ -63,7 +63,7 @@ export const cipher = {
   hiwat: 65_536,
   lowat: 16_384,
   open: (q, options) => ({
-    ...readOptions(options),
+    ...readOptions('cipher', options, settingsOf),
     nonce: newNonce(q),
     packet: Buffer.alloc(PACKET_BYTES_MAX),
     counters: { sealed: 0, opened: 0, refused: 0 },
@@ -200,30 +200,16 @@ function wrapHeader(mp) {
 }
 
 /**
- * @param {unknown} options
+ * @param {import('putnext/packet').PacketModuleOptions} options
  * @returns {Pick<State, 'key' | 'peers'>}
  */
-function readOptions(options) {
-  const { secret, peers = null, ...unknown } = /** @type {Record<string, unknown>} */ (options ?? {})
-  if (typeof secret !== 'string' || secret.length < 8 || Object.keys(unknown).length > 0)
-    throw new StackError(
-      'ERR_BAD_CONFIG',
-      'cipher needs { secret }: at least 8 characters, the same at both ends; and takes { peers }',
-    )
-  if (peers !== null && !Array.isArray(peers))
-    throw new StackError('ERR_BAD_CONFIG', 'cipher: "peers" must be a list of addresses')
+function settingsOf(options) {
+  const secret = options.text('secret')
+  if (secret.length < 8) options.refuse('"secret" needs at least 8 characters, the same at both ends')
+  const peers = options.list('peers', peer => options.address(peer), [])
   return {
     key: createHash('sha256').update(secret).digest().subarray(0, 16),
-    peers: Array.isArray(peers) ? peers.map(addressOf) : null,
-  }
-}
-
-/** @param {string} text */
-function addressOf(text) {
-  try {
-    return packetAddress(text)
-  } catch {
-    throw new StackError('ERR_BAD_CONFIG', `cipher: peers: ${text} is not an address, as 10.0.0.2`)
+    peers: peers.length > 0 ? peers : null,
   }
 }
 

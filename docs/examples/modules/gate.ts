@@ -12,7 +12,7 @@ export const gate = definePacketModule({
   name: 'gate',
   // If the module fails, for example because the file is gone, the link stops. It would otherwise be open.
   onFault: 'stop',
-  open: options => ({ file: String(options.value('file') ?? options.refuse('"file" is required')) }),
+  open: options => ({ file: options.text('file') }),
   up(packet, { file }) {
     // A tiny first fragment can hide its TCP flags.
     if (packet.fault !== null) return packet.drop('malformed')

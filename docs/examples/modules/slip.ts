@@ -50,7 +50,7 @@ export const slip = defineDriver({
   name: 'slip',
   mtu: 1_006,
   settings: options => ({
-    device: String(options.value('device') ?? options.refuse('"device" must be a path, such as /dev/ttyS0')),
+    device: options.text('device'),
     baud: options.integer('baud', 50, 4_000_000, 115_200),
   }),
   open(link, { device, baud }) {

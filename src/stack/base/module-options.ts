@@ -1,5 +1,6 @@
 import { type PacketAddress, packetAddress } from './address/packet-address.ts'
 import { StackError } from './errors.ts'
+import { type DeclaredOptions, READER } from './named-options.ts'
 import { didYouMean } from './text/did-you-mean.ts'
 import { readWord } from './text/json.ts'
 
@@ -26,6 +27,17 @@ export class PacketModuleOptions {
     this.module = module
     if (typeof (given ?? {}) !== 'object' || Array.isArray(given)) this.refuse('the options must be a map')
     this.given = { ...former?.given, ...(given as object) }
+  }
+
+  /** Options from text such as `red:min=5`. @internal */
+  static fromWords(module: string, words: Readonly<Record<string, string>>): PacketModuleOptions {
+    const pairs = Object.entries(words)
+    const options = new PacketModuleOptions(
+      module,
+      Object.fromEntries(pairs.map(([key, word]) => [key, readWord(word)])),
+    )
+    for (const [key, word] of pairs) options.words.set(key, word)
+    return options
   }
 
   /** Returns an option as it was given, without validating it. */
@@ -70,7 +82,7 @@ export class PacketModuleOptions {
    */
   text(key: string, fallback?: string): string {
     const value = this.value(key) ?? fallback
-    const text = this.words.get(key) ?? value
+    const text = typeof this.value(key) === 'string' ? value : (this.words.get(key) ?? value)
     if (typeof text === 'string') return text
     if (text === undefined) this.refuse(`"${key}" is required, and must be text`)
     const quotes = `; put it in quotes, which on a command line are ${key.split('[')[0]}='"..."'`
@@ -92,10 +104,10 @@ export class PacketModuleOptions {
    * Returns an option that must be one of `choices`. The result has their union as its type.
    * @param fallback - the default; without one, the option is required
    */
-  choice<const Choice extends string | number, Fallback extends Choice = Choice>(
+  choice<const Choice extends string | number>(
     key: string,
     choices: readonly Choice[],
-    fallback?: Fallback,
+    fallback?: NoInfer<Choice>,
   ): Choice {
     const given = this.value(key) ?? fallback
     if (!Array.isArray(choices) || choices.length === 0)
@@ -112,13 +124,13 @@ export class PacketModuleOptions {
    * @param read - reads one item with another method, as in `item => options.integer(item, 1, 65_535)`
    * @param fallback - the default; without one, the option is required
    */
-  list<Item>(key: string, read: (item: string) => Item, fallback?: readonly NoInference<Item>[]): Item[] {
+  list<Item>(key: string, read: (item: string) => Item, fallback?: readonly NoInfer<Item>[]): Item[] {
     const value = this.value(key) ?? undefined
     if (typeof read !== 'function')
       throw new TypeError(`"${key}" needs a reader, as in options.list('names', item => options.text(item))`)
     if (value === undefined)
       return [...(fallback ?? this.refuse(`"${key}" is required, and must be a list, such as a,b`))]
-    const text = this.words.get(key) ?? value
+    const text = typeof value === 'string' || Array.isArray(value) ? value : this.words.get(key)
     const given: unknown[] =
       typeof text === 'string' ? splitList(text) : Array.isArray(value) ? value : [value]
     const shown: unknown[] = []
@@ -168,9 +180,6 @@ export class PacketModuleOptions {
   }
 }
 
-/** Keeps a default from widening the type of the items. `NoInfer` would need TypeScript 5.4. */
-type NoInference<Type> = [Type][Type extends unknown ? 0 : never]
-
 /**
  * Reads the options of a plain module, with the methods that the other kinds of module get.
  * @param module - the module's name, for errors
@@ -205,6 +214,38 @@ export function readOptions<Settings>(
   const settings = read(options)
   options.refuseUnknown()
   return settings
+}
+
+/**
+ * Declares the `options` of a queue or a congestion control, with the methods that modules get.
+ * @param read - must give each option a default, and return it under its own name
+ * @returns the defaults
+ * @throws StackError `ERR_BAD_CONFIG` if `read` does not
+ * @example
+ * ```js
+ * import { defineOptions } from 'putnext/queue'
+ *
+ * const options = defineOptions(options => ({ action: options.choice('action', ['drop', 'mark'], 'mark') }))
+ * console.log(options.action)
+ * ```
+ * Output:
+ * ```text
+ * mark
+ * ```
+ */
+export function defineOptions<Options extends object>(
+  read: (options: PacketModuleOptions) => Options,
+): Options {
+  if (typeof read !== 'function') throw new TypeError('defineOptions needs a function that reads the options')
+  const owner = 'defineOptions needs a valid default for each option'
+  const defaults = { ...readOptions(owner, {}, read) }
+  const unset = Object.fromEntries(Object.keys(defaults).map(key => [key, undefined]))
+  readOptions('defineOptions needs each result under the name of its option', unset, read)
+  const reader: DeclaredOptions[typeof READER] = {
+    defaults,
+    read: (words, name) => read(PacketModuleOptions.fromWords(name, words)),
+  }
+  return Object.freeze(Object.assign(defaults, { [READER]: reader }))
 }
 
 function checkLimits(key: string, min: number, max: number, example: string): void {

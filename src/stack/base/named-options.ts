@@ -5,6 +5,16 @@ type OptionValue = number | boolean | string
 
 export type NamedOptions = Readonly<Record<string, OptionValue>>
 
+export const READER: unique symbol = Symbol.for('putnext.option-reader')
+
+/** The defaults, which have a reader if they come from `defineOptions`. */
+export interface DeclaredOptions {
+  readonly [READER]?: {
+    readonly defaults: object
+    read(words: Readonly<Record<string, string>>, owner: string): object
+  }
+}
+
 const OPTION_TYPES = ['number', 'boolean', 'string']
 
 export const withoutOptions = (text: string): string => text.split(':', 1)[0]!
@@ -16,13 +26,17 @@ export const withOptions = (name: string, options: object): string =>
 export function defaultsProblem(defaults: unknown = {}): string | null {
   if (typeof defaults !== 'object' || defaults === null || Array.isArray(defaults))
     return 'needs an object with the defaults for options'
+  const reader = (defaults as DeclaredOptions)[READER]
+  if (reader)
+    return reader.defaults === defaults ? null : 'needs the result of defineOptions itself, not a copy'
   const wrong = Object.entries(defaults).find(([, value]) => !OPTION_TYPES.includes(typeof value))
   return wrong ? `needs a number, a boolean or a string as the default of the option ${wrong[0]}` : null
 }
 
 /** @returns undefined if the text is not of the default's type */
 function optionValue(text: string, usual: unknown): OptionValue | undefined {
-  if (typeof usual === 'string') return text
+  // An attached program knows only the defaults, and leaves a list to the node.
+  if (typeof usual === 'string' || typeof usual === 'object') return text
   if (typeof usual === 'boolean') return text === 'true' ? true : text === 'false' ? false : undefined
   return text.trim() !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined
 }
@@ -39,17 +53,21 @@ export function readNamedOptions(
   code: ErrorCode,
 ): NamedOptions {
   const options: Record<string, OptionValue> = { ...defaults }
+  const reader = (defaults as DeclaredOptions)[READER]
+  const words: Record<string, string> = {}
   for (const word of text.split(':').slice(1)) {
     const [key = '', written = ''] = word.split(/=(.*)/)
     if (!Object.hasOwn(options, key))
       throw new StackError(code, `${owner} has no option "${key}"`, {
         hint: `known: ${Object.keys(options).join(', ') || 'none'}`,
       })
+    words[key] = written
+    if (reader) continue
     const usual = options[key]
     const value = optionValue(written, usual)
     if (value === undefined)
       throw new StackError(code, `${owner} needs a ${typeof usual} for ${key}, as in ${key}=${usual}`)
     options[key] = value
   }
-  return Object.freeze(options)
+  return Object.freeze(reader ? (reader.read(words, owner) as NamedOptions) : options)
 }

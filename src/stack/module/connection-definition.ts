@@ -35,13 +35,14 @@ export type ByteSender<S> = (
 ) => void
 
 /** The argument of `defineConnectionModule`. `S` is the state that the module keeps for each connection. */
-export interface ConnectionModuleDefinition<S> {
+export interface ConnectionModuleDefinition<S, Former = S> {
   readonly name: string
   /**
    * Reads the options, and returns the state for one connection.
-   * @param former - after a reload, the state of the old version
+   * @param former - after a reload, the state of the old version. It has its type if you write
+   * `defineConnectionModule<State>`
    */
-  open(options: PacketModuleOptions, former?: S): S
+  open(options: PacketModuleOptions, former?: Former): S
   /** Sends the first bytes to the peer, once the connection is established. */
   readonly greet?: ByteSender<S>
   /**

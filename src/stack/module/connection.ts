@@ -6,6 +6,7 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import type { FormerConnectionState } from '../base/former-state.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { noteSite } from '../base/user-code.ts'
@@ -54,6 +55,9 @@ export type {
  * HELLO
  * ```
  */
+export function defineConnectionModule<S, Former = FormerConnectionState<S>>(
+  definition: ConnectionModuleDefinition<S, Former>,
+): ModuleInfo<ConnectionInstance<S>>
 export function defineConnectionModule<S>(
   definition: ConnectionModuleDefinition<S>,
 ): ModuleInfo<ConnectionInstance<S>> {

@@ -8,6 +8,7 @@ import { noteSite } from '../base/user-code.ts'
 import type { QueueDiscipline, QueueOptions } from './impair/discipline.ts'
 import { checkedQueue } from './impair/disciplines.ts'
 
+export { defineOptions } from '../base/module-options.ts'
 export {
   dropTail,
   type LinkQueue,

@@ -2,6 +2,7 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import type { FormerPacketState } from '../base/former-state.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { isPromise } from '../streams/checks/async-hook.ts'
 import { shown } from '../streams/checks/calls/misuse.ts'
@@ -36,13 +37,14 @@ import { PacketTally } from './tally.ts'
 import { unusedHookWarner } from './unused-hooks.ts'
 
 /** The argument of {@link definePacketModule}. `S` is the state of each instance of the module. */
-export interface PacketModule<S> extends Pick<ModuleInfo, 'name' | 'onFault' | 'packets' | 'superDatagrams'> {
+// biome-ignore lint/suspicious/noExplicitAny: another version made the former state
+export interface PacketModule<S, Former = any>
+  extends Pick<ModuleInfo, 'name' | 'onFault' | 'packets' | 'superDatagrams'> {
   /**
    * Reads the options and returns the module's state. It runs again after `putnext plumb set` and after a reload, and
-   * then receives the previous state as `former`.
+   * then receives the previous state as `former`. That has its type if you write `definePacketModule<State>`.
    */
-  // biome-ignore lint/suspicious/noExplicitAny: another version made that state, and `S` here would defeat inference
-  open?(options: PacketModuleOptions, former: any): S
+  open?(options: PacketModuleOptions, former: Former): S
   /** Called for each incoming packet. It is passed on unless you drop or hold it. The return value is ignored. */
   readonly up?: (packet: Packet, state: S) => unknown
   /** Called for each outgoing packet. It is passed on unless you drop or hold it. The return value is ignored. */
@@ -89,9 +91,14 @@ const HOOKS = ['open', 'up', 'down', 'overhead'] as const
  * Pushing the module on a TCP, UDP or ICMP socket fails with `ERR_BAD_CONFIG`, because those streams carry no IP
  * packets.
  */
+export function definePacketModule<S = undefined, Former = FormerPacketState<S>>(
+  module: PacketModule<S, Former>,
+): ModuleInfo<PacketModuleInstance<S>>
+/** For an `open` that declares another type for `former`, such as the state of an older version. */
 export function definePacketModule<S = undefined>(
   module: PacketModule<S>,
-): ModuleInfo<PacketModuleInstance<S>> {
+): ModuleInfo<PacketModuleInstance<S>>
+export function definePacketModule<S>(module: PacketModule<S>): ModuleInfo<PacketModuleInstance<S>> {
   checkDefinition(module)
   const { open, up, down, overhead, split, holdLimits, ...declared } = module
   const limits = checkHoldLimits(module.name, holdLimits)

@@ -22,9 +22,9 @@ export interface Side<S> {
 
 /**
  * The declaration of a module. Once pushed between a stream head and a driver, the module sees the messages of both
- * directions. `S` is the state of each instance.
+ * directions. `S` is the state of each instance, and `Former` is the state that it hands over in a reload.
  */
-export interface ModuleInfo<S = unknown> {
+export interface ModuleInfo<S = unknown, Former = unknown> {
   /** Lower-case name, at most 32 characters; unique in a registry. */
   readonly name: string
   /** High-water mark: queued bytes at which the preceding queue must wait. */
@@ -57,12 +57,12 @@ export interface ModuleInfo<S = unknown> {
    * @returns the state of this instance, `q.state` of both queues
    * @throws StackError `ERR_BAD_CONFIG` to refuse the options; the stream is left unchanged
    */
-  open(q: Queue<S>, options?: unknown, former?: unknown): S
+  open(q: Queue<S>, options?: unknown, former?: Former): S
   /**
    * Returns the state that a new version of the module needs from this instance, such as counters, keys and sequence
    * numbers. Must leave the instance's own state intact, since the instance continues if the new version fails to open.
    */
-  handOver?(q: Queue<S>): unknown
+  handOver?(q: Queue<S>): Former
   /** Called after the last message, with the read queue: frees what the state holds. */
   close(q: Queue<S>): void
   /** The procedures for messages that travel upstream, from the driver to the program. */

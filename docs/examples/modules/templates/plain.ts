@@ -18,7 +18,7 @@ import {
   putq,
   type Queue,
   qenable,
-  StackError,
+  readOptions,
   type Timer,
   WR,
 } from 'putnext/streams'
@@ -48,13 +48,14 @@ export default {
   describe: ({ limit }) => ({ limit }),
 } satisfies ModuleInfo<State>
 
-function open(q: Queue<State>, options?: unknown): State {
+function open(q: Queue<State>, given?: unknown): State {
+  const limit = readOptions(q.info.name, given, options => options.integer('limit', 1, 1_000_000, 100))
   // Never use setTimeout: tests and simulations control only the runtime's clock.
   const timer = q.stream.runtime.timer(q, () => {
     q.state.used = 0
     qenable(WR(q))
   })
-  return { limit: limitOf(options), used: 0, timer, counters: { paced: 0 } }
+  return { limit, used: 0, timer, counters: { paced: 0 } }
 }
 
 function close(q: Queue<State>): void {
@@ -83,16 +84,6 @@ function writeService(q: Queue<State>): void {
     }
     putnext(q, mp)
   }
-}
-
-/** Options come from files and command lines, so all of them are checked. */
-function limitOf(options: unknown): number {
-  const { limit = 100, ...others } = Object(options) as { limit?: number }
-  if (typeof (options ?? {}) !== 'object' || Object.keys(others).length > 0)
-    throw new StackError('ERR_BAD_CONFIG', 'the only option is "limit"')
-  if (!Number.isInteger(limit) || limit < 1)
-    throw new StackError('ERR_BAD_CONFIG', '"limit" must be a whole number, 1 or more')
-  return limit
 }
 
 /** For `putnext module check` and the test: the longest delay of a message, and options that must be refused. */

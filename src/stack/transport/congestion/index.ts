@@ -1,6 +1,7 @@
 /// <reference types="node" preserve="true" />
 /** `putnext/congestion` lets you write your own congestion control. See docs/reference/congestion.md. */
 
+export { defineOptions } from '../../base/module-options.ts'
 export type {
   AckSample,
   CongestionCause,

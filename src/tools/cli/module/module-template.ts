@@ -21,11 +21,11 @@ const moduleText = (name: string, id: string): string => `// @ts-check
 /**
  * ${name}: a protocol module. It counts the packets that pass, and can drop every Nth on its way up.
  *
- * Data passes as a message: a chain of blocks, with its bytes in \`mp.bytes\` from \`mp.rptr\` to \`mp.wptr\`, then \`mp.cont\`. A put
+ * Data passes as a message: a chain of blocks. \`messageBytes(mp)\` is its size, and \`getUint16(mp, offset)\` reads a field. A put
  * procedure hands each on with \`putnext\`, keeps it with \`putq\`, or frees it with \`freemsg\`: one of the three, once.
  * Types that a module does not know travel on unchanged.
  */
-import { freemsg, M_DATA, putnext, StackError } from 'putnext/streams'
+import { freemsg, M_DATA, putnext, readOptions } from 'putnext/streams'
 
 /**
  * The state of one instance: \`q.state\` in both directions.
@@ -82,19 +82,11 @@ function writePut(q, mp) {
 }
 
 /**
- * Options come from configuration files and command lines, so they are checked here, all of them.
- * @param {unknown} options
- * @returns {number}
+ * Reads the one option, and refuses any other.
+ * @param {unknown} given
  */
-function everyOf(options) {
-  if (options === undefined || options === null) return 0
-  if (typeof options !== 'object') throw new StackError('ERR_BAD_CONFIG', '${name}: options must be { every }')
-  const { every = 0, ...unknown } = /** @type {Record<string, unknown>} */ (options)
-  const [key] = Object.keys(unknown)
-  if (key !== undefined) throw new StackError('ERR_BAD_CONFIG', \`${name} knows no option "\${key}" (every)\`)
-  if (typeof every !== 'number' || !Number.isInteger(every) || every < 0)
-    throw new StackError('ERR_BAD_CONFIG', '${name}: "every" must be a whole number, 0 or more')
-  return every
+function everyOf(given) {
+  return readOptions('${name}', given, options => options.integer('every', 0, 1_000_000, 0))
 }
 
 /** For "putnext module check" and the test: options that must be refused. */
