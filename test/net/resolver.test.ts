@@ -1,4 +1,5 @@
 /** A node's resolver in virtual time. `interop/resolver.test.ts` asks glibc about the same scenes. */
+
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
@@ -9,6 +10,7 @@ import { DnsResolver, type Known } from '../../src/node/dns/resolver.ts'
 import { NodeDns } from '../../src/node/gateway/relay/node-dns.ts'
 import type { Node } from '../../src/node/node.ts'
 import { resolveName } from '../../src/stack/socket/connect-name.ts'
+import { noteNetworkChange } from '../../src/stack/transport/network-changes.ts'
 import { CLOSED, knowsOther, playScenes, SCENES, SEARCH, SERVERS, serversOf } from '../support/dns/scenes.ts'
 import {
   BOTH,
@@ -168,7 +170,7 @@ describe('dns: the resolver', () => {
     habit = former
     expect(await find('a.test')).not.toEqual(BOTH)
     habit = knows
-    node.runtime.networkChanges++
+    noteNetworkChange(node.runtime)
     expect(await find('a.test')).toEqual(BOTH)
   })
 
@@ -177,7 +179,7 @@ describe('dns: the resolver', () => {
     const found = resolver.find('a.test')
     await world.run(500)
     habit = knows
-    node.runtime.networkChanges++
+    noteNetworkChange(node.runtime)
     expect(await world.until(found)).toEqual(BOTH)
   })
 
@@ -231,7 +233,7 @@ describe('dns: the forwarder', () => {
     const early = ask()
     await world.run(500)
     habit = knows
-    node.runtime.networkChanges++
+    noteNetworkChange(node.runtime)
     expect(await world.until(state === 'cached' ? ask() : early)).toEqual(['10.9.0.1'])
   })
 

@@ -16,7 +16,7 @@ import { IPV6_MTU_MIN } from '../../stack/base/wire.ts'
 import { ADDRESSES_MAX, addressFault } from '../../stack/inet/ip/addresses/addresses.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
-import { MODULES_MAX } from '../../stack/streams/stream.ts'
+import { MODULES_MAX } from '../../stack/streams/plumbing.ts'
 import { upperOf } from './own-link.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './schema.ts'
 

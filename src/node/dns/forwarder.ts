@@ -3,6 +3,7 @@
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
+import { networkChanges } from '../../stack/transport/network-changes.ts'
 import { FLAG, HEADER_BYTES, LOWER } from './constants.ts'
 import { withOpt } from './edns.ts'
 import type { Question, ServerAddress } from './exchange.ts'
@@ -52,7 +53,7 @@ export class Forwarder {
     this.question.read(query, 0, query.length)
     const { end, hasEdns, isSecure, ownBytes } = this.question
     const bare = bareQuery(query, end)
-    const key = `${this.host.runtime.networkChanges} ${isSecure} ${Buffer.from(bare).toString('latin1')}`
+    const key = `${networkChanges(this.host.runtime)} ${isSecure} ${Buffer.from(bare).toString('latin1')}`
     const found = this.find(key) ?? (await this.askOnce(key, { query: bare, isSecure }, inquire))
     if (found === null) return null
     const isLong = found.length + ownBytes > limit

@@ -6,6 +6,7 @@
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
+import { networkChanges } from '../../stack/transport/network-changes.ts'
 import { RCODE } from './constants.ts'
 import { DnsExchange, type Question, type ServerAddress } from './exchange.ts'
 
@@ -49,7 +50,7 @@ export function askServers(
   const begin = clock.now()
   const exchanges = new Map<string, DnsExchange>()
   let endMs = limitMs
-  let { networkChanges } = runtime
+  let changes = networkChanges(runtime)
   let restarts = 0
   return new Promise(resolve => {
     const timer = new Timer(() => step())
@@ -68,13 +69,13 @@ export function askServers(
     }
     const step = (): void => {
       const nowMs = Math.floor((clock.now() - begin) / 1_000)
-      if (networkChanges !== runtime.networkChanges && nowMs < endMs && restarts++ < RESTARTS_MAX) {
+      if (changes !== networkChanges(runtime) && nowMs < endMs && restarts++ < RESTARTS_MAX) {
         // The same address may be another server now.
         for (const exchange of exchanges.values()) exchange.close()
         exchanges.clear()
         endMs = Math.min(2 * limitMs, nowMs + limitMs)
       }
-      networkChanges = runtime.networkChanges
+      changes = networkChanges(runtime)
       const listed = servers().map(exchangeWith)
       const all = [...exchanges.values()]
       const found = all.find(({ answer }) => answer !== null && !isDenial(answer))

@@ -5,6 +5,7 @@ import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import { pause } from '../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
+import { networkChanges } from '../../stack/transport/network-changes.ts'
 import { TYPE } from './constants.ts'
 import { isDnsName } from './names-text.ts'
 import type { AddressAnswer } from './queries.ts'
@@ -73,12 +74,12 @@ export class DnsResolver {
     if (known.length > 0 || before.servers.length === 0 || !isDnsName(name)) return known
     const types = family === 0 ? [TYPE.A, TYPE.AAAA] : [family === 4 ? TYPE.A : TYPE.AAAA]
     const { runtime } = this.host
-    const { networkChanges } = runtime
+    const changes = networkChanges(runtime)
     let result = await this.search(name.toLowerCase(), before.search, types)
     const { search } = this.known()
     const isUnfound = typeof result === 'string' || result.length === 0
     // A result combines several answers, and some may be those of the former network.
-    if (networkChanges !== runtime.networkChanges || (isUnfound && search.join() !== before.search.join()))
+    if (changes !== networkChanges(runtime) || (isUnfound && search.join() !== before.search.join()))
       result = await this.search(name.toLowerCase(), search, types)
     if (typeof result !== 'string') return result
     this.failures.set(name, result)
@@ -137,7 +138,7 @@ export class DnsResolver {
 
   private ask(name: string, type: number): Asked {
     const { runtime } = this.host
-    const keyNow = (): string => `${type} ${name} ${runtime.networkChanges} ${this.known().servers.join()}`
+    const keyNow = (): string => `${type} ${name} ${networkChanges(runtime)} ${this.known().servers.join()}`
     const key = keyNow()
     const { clock } = runtime
     const kept = this.kept.get(key)

@@ -3,7 +3,7 @@ import { listedName } from '../../stack/streams/checks/code-failure.ts'
 import { dismissFailures, fallenOn, standingAbove, stopperOf } from '../../stack/streams/checks/fallen.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
-import { isListener, outlivesModules } from '../../stack/streams/stream-kinds.ts'
+import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
 import { type FailedModule, type FailureChoice, failureName, isOnLink } from '../base/failed-module.ts'
 
 /** Longest reason in a report, in characters. The node's log has all of it. */
@@ -11,7 +11,7 @@ const REASON_MAX = 1_000
 
 /** True if data may still flow on a stream after one of its modules has failed. */
 const carriesOn = (stream: Stream): boolean =>
-  stream.isNamed || (outlivesModules(stream) && !isListener(stream))
+  stream.isNamed || ['datagram', 'control'].includes(kindOfStream(stream))
 
 /** The failures of one stack, oldest first. */
 export function failedModulesOf(runtime: Runtime): FailedModule[] {

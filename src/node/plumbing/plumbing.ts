@@ -12,8 +12,7 @@ import { resetConnection } from '../../stack/streams/checks/drain.ts'
 import { isStopper } from '../../stack/streams/checks/fallen.ts'
 import { watchLoss } from '../../stack/streams/checks/held-data.ts'
 import { framedStreams, hostedDrivers } from '../../stack/streams/checks/hosted-driver.ts'
-import { asModule } from '../../stack/streams/checks/keeper.ts'
-import { noteOptions } from '../../stack/streams/instance.ts'
+import { noteOptions } from '../../stack/streams/checks/instance.ts'
 import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { M_IOCACK, M_IOCNAK } from '../../stack/streams/mblk/types.ts'
@@ -22,6 +21,7 @@ import { put, putnext } from '../../stack/streams/putnext.ts'
 import { type Queue, WR } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import { callModule } from '../../stack/streams/supervisor.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
 import { isOwnDriver } from '../modules/own-driver.ts'
 
@@ -296,7 +296,7 @@ export function configureModule(runtime: Runtime, stream: string, label: string,
     })
   const hasLost = watchLoss(q, 'set')
   try {
-    guarded(`cannot set ${label}`, () => asModule(q, 'configure', () => configure.call(q.info, q, options)))
+    guarded(`cannot set ${label}`, () => callModule(q, 'configure', () => configure.call(q.info, q, options)))
   } finally {
     if (hasLost()) resetConnection(target, `the module ${label} freed data when its settings changed`)
   }

@@ -2,7 +2,7 @@
 
 import type { LinkFilter } from '../../stack/inet/filter/module.ts'
 import { undoInsert } from '../../stack/streams/checks/fallen.ts'
-import { noteOptions, openedWith, restoreOptions } from '../../stack/streams/instance.ts'
+import { changeInstance, noteOptions, openedWith } from '../../stack/streams/checks/instance.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
@@ -134,7 +134,7 @@ function configuring(stream: Stream, label: string, options: unknown): ChangeSte
   }
   configureModule(stream.runtime, stream.name, label, options)
   const undo = (): void => {
-    restoreOptions(q, former)
+    changeInstance(q, { options: former })
     if (q.removed) return
     if (isDriver) q.info.configure!(q, settings)
     else stream.takeOver(q, stream.openSuccessor(q, q.info))

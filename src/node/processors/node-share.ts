@@ -1,6 +1,7 @@
 /** The part of a node that runs on one processor, as the code that shows and changes the whole node sees it. */
 
 import type { Stream } from '../../stack/streams/stream.ts'
+import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
 import type { EventLog } from '../base/event-log.ts'
 import type { PartCounters } from '../network/network.ts'
 import type { ConfiguredNode, ConfiguredParts } from '../running/apply-settings.ts'
@@ -17,8 +18,8 @@ export const countersOf = ({ node, services }: NodeShare): PartCounters => ({
 })
 
 /** True for a stream that each processor may have under the same name: a link or a listener, but no connection. */
-export function isCommon({ isNamed, driverState: state }: Stream): boolean {
-  return isNamed || (typeof state === 'object' && state !== null && 'hasNext' in state)
+export function isCommon(stream: Stream): boolean {
+  return stream.isNamed || kindOfStream(stream) === 'listener'
 }
 
 /** Leaves out all that is no JSON. A module may describe itself with values that cannot go to another thread. */

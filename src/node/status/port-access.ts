@@ -2,8 +2,9 @@
 
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
 import { protocolHosts } from '../../stack/transport/custom.ts'
-import { isDatagramEnd } from '../../stack/transport/datagram-end.ts'
+import { datagramEndOf } from '../../stack/transport/datagram-end.ts'
 import type { ListeningEnd } from '../../stack/transport/ends.ts'
 import { sealedListeners } from '../../stack/transport/gate.ts'
 
@@ -29,19 +30,19 @@ export const listeningPorts = (runtime: Runtime): PortAccess[] => [...runtime.st
 
 /** The port of a listener or of a bound UDP endpoint; none for any other stream. */
 function openPorts(stream: Stream): PortAccess[] {
-  const end: unknown = stream.driverState
+  const end = datagramEndOf(stream)
   const open = { service: 'program', kernel: null, state: 'open', callers: ANYONE } as const
-  if (isDatagramEnd(end)) {
+  if (end !== null) {
     const isKernels = stream.driver.name === 'kernel-udp'
     const { local, remote } = end.names
     return local === null || remote !== null
       ? []
       : [{ ...open, protocol: 'udp', port: local.port, kernel: isKernels ? local.address : null }]
   }
-  if (typeof end !== 'object' || end === null || !('hasNext' in end)) return []
+  if (kindOfStream(stream) !== 'listener') return []
   const { name } = stream.driver
   const own = protocolHosts.get(stream.runtime)?.installed.has(name) ? { transport: name } : {}
-  const place = { protocol: 'tcp', port: (end as ListeningEnd).local.port, ...own } as const
+  const place = { protocol: 'tcp', port: (stream.driverState as ListeningEnd).local.port, ...own } as const
   const sealed = sealedListeners
     .get(stream)
     ?.map((service): PortAccess => ({ ...open, ...place, service, state: 'sealed', callers: [] }))

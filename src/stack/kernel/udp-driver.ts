@@ -26,6 +26,7 @@ export function udpDriver(sockets: KernelSockets): DriverInfo<KernelEndpoint> {
   return builtIn({
     name: 'udp',
     driver: true,
+    streamKind: () => 'datagram',
     splitDatagrams: splitAboveUdp,
     hiwat: SEND_HIWAT,
     lowat: SEND_LOWAT,

@@ -5,12 +5,12 @@ import { noteFailure, reportFault, standingAbove } from '../streams/checks/falle
 import { makeError } from '../streams/condition.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { put } from '../streams/putnext.ts'
-import { isListener } from '../streams/stream-kinds.ts'
+import { kindOfStream } from '../streams/stream-kinds.ts'
 
 /** @param read - the module's read queue, which may have been removed */
 export function resetWith(read: AnyQueue, code: ErrorCode, text: string): void {
   const { stream } = read
-  if (stream.isClosed || isListener(stream)) return
+  if (stream.isClosed || kindOfStream(stream) === 'listener') return
   const mp = makeError(stream.runtime.arena, code, text)
   if (mp !== null) put(standingAbove(read), mp)
   // A module above may have swallowed the error.

@@ -5,6 +5,7 @@
  * handshake, without room, or if the end is about to follow. The read side converts one record at a time while there
  * is room, so a peer cannot flood it with data that expands.
  */
+
 import { StackError } from '../base/errors.ts'
 import { withSite } from '../base/user-code.ts'
 import { type Call, misuse } from '../streams/checks/calls/misuse.ts'
@@ -18,6 +19,7 @@ import { isHighPriority, M_DATA, M_FLUSH, M_IOCTL } from '../streams/mblk/types.
 import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { canputnext, getq, holdq, putq, qenable, releaseq } from '../streams/queue.ts'
+import { kindOfStream } from '../streams/stream-kinds.ts'
 import type { ConnectionEnd } from '../transport/ends.ts'
 import { nameText, type SocketName } from '../transport/names.ts'
 import { ORDREL_IND, ORDREL_REQ, primitiveOf } from '../transport/primitives.ts'
@@ -137,7 +139,7 @@ export class ConnectionInstance<S> {
 
   /** False in a test's rig, on a link, and on any other stream that has no connection or listener. */
   get isOnSocket(): boolean {
-    return this.transport.abort !== undefined || this.isOnListener
+    return kindOfStream(this.read.stream) === 'connection' || this.isOnListener
   }
 
   /** After a pop or a reload: the bytes that may have gone with the state. See `held-data.ts`. */
@@ -234,9 +236,9 @@ export class ConnectionInstance<S> {
       this.fail(read, this.protocolError('replaced by another kind of module, while it held data'))
     progress.down.isEnded = true
     // A stream that lost data must not end like a complete one.
-    if (progress.hasFailed && transport.abort !== undefined) {
+    if (progress.hasFailed && kindOfStream(read.stream) === 'connection') {
       transport.silent = true
-      transport.abort()
+      transport.abort!()
     }
     if (progress.hasFailed) return
     this.send(read, [Buffer.from(progress.up.unused)])
@@ -266,7 +268,7 @@ export class ConnectionInstance<S> {
 
   /** Autopush also puts the module on listeners, which carry no data. */
   private get isOnListener(): boolean {
-    return 'hasNext' in this.transport
+    return kindOfStream(this.read.stream) === 'listener'
   }
 
   private start(): void {

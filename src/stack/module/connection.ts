@@ -12,7 +12,7 @@ import { PacketModuleOptions } from '../base/module-options.ts'
 import { noteSite } from '../base/user-code.ts'
 import { unusedHookWarner } from '../packet/unused-hooks.ts'
 import { builtIn } from '../streams/built-in.ts'
-import { notePolicy } from '../streams/instance.ts'
+import { notePolicy } from '../streams/checks/instance.ts'
 import type { ModuleInfo } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
 import { checkDefinition } from './connection-checks.ts'
@@ -93,6 +93,7 @@ export function defineConnectionModule<S>(
       return instance
     },
     handOver: q => q.state,
+    converter: instance => instance,
     close: q => q.state.close(),
     read: { put: (q, mp) => q.state.putRead(mp), service: q => q.state.serveRead() },
     write: { put: (q, mp) => q.state.putWrite(mp), service: q => q.state.serveWrite() },
@@ -101,6 +102,6 @@ export function defineConnectionModule<S>(
       ...(state as { counters?: Counters } | null)?.counters,
     }),
   })
-  // Sockets and the compliance suite recognize a connection module by these members.
+  // The compliance suite recognizes a connection module by these members.
   return Object.assign(info, { kind: 'connection', definition })
 }

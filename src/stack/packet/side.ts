@@ -1,9 +1,9 @@
 /** One direction of a packet module's instance: lends packets to the module's hook, and carries out its verdicts. */
 import { isFirstWarning, isPromise } from '../streams/checks/async-hook.ts'
 import { putnext } from '../streams/checks/calls/queues.ts'
+import { policyOf } from '../streams/checks/instance.ts'
 import { failInstance, runnerOf } from '../streams/checks/keeper.ts'
 import { lastPassed } from '../streams/checks/last-passed.ts'
-import { policyOf } from '../streams/instance.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'

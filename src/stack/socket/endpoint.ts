@@ -12,7 +12,7 @@ import { canputnext, qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import { takeQueued } from '../streams/stream-head.ts'
-import { type DatagramEnd, type EndpointNames, isDatagramEnd } from '../transport/datagram-end.ts'
+import { type DatagramEnd, datagramEndOf, type EndpointNames } from '../transport/datagram-end.ts'
 import { checkDatagramPort, type GateOptions } from '../transport/gate.ts'
 import { errorMeaning } from '../transport/path-errors.ts'
 import { openAs } from '../transport/port-claims.ts'
@@ -175,8 +175,8 @@ export class UdpEndpoint {
     const stream = openAs(runtime, service, () =>
       Stream.open(runtime, other?.driver ?? 'udp', { name, options: { ...options, ...there } }),
     )
-    const end: unknown = stream.bottom.state
-    if (isDatagramEnd(end)) return new UdpEndpoint(stream, end)
+    const end = datagramEndOf(stream)
+    if (end !== null) return new UdpEndpoint(stream, end)
     stream.close()
     throw new StackError('ERR_PLUMBING', 'this stack has no control stream of udp: link IP below udp first')
   }

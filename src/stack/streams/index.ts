@@ -100,6 +100,7 @@ export {
   WR,
 } from './checks/calls/queues.ts'
 export type { ModuleFailure } from './checks/failures.ts'
+export { Runtime } from './checks/runtime.ts'
 export type { Ioctl } from './ioctl.ts'
 export {
   CTL_LINK_INFO,
@@ -174,20 +175,19 @@ export type {
   ServiceProcedure,
   Side,
 } from './module.ts'
+export { MODULES_MAX } from './plumbing.ts'
 export { DEPTH_MAX } from './putnext.ts'
 export { BAND_MAX, FLUSHALL, FLUSHDATA, QUEUE_MESSAGES_MAX, Queue } from './queue.ts'
 export { type PushSpec, Registry } from './registry.ts'
-export {
-  type Keepalive,
-  type ProcessorUsage,
-  Runtime,
-  type RuntimeOptions,
-  type StackEvent,
-  type StackWatcher,
+export type {
+  Keepalive,
+  ProcessorUsage,
+  RuntimeOptions,
+  StackEvent,
+  StackWatcher,
 } from './runtime.ts'
 export {
   type IoctlAnswer,
-  MODULES_MAX,
   type OpenOptions,
   type PollState,
   Stream,

@@ -1,95 +1,36 @@
-/** A module instance's open options, and its closing. */
+/** The beginning and the end of an instance of a module or driver. @see open(9E), close(9E) */
 
-import type { StackError } from '../base/errors.ts'
-import { failureOf, reportCodeFault } from './checks/code-failure.ts'
-import type { AnyQueue, FaultPolicy } from './module.ts'
+import type { AnyQueue } from './module.ts'
 import { dropDeferred, FLUSHALL, flushq, getq } from './queue.ts'
-import { isDatagramSocket, isListener } from './stream-kinds.ts'
+import { callModule } from './supervisor.ts'
 
-/** Open options by instance, kept so that a new version can be opened with them. Few instances have any. */
-const optionsOf = new WeakMap<AnyQueue, unknown>()
-
-const isRecord = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
-/** @param read - the read queue of the instance */
-export function openedWith(read: AnyQueue): unknown {
-  return optionsOf.get(read)
+/** Calls `open`, and gives its result to both queues. @param former - see `ModuleInfo.open` */
+export function openInstance(read: AnyQueue, options: unknown, former?: unknown): void {
+  setState(
+    read,
+    read.keeper === null ? read.info.open(read, options, former) : openKept(read, options, former),
+  )
 }
 
-/** Merges `options` into the instance's recorded options. */
-export function noteOptions(read: AnyQueue, options: unknown): void {
-  if (options === undefined) return
-  const before = optionsOf.get(read)
-  optionsOf.set(read, isRecord(before) && isRecord(options) ? { ...before, ...options } : options)
+/** A separate function, because its closure would make the caller allocate a context for every connection. */
+function openKept(read: AnyQueue, options: unknown, former: unknown): unknown {
+  return callModule(read, 'open', () => read.info.open(read, options, former))
 }
 
-/** Gives an instance the options that {@link openedWith} returned earlier. */
-export function restoreOptions(read: AnyQueue, options: unknown): void {
-  optionsOf.set(read, options)
+export function setState(read: AnyQueue, state: unknown): void {
+  read.state = state
+  read.other.state = state
 }
 
-/** The `onFault` with which an instance was pushed, if any. */
-const policies = new WeakMap<AnyQueue, FaultPolicy>()
-
-export const givenPolicy = (read: AnyQueue): FaultPolicy | undefined => policies.get(read)
-
-export function notePolicy(read: AnyQueue, policy: FaultPolicy | undefined): void {
-  if (policy !== undefined) policies.set(read, policy)
-}
-
-/** The `onFault` of an instance's entry, or else of its module. */
-export const chosenPolicy = (read: AnyQueue): FaultPolicy | undefined =>
-  policies.get(read) ?? read.info.onFault
-
-/**
- * A listener is never stopped: it carries no data, and its clients would connect and then wait for ever. A datagram
- * socket is stopped by default, so that nothing gets around a cipher that has failed.
- */
-export function policyOf(read: AnyQueue): FaultPolicy {
-  if (isListener(read.stream)) return 'remove'
-  return chosenPolicy(read) ?? (isDatagramSocket(read.stream) ? 'stop' : 'remove')
-}
-
-const places = new WeakMap<AnyQueue, number>()
-
-/**
- * Names an instance by its module, its stream, and the lowest number that no other one there has. Unlike a label, the
- * name stays while others come and go, and the instances of all processors get the same one.
- */
-export function instanceName(read: AnyQueue): string {
-  const { stream, info } = read
-  const taken = stream
-    .instances()
-    .map(({ queue }) => (queue.info === info && queue !== read ? places.get(queue) : -1))
-  let place = places.get(read) ?? 0
-  while (taken.includes(place)) place++
-  places.set(read, place)
-  return `${info.name} ${stream.name} ${place}`
-}
-
-/** Closes a module; an exception from its `close` is only logged. */
+/** Calls `close`. An exception from it is only reported. */
 export function closeModule(read: AnyQueue): void {
+  const { info, stream } = read
   try {
-    if (read.keeper === null) read.info.close(read)
-    else read.keeper.run('close', read.info.close, read.info, read)
+    if (read.keeper === null) info.close(read)
+    else stream.runtime.supervisor.run(read, 'close', info.close, info, read)
   } catch (error) {
-    // The message that a module failed on is already free, which its `close` cannot know.
-    if (read.keeper?.hasFailed && (error as StackError | null)?.code === 'ERR_MODULE_FAULT') return
-    const text = (error instanceof Error && error.stack) || String(error)
-    reportCodeFault(
-      read.stream.runtime,
-      failureOf(read, error),
-      `${read.holderName}: ${text}`,
-      'stream.close-fault',
-    )
+    stream.runtime.supervisor.closeFault(read, error)
   }
-}
-
-/** Closes a replacement instance that will not be used after all. */
-export function dismiss(read: AnyQueue): void {
-  closeModule(read)
-  retire(read)
 }
 
 /** Permanently retires a queue pair, and frees its queued messages. */

@@ -2,8 +2,10 @@
  * The declaration of a module, a driver or a multiplexor: module_info(9S), qinit(9S) and streamtab(9S) in one value.
  */
 import type { Counters } from '../base/counters.ts'
+import type { OwnTraffic } from '../base/own-traffic.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import type { Queue } from './queue.ts'
+import type { StreamKind } from './stream-kinds.ts'
 
 /** Handles one message: passes it on, queues it, or frees it. Never blocks. @see put(9E) */
 export type PutProcedure<S> = (q: Queue<S>, mp: Mblk) => void
@@ -75,6 +77,8 @@ export interface ModuleInfo<S = unknown, Former = unknown> {
   configure?(q: Queue<S>, options: unknown): void
   /** Returns settings and state as a JSON value, for display. */
   describe?(state: S): unknown
+  /** Declares the traffic that the instance sends and receives itself, unseen by all above it. @internal */
+  ownTraffic?(state: S): OwnTraffic
 }
 
 /** The settings of a node's link that concern its driver. @sealed */
@@ -96,6 +100,8 @@ export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   open(q: Queue<S>, options?: unknown, former?: unknown, link?: DriverLinkSettings): S
   /** Refuses a link's options as `open` would, but opens nothing. Dry runs and reloads call it. */
   checkOptions?(options: unknown): void
+  /** Declares the kind of a stream. Default: `link`. @internal */
+  streamKind?(state: S): StreamKind
   /** The name of a stream that was opened without one; called on demand. */
   streamName?(state: S): string
   /**

@@ -84,11 +84,11 @@ export function qreply(q: AnyQueue, mp: Mblk): void {
 }
 
 /**
- * Handles an exception from a queue's procedure: frees the message if the module still held it, and has the stream
- * remove the module.
+ * Handles an exception from a queue's procedure: frees the message if the module still held it, and tells the
+ * supervisor, which removes the module.
  * @param mp - the message passed to the put procedure; null if the service procedure threw
  */
 export function fault(q: AnyQueue, mp: Mblk | null, error: unknown): void {
   if (mp?.live && mp.at === q && !mp.queued) mp.dblk.arena.salvage(mp)
-  q.stream.moduleFault(q, error)
+  q.stream.runtime.supervisor.fault(q, error)
 }

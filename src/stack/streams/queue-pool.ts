@@ -1,12 +1,13 @@
 /**
  * The queues that the streams of one driver share. While few streams have queues, all keep them. Once there are many,
- * the idle ones rest: see `stream.ts`.
+ * the idle ones rest: see `resting.ts`.
  */
 import type { Instant } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { Queue } from './queue.ts'
+import type { QueueLender } from './resting.ts'
 import type { Runtime } from './runtime.ts'
-import type { QueueLender, Stream } from './stream.ts'
+import type { Stream } from './stream.ts'
 import type { Head } from './stream-head.ts'
 
 /** Number of streams with queues at which the idle ones rest. */

@@ -5,7 +5,6 @@
  */
 import { assert } from '../base/assert.ts'
 import { isBuiltIn } from './built-in.ts'
-import { ModuleKeeper } from './checks/keeper.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Holder, Mblk } from './mblk/mblk.ts'
 import { messageBytes } from './mblk/message.ts'
@@ -14,6 +13,7 @@ import { isHighPriority, M_DATA, M_PCPROTO, M_PROTO, QPCTL } from './mblk/types.
 import type { AnyModule, AnyQueue, PutProcedure, ServiceProcedure } from './module.ts'
 import type { RunLevel, Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
+import type { Keeper } from './supervisor.ts'
 
 /** Highest band number: 255, as in STREAMS. A band's record is allocated only when it is used. */
 export const BAND_MAX = 255
@@ -47,7 +47,7 @@ export class Queue<S = unknown> implements Holder, Band {
   info: AnyModule
   private putProcedure: PutProcedure<S>
   /**
-   * The function that `deliver` calls: the put procedure, or for a user's module one that runs it under its keeper.
+   * The function that `deliver` calls: the put procedure, or for a user's module the supervisor's wrapper.
    * @internal
    */
   entry: PutProcedure<S>
@@ -104,10 +104,10 @@ export class Queue<S = unknown> implements Holder, Band {
   /** The nearest queue before this one that has a service procedure, to be back-enabled; null if none. @internal */
   back: AnyQueue | null = null
   /**
-   * The record of what the instance holds, if it belongs to a user's module. Both queues of the pair share it.
+   * The supervisor's record of the instance; null for a built-in module. Both queues of the pair share it.
    * @internal
    */
-  keeper: ModuleKeeper | null = null
+  keeper: Keeper | null = null
 
   /** @kept */
   constructor(stream: Stream, info: AnyModule, isRead: boolean, state: S) {
@@ -133,7 +133,7 @@ export class Queue<S = unknown> implements Holder, Band {
 
   set put(procedure: PutProcedure<S>) {
     this.putProcedure = procedure
-    this.entry = this.keeper === null ? procedure : putUnderKeeper
+    if (this.keeper === null) this.entry = procedure
   }
 
   /** @kept */
@@ -170,24 +170,12 @@ export function makePair<S>(stream: Stream, info: AnyModule, state: S): Queue<S>
   const write = new Queue<S>(stream, info, false, state)
   read.other = write
   write.other = read
-  if (!isBuiltIn(info)) setKeeper(read, new ModuleKeeper(read, info))
+  if (!isBuiltIn(info)) stream.runtime.supervisor.attach(read, info)
   return read
 }
 
-/** The user's multiplexor that last ran on a head's read queue. It stays after `unlink`, since leaks are reported later. */
+/** The user's multiplexor that last ran on a head's read queue. It stays after `unlink`, since messages may still name the queue. */
 export const lowerSideNames = new WeakMap<object, string>()
-
-/** @param read - the read queue of a pair */
-export function setKeeper(read: AnyQueue, keeper: ModuleKeeper | null): void {
-  for (const q of [read, read.other]) {
-    q.keeper = keeper
-    q.entry = keeper === null ? q.put : putUnderKeeper
-  }
-}
-
-function putUnderKeeper(q: AnyQueue, mp: Mblk): void {
-  q.keeper!.runPut(q, mp)
-}
 
 /** The write queue of a pair, from either. @see WR(9F) */
 export const WR = <S>(q: Queue<S>): Queue<S> => (q.isRead ? q.other : q)

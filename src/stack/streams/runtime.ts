@@ -13,8 +13,6 @@ import { callGuarded } from '../base/rethrow.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
-import { ModuleFailures } from './checks/failures.ts'
-import { LeakWatch } from './checks/leak-watch.ts'
 import { Deviations } from './health/deviations.ts'
 import { UnaskedDrops } from './health/drops.ts'
 import { MemoryWatch } from './health/memory-watch.ts'
@@ -27,6 +25,7 @@ import { fault } from './putnext.ts'
 import { Registry } from './registry.ts'
 import { Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
+import { type Supervisor, supervisorFor } from './supervisor.ts'
 
 /** An event for the log, with its values. */
 export interface StackEvent {
@@ -140,12 +139,6 @@ export class Runtime {
    * @internal
    */
   readonly processorUsage: (() => ProcessorUsage) | null
-  /**
-   * Counts the signs that a link may be on another network: a returning carrier, or another learned configuration.
-   * What DNS servers have said holds only while it stays the same.
-   * @internal
-   */
-  networkChanges = 0
   /** @kept */
   readonly scheduler: Scheduler
   /** Arms and cancels timers. A module creates its timers with {@link timer}. */
@@ -171,14 +164,12 @@ export class Runtime {
   /** Counters of the STREAMS framework itself, such as `module-faults`. */
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
-  /** The modules that have failed, and were neither replaced nor dismissed. */
-  readonly failures = new ModuleFailures()
   /** The drops, delays and failures that no setting asked for. */
   readonly deviations = new Deviations(() => this.wallMs())
   /** Counts drops for {@link deviations}. Not for modules. @internal */
   readonly drops = new UnaskedDrops(() => this.wallMs())
-  /** @internal */
-  readonly leaks = new LeakWatch()
+  /** Checks users' code, and handles faults. @internal */
+  readonly supervisor: Supervisor
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
    * timers no longer fire.
@@ -221,6 +212,7 @@ export class Runtime {
     this.scheduler = new Scheduler(wake)
     this.timers = new Timers(wake)
     this.onEvent = options.onEvent ?? (() => {})
+    this.supervisor = supervisorFor(this)
     this.deviations.probes.add(() => ({
       deviations: this.drops.read((this.clock.now() - this.recent[0]!) / 1_000),
     }))
@@ -271,7 +263,7 @@ export class Runtime {
     const timer = new Timer(now => {
       try {
         if (q.keeper === null) callback(now)
-        else if (!q.keeper.hasFailed) q.keeper.run('timer', callback, undefined, now)
+        else this.supervisor.run(q, 'timer', callback, undefined, now)
       } catch (error) {
         fault(q, null, error)
       }
@@ -291,7 +283,7 @@ export class Runtime {
     const text = this.memory.look(this.recent[0]!)
     if (text !== null) this.event('warn', 'memory.full', text)
     this.drops.poll()
-    this.leaks.check(this, this.recent[0]!)
+    this.supervisor.watch(this.recent[0]!)
   }
 
   private reclaim(): void {

@@ -225,7 +225,7 @@ export class Scheduler {
     if (q.service === null || q.removed) return
     try {
       if (q.keeper === null) q.service(q)
-      else q.keeper.run('service', q.service, q, q)
+      else q.stream.runtime.supervisor.run(q, 'service', q.service, q, q)
     } catch (error) {
       fault(q, null, error)
     }

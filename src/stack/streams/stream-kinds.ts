@@ -1,31 +1,44 @@
-/** Tells sockets and listeners from other streams. Their types are in `transport/`, which this layer cannot import. */
-import { isBuiltIn } from './built-in.ts'
-import type { AnyQueue } from './module.ts'
+/** The kinds of streams, which drivers declare in `DriverInfo.streamKind`, and what each kind promises. */
 
-type Stream = AnyQueue['stream']
+/**
+ * - `connection`: carries a byte stream. The driver's state is an {@link AbortableEnd}.
+ * - `listener`: announces connections. The driver's state is an {@link AnnouncingEnd}.
+ * - `datagram`: a datagram socket.
+ * - `control`: any other stream above a protocol, such as the one that holds its links.
+ * - `link`: the stream of a device, and of any driver that declares nothing.
+ * @internal
+ */
+export type StreamKind = 'connection' | 'listener' | 'datagram' | 'control' | 'link'
 
-interface DriverEnd {
-  readonly names?: unknown
-  abort?(): void
-  notifyAgain?(): void
+/** First word of the M_PROTO that goes up a connection after the peer's last data. @see T_ORDREL_IND of TPI */
+export const ORDREL_IND = 0x103
+/** First word of the M_PROTO that goes down a connection after this side's last data. @see T_ORDREL_REQ of TPI */
+export const ORDREL_REQ = 0x104
+
+/** The part of a connection's state that every transport has. */
+export interface AbortableEnd {
+  /** Why the connection ended; null while it is open. */
+  readonly reason: string | null
+  /** If true, no more messages are sent upstream. */
+  silent: boolean
+  /** Resets the connection. */
+  abort(): void
 }
 
-const endOf = (stream: Stream): DriverEnd => stream.driverState ?? {}
-
-export const isListener = (stream: Stream): boolean => endOf(stream).notifyAgain !== undefined
-
-export function isDatagramSocket(stream: Stream): boolean {
-  const { abort, names } = endOf(stream)
-  return abort === undefined && names !== undefined && isBuiltIn(stream.driver) && !isListener(stream)
+/** The part of a listener's state that every transport has. */
+export interface AnnouncingEnd {
+  /** Announces the waiting connections again, for a program that missed the first announcement. */
+  notifyAgain(): void
 }
 
-/** True for a listener, a datagram socket, and a control stream of a protocol. A lost message corrupts none of them. */
-export function outlivesModules(stream: Stream): boolean {
-  const { driver } = stream
-  const { abort, names } = endOf(stream)
-  if (abort !== undefined || !isBuiltIn(driver)) return false
-  return names !== undefined || driver.lower !== undefined || isListener(stream)
+interface DrivenStream {
+  readonly driver: { readonly name: string; streamKind?(state: unknown): StreamKind }
+  readonly driverState: unknown
 }
 
-/** A listener announces its connections only once, and a module that failed may have lost that message. */
-export const announceAgain = (stream: Stream): void => endOf(stream).notifyAgain?.()
+/** Wakes no resting stream. A stream has its kind only once the driver's `open` has returned. @internal */
+export function kindOfStream({ driver, driverState }: DrivenStream): StreamKind {
+  return driver.streamKind === undefined || driverState === undefined
+    ? 'link'
+    : driver.streamKind(driverState)
+}

@@ -1,9 +1,10 @@
 /**
  * The calls that a program needs from the driver of a datagram stream, besides messages (`unitdata.ts`) and the requests
  * `udp.bind`, `udp.connect`, `udp.disconnect`, `udp.name` and `udp.set`. Implemented by this stack's UDP
- * (`inet/udp/endpoint.ts`), and by any other driver registered as `udp`. If a driver needs a control stream opened
- * first, that stream's state does not implement it.
+ * (`inet/udp/endpoint.ts`), and by every other driver that declares the kind `datagram`.
  */
+import type { Stream } from '../streams/stream.ts'
+import { kindOfStream } from '../streams/stream-kinds.ts'
 import type { SocketName } from './names.ts'
 
 /** An endpoint's local and remote addresses; the answer to most requests. */
@@ -24,7 +25,6 @@ export interface DatagramEnd {
 /** A request without effect. Its answer arrives after the refusals of all datagrams sent before it. */
 export const BARRIER_REQUEST = 'udp.name'
 
-/** Whether a driver's state belongs to an endpoint, rather than to a control stream. */
-export function isDatagramEnd(state: unknown): state is DatagramEnd {
-  return typeof state === 'object' && state !== null && 'names' in state
-}
+/** @returns null unless the stream is a datagram socket */
+export const datagramEndOf = (stream: Stream): DatagramEnd | null =>
+  kindOfStream(stream) === 'datagram' ? (stream.driverState as DatagramEnd) : null

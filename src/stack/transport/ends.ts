@@ -5,6 +5,7 @@
  */
 import type { StackError } from '../base/errors.ts'
 import type { AnyQueue } from '../streams/module.ts'
+import type { AbortableEnd, AnnouncingEnd } from '../streams/stream-kinds.ts'
 import type { CloseReason } from './close-reason.ts'
 import type { SocketName } from './names.ts'
 import type { ConnectionSettings } from './settings.ts'
@@ -12,7 +13,7 @@ import type { StateName } from './states.ts'
 import type { TcpInfo } from './tcp-info.ts'
 
 /** The state of a connection's driver end. */
-export interface ConnectionEnd {
+export interface ConnectionEnd extends AbortableEnd {
   readonly stateName: StateName
   readonly local: SocketName
   readonly remote: SocketName
@@ -23,8 +24,6 @@ export interface ConnectionEnd {
   /** Bytes still to be read until the end of urgent data. */
   readonly urgentAhead: number
   readonly settings: ConnectionSettings
-  /** If true, no more messages are sent upstream. */
-  silent: boolean
   /**
    * Whether the program leaves received data unread in another process. Closing then resets the connection, even if
    * nothing is queued here.
@@ -52,15 +51,13 @@ export interface ConnectionEnd {
   flush?(): void
   /** Received bytes that wait behind a gap, if the driver knows them. */
   outOfOrderBytes?(): number
-  /** Resets the connection. */
-  abort(): void
 }
 
 /**
  * The state of a listener's driver end. Also passed as the `accept` option when an accepted connection's stream is
  * opened.
  */
-export interface ListeningEnd {
+export interface ListeningEnd extends AnnouncingEnd {
   readonly local: SocketName
   /** Whether the listener is open. If not yet, a CONN_CON reports success and a DISCON_IND failure. */
   readonly isOpen: boolean
@@ -70,8 +67,6 @@ export interface ListeningEnd {
   readonly hasNext: boolean
   /** Changes the settings for future replies and future connections. @throws StackError `ERR_BAD_ARGUMENT` */
   change(settings: Partial<ConnectionSettings>): void
-  /** Announces the waiting connections again, for a program that missed the first announcement. */
-  notifyAgain(): void
   /** Announces the waiting connections again when the next one arrives. */
   notifyOfNext?(): void
 }

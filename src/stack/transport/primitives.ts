@@ -9,14 +9,12 @@ import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { M_PCPROTO, M_PROTO } from '../streams/mblk/types.ts'
 import type { CloseReason } from './close-reason.ts'
 
+export { ORDREL_IND, ORDREL_REQ } from '../streams/stream-kinds.ts'
+
 /** Upstream, to a listener: connections are waiting. Sent again only after the program has found the queue empty. */
 export const CONN_IND = 0x101
 /** Upstream: the requested connection is established. */
 export const CONN_CON = 0x102
-/** Upstream: orderly release; the peer's data has ended. */
-export const ORDREL_IND = 0x103
-/** Downstream: orderly release; this side's data ends here. */
-export const ORDREL_REQ = 0x104
 /** Upstream, as the last message: the connection has ended. The second word says why. */
 export const DISCON_IND = 0x105
 /** Upstream, as an M_PCPROTO: the peer announced urgent data (RFC 6093). The bytes themselves stay in the stream. */

@@ -3,8 +3,8 @@ import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Clock, instant, ManualClock } from '../../../src/stack/base/time.ts'
 import { InetStack } from '../../../src/stack/inet/stack.ts'
 import type { SocketHost } from '../../../src/stack/socket/host.ts'
+import { Runtime } from '../../../src/stack/streams/checks/runtime.ts'
 import { Arena, type ArenaOptions } from '../../../src/stack/streams/mblk/arena.ts'
-import { Runtime } from '../../../src/stack/streams/runtime.ts'
 
 export interface TestHost extends SocketHost {
   readonly stack: InetStack

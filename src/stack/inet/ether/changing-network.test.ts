@@ -1,4 +1,5 @@
 /** After any series of changes, a node is like one that was started fresh on its network, as far as the RFCs allow. */
+
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   LIFETIME,
@@ -9,6 +10,7 @@ import {
 } from '../../../../test/support/inet/played-lan.ts'
 import { seedsOf } from '../../../../test/support/run-size.ts'
 import { Prng } from '../../base/prng.ts'
+import { networkChanges } from '../../transport/network-changes.ts'
 
 /** Shortest time between two messages of a kind, in seconds: RFC 2131 §4.1, RFC 4861 §10, RFC 5227 §1.1. */
 const INTERVALS: Record<string, number> = { 'dhcp by timer': 3, solicit: 4, probe: 1, announce: 2 }
@@ -180,10 +182,10 @@ it('counts a change of the network for a returning carrier and for another lease
   const node = new PluggedNode(lan)
   onTestFinished(() => node.finish())
   const isChangedBy = (act: () => unknown, seconds: number): boolean => {
-    const before = node.ip.runtime.networkChanges
+    const before = networkChanges(node.ip.runtime)
     act()
     node.pass(seconds)
-    return node.ip.runtime.networkChanges !== before
+    return networkChanges(node.ip.runtime) !== before
   }
   node.pass(30)
   expect(isChangedBy(() => {}, 2 * LIFETIME)).toBe(false)

@@ -1,4 +1,5 @@
 /** Keeps IP's tables equal to the configuration that a link derives from its network (`configuration.ts`). */
+
 import {
   formatAddress,
   formatV4Word,
@@ -8,6 +9,7 @@ import {
   sameAddress,
 } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { noteNetworkChange } from '../../transport/network-changes.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { addAddress, removeAddress, resizeSubnet } from '../ip/control.ts'
 import type { IpRoute } from '../ip/routing/routes.ts'
@@ -62,7 +64,7 @@ export class LearnedLink implements Learned {
     this.faults = new Set()
     this.names = wanted.names
     const place = JSON.stringify([wanted.addresses, wanted.names, wanted.routes.map(keyOf).sort()])
-    if (place !== this.network) ip.runtime.networkChanges++
+    if (place !== this.network) noteNetworkChange(ip.runtime)
     this.network = place
     link.advertise(wanted.advertised)
     this.setAddresses(link, wanted.addresses, lease, why)

@@ -33,6 +33,7 @@ import { makeRouters } from './slaac.ts'
 export function makeEtherModule(ip: Ip): ModuleInfo<Ether> {
   return builtIn({
     name: 'ether',
+    ownTraffic: ({ dhcp }) => ({ kind: 'ethernet', hasDhcp: dhcp !== null }),
     superDatagrams: true,
     hiwat: 64 * 1024,
     lowat: 16 * 1024,

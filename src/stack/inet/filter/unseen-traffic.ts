@@ -1,5 +1,6 @@
 /** Finds the rules for traffic that bypasses a filter: what "ether" handles below it, and WireGuard's datagrams. */
 import { DHCP_CLIENT_PORT, DHCP_SERVER_PORT } from '../../base/dhcp.ts'
+import type { OwnTraffic } from '../../base/own-traffic.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, IPPROTO_ICMPV6, IPPROTO_IGMP, IPPROTO_UDP } from '../../base/wire.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { type FilterProgram, PATH_INPUT, PATH_OUTPUT } from './compile.ts'
@@ -19,12 +20,6 @@ export interface UnseenWarning {
 }
 
 type Field = readonly [word: number, low: number | bigint, high?: bigint]
-
-/** The UDP ports of a WireGuard link and of its peers' endpoints. */
-interface OuterPorts {
-  readonly own: number
-  readonly peers: readonly number[]
-}
 
 interface Traffic {
   readonly name: string
@@ -83,7 +78,7 @@ function* trafficOf(hasDhcp: boolean): Generator<Traffic> {
   }
 }
 
-function* tunnelTraffic({ own, peers }: OuterPorts): Generator<Traffic> {
+function* tunnelTraffic({ own, peers }: OwnTraffic & { kind: 'tunnel' }): Generator<Traffic> {
   for (const path of [PATH_INPUT, PATH_OUTPUT]) {
     const words = [field.F_SOURCE_PORT, field.F_DESTINATION_PORT]
     const [near, far] = path === PATH_INPUT ? words.reverse() : words
@@ -165,18 +160,14 @@ export function rulesForUnseen(
   }
   for (const [link, out] of links) {
     let below: AnyQueue | null = out
-    while (below !== null && below.info.name !== 'ether' && below.info.name !== 'wireguard')
-      below = below.next
-    if (below?.info.name === 'ether') {
-      const hasDhcp = (below.state as { dhcp: unknown }).dhcp !== null
-      for (const traffic of trafficOf(hasDhcp)) check(traffic, link, link, BELOW_ETHER)
-      continue
-    }
-    const ports = (below?.state as { outerPorts?: OuterPorts } | undefined)?.outerPorts
-    if (ports === undefined) continue
+    while (below !== null && below.info.ownTraffic === undefined) below = below.next
+    const own = below?.info.ownTraffic?.(below.state)
+    if (own?.kind === 'ethernet')
+      for (const traffic of trafficOf(own.hasDhcp)) check(traffic, link, link, BELOW_ETHER)
+    if (own?.kind !== 'tunnel') continue
     // A rule for the tunnel's own link is about the packets inside. The empty name stands for a link of the machine.
     for (const via of ['', ...links.map(([name]) => name).filter(name => name !== link)])
-      for (const traffic of tunnelTraffic(ports)) check(traffic, link, via, ON_MACHINE)
+      for (const traffic of tunnelTraffic(own)) check(traffic, link, via, ON_MACHINE)
   }
   return warnings
 }

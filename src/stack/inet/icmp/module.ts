@@ -90,6 +90,7 @@ export function makeIcmpDriver(runtime: Runtime): DriverInfo<Endpoint> {
   return builtIn({
     name: 'icmp',
     driver: true,
+    streamKind: () => 'control',
     hiwat: 64 * 1024,
     lowat: 16 * 1024,
     open: (q, options) => open(icmp, q, options),

@@ -24,6 +24,7 @@ import { M_CTL, M_DATA, M_ERROR, M_FLUSH, M_HANGUP, M_IOCTL, M_PROTO } from '../
 import type { AnyQueue, DriverInfo, LowerInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { getq, putbq, putq, type Queue, qenable } from '../../streams/queue.ts'
+import { noteNetworkChange } from '../../transport/network-changes.ts'
 import { splitAboveIp } from '../../transport/split-unitdata.ts'
 import { KIND, REJECT_REQ, UNITDATA_REQ } from '../../transport/unitdata.ts'
 import type { IpInterface } from './addresses/interfaces.ts'
@@ -45,6 +46,7 @@ export function makeIpDriver(ip: Ip): DriverInfo<Upper> {
   return builtIn({
     name: 'ip',
     driver: true,
+    streamKind: () => 'control',
     splitDatagrams: splitAboveIp,
     hiwat: 1024 * 1024,
     lowat: 256 * 1024,
@@ -208,7 +210,7 @@ function learnLink(ip: Ip, from: IpInterface, mp: Mblk): void {
       'ip.link-frames',
       `${from.name} carries Ethernet frames: push the module "ether" on it`,
     )
-  if (info.up && !wasUp) ip.runtime.networkChanges++
+  if (info.up && !wasUp) noteNetworkChange(ip.runtime)
   if (from.learn(info.mtu, info.capabilities, info.up && isPackets)) ip.destinations.invalidate()
   if (from.up !== wasUp || (isKnown && from.up && from.mtu !== oldMtu))
     ip.runtime.event('info', 'ip.link', `${from.name} is ${from.up ? 'up' : 'down'}, mtu ${from.mtu}`)

@@ -2,8 +2,10 @@
  * The tables that the processors of a node have in common, as values that can be sent to a thread. The first owns
  * addresses and routes, and the others have copies. Groups go the other way: the first reports and receives for all.
  */
+
 import type { IpAddress, Prefix } from '../../base/address/address.ts'
 import type { GroupMember } from '../../transport/groups.ts'
+import { networkChanges, noteNetworkChange } from '../../transport/network-changes.ts'
 import { Ether } from '../ether/ether.ts'
 import type { NameServers } from '../ether/link-configurer.ts'
 import { FollowerEther } from '../ether/shared-neighbours.ts'
@@ -77,7 +79,7 @@ export class StackTables {
     return {
       addresses: addresses.all.map(addressRow),
       routes: routes.all.map(routeRow),
-      networkChanges: this.ip.runtime.networkChanges,
+      networkChanges: networkChanges(this.ip.runtime),
       links: interfaces
         .filter(link => link !== null)
         .map(({ name, mtu, advertised, keeper }) => ({
@@ -110,7 +112,7 @@ export class StackTables {
       link?.advertise(advertised)
       if (names !== null && link?.keeper instanceof FollowerEther) link.keeper.names = names
     }
-    this.ip.runtime.networkChanges = first.networkChanges
+    noteNetworkChange(this.ip.runtime, first.networkChanges)
     destinations.invalidate()
   }
 

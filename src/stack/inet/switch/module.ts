@@ -125,6 +125,7 @@ export function switchDriver(runtime: Runtime): DriverInfo<Switch> {
   return builtIn({
     name: 'switch',
     driver: true,
+    streamKind: () => 'control',
     hiwat: 64 * 1024,
     lowat: 16 * 1024,
     open: () => state,

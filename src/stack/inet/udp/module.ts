@@ -70,6 +70,7 @@ export function udpDriver(): DriverInfo<UdpStream> {
   return builtIn({
     name: 'udp',
     driver: true,
+    streamKind: state => (state instanceof UdpState ? 'datagram' : 'control'),
     splitDatagrams: splitAboveUdp,
     hiwat: SEND_HIWAT,
     lowat: SEND_LOWAT,

@@ -21,8 +21,8 @@ import type { Instant } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { isLinkStream } from '../../streams/checks/hosted-driver.ts'
+import { instanceName } from '../../streams/checks/instance.ts'
 import { flushAsAsked } from '../../streams/flush.ts'
-import { instanceName } from '../../streams/instance.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
   CTL_LINK_INFO,

@@ -6,7 +6,7 @@ import { copyBytes } from '../../streams/mblk/copy.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { rmvq } from '../../streams/queue.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { isDatagramEnd } from '../../transport/datagram-end.ts'
+import { datagramEndOf } from '../../transport/datagram-end.ts'
 import {
   allocUnitdata,
   ERROR_IND,
@@ -68,8 +68,7 @@ export class DgramSender {
   constructor(stream: Stream, family: 4 | 6) {
     this.stream = stream
     this.family = family
-    const end: unknown = stream.bottom.state
-    this.verdicts = isDatagramEnd(end) && end.refusesLate === true ? new DgramVerdicts(stream) : null
+    this.verdicts = datagramEndOf(stream)?.refusesLate === true ? new DgramVerdicts(stream) : null
   }
 
   get waitingCount(): number {

@@ -4,7 +4,9 @@
  * program may keep the buffers it gets; {@link Socket.getmsg}, {@link Socket.putmsg} and {@link Socket.sendOwned} are
  * the way without copies.
  */
+
 import net from 'node:net'
+import { type Converter, converterOf } from '../../streams/checks/converter.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Admission } from '../../transport/gate.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
@@ -32,12 +34,6 @@ import {
 import { reportsCanceledWrites } from './version.ts'
 
 type Done = (error?: Error | null) => void
-
-/** The state of a connection module, as far as the end of the written data concerns it. */
-interface ModuleOnSocket {
-  expectEnd(): void
-  holdsData(released: () => void): boolean
-}
 
 /** `net.Socket` with the members that its published types lack. The same from Node 20 to 26. */
 interface NodeSocket extends HandleSocket {
@@ -216,11 +212,9 @@ export class Socket extends NodeSocket {
     }
   }
 
-  #connectionModules(): ModuleOnSocket[] {
+  #connectionModules(): Converter[] {
     const instances = this._handle?.tcp?.connection.stream.instances() ?? []
-    return instances.flatMap(({ queue }) =>
-      (queue.info as { kind?: string }).kind === 'connection' ? queue.state : [],
-    )
+    return instances.flatMap(({ queue }) => converterOf(queue) ?? [])
   }
 
   /** Programs close a socket at `finish`, so that event waits for data that a module's handshake holds back. */

@@ -5,26 +5,18 @@ import { M_DATA } from '../mblk/types.ts'
 import type { AnyQueue } from '../module.ts'
 import { put } from '../putnext.ts'
 import { getq, putq, QUEUE_MESSAGES_MAX } from '../queue.ts'
+import { type AbortableEnd, kindOfStream } from '../stream-kinds.ts'
 import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
 import { noteFailure } from './fallen.ts'
 import { lastPassed } from './last-passed.ts'
 
 type Stream = AnyQueue['stream']
 
-/** The part of a connection's driver state (`ConnectionEnd`) that this layer needs. */
-interface ByteStreamEnd {
-  readonly reason: unknown
-  silent: boolean
-  abort(): void
-}
-
 /** @returns null unless the stream is a connection that is open, or has ended well and may still be read */
-function connectionOf(stream: Stream): ByteStreamEnd | null {
-  const end = stream.driverState as Partial<ByteStreamEnd> | null | undefined
-  if (typeof end?.abort !== 'function' || end.reason === undefined) return null
-  return end.reason === null || (!stream.isClosed && stream.poll().error === null)
-    ? (end as ByteStreamEnd)
-    : null
+function connectionOf(stream: Stream): AbortableEnd | null {
+  if (kindOfStream(stream) !== 'connection') return null
+  const end = stream.driverState as AbortableEnd
+  return end.reason === null || (!stream.isClosed && stream.poll().error === null) ? end : null
 }
 
 /** Returns true for a connection, where a lost message would corrupt the data. */

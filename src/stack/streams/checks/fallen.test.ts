@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { openedWith } from '../instance.ts'
 import { makeLinkInfo, readLinkInfo } from '../link-info.ts'
 import { M_DATA } from '../mblk/types.ts'
 import type { AnyModule, FaultPolicy } from '../module.ts'
@@ -10,6 +9,7 @@ import { makeRig, type Probe } from '../testing/probe.ts'
 import { makeTestRuntime, type TestRuntime } from '../testing/runtime.ts'
 import { FAILURES_MAX, ModuleFailures } from './failures.ts'
 import { dismissFailures, fallenOn, undoInsert } from './fallen.ts'
+import { openedWith } from './instance.ts'
 
 let test: TestRuntime
 let stream: Stream

@@ -1,7 +1,6 @@
 /** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
 
 import { builtIn } from '../built-in.ts'
-import { givenPolicy, notePolicy, openedWith, policyOf } from '../instance.ts'
 import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from '../link-info.ts'
 import { freemsg } from '../mblk/alloc.ts'
 import type { Mblk } from '../mblk/mblk.ts'
@@ -10,6 +9,7 @@ import type { AnyModule, AnyQueue } from '../module.ts'
 import { putnext } from '../putnext.ts'
 import { failureOf, listedName, listFailure, reportCodeFault } from './code-failure.ts'
 import type { ModuleFailure } from './failures.ts'
+import { changeInstance, instanceOf, notePolicy, openedWith, policyOf } from './instance.ts'
 
 type Stream = AnyQueue['stream']
 
@@ -17,9 +17,6 @@ type Stream = AnyQueue['stream']
 const FALLEN_MAX = 24
 const NONE: readonly AnyQueue[] = []
 const fallen = new WeakMap<Stream, readonly AnyQueue[]>()
-/** The failures that new instances have replaced, for {@link undoInsert}. */
-const replaced = new WeakMap<AnyQueue, ModuleFailure>()
-const standIns = new WeakMap<AnyQueue, AnyQueue>()
 const stoppers = new WeakSet<AnyModule>()
 
 const OUTCOMES = {
@@ -52,7 +49,7 @@ export function fallenOn(stream: Stream): readonly AnyQueue[] {
 export const isStopper = ({ info }: AnyQueue): boolean => stoppers.has(info)
 
 /** The read queue of the stopper that stands in a failed module's place; null if there is none. */
-export const stopperOf = (read: AnyQueue): AnyQueue | null => standIns.get(read) ?? null
+export const stopperOf = (read: AnyQueue): AnyQueue | null => instanceOf(read).stopper
 
 /** @param read - read queue of the instance that was just removed */
 export function noteFallen(
@@ -61,7 +58,7 @@ export function noteFallen(
   cause: Pick<ModuleFailure, 'reason' | 'place'>,
 ): void {
   const { stream } = read
-  if (stopper !== null) standIns.set(read, stopper)
+  if (stopper !== null) changeInstance(read, { stopper })
   const all = [...fallenOn(stream), read]
   fallen.set(
     stream,
@@ -130,17 +127,17 @@ export function replaceFallen(read: AnyQueue): void {
   const failed = fallenOn(stream).filter(one => one.info.name === info.name)
   if (failed.length === 0) return
   const old = failed.findLast(one => optionsText(one) === optionsText(read)) ?? failed.at(-1)!
-  notePolicy(read, givenPolicy(read) ?? givenPolicy(old))
+  notePolicy(read, instanceOf(read).policy ?? instanceOf(old).policy)
   const failure = stream.runtime.failures
     .list()
     .find(one => !one.noun && one.module === info.name && one.stream === stream.name)
-  if (failure !== undefined) replaced.set(read, failure)
+  if (failure !== undefined) changeInstance(read, { replaced: failure })
   forgetFallen(stream, one => one === old)
 }
 
 /** Removes an instance that was just inserted. A link that its predecessor had stopped stays stopped. */
 export function undoInsert(read: AnyQueue): void {
-  const failure = replaced.get(read)
+  const failure = instanceOf(read).replaced
   if (failure === undefined || read.removed) return read.stream.remove(read)
   if (failure.isStopped) notePolicy(read, 'stop')
   read.stream.takeOff(read, failure.reason, failure.place)

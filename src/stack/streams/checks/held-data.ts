@@ -9,6 +9,7 @@
 import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA, M_PROTO } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
+import { converterOf } from './converter.ts'
 import { isByteStream } from './drain.ts'
 import type { ModuleKeeper } from './keeper.ts'
 
@@ -137,11 +138,10 @@ export function warnAtEnd(q: AnyQueue, bytes: number): void {
   warnOfMissing(q, bytes, `when the ${q.isRead ? 'received' : 'written'} data ended`, remedy)
 }
 
-/** A connection module reports the bytes that its state may hold. This layer cannot import its type. */
+/** A connection module reports the bytes that its state may hold. */
 function warnOfState(read: AnyQueue): void {
-  if ((read.info as { kind?: string }).kind !== 'connection') return
   const remedy = ': leave bytes unconsumed until you can send them'
-  warnOfMissing(read, read.state?.missingBytes ?? 0, 'when it was closed', remedy)
+  warnOfMissing(read, converterOf(read)?.missingBytes ?? 0, 'when it was closed', remedy)
 }
 
 /** Called after a change. @returns true if bytes of the connection were lost */

@@ -2,13 +2,15 @@
  * Runs the code of one instance of a user's module, and marks the blocks that the instance holds. The calls in
  * `calls/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
+import { rethrow } from '../../base/rethrow.ts'
 import { hasBuiltInCode } from '../built-in.ts'
 import type { Arena } from '../mblk/arena.ts'
-import type { BlockKeeper, Mblk } from '../mblk/mblk.ts'
+import type { BlockKeeper, FreeRoutine, Mblk } from '../mblk/mblk.ts'
 import { M_DATA } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
 import { Account } from './account.ts'
 import { isPromise } from './async-hook.ts'
+import { Instance } from './instance.ts'
 import type { KindName } from './kinds.ts'
 import { lastPassed } from './last-passed.ts'
 import { HookRunner } from './runner.ts'
@@ -17,7 +19,7 @@ import { HookRunner } from './runner.ts'
 const PROCEDURES = ['put', 'service', 'timer', 'callback']
 
 /** @internal */
-export class ModuleKeeper implements BlockKeeper {
+export class ModuleKeeper extends Instance implements BlockKeeper {
   /** The instance's read queue. */
   readonly queue: AnyQueue
   /** False for a copy of a built-in module. */
@@ -43,6 +45,7 @@ export class ModuleKeeper implements BlockKeeper {
   private readonly name: string
 
   constructor(queue: AnyQueue, info: AnyModule) {
+    super()
     this.queue = queue
     this.name = info.name
     this.usesCheckedCalls = !hasBuiltInCode(info)
@@ -148,6 +151,21 @@ export class ModuleKeeper implements BlockKeeper {
     return reason
   }
 
+  /** The caller may be in the middle of anything, so after an exception the module fails only when it is next called. */
+  runFreeRoutine(routine: FreeRoutine, bytes: Uint8Array, cookie: number): void {
+    const { arena } = this
+    const outer = arena.running
+    arena.running = this
+    try {
+      routine(bytes, cookie)
+    } catch (error) {
+      if (this.isClosed) rethrow(error)
+      else this.violation ??= error as Error
+    }
+    arena.running = outer
+    lastPassed.mp = null
+  }
+
   private takeViolation(): Error | null {
     const { violation } = this
     this.violation = null
@@ -176,8 +194,3 @@ export function failInstance(q: AnyQueue, error: unknown): void {
 /** Judges the Promises of the instance of `q`. Few modules return any, so an instance does not keep a runner. */
 export const runnerOf = (kind: KindName, q: AnyQueue): HookRunner =>
   new HookRunner(kind, q.info, q.stream.runtime, error => failInstance(q, error))
-
-/** Runs a function of the module of `q`. Not for the data path. */
-export function asModule<Result>(q: AnyQueue, hook: string, work: () => Result): Result {
-  return q.keeper === null ? work() : q.keeper.run(hook, work, undefined, undefined)
-}

@@ -2,7 +2,8 @@
 import { Prng } from '../../base/prng.ts'
 import { type Duration, ManualClock } from '../../base/time.ts'
 import type { Arena } from '../mblk/arena.ts'
-import { Runtime, type StackEvent } from '../runtime.ts'
+import type { StackEvent } from '../runtime.ts'
+import { Runtime } from './runtime.ts'
 
 /** Maximum turns at one instant before a livelock is assumed. */
 const TURNS_MAX = 100_000

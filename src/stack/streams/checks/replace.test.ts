@@ -1,12 +1,12 @@
 /** A new version of a module takes the place of a running one. */
 import { afterEach, expect, it } from 'vitest'
-import { dismiss } from '../instance.ts'
 import type { ModuleInfo } from '../module.ts'
 import { putnext } from '../putnext.ts'
 import { canputnext, getq, putbq, putq, type Queue } from '../queue.ts'
 import { numberedPacket, packetNumber } from '../testing/packets.ts'
 import { insertBetween, makeRig, type Rig } from '../testing/probe.ts'
 import { makeTestRuntime } from '../testing/runtime.ts'
+import { dismiss } from './replace.ts'
 
 interface Counting {
   passed: number

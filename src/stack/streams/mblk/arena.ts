@@ -6,7 +6,6 @@
 
 import { AssertionError, assert } from '../../base/assert.ts'
 import { rethrow } from '../../base/rethrow.ts'
-import { lastPassed } from '../checks/last-passed.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
 import {
   type BlockKeeper,
@@ -593,19 +592,9 @@ export class Arena {
     dblk.link = this.freeForeign
     this.freeForeign = dblk
     this.foreignInUse--
-    if (lender === null) return returnToProgram(freeRoutine!, bytes, cookie)
-    // The caller may be in the middle of anything, so the module fails only when it is next called.
-    const { running } = this
     dblk.lender = null
-    this.running = lender
-    try {
-      freeRoutine!(bytes, cookie)
-    } catch (error) {
-      if (lender.isClosed === true) rethrow(error)
-      else lender.violation ??= error as Error
-    }
-    this.running = running
-    lastPassed.mp = null
+    if (lender === null) returnToProgram(freeRoutine!, bytes, cookie)
+    else lender.runFreeRoutine(freeRoutine!, bytes, cookie)
   }
 
   private checkPoison(dblk: Dblk): void {

@@ -41,12 +41,10 @@ export interface Holder {
 const READER: Holder = { holderName: 'a program that took it with getmsg', isProgram: true }
 const MAKER: Holder = { holderName: 'the program that made it', isProgram: true }
 
-/** The instance of a user's module, as the holder of blocks. See `keeper.ts`. @internal */
+/** The instance of a user's module, as the holder of blocks. The supervisor makes it. @internal */
 export interface BlockKeeper extends Holder {
-  /** The first misuse of a call. It fails the module even if the module catches the error. */
-  violation: Error | null
-  /** True if the instance was closed without a fault, so that no later call can report a violation. */
-  readonly isClosed?: boolean
+  /** Gives back memory that the module has lent with `esballoc`. */
+  runFreeRoutine(routine: FreeRoutine, bytes: Uint8Array, cookie: number): void
 }
 
 /** @internal */
@@ -58,6 +56,8 @@ export const isKeeper = (keeper: Mblk['keeper']): keeper is BlockKeeper =>
  * owner of a message must pass it on, queue it or free it exactly once.
  */
 export class Mblk implements BorrowedMblk {
+  // STREAMS: the fields of msgb(9S)
+
   /** The memory that `rptr` and `wptr` index; for the arena's blocks, the whole arena. */
   bytes: ReadonlyBytes
   /** The data block of which this is a view. */
@@ -78,6 +78,9 @@ export class Mblk implements BorrowedMblk {
   band = 0
   /** `MSG_*` flags: {@link MSG_MARK}. */
   flag = 0
+
+  // The packet that the block heads: offloads and routing
+
   /** `OFFLOAD_*` bits of the packet that this block heads. */
   offload = 0
   /** With `OFFLOAD_CSUM_NEEDED`: where summing begins, in bytes from `rptr` of the head. */
@@ -91,6 +94,9 @@ export class Mblk implements BorrowedMblk {
    * gateway's number.
    */
   nextHop = 0
+
+  // Private to queues and the arena
+
   /** The queue whose procedure is processing the message, or on which it is queued. @kept */
   at: Holder | null = null
   /** Whether it is linked on a queue. @internal */
@@ -99,6 +105,9 @@ export class Mblk implements BorrowedMblk {
   queuedBytes = 0
   /** False while the block is in the free pool. @internal */
   live = false
+
+  // Private to the supervisor. They are fields of the block, since a table would cost a lookup for each hop.
+
   /**
    * The user's module that holds the block. It is `passed` after such a module has handed the block on, and `taken` if
    * a program has received it since. It is null until a user's module sees the block. Built-in code ignores it.
@@ -108,7 +117,7 @@ export class Mblk implements BorrowedMblk {
   keeper: BlockKeeper | 'passed' | 'taken' | 'lent' | null = null
   /** The user's module that last handed the block on. @internal */
   giver: BlockKeeper | null = null
-  /** Number of checks for leaks at which the same module has held the message. @internal */
+  /** Number of the supervisor's looks at which the same module has held the message. @internal */
   heldChecks = 0
   /** Number of times in a row that a user's put procedure has given the message to itself. @internal */
   selfPuts = 0

@@ -66,6 +66,8 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
   return builtIn({
     name: 'tcp',
     driver: true,
+    streamKind: state =>
+      state instanceof ConnectionStream ? 'connection' : state instanceof Listening ? 'listener' : 'control',
     hiwat: WRITE_HIWAT,
     lowat: WRITE_HIWAT,
     open(q, options) {

@@ -3,18 +3,17 @@
 import type { Mblk } from '../../mblk/mblk.ts'
 import { M_DATA } from '../../mblk/types.ts'
 import type { AnyQueue } from '../../module.ts'
+import { ORDREL_IND, ORDREL_REQ } from '../../stream-kinds.ts'
 import { isByteStream } from '../drain.ts'
 import { pendingBytes, warnAtEnd } from '../held-data.ts'
 import { type Call, misuse } from './misuse.ts'
 
-/** `ORDREL_IND` and `ORDREL_REQ` of `transport/primitives.ts`, which this layer cannot import. */
-const END_UP = 0x103
-const END_DOWN = 0x104
-
 const REMEDY = 'Keep M_PROTO messages in order with M_DATA, or free the data first'
 
 const isEnd = ({ isRead }: AnyQueue, { dblk, rptr, wptr }: Mblk): boolean =>
-  wptr - rptr === 8 && dblk.sizeClass !== null && dblk.arena.words[rptr >> 2] === (isRead ? END_UP : END_DOWN)
+  wptr - rptr === 8 &&
+  dblk.sizeClass !== null &&
+  dblk.arena.words[rptr >> 2] === (isRead ? ORDREL_IND : ORDREL_REQ)
 
 /**
  * @param mp - an M_DATA or M_PROTO that has arrived at `q`, and that its module now passes on

@@ -1,0 +1,68 @@
+/**
+ * All that the framework knows of users' code. STREAMS trusts its modules, but Putnext also runs modules that it did not
+ * write. The framework therefore tells a supervisor of each step in which such a module can do harm.
+ */
+import type { Holder, Mblk } from './mblk/mblk.ts'
+import type { AnyModule, AnyQueue, FaultPolicy } from './module.ts'
+import type { Runtime } from './runtime.ts'
+import type { Stream } from './stream.ts'
+
+/** The supervisor's record of an instance of a user's module. @internal */
+export interface Keeper extends Holder {
+  /** Number of its timers that are armed, which `Timers` counts. */
+  armedTimers: number
+}
+
+/** @internal */
+export interface Supervisor {
+  /**
+   * A pair of queues has got the procedures of a user's module or multiplexor. Sets their `keeper` and `entry`.
+   * @param upper - the multiplexor's queue, if the pair is its lower side
+   */
+  attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void
+  /** Calls a function of the module of a queue that has a keeper. @param hook - the function's name */
+  run<Argument, Result>(
+    q: AnyQueue,
+    hook: string,
+    work: (argument: Argument) => Result,
+    self: unknown,
+    argument: Argument,
+  ): Result
+  /** Checks a module that is being pushed, and calls `open`. Throws to refuse the module. */
+  admit(read: AnyQueue, options: unknown, onFault: FaultPolicy | undefined, open: () => void): void
+  /** The module has taken its place on the stream. */
+  inserted(read: AnyQueue): void
+  /** A module is about to be popped. @returns a function to call when it has been closed */
+  leaving(read: AnyQueue, isClosing: boolean): () => void
+  /** A stream that was opened with a name has been closed. */
+  closed(stream: Stream): void
+  /** A program offers a freed message, or one that has a keeper, to `call`. Throws to refuse it. */
+  offered(call: (mp: Mblk) => boolean, mp: Mblk): void
+  /** That message goes down the stream. */
+  sent(mp: Mblk): void
+  /** A procedure of any module or driver has thrown. */
+  fault(q: AnyQueue, error: unknown): void
+  /** A `close` has thrown. */
+  closeFault(read: AnyQueue, error: unknown): void
+  /** Called about once a second, between procedures. @param now - in µs */
+  watch(now: number): void
+}
+
+let makeSupervisor: ((runtime: Runtime) => Supervisor) | null = null
+
+/** Names the supervisor of all runtimes. */
+export function superviseWith(make: (runtime: Runtime) => Supervisor): void {
+  makeSupervisor = make
+}
+
+/** There is no default, since users' code would then run unchecked without a word. */
+export function supervisorFor(runtime: Runtime): Supervisor {
+  if (makeSupervisor === null)
+    throw new Error('a runtime needs a supervisor: import Runtime from putnext/streams or checks/runtime.ts')
+  return makeSupervisor(runtime)
+}
+
+/** Calls a function of the module of `q`. Not for the data path. @param hook - the function's name */
+export function callModule<Result>(q: AnyQueue, hook: string, work: () => Result): Result {
+  return q.keeper === null ? work() : q.stream.runtime.supervisor.run(q, hook, work, undefined, undefined)
+}
