@@ -196,11 +196,14 @@ describe('a driver with a mistake', () => {
   ])('%s: its link stops until a reload', async (what, mistake, line, reason) => {
     const file = relay(`${what}.mjs`, mistake)
     const at = { b: { driver: relay('sound.mjs') } }
-    const { ping, a } = await start([leg('left'), trunk(file, ['left'], { at, modules: ['null'] })])
+    const { ping, a } = await start([leg('left'), trunk(file, ['left'], { at, modules: ['null'] })], {
+      verify: true,
+    })
     expect(await ping()).not.toBe('reply')
     const failure = { module: 'relay', stream: 'bond0', place: `${file}:${line}`, isStopped: true, count: 1 }
     expect(a.failedModules()).toMatchObject([{ ...failure, reason: expect.stringMatching(reason) }])
     expect(linkOf(a, 'bond0').state).toBe('stopped by the failed driver relay')
+    expect(JSON.stringify(a.plumbing())).not.toContain('wrong-packets')
 
     relay(`${what}.mjs`)
     expect(await a.reloadModules(file)).toMatchObject([{ module: 'relay', restored: 1, instances: 0 }])
