@@ -7,7 +7,7 @@ import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA, M_PCPROTO, M_PROTO } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
 import { putnext } from '../putnext.ts'
-import { failureOf, listedName, listFailure, reportCodeFault } from './code-failure.ts'
+import { failureOf, listedName, listFailure, recordFailure } from './code-failure.ts'
 import type { ModuleFailure } from './failures.ts'
 import { changeInstance, instanceOf, notePolicy, openedWith, policyOf } from './instance.ts'
 
@@ -36,8 +36,7 @@ export function reportFault(
   const outcome = isModule ? ` ${OUTCOMES[policyOf(q.isRead ? q : q.other)]}` : ''
   const text =
     (error instanceof Error ? error.stack : null) ?? `module ${q.info.name} failed: ${failure.reason}`
-  runtime.counters['module-faults']++
-  reportCodeFault(runtime, failure, `${q.holderName}${outcome}: ${text}`)
+  recordFailure(runtime, { ...failure, kind: 'plain', source: null }, `${q.holderName}${outcome}: ${text}`)
   return { reason: failure.reason, place: failure.place }
 }
 
