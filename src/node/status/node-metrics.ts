@@ -66,7 +66,7 @@ function runtimeFamilies(runtime: Runtime): MetricFamily[] {
     },
     {
       name: 'putnext_module_faults_total',
-      help: 'Modules that threw and were taken off.',
+      help: 'Failures of modules, drivers, queues, congestion controls and protocols.',
       type: 'counter',
       samples: one(runtime.counters['module-faults']),
     },
