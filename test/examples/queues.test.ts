@@ -125,7 +125,7 @@ describe('the rules', () => {
         },
       },
     ],
-    ['a Promise', { enqueue: async () => {} }],
+    ['a Promise', { enqueue: () => Promise.resolve() }],
     ['none of 100 packets arrived', { enqueue: (queue, packet) => queue.drop(packet) }],
     [
       'was changed',

@@ -79,8 +79,8 @@ describe('a mistake resets the connection, and is listed with its line', () => {
     ['not undefined: pass the output to send', { down: (() => {}) as never }],
     ['not 7: it got 6', { down: () => 7 }],
     ['not 0.5', { down: () => 0.5 }],
-    ['down returned a Promise', { down: (async () => bug()) as never }],
-    ['isReady returned a Promise', { isReady: (async () => false) as never }],
+    ['down returned a Promise', { down: (() => Promise.resolve().then(bug)) as never }],
+    ['isReady returned a Promise', { isReady: (() => Promise.resolve(false)) as never }],
     ['isReady must return true or false, not undefined', { isReady: (() => {}) as never }],
   ])('%s', async (reason, hooks) => {
     expect(await run(hooks)).toMatchObject({
@@ -138,7 +138,7 @@ it('prints a connection in one line', async () => {
 })
 
 it.each<[string, object]>([
-  ['an object with a name', { name: undefined }],
-  ['mine needs the function "open"', { open: undefined }],
-  ['up of mine must be a function, not an object', { up: {} }],
+  ['a connection module needs a name', { name: undefined }],
+  ['mine: it lacks the function "open"', { open: undefined }],
+  ['mine: "up" must be a function, not an object', { up: {} }],
 ])('refuses a definition: %s', (text, keys) => expect(() => define(keys)).toThrow(text))

@@ -90,7 +90,7 @@ it.each([
   [null, /needs a name/],
   [{ name: 'x' }, /needs ssthresh/],
   [{ ...cubic, onAck() {} }, /unknown key "onAck"/],
-  [{ ...cubic, grow: 1 }, /function for grow/],
+  [{ ...cubic, grow: 1 }, /"grow" must be a function/],
   [{ ...cubic, ownsWindow: true }, /owns the window/],
   [{ ...cubic, ack() {} }, /cannot be lazy/],
 ])('refuses the definition %j', (given, reason) => {

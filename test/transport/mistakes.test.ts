@@ -154,9 +154,9 @@ describe('a transport', () => {
   })
 
   it.each<[string, object]>([
-    ['opens returned a Promise', { opens: bug }],
-    ['refuse returned a Promise', { opens: () => false, refuse: bug }],
-    ['connection returned a Promise', { connection: bug }],
+    ['opens returned a Promise', { opens: () => bug() }],
+    ['refuse returned a Promise', { opens: () => false, refuse: () => bug() }],
+    ['connection returned a Promise', { connection: () => bug() }],
     ['connection must return its handlers', { connection() {} }],
     ['its handlers have no function "ready"', { connection: () => ({ reset() {} }) }],
   ])('has a wrong result: %s', async (reason, keys) => {
@@ -221,7 +221,7 @@ describe('a protocol', () => {
 
   it.each([
     ['start must return its handlers', () => {}],
-    ['start returned a Promise', bug],
+    ['start returned a Promise', () => bug()],
   ])('is not installed: %s', (text, start) => {
     const { runtime } = begin()
     const protocol = defineProtocol({ name: 'mine', over: { ip: 253 }, start: start as never })

@@ -1,22 +1,8 @@
-/** Checks the definition of a connection module, the arguments of its calls, and the results of its hooks. */
+/** Checks the arguments of a connection module's calls, and the results of its hooks. */
 import { StackError } from '../base/errors.ts'
 import { isBytes, resultError } from '../base/user-code.ts'
 import { type Call, misuse, shown } from '../streams/checks/calls/misuse.ts'
 import type { HookRunner } from '../streams/checks/runner.ts'
-
-const HOOKS = ['greet', 'isReady', 'up', 'down', 'upEnd', 'downEnd']
-
-/** @throws StackError `ERR_BAD_ARGUMENT` */
-export function checkDefinition(define: Call, definition: object): void {
-  const given = (definition ?? {}) as Record<string, unknown>
-  if (typeof given['name'] !== 'string')
-    throw misuse(define, null, 'the argument must be an object with a name, such as { name, open, up, down }')
-  if (typeof given['open'] !== 'function')
-    throw misuse(define, null, `${given['name']} needs the function "open"; without state, use () => null`)
-  for (const hook of HOOKS)
-    if (typeof (given[hook] ?? define) !== 'function')
-      throw misuse(define, null, `${hook} of ${given['name']} must be a function, not ${shown(given[hook])}`)
-}
 
 /** A `StackError` from a module refuses the peer's data. Any other error is a bug. */
 export const isRefusal = (error: unknown): error is StackError =>

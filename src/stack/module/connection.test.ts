@@ -5,7 +5,15 @@ import { insertBetween, makeRig } from '../streams/testing/probe.ts'
 import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import { defineConnectionModule } from './connection.ts'
 
-const GUESSED = { name: 'mine', open: () => ({}), close() {}, helper() {}, start: 0 }
+const GUESSED = {
+  name: 'mine',
+  open() {
+    return this.helper()
+  },
+  close() {},
+  helper: () => ({}),
+  start: 0,
+}
 
 it.each([
   ['packet', definePacketModule(GUESSED)],

@@ -10,12 +10,13 @@ import type { FormerConnectionState } from '../base/former-state.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { noteSite } from '../base/user-code.ts'
-import { unusedHookWarner } from '../packet/unused-hooks.ts'
 import { builtIn } from '../streams/built-in.ts'
+import { madeFrom } from '../streams/checks/declaration.ts'
+import { boundMembers, checkDefinition } from '../streams/checks/definition.ts'
 import { notePolicy } from '../streams/checks/instance.ts'
+import { KINDS } from '../streams/checks/kinds.ts'
 import type { ModuleInfo } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
-import { checkDefinition } from './connection-checks.ts'
 import type { ConnectionModuleDefinition } from './connection-definition.ts'
 import { ConnectionInstance } from './connection-instance.ts'
 
@@ -59,11 +60,10 @@ export function defineConnectionModule<S, Former = FormerConnectionState<S>>(
   definition: ConnectionModuleDefinition<S, Former>,
 ): ModuleInfo<ConnectionInstance<S>>
 export function defineConnectionModule<S>(
-  definition: ConnectionModuleDefinition<S>,
+  module: ConnectionModuleDefinition<S>,
 ): ModuleInfo<ConnectionInstance<S>> {
-  checkDefinition(defineConnectionModule, definition)
-  noteSite(definition, defineConnectionModule)
-  const warnOfHooks = unusedHookWarner(definition, 'open, greet, isReady, up, down, upEnd and downEnd')
+  checkDefinition(KINDS.connection, module)
+  const definition = boundMembers(KINDS.connection, noteSite(module, defineConnectionModule))
   const info: ModuleInfo<ConnectionInstance<S>> = builtIn({
     name: definition.name,
     hiwat: 65_536,
@@ -77,7 +77,6 @@ export function defineConnectionModule<S>(
       })
     },
     open(q, given, former?: ConnectionInstance<S>) {
-      warnOfHooks(q.stream.runtime)
       const options = new PacketModuleOptions(definition.name, given)
       const state = definition.open(options, former?.state)
       if (isPromise(state)) state.then(undefined, () => {})
@@ -103,5 +102,5 @@ export function defineConnectionModule<S>(
     }),
   })
   // The compliance suite recognizes a connection module by these members.
-  return Object.assign(info, { kind: 'connection', definition })
+  return Object.assign(madeFrom('connection', module, info), { kind: 'connection', definition: module })
 }

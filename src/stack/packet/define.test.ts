@@ -67,7 +67,7 @@ it.each<[object, string]>([
 
 it.each<[object, string]>([
   [{ filter() {} }, 'never calls "filter"'],
-  [{ down() {}, inbound() {}, helper() {} }, 'never calls "inbound"'],
+  [{ down() {}, inbound() {}, _helper() {} }, 'never calls "inbound"'],
   [{ down: (packet: Packet) => packet.take() }, 'has called packet.take() and kept the message'],
 ])('warns once of %o', (hooks, text) => {
   const { arena, top, test } = rigOf(definePacketModule({ name: 'wall', ...hooks }))

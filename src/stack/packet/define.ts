@@ -7,7 +7,10 @@ import { PacketModuleOptions } from '../base/module-options.ts'
 import { isPromise } from '../streams/checks/async-hook.ts'
 import { shown } from '../streams/checks/calls/misuse.ts'
 import { listedName } from '../streams/checks/code-failure.ts'
+import { madeFrom } from '../streams/checks/declaration.ts'
+import { boundMembers, checkDefinition, refusal } from '../streams/checks/definition.ts'
 import { runnerOf } from '../streams/checks/keeper.ts'
+import { KINDS } from '../streams/checks/kinds.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -34,7 +37,6 @@ import { splitPacket } from './headers.ts'
 import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'
 import { PacketSide } from './side.ts'
 import { PacketTally } from './tally.ts'
-import { unusedHookWarner } from './unused-hooks.ts'
 
 /** The argument of {@link definePacketModule}. `S` is the state of each instance of the module. */
 // biome-ignore lint/suspicious/noExplicitAny: another version made the former state
@@ -82,7 +84,6 @@ interface Instance<S> extends PacketModuleInstance<S> {
 
 /** Drivers whose streams carry a program's data, without headers. */
 const SOCKET_DRIVERS: readonly string[] = ['tcp', 'udp', 'icmp']
-const HOOKS = ['open', 'up', 'down', 'overhead'] as const
 
 /**
  * Creates a module for a link from functions that inspect, change, answer, hold or drop one packet at a time. Flow
@@ -99,10 +100,14 @@ export function definePacketModule<S = undefined>(
   module: PacketModule<S>,
 ): ModuleInfo<PacketModuleInstance<S>>
 export function definePacketModule<S>(module: PacketModule<S>): ModuleInfo<PacketModuleInstance<S>> {
-  checkDefinition(module)
-  const { open, up, down, overhead, split, holdLimits, ...declared } = module
+  checkDefinition(KINDS.packet, module)
+  const { open, up, down, overhead, split, holdLimits, ...declared } = {
+    ...module,
+    ...boundMembers(KINDS.packet, module),
+  }
+  if (split && ![true, 'up', 'down'].includes(split))
+    throw refusal(KINDS.packet, module.name, `"split" must be true, 'up' or 'down', not ${shown(split)}`)
   const limits = checkHoldLimits(module.name, holdLimits)
-  const warnOfHooks = unusedHookWarner(module, 'open, up, down and overhead')
   const stateOf = (q: Queue<Instance<S>>, options: PacketModuleOptions, former: unknown): S => {
     const state = open?.(options, former) as S
     if (isPromise(state)) runnerOf('packet', q).review('open', state)
@@ -121,7 +126,6 @@ export function definePacketModule<S>(module: PacketModule<S>): ModuleInfo<Packe
       throw new StackError('ERR_BAD_CONFIG', text, { hint: 'push it on a link, such as tun0' })
     },
     open(q, given, handed) {
-      warnOfHooks(q.stream.runtime)
       const former = handed as Partial<Instance<unknown>> | undefined
       const options = new PacketModuleOptions(module.name, given)
       return makeInstance(q, stateOf(q, options, former?.state), options, limits, former)
@@ -144,19 +148,7 @@ export function definePacketModule<S>(module: PacketModule<S>): ModuleInfo<Packe
     read: { put: putOf(up, split === true || split === 'up', true, passUp) },
     write: { put: putOf(down, split === true || split === 'down', false, pass) },
   }
-  return info as unknown as ModuleInfo<PacketModuleInstance<S>>
-}
-
-function checkDefinition<S>(module: PacketModule<S>): void {
-  const refuse = (text: string): never => {
-    throw new StackError('ERR_BAD_CONFIG', `definePacketModule: ${text}`)
-  }
-  if (typeof module?.name !== 'string') refuse("it needs an object with a name, as in { name: 'mine', up }")
-  for (const hook of HOOKS)
-    if (module[hook] && typeof module[hook] !== 'function')
-      refuse(`"${hook}" of ${module.name} must be a function, not ${shown(module[hook])}`)
-  if (module.split && ![true, 'up', 'down'].includes(module.split))
-    refuse(`"split" of ${module.name} must be true, 'up' or 'down', not ${shown(module.split)}`)
+  return madeFrom('packet', module, info) as unknown as ModuleInfo<PacketModuleInstance<S>>
 }
 
 function makeInstance<S>(

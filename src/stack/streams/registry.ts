@@ -8,6 +8,15 @@ import type { AnyModule, FaultPolicy } from './module.ts'
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
 const REGISTRY_MAX = 1_024
 
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function mustBeName(noun: string, name: string): void {
+  if (!NAME.test(name))
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `bad ${noun} name "${name}": lower case, digits and dashes, 1 to 32`,
+    )
+}
+
 /** A module to push, with its options. */
 export interface PushSpec {
   readonly module: string
@@ -31,11 +40,7 @@ export class Registry {
    * @throws StackError `ERR_BAD_ARGUMENT` for a bad name or water marks, `ERR_ADDR_IN_USE` if the name is taken
    */
   register(info: AnyModule): void {
-    if (!NAME.test(info.name))
-      throw new StackError(
-        'ERR_BAD_ARGUMENT',
-        `bad module name "${info.name}": lower case, digits and dashes, 1 to 32`,
-      )
+    mustBeName('module', info.name)
     if (!(info.hiwat > 0 && info.lowat >= 0 && info.lowat <= info.hiwat)) {
       throw new StackError(
         'ERR_BAD_ARGUMENT',

@@ -1,6 +1,8 @@
 /** A running protocol without connections. */
 import { isBytes } from '../../base/user-code.ts'
 import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
+import { reportHandlers } from '../../streams/checks/definition.ts'
+import { KINDS } from '../../streams/checks/kinds.ts'
 import { dupmsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'
@@ -43,6 +45,7 @@ export class DatagramProtocol implements InstalledProtocol {
     try {
       const handlers = definition.start(this.makePort(timers, runner))
       checkHandlers(runner, 'start', handlers, '{ input }')
+      reportHandlers(runtime, KINDS.protocol, definition, handlers)
       this.stopVersion()
       this.running = { handlers, timers, runner }
     } catch (error) {

@@ -5,10 +5,11 @@ import { noteSite } from '../../base/user-code.ts'
 import { NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { endReplaced } from '../../streams/checks/code-failure.ts'
-import type { KindName } from '../../streams/checks/kinds.ts'
+import { madeFrom } from '../../streams/checks/declaration.ts'
+import { checkDefinition, refusal } from '../../streams/checks/definition.ts'
+import { KINDS, type Kind } from '../../streams/checks/kinds.ts'
 import type { DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
-import { Registry } from '../../streams/registry.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { fields, integer } from '../../transport/arguments.ts'
 import { checkInstall, type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
@@ -60,14 +61,14 @@ export type CustomTransport = Installable<'transport', TransportDefinition>
  * ```
  */
 export function defineProtocol(definition: ProtocolDefinition): CustomProtocol {
-  check(definition, ['start'], [])
+  check(KINDS.protocol, definition)
   noteSite(definition, defineProtocol)
   return installable('protocol', definition, runtime => new DatagramProtocol(runtime, definition))
 }
 
 /** A protocol that carries the connections of sockets. @throws StackError `ERR_BAD_ARGUMENT` */
 export function defineTransport(definition: TransportDefinition): CustomTransport {
-  check(definition, ['opens', 'refuse', 'connection'], ['headerBytes', 'checksumAt', 'settings'])
+  check(KINDS.transport, definition)
   const { name, headerBytes, checksumAt } = definition
   integer(name, 'headerBytes', headerBytes, 4, HEADER_BYTES_MAX)
   if (integer(name, 'checksumAt', checksumAt ?? 0, 0, headerBytes - 2) % 2 !== 0)
@@ -78,34 +79,34 @@ export function defineTransport(definition: TransportDefinition): CustomTranspor
   return installable('transport', definition, runtime => new TransportMultiplexor(runtime, definition))
 }
 
-function check(definition: Definition, functions: string[], others: string[]): void {
+function check(kind: Kind, definition: Definition): void {
+  checkDefinition(kind, definition)
   const { name } = definition
-  const refusal = (text: string): StackError => new StackError('ERR_BAD_ARGUMENT', `${name}: ${text}`)
-  if (typeof name !== 'string' || name === 'tcp') throw refusal('a protocol needs a name of its own')
-  const given = fields(name, definition, ['name', 'over', ...functions, ...others])
-  for (const key of functions)
-    if (typeof given[key] !== 'function') throw refusal(`${key} must be a function`)
+  if (name === 'tcp') throw refusal(kind, name, 'it needs a name of its own')
   const over = fields(`${name}: over`, definition.over, ['ip', 'udp'])
-  if (Object.keys(over).length !== 1) throw refusal('over is { ip: NUMBER } or { udp: PORT }')
+  if (Object.keys(over).length !== 1) throw refusal(kind, name, 'over is { ip: NUMBER } or { udp: PORT }')
   if ('udp' in over) integer(name, 'over.udp', over['udp'], 1, 65_535)
   else if (EXTENSION_HEADERS.includes(integer(name, 'over.ip', over['ip'], 1, 254)))
-    throw refusal(`${over['ip']} is an extension header of IPv6; 253 and 254 are for experiments`)
+    throw refusal(kind, name, `${over['ip']} is an extension header of IPv6; 253 and 254 are for experiments`)
 }
 
-function installable<Kind extends KindName, D extends Definition>(
-  kind: Kind,
+function installable<Name extends 'protocol' | 'transport', D extends Definition>(
+  kind: Name,
   definition: D,
   claim: (runtime: Runtime) => InstalledProtocol,
-): Installable<Kind, D> {
+): Installable<Name, D> {
   const { name } = definition
   const open = (): never => {
     throw new StackError('ERR_PLUMBING', `${name} is a ${kind}: it runs once it is loaded`)
   }
   const procedures = { open, close: () => {}, read: { put: putnext }, write: { put: putnext } }
   const driver: DriverInfo = builtIn({ name, driver: true, hiwat: 1, lowat: 1, ...procedures })
-  // A registry checks the name.
-  new Registry().register(driver)
-  return { ...driver, kind, definition, install: runtime => install(runtime, kind, definition, claim) }
+  return {
+    ...madeFrom(kind, definition, driver),
+    kind,
+    definition,
+    install: runtime => install(runtime, kind, definition, claim),
+  }
 }
 
 function install(

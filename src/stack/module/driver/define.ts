@@ -2,7 +2,6 @@
 import { StackError } from '../../base/errors.ts'
 import { isPromise } from '../../base/is-promise.ts'
 import { PacketModuleOptions } from '../../base/module-options.ts'
-import { didYouMean } from '../../base/text/did-you-mean.ts'
 import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
 import {
   driverFlush,
@@ -13,6 +12,9 @@ import {
 } from '../../streams/checks/calls/control.ts'
 import { freemsg } from '../../streams/checks/calls/messages.ts'
 import { getq, putnext, putq, qreply } from '../../streams/checks/calls/queues.ts'
+import { madeFrom } from '../../streams/checks/declaration.ts'
+import { checkDefinition, refusal } from '../../streams/checks/definition.ts'
+import { KINDS } from '../../streams/checks/kinds.ts'
 import { readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -27,24 +29,12 @@ import { DriverInstance, type LowerEnd } from './instance.ts'
 type Definition = DriverDefinition<unknown, unknown>
 
 const MARKS = { hiwat: 256 * 1024, lowat: 64 * 1024 }
-const HOOKS = ['settings', 'open', 'send', 'receive', 'changed', 'close', 'describe'] as const
-const KEYS: readonly string[] = ['name', 'mtu', 'overhead', ...HOOKS]
 /** The link of a driver that a program opens with `Stream.open`. */
 const PLAIN_LINK: DriverLinkSettings = { mtu: undefined, hasFrames: false, lower: [] }
-const NO_WAITING = 'Putnext does not wait for it. To act later, use link.callback or link.every'
 
-function checkDefinition(definition: Definition): void {
+function checkSettings(definition: Definition): void {
   const refuse = (text: string): never => {
-    throw new StackError('ERR_BAD_CONFIG', `defineDriver: ${text}`)
-  }
-  if (typeof definition?.name !== 'string') refuse('the driver needs a "name"')
-  for (const key of Object.keys(definition))
-    if (!KEYS.includes(key)) refuse(`there is no setting "${key}"; ${didYouMean(key, KEYS)}`)
-  for (const hook of HOOKS) {
-    const work = definition[hook]
-    if (work === undefined && hook !== 'open' && hook !== 'send') continue
-    if (typeof work !== 'function') refuse(`"${hook}" must be a function`)
-    if (work!.constructor.name === 'AsyncFunction') refuse(`remove "async" from "${hook}": ${NO_WAITING}`)
+    throw refusal(KINDS.driver, definition.name, text)
   }
   const { mtu = MTU_MIN, overhead = 0, receive, changed } = definition
   if (!Number.isInteger(mtu) || mtu < MTU_MIN || mtu > MTU_MAX)
@@ -224,7 +214,8 @@ export function defineDriver<State, Settings = undefined>(
   given: DriverDefinition<State, Settings>,
 ): AnyDriver {
   const definition = given as Definition
-  checkDefinition(definition)
+  checkDefinition(KINDS.driver, definition)
+  checkSettings(definition)
   const driver: DriverInfo<DriverInstance> = {
     ...MARKS,
     driver: true,
@@ -250,5 +241,5 @@ export function defineDriver<State, Settings = undefined>(
     }),
     ...(definition.receive && { lower: lowerSide(definition) }),
   }
-  return driver
+  return madeFrom('driver', definition, driver)
 }

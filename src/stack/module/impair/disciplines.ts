@@ -1,7 +1,9 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
-import { copySite, hasSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
+import { hasSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
+import { findingsIn, frozenCopy, refusal, reportFindings } from '../../streams/checks/definition.ts'
+import { KINDS } from '../../streams/checks/kinds.ts'
 import { errorLocators } from '../../streams/checks/open-error.ts'
 import { refusePromise } from '../../streams/checks/runner.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -19,28 +21,14 @@ export function ownQueuesOf(runtime: Runtime): Map<string, AnyDiscipline> {
   return tables.get(runtime)!
 }
 
-const HOOKS = ['init', 'enqueue', 'dequeue', 'shed']
-
-function problemOf(discipline: AnyDiscipline): string | null {
-  const { name, options, init, enqueue, dequeue } = discipline
-  if (typeof name !== 'string' || !/^[a-z][a-z0-9-]{0,31}$/.test(name))
-    return 'needs a name of 1 to 32 lower-case letters, digits and dashes'
-  if (isBuiltinQueue(name)) return 'is built in: give yours another name'
-  for (const [key, value] of Object.entries(discipline)) {
-    if (['name', 'kind', 'options'].includes(key) || value === undefined) continue
-    if (!HOOKS.includes(key)) return `has an unknown key "${key}"; known: options, ${HOOKS.join(', ')}`
-    if (typeof value !== 'function') return `needs a function for ${key}`
-  }
-  if ([init, enqueue, dequeue].includes(undefined as never)) return 'needs init, enqueue and dequeue'
-  return defaultsProblem(options)
-}
-
 /** @returns a frozen copy, marked as a queue. @throws StackError `ERR_BAD_ARGUMENT`, naming what is wrong */
 export function checkedQueue(discipline: AnyDiscipline): AnyDiscipline {
-  const copy = copySite(discipline, Object.freeze({ ...discipline, kind: 'queue' }))
-  const problem = problemOf(copy)
+  const copy = frozenCopy(KINDS.queue, discipline, 'queue')
+  const problem = isBuiltinQueue(copy.name)
+    ? 'is built in: give yours another name'
+    : defaultsProblem(copy.options)
   if (problem === null) return copy
-  throw new StackError('ERR_BAD_ARGUMENT', `the queue "${String(copy.name ?? '')}" ${problem}`)
+  throw refusal(KINDS.queue, copy.name, `it ${problem}`)
 }
 
 /** True for a result of `defineQueue`, of any copy of Putnext. */
@@ -50,6 +38,7 @@ export const isQueue = (value: unknown): value is AnyDiscipline =>
 /** Adds or replaces a queue of a stack. A link keeps the earlier version until its impairment changes. */
 export function registerQueue(runtime: Runtime, discipline: AnyDiscipline): void {
   ownQueuesOf(runtime).set(discipline.name, checkedQueue(discipline))
+  reportFindings(runtime, discipline.name, findingsIn(KINDS.queue, discipline))
 }
 
 export interface ChosenQueue {

@@ -66,8 +66,8 @@ it.each([
 })
 
 it.each<[string, object]>([
-  ['enqueue: enqueue returned a Promise', { enqueue: async () => {} }],
-  ['dequeue: dequeue returned a Promise', { dequeue: async () => null }],
+  ['enqueue: enqueue returned a Promise', { enqueue: () => Promise.resolve() }],
+  ['dequeue: dequeue returned a Promise', { dequeue: () => Promise.resolve(null) }],
   ['dequeue: it gave 7 in place of a packet', { dequeue: () => 7 }],
 ])('a queue that fails in %s stops its link, and the drops are counted', (reason, hooks) => {
   const { arrived, counters, errors } = run(hooks, [0, 0, 0])
@@ -139,12 +139,12 @@ it('refuses a link whose queue has an async init, and survives its rejection', (
 })
 
 it.each<[string, object]>([
-  ['needs a name of 1 to 32', { name: 'Mine' }],
+  ['bad queue name "Mine"', { name: 'Mine' }],
   ['is built in', { name: dropTail.name }],
-  ['has an unknown key "enque"', { enque: () => {} }],
-  ['needs a function for shed', { shed: 1 }],
+  ['unknown key "enque"', { enque: () => {} }],
+  ['"shed" must be a function', { shed: 1 }],
   ['as the default of the option k', { options: { k: [] } }],
-  ['needs init, enqueue and dequeue', { dequeue: undefined }],
+  ['lacks the function "dequeue"', { dequeue: undefined }],
 ])('refuses a definition: %s', (message, keys) => {
   test = undefined
   expect(() => checkedQueue({ ...dropTail, name: 'mine', ...keys } as AnyDiscipline)).toThrow(message)

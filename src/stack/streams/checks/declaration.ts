@@ -1,72 +1,99 @@
-/** Checks the shape of a value that is meant to be a `ModuleInfo`. */
-import { StackError } from '../../base/errors.ts'
+/** Recognises the kind of a user's value, and checks a `ModuleInfo` before its first instance opens. */
+import { isBuiltIn } from '../built-in.ts'
 import type { AnyModule } from '../module.ts'
+import type { Runtime } from '../runtime.ts'
+import {
+  checkDefinition,
+  type Finding,
+  findingsIn,
+  type Lack,
+  lacksText,
+  missingHooks,
+  policyProblem,
+  refusal,
+  reportFindings,
+} from './definition.ts'
+import { KINDS, type KindName } from './kinds.ts'
+import { isObject, type Members } from './members.ts'
 
-/** Each required member with its type, and an example for the error message. */
-const MEMBERS = [
+/** A module may come from another copy of Putnext than the node's, and a spread keeps this member. */
+const ORIGIN = Symbol.for('putnext.origin')
+
+interface Origin {
+  readonly kind: KindName
+  readonly definition: object
+}
+
+/** Records the definition from which a `define…` function has made a module or driver. */
+export const madeFrom = <Info extends object>(kind: KindName, definition: object, info: Info): Info =>
+  Object.assign(info, { [ORIGIN]: { kind, definition } })
+
+const originOf = (info: object): Origin | undefined => (info as { [ORIGIN]?: Origin })[ORIGIN]
+
+const VALUES: readonly Lack[] = [
   ['name', 'string', "name: 'mine'"],
   ['hiwat', 'number', 'hiwat: 65_536'],
   ['lowat', 'number', 'lowat: 16_384'],
-  ['open', 'function', 'open: () => null'],
-  ['close', 'function', 'close() {}'],
-  ['read.put', 'function', 'read: { put: putnext }'],
-  ['write.put', 'function', 'write: { put: putnext }'],
-] as const
+]
 
-type Members = Partial<Record<string, Partial<Record<string, unknown>>>>
+const lacksOf = (value: object): Lack[] => [
+  ...VALUES.filter(([key, type]) => typeof (value as Members)[key] !== type),
+  ...missingHooks(KINDS.plain.hooks, value),
+]
 
-function wrongMembers(value: object): (typeof MEMBERS)[number][] {
-  return MEMBERS.filter(([path, type]) => {
-    const [key, inner] = path.split('.')
-    const member = (value as Members)[key!]
-    return typeof (inner === undefined ? member : member?.[inner]) !== type
-  })
-}
+/** True for a value with the shape of a `ModuleInfo` or `DriverInfo`. */
+export const isModuleInfo = (value: unknown): value is AnyModule =>
+  isObject(value) && lacksOf(value).length === 0
 
 /** Returns true if a value looks like a module, but lacks a few required members. */
 export function isIncompleteModule(value: unknown): value is object {
-  if (typeof value !== 'object' || value === null) return false
-  const { length } = wrongMembers(value)
-  const hasSide = [(value as Members)['read'], (value as Members)['write']].some(
-    side => side instanceof Object,
-  )
-  return hasSide && length > 0 && length <= 4
+  if (!isObject(value) || !(isObject(value['read']) || isObject(value['write']))) return false
+  const { length } = lacksOf(value)
+  return length > 0 && length <= 4
 }
 
 /** @returns the end of a sentence that names the missing members and the remedy; null if none is missing */
 export function missingMembers(value: object): string | null {
-  const wrong = wrongMembers(value)
-  if (wrong.length === 0) return null
-  const names = wrong.map(([path, type]) => `the ${type} "${path}"`).join(' and ')
-  return `lacks ${names}; add, for example: ${wrong.map(([, , example]) => example).join(', ')}`
+  const lacks = lacksOf(value)
+  return lacks.length === 0 ? null : lacksText(lacks)
+}
+
+/** The kind of an export of a user's file; null if it is none of ours. */
+export function kindOf(value: unknown): KindName | null {
+  if (!isObject(value)) return null
+  const tag = value['kind'] as KindName
+  const row = typeof tag === 'string' && Object.hasOwn(KINDS, tag) ? KINDS[tag] : null
+  if (row?.settings.includes('kind')) return tag
+  if (!isModuleInfo(value)) return null
+  if (row !== null && 'definition' in value) return tag
+  return originOf(value)?.kind ?? (value['driver'] === true ? 'driver' : 'plain')
+}
+
+/** The members of an export, and of its definition, that have no effect. */
+export function findingsOf(value: object): Finding[] {
+  const kind = kindOf(value)
+  if (kind !== null && !isModuleInfo(value)) return findingsIn(KINDS[kind], value)
+  const added = findingsIn(KINDS.plain, value)
+  const origin = originOf(value)
+  if (origin === undefined) return added
+  const isNew = ({ path }: Finding): boolean => !(path in origin.definition) && path !== 'install'
+  return [...findingsIn(KINDS[origin.kind], origin.definition), ...added.filter(isNew)]
 }
 
 export function mustBePolicy(policy: unknown, module: string): void {
-  if (policy === undefined || policy === 'remove' || policy === 'stop') return
-  throw new StackError(
-    'ERR_BAD_CONFIG',
-    `${module}: onFault must be "remove" or "stop", not ${String(policy)}`,
-  )
+  const problem = policyProblem(policy)
+  if (problem !== null) throw refusal(KINDS.plain, module, problem)
 }
 
-/** Refuses a misspelt `onFault`. If that were ignored, a filter would open its link when it fails. */
-export function mustSpellPolicy(declaration: object, module: string): void {
-  for (const key of Object.keys(declaration)) {
-    if (key === 'onFault' || !/fault|fail|error/i.test(key)) continue
-    if (/^on[-_]?faults?$/i.test(key) || (declaration as Record<string, unknown>)[key] === 'stop')
-      throw new StackError('ERR_BAD_CONFIG', `${module}: there is no setting "${key}"; write onFault`)
+/** A module may be pushed on every connection, so each is checked only once. */
+const admitted = new WeakMap<AnyModule, readonly Finding[]>()
+
+/** Refuses a user's module or driver that cannot work, and reports its members that have no effect. */
+export function admit(runtime: Runtime, info: AnyModule): void {
+  if (isBuiltIn(info) && originOf(info) === undefined) return
+  if (!admitted.has(info)) {
+    checkDefinition(KINDS.plain, info)
+    admitted.set(info, findingsOf(info))
   }
-}
-
-export const isGenerator = (value: unknown): boolean =>
-  Object.prototype.toString.call(value).endsWith('GeneratorFunction]')
-
-export function checkPolicyOf(info: AnyModule): void {
-  if ([info.read, info.write].some(({ put, service }) => isGenerator(put) || isGenerator(service)))
-    throw new StackError(
-      'ERR_BAD_CONFIG',
-      `${info.name}: a procedure is a generator, so it would never run; remove the *`,
-    )
-  mustBePolicy(info.onFault, info.name)
-  mustSpellPolicy(info, info.name)
+  reportFindings(runtime, info.name, admitted.get(info)!)
 }

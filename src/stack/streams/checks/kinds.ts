@@ -36,12 +36,18 @@ export interface Kind {
   /** The code of the error that refuses a definition. */
   readonly code: ErrorCode
   readonly hooks: Hooks
+  /** Further hooks of a definition that has `driver: true`. */
+  readonly driverHooks?: Hooks
   /** The hooks of the object that one of `hooks` returns. */
   readonly handlers?: Hooks
   /** The members that are no hooks, besides `name`. */
   readonly settings: readonly string[]
-  /** True if a definition may carry members of its own. Otherwise these are refused. */
+  /** True if members that nothing uses are allowed. Those that look like a mistake are named in the verdict. */
   readonly isOpen?: true
+  /** True if a program can use it without a registry. Only a registry then checks the spelling of its name. */
+  readonly runsUnregistered?: true
+  /** True if `putnext module new --kind` has a template for it. */
+  readonly hasTemplate?: true
   /** True if every `async` hook is refused, whatever its Promise would mean. */
   readonly refusesAsync?: true
   /** What to do in place of waiting. */
@@ -72,6 +78,8 @@ const ROWS = {
       configure: warns,
       counters: warns,
       describe: warns,
+    },
+    driverHooks: {
       checkOptions: warns,
       streamName: warns,
       splitDatagrams: warns,
@@ -80,25 +88,29 @@ const ROWS = {
       'lower.changed': warns,
       'lower.read.put': required(warns, 'read: { put(q, mp) {…} }'),
       'lower.read.service': warns,
-      'lower.write.put': required(warns, 'write: { put: putnext }'),
+      'lower.write.put': warns,
       'lower.write.service': warns,
     },
     settings: ['hiwat', 'lowat', 'packets', 'onFault', 'superDatagrams', 'driver'],
     isOpen: true,
+    runsUnregistered: true,
     later: 'to act later, queue the message and use runtime.timer or qenable',
     failure: 'follows-on-fault',
   },
   packet: {
     noun: 'packet module',
+    hasTemplate: true,
     code: 'ERR_BAD_CONFIG',
     hooks: { open: warns, up: holds, down: holds, overhead: warns },
-    settings: ['packets', 'onFault', 'superDatagrams', 'split', 'holdLimits'],
+    settings: ['packets', 'onFault', 'superDatagrams', 'split', 'holdLimits', 'hiwat', 'lowat'],
     isOpen: true,
+    runsUnregistered: true,
     later: 'load data at the top of the file. To decide on a packet later, use packet.hold()',
     failure: 'follows-on-fault',
   },
   connection: {
     noun: 'connection module',
+    hasTemplate: true,
     code: 'ERR_BAD_ARGUMENT',
     hooks: {
       open: required(warns, 'open: () => null'),
@@ -112,10 +124,12 @@ const ROWS = {
     settings: [],
     isOpen: true,
     later: 'use synchronous calls, such as gzipSync. To send to the peer later, use connection.reply',
+    runsUnregistered: true,
     failure: 'resets-connection',
   },
   driver: {
     noun: 'driver',
+    hasTemplate: true,
     code: 'ERR_BAD_CONFIG',
     hooks: {
       settings: warns,
@@ -127,12 +141,14 @@ const ROWS = {
       describe: warns,
     },
     settings: ['mtu', 'overhead'],
+    runsUnregistered: true,
     refusesAsync: true,
     later: 'to act later, use link.callback or link.every',
     failure: 'takes-link-down',
   },
   queue: {
     noun: 'queue',
+    hasTemplate: true,
     code: 'ERR_BAD_ARGUMENT',
     hooks: {
       init: required(fails, 'init: () => new PacketFifo()'),
@@ -146,6 +162,7 @@ const ROWS = {
   },
   congestion: {
     noun: 'congestion control',
+    hasTemplate: true,
     code: 'ERR_BAD_ARGUMENT',
     hooks: {
       checkOptions: fails,
@@ -171,6 +188,7 @@ const ROWS = {
   },
   transport: {
     noun: 'transport',
+    hasTemplate: true,
     code: 'ERR_BAD_ARGUMENT',
     hooks: {
       opens: required(fails, 'opens: header => header.getUint8(4) === OPEN'),

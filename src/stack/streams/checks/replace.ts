@@ -5,7 +5,7 @@ import { join, place, plumbingChanged } from '../plumbing.ts'
 import { makePair, qenable } from '../queue.ts'
 import type { Stream } from '../stream.ts'
 import { callModule } from '../supervisor.ts'
-import { checkPolicyOf } from './declaration.ts'
+import { admit } from './declaration.ts'
 import { drain, moveQueued, resetConnection } from './drain.ts'
 import { fallenOn, forgetFallen, standingAbove } from './fallen.ts'
 import { watchLoss } from './held-data.ts'
@@ -18,7 +18,7 @@ export function openSuccessor(this: Stream, old: AnyQueue, info: AnyModule): Any
   read.next = standingAbove(old)
   read.other.next = old.removed ? read.next.other.next : old.other.next
   try {
-    checkPolicyOf(info)
+    admit(old.stream.runtime, info)
     info.checkDriver?.(this.driver.name)
     const { options, policy } = instanceOf(old)
     const former = old.removed ? undefined : callModule(old, 'handOver', () => old.info.handOver?.(old))

@@ -1,11 +1,11 @@
 /** The framework's `Supervisor`: leads each step that the framework reports to the file that checks it. */
 import type { Mblk } from '../mblk/mblk.ts'
-import type { AnyModule, AnyQueue, FaultPolicy } from '../module.ts'
+import { type AnyModule, type AnyQueue, type FaultPolicy, isDriver } from '../module.ts'
 import type { Runtime } from '../runtime.ts'
 import type { Stream } from '../stream.ts'
 import type { Supervisor } from '../supervisor.ts'
 import { checkSent, handOn } from './calls/sent.ts'
-import { checkPolicyOf, mustBePolicy } from './declaration.ts'
+import { admit, mustBePolicy } from './declaration.ts'
 import { drain, resetConnection } from './drain.ts'
 import { forgetFailures, forgetFallen, replaceFallen, stopperOf } from './fallen.ts'
 import { closeFault } from './faults.ts'
@@ -45,6 +45,7 @@ export class Checks implements Supervisor {
   }
 
   attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void {
+    if (isDriver(info)) admit(this.runtime, info)
     const keeper = new ModuleKeeper(read, info)
     keeper.onFault = upper?.keeper?.onFault ?? null
     read.keeper = read.other.keeper = keeper
@@ -65,7 +66,7 @@ export class Checks implements Supervisor {
   admit(read: AnyQueue, options: unknown, onFault: FaultPolicy | undefined, open: () => void): void {
     const { info, stream } = read
     try {
-      checkPolicyOf(info)
+      admit(this.runtime, info)
       mustBePolicy(onFault, info.name)
       open()
     } catch (error) {

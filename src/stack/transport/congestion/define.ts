@@ -1,25 +1,20 @@
 /** Checks a congestion control from outside, and makes it known to a stack. */
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem } from '../../base/named-options.ts'
-import { copySite, noteSite } from '../../base/user-code.ts'
+import { noteSite } from '../../base/user-code.ts'
 import { endReplaced } from '../../streams/checks/code-failure.ts'
+import { findingsIn, frozenCopy, refusal, reportFindings } from '../../streams/checks/definition.ts'
+import { KINDS } from '../../streams/checks/kinds.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CongestionControl } from './control.ts'
 import { congestionControlsOf, congestionNamed } from './controls.ts'
 
-const HOOKS = ['checkOptions', 'init', 'grow', 'ssthresh', 'ack', 'lost', 'event']
-const SWITCHES = ['ownsWindow', 'lazy', 'exactEcn', 'needsEcn', 'ect1']
+const SWITCHES = ['ownsWindow', 'lazy', 'exactEcn', 'needsEcn', 'ect1'] as const
 
+/** Checks that the hooks and switches of a control fit together. */
 function problemOf(control: CongestionControl): string | null {
-  if (typeof control.name !== 'string' || !/^[a-z][a-z0-9-]{0,31}$/.test(control.name))
-    return 'needs a name of 1 to 32 lower-case letters, digits and dashes'
-  for (const [key, value] of Object.entries(control)) {
-    if (['name', 'kind', 'options'].includes(key) || value === undefined) continue
-    const type = HOOKS.includes(key) ? 'function' : SWITCHES.includes(key) ? 'boolean' : null
-    if (type === null)
-      return `has an unknown key "${key}"; known: ${['options', ...HOOKS, ...SWITCHES].join(', ')}`
-    if (typeof value !== type) return `needs a ${type} for ${key}`
-  }
+  const wrong = SWITCHES.find(key => control[key] !== undefined && typeof control[key] !== 'boolean')
+  if (wrong !== undefined) return `needs a boolean for ${wrong}`
   const { ownsWindow, lazy, grow, ssthresh, ack, lost } = control
   if (lazy && (ack || lost)) return 'cannot be lazy and have ack or lost'
   if (ownsWindow)
@@ -51,10 +46,10 @@ export function defineCongestionControl<State, Options extends object = object>(
 export function checkedControl<State, Options extends object>(
   control: CongestionControl<State, Options>,
 ): CongestionControl<State, Options> {
-  const copy = copySite(control, Object.freeze({ ...control, kind: 'congestion' }))
+  const copy = frozenCopy(KINDS.congestion, control, 'congestion')
   const problem = problemOf(copy as CongestionControl) ?? defaultsProblem(copy.options)
   if (problem === null) return copy
-  throw new StackError('ERR_BAD_ARGUMENT', `the congestion control "${String(copy.name ?? '')}" ${problem}`)
+  throw refusal(KINDS.congestion, copy.name, `it ${problem}`)
 }
 
 /** Whether a value came from {@link defineCongestionControl}, of any copy of Putnext. */
@@ -68,4 +63,6 @@ export function registerCongestionControl(runtime: Runtime, given: CongestionCon
     throw new StackError('ERR_ADDR_IN_USE', `"${control.name}" is built in: give the control another name`)
   congestionControlsOf(runtime).set(control.name, control)
   endReplaced(runtime, 'congestion', control)
+  reportFindings(runtime, control.name, findingsIn(KINDS.congestion, control))
+  runtime.failures.forget(({ module, stream }) => module === control.name && stream === 'tcp')
 }

@@ -1,9 +1,9 @@
 /** Loads and checks the files of `--arm`. */
 import { inspect } from 'node:util'
 import { importFile } from '../../../node/modules/module-loader.ts'
-import { isModuleInfo } from '../../../node/modules/module-shape.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
+import { isModuleInfo } from '../../../stack/streams/checks/declaration.ts'
 import { builtinModules, type OwnPush } from '../end/stack.ts'
 import type { ArmWays } from './arm-format.ts'
 import { ARM_TEXTS, type ArmText, armName, type CopySteps, MTU_LARGE, STEPS } from './copies-steps.ts'

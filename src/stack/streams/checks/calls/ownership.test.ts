@@ -452,7 +452,7 @@ describe('mistakes that would otherwise go unnoticed', () => {
   })
 
   it('a put procedure that is a generator is refused', () => {
-    expect(() => insert(function* () {})).toThrow('mine: a procedure is a generator')
+    expect(() => insert(function* () {})).toThrow('mine: "write.put" is a generator')
   })
 
   it.each<[string, Put]>([
