@@ -1,4 +1,4 @@
-/** The table of docs/reference/supported.md about hostile input, held against the tests and the counters. */
+/** The table of docs/internals/hostile-tcp.md, held against the tests and the counters. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -13,9 +13,8 @@ interface Row {
 }
 
 function rows(): Row[] {
-  const text = readFileSync(join(ROOT, 'docs/reference/supported.md'), 'utf8')
-  const section = /## TCP: hostile and broken input\n([\s\S]*?)\n## /.exec(text)![1]!
-  const cells = [...section.matchAll(/^\| (.*) \|$/gm)].slice(2).map(([, row]) => row!.split(/ *[|] */))
+  const text = readFileSync(join(ROOT, 'docs/internals/hostile-tcp.md'), 'utf8')
+  const cells = [...text.matchAll(/^\| (.*) \|$/gm)].slice(2).map(([, row]) => row!.split(/ *[|] */))
   return cells.map(row => ({
     fault: row[0]!,
     counters: [...row.at(-2)!.matchAll(/`([a-z-]+)`/g)].map(match => match[1]!),
@@ -30,7 +29,7 @@ const PATHS = [
 ]
 const TESTS = PATHS.map(path => readSource(ROOT, path))
 
-describe('docs/reference/supported.md: hostile and broken input', () => {
+describe('docs/internals/hostile-tcp.md', () => {
   const table = rows()
 
   it('each has a test', () => {

@@ -2,7 +2,7 @@
 /**
  * `putnext/raft` has the state machine of one Raft member. It uses no clock, disk or network: you pass events in, and
  * it returns the messages to send. For recovery after a loss of data, see
- * docs/reference/guarantees.md#a-member-with-damaged-files.
+ * docs/reference/store.md#a-member-with-damaged-files.
  */
 
 export { Raft } from './core.ts'
