@@ -1,5 +1,6 @@
 /** A module of the wrong kind for its stream would see nothing, or damage a program's data. So it is refused. */
-import { expect, it, onTestFinished } from 'vitest'
+
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
@@ -10,6 +11,8 @@ import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import type { AnyModule } from '../../src/stack/streams/module.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
+import { kindOfStream } from '../../src/stack/streams/stream-kinds.ts'
 import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 
 const packets: AnyModule = definePacketModule({ name: 'mine' })
@@ -47,4 +50,35 @@ it.each([
   const onCreated = (node: Node): void => node.runtime.registry.register(module)
   const started = world.still(Node.start(config, { machine: world.machine('n1'), onCreated }))
   await expect(started).rejects.toThrow(`mine is ${kind}`)
+})
+
+it("takes a stream's kind from its driver, and not from the members of its state", () => {
+  const test = makeTestRuntime()
+  const { runtime } = test
+  const stack = new InetStack(runtime)
+  onTestFinished(() => {
+    stack.close()
+    test.finish()
+  })
+  const state = { reason: null, abort: vi.fn(), notifyAgain() {}, hasNext: false, names: {} }
+  const own = Stream.open(runtime, { ...plain, driver: true, open: () => state })
+  const streams = [
+    TcpListener.open(runtime, { port: 7 }).stream,
+    Stream.open(runtime, 'tcp', { options: { connect: { address: '127.0.0.1', port: 7 } } }),
+    UdpEndpoint.open(runtime, { bind: { port: 7 } }).stream,
+    [...runtime.streams].find(({ name }) => name === 'tcp')!,
+    [...runtime.streams].find(({ name }) => name === 'udp')!,
+    own,
+  ]
+  expect(streams.map(kindOfStream)).toEqual([
+    'listener',
+    'connection',
+    'datagram',
+    'control',
+    'control',
+    'link',
+  ])
+  own.push(plain)
+  own.moduleFault(own.find('mine'), new Error('a bug'))
+  expect(state.abort).not.toHaveBeenCalled()
 })

@@ -5,7 +5,7 @@ const BUILT_IN = Symbol.for('putnext.builtIn')
 const DERIVED = Symbol.for('putnext.builtInCode')
 
 /**
- * Declares a module or driver as built in. It must then use the unchecked calls, and not those of `checks/calls/`. A
+ * Declares a module or driver as built in. It must then use the unchecked calls, and not those that users get. A
  * copy of the declaration is not built in, so a user's module that is derived from one of ours is still checked.
  */
 export function builtIn<Info extends object>(info: Info): Info {

@@ -1,6 +1,7 @@
 /** The messages of one connection. The stack owns them all, so that it can free them whatever the protocol does. */
+
+import { lend } from '../../streams/checks/lend.ts'
 import { dupb, dupmsg, freeb } from '../../streams/mblk/alloc.ts'
-import { lend } from '../../streams/mblk/lend.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { linkb, messageBytes, unlinkb } from '../../streams/mblk/message.ts'
 import { freeLent } from './checks.ts'

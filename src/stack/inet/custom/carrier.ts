@@ -9,8 +9,8 @@ import {
   PACKET_BYTES_MAX,
   UDP_HEADER_SIZE,
 } from '../../base/wire.ts'
+import { lend } from '../../streams/checks/lend.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
-import { lend } from '../../streams/mblk/lend.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { linkb } from '../../streams/mblk/message.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'

@@ -111,7 +111,7 @@ export class Mblk implements BorrowedMblk {
   /**
    * The user's module that holds the block. It is `passed` after such a module has handed the block on, and `taken` if
    * a program has received it since. It is null until a user's module sees the block. Built-in code ignores it.
-   * It is `lent` while a user's protocol or queue may read the block (`lend.ts`).
+   * It is `lent` while a user's protocol or queue may read the block.
    * @internal
    */
   keeper: BlockKeeper | 'passed' | 'taken' | 'lent' | null = null

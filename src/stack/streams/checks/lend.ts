@@ -1,5 +1,5 @@
-/** Marks the messages that a user's protocol or queue may only read. The calls in `checks/calls/` refuse all else. */
-import type { Mblk } from './mblk.ts'
+/** Marks the messages that a user's protocol or queue may only read. The calls in `calls/` refuse all else. */
+import type { Mblk } from '../mblk/mblk.ts'
 
 /** Lends a message until it is freed, or until {@link endLoan}. @returns `mp` */
 export function lend(mp: Mblk): Mblk {
