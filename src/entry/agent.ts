@@ -1,8 +1,9 @@
 /** The process that an engine starts on each machine of a lab. It runs itself once more, confined. */
+
 import { once } from 'node:events'
 import { compiledFile } from '../lab/base/compiled-file.ts'
 import { type AgentSettings, runConfined } from '../lab/machines/confine.ts'
-import { sentError } from '../lab/machines/messages.ts'
+import { errorSummary } from '../stack/base/sent-error.ts'
 import { shellExitCode } from '../stack/host/process/processes.ts'
 
 /**
@@ -29,7 +30,7 @@ try {
     )
   process.exit(code)
 } catch (error) {
-  const { message, hint } = sentError(error)
+  const { message, hint } = errorSummary(error)
   process.stderr.write(hint === undefined ? `${message}\n` : `${message}; ${hint}\n`)
   process.exit(1)
 }

@@ -3,12 +3,13 @@
  * and the answer is the last line of its stderr, which leaves stdout free for a capture. Both sides have the same
  * version of Putnext, or the lab would not be up.
  */
+
 import { Readable } from 'node:stream'
 import { StackError } from '../../stack/base/errors.ts'
+import { receivedStackError, type SentError } from '../../stack/base/sent-error.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { type ByteSink, collector, runOnMachine } from '../machines/client.ts'
-import { type AgentErrorData, receivedError } from '../machines/messages.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import type { Reached } from './all-pairs.ts'
@@ -38,7 +39,7 @@ export interface MachineResults {
   readonly capture: CaptureTotals
 }
 
-export type MachineAnswer<Result> = { readonly result: Result } | { readonly error: AgentErrorData }
+export type MachineAnswer<Result> = { readonly result: Result } | { readonly error: SentError }
 
 /** @throws StackError of the machine, or of the way to it */
 export async function askMachine<Request extends MachineRequest>(
@@ -62,5 +63,5 @@ export async function askMachine<Request extends MachineRequest>(
   )
   if ('result' in answer) return answer.result
   signal?.throwIfAborted()
-  throw receivedError(answer.error)
+  throw receivedStackError(answer.error)
 }

@@ -6,10 +6,11 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest'
 import { programPortPath } from '../../node/base/state-dir.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { errorSummary } from '../../stack/base/sent-error.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { readEvent } from '../file/events/events.ts'
 import { parseLab } from '../file/lab-file.ts'
-import { messagesOf, type RunRequest, send, sentError } from '../machines/messages.ts'
+import { messagesOf, type RunRequest, send } from '../machines/messages.ts'
 import { RunningLab } from '../netns/running-lab.ts'
 import { Journal } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
@@ -41,7 +42,7 @@ async function serve(machine: number, socket: Socket): Promise<void> {
     const request = JSON.parse(Buffer.from(stdin, 'base64').toString())
     asked.push([machine, request])
     const result = answer(machine, request)
-    const line = JSON.stringify(result instanceof Error ? { error: sentError(result) } : { result })
+    const line = JSON.stringify(result instanceof Error ? { error: errorSummary(result) } : { result })
     send(socket, { stderr: Buffer.from(`a warning\n${line}\n`).toString('base64') })
     send(socket, { exitCode: 0 })
   }

@@ -1,10 +1,12 @@
 /** The agent's side of `runOnMachine`: runs one Putnext command, and passes on its streams, signals and exit code. */
+
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import type { Duplex, Readable } from 'node:stream'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
+import { sentError } from '../../stack/base/sent-error.ts'
 import { type PipedProgram, spawnPiped } from '../../stack/host/process/pipes.ts'
 import { sendSignal, shellExitCode } from '../../stack/host/process/processes.ts'
 import { compiledFile } from '../base/compiled-file.ts'
@@ -15,7 +17,6 @@ import {
   type RunReply,
   type RunRequest,
   send,
-  sentError,
 } from './messages.ts'
 
 /** Longest wait for the output to end after the command has, in ms. A background program may keep the pipes. */

@@ -1,4 +1,5 @@
 /** The agent: the one process that an engine starts on each machine. It makes that machine's share of a lab. */
+
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { connect, Socket } from 'node:net'
 import { join } from 'node:path'
@@ -6,6 +7,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { VERSION } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { sentError } from '../../stack/base/sent-error.ts'
 import { grantedCpus } from '../../stack/host/process/granted.ts'
 import { MEMORY_DIRECTORY } from '../../stack/host/shared-memory.ts'
 import { loadShim } from '../../stack/host/shim.ts'
@@ -21,7 +23,7 @@ import { serveRun } from './agent-run.ts'
 import { AgentChannel, joinStreams } from './channel.ts'
 import { type AgentSettings, PARENT_FD, TUNNEL_FD } from './confine.ts'
 import { LogFollower, type LogPieces } from './log-copies.ts'
-import { messagesOf, PROTOCOL_VERSION, send, sentError, type TaskReply } from './messages.ts'
+import { messagesOf, PROTOCOL_VERSION, send, type TaskReply } from './messages.ts'
 import { pathWithOwnPrograms } from './own-programs.ts'
 import { checkDigests, type FileDigests } from './same-files.ts'
 

@@ -1,22 +1,17 @@
 /** Runs Putnext commands on the machines of a lab that was started with `lab up --on`, through the lab's launcher. */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fstatSync } from 'node:fs'
 import { connect } from 'node:net'
 import { StackError } from '../../stack/base/errors.ts'
+import { receivedStackError } from '../../stack/base/sent-error.ts'
 import { SignalWitness } from '../../stack/host/process/foreground.ts'
 import { withholdDescriptors } from '../../stack/host/process/inherited-descriptors.ts'
 import { SOCKET_SAFE } from '../../stack/host/socket-file.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { agentSocket, whyLabEnded } from '../state/launcher-state.ts'
-import {
-  messagesOf,
-  PROTOCOL_VERSION,
-  type RunReply,
-  type RunRequest,
-  receivedError,
-  send,
-} from './messages.ts'
+import { messagesOf, PROTOCOL_VERSION, type RunReply, type RunRequest, send } from './messages.ts'
 
 /** A destination of output, such as `process.stdout`. It must call `done`, which lets the next bytes come. */
 export interface ByteSink {
@@ -104,7 +99,7 @@ export async function runOnMachine(
   else stdin.on('data', passInput).on('end', endInput).on('error', endInput).resume()
   try {
     for await (const reply of messagesOf<RunReply>(socket)) {
-      if (reply.error !== undefined) throw receivedError(reply.error)
+      if (reply.error !== undefined) throw receivedStackError(reply.error)
       await passOnLater(path, reply.kept?.stdout, stdout?.fd)
       await passOnLater(path, reply.kept?.stderr, stderr?.fd)
       if (reply.exitCode !== undefined) return reply.exitCode

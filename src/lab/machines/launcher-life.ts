@@ -1,4 +1,5 @@
 /** The launcher's process, from claiming the lab's name to removing its files. It talks to `lab up` on its streams. */
+
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -6,6 +7,7 @@ import { writeSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../../stack/base/errors.ts'
+import { errorSummary, sentError } from '../../stack/base/sent-error.ts'
 import { tryShim } from '../../stack/host/shim.ts'
 import { compiledFile } from '../base/compiled-file.ts'
 import { launchNote } from '../netns/launched-lab.ts'
@@ -17,7 +19,7 @@ import { forgetEnd, noteEnd } from '../state/launcher-state.ts'
 import { isAlive, recordOf } from '../state/marks.ts'
 import { type LaunchPlan, type LaunchResult, TERMINAL_FD } from './launch.ts'
 import { Launcher } from './launcher.ts'
-import { messagesOf, send, sentError, type TaskReply } from './messages.ts'
+import { messagesOf, send, type TaskReply } from './messages.ts'
 
 /** Runs its arguments if its input closes without a line, as it does when the launcher is killed. */
 const WATCHDOG = 'trap "" HUP INT TERM; read -r line || exec "$@"'
@@ -91,7 +93,7 @@ async function holdLab(
     await ended
   } catch (error) {
     life.abort(error)
-    const { code, message } = sentError(error)
+    const { code, message } = errorSummary(error)
     if (isUp && code !== 'ERR_CONN_ABORTED') {
       await launcher.copyLastLogs()
       reportEnd(directory, message)

@@ -1,6 +1,8 @@
 /** Messages on a byte stream, as lines of JSON. The launcher, the agents and the commands all use them. */
+
 import type { Readable, Writable } from 'node:stream'
-import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { receivedStackError, type SentError } from '../../stack/base/sent-error.ts'
 
 /** Version of everything that the launcher, the agents and the commands send to each other. */
 export const PROTOCOL_VERSION = 2
@@ -40,32 +42,17 @@ async function* textOf(stream: Readable): AsyncGenerator<string, void> {
   }
 }
 
-/** An error as plain data. */
-export interface AgentErrorData {
-  readonly code: ErrorCode
-  readonly message: string
-  readonly hint?: string | undefined
-}
-
-export function sentError(error: unknown): AgentErrorData {
-  if (error instanceof StackError) return { code: error.code, message: error.message, hint: error.hint }
-  return { code: 'ERR_HOST', message: error instanceof Error ? error.message : String(error) }
-}
-
-export const receivedError = ({ code, message, hint }: AgentErrorData, prefix = ''): StackError =>
-  new StackError(code, prefix + message, hint === undefined ? {} : { hint })
-
 /** From a process that does a long task. The last message has `result` or `error`. */
 export interface TaskReply<T> {
   readonly say?: string
   readonly result?: T
-  readonly error?: AgentErrorData
+  readonly error?: SentError
 }
 
 /** @returns the task's result, or undefined if the stream ends without one */
 export async function resultOf<T>(stream: Readable, say: (text: string) => void): Promise<T | undefined> {
   for await (const reply of messagesOf<TaskReply<T>>(stream)) {
-    if (reply.error !== undefined) throw receivedError(reply.error)
+    if (reply.error !== undefined) throw receivedStackError(reply.error)
     if (reply.say === undefined) return reply.result
     say(reply.say)
   }
@@ -98,5 +85,5 @@ export interface RunReply {
   readonly exitCode?: number
   /** Comes with `exitCode`: a number for each output that a background program still holds. */
   readonly kept?: { readonly stdout?: number; readonly stderr?: number }
-  readonly error?: AgentErrorData
+  readonly error?: SentError
 }

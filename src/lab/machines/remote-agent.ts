@@ -1,14 +1,16 @@
 /** An agent as the launcher sees it. */
+
 import { setTimeout as delay } from 'node:timers/promises'
 import { VERSION } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { receivedStackError, sentError } from '../../stack/base/sent-error.ts'
 import { compiledFile } from '../base/compiled-file.ts'
 import type { AgentGreeting, ShareSteps, StepName } from './agent.ts'
 import { AgentChannel } from './channel.ts'
 import type { AgentSettings } from './confine.ts'
 import type { CommandWords } from './engine.ts'
 import type { EngineProcess } from './engine-process.ts'
-import { PROTOCOL_VERSION, receivedError, resultOf, send, sentError } from './messages.ts'
+import { PROTOCOL_VERSION, resultOf, send } from './messages.ts'
 
 /** Longest time for a login and the agent's start, as a multiple of the silence, and at least in ms. */
 const LOGIN_SILENCES = 6
@@ -103,7 +105,7 @@ export class RemoteAgent {
     const stream = this.channel.open(name)
     send(stream, input)
     const result = await resultOf<Awaited<ReturnType<ShareSteps[Name]>>>(stream, this.say)
-      .catch((error: unknown) => Promise.reject(receivedError(sentError(error), `on ${this.name}: `)))
+      .catch((error: unknown) => Promise.reject(receivedStackError(sentError(error), `on ${this.name}: `)))
       .finally(() => stream.destroy())
     return result === undefined ? await this.lost! : result
   }

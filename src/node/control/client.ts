@@ -3,7 +3,8 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ERROR_CODES, type ErrorCode, StackError } from '../../stack/base/errors.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { receivedStackError } from '../../stack/base/sent-error.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { request } from '../../stack/host/node-http.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
@@ -509,15 +510,7 @@ async function connectError(path: string, error: NodeJS.ErrnoException): Promise
 
 function remoteError(status: number, text: string): StackError {
   try {
-    const { error } = JSON.parse(text) as {
-      error: { code: string; message: string; hint?: string; mayHaveRun?: true }
-    }
-    const code = error.code in ERROR_CODES ? (error.code as ErrorCode) : 'ERR_HOST'
-    const { message, hint, mayHaveRun } = error
-    return new StackError(code, message, {
-      ...(hint !== undefined && { hint }),
-      ...(mayHaveRun && { mayHaveRun }),
-    })
+    return receivedStackError(JSON.parse(text).error)
   } catch {
     return new StackError('ERR_PROTOCOL', `the node answered with status ${status} and no reason`)
   }

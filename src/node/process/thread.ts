@@ -1,6 +1,7 @@
 /** The entry of the thread of each processor but the first. It runs a `Node` without the parts that must be one. */
 
 import { parentPort, workerData } from 'node:worker_threads'
+import { sentError } from '../../stack/base/sent-error.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { mapSharedMemory } from '../../stack/host/shared-memory.ts'
 import type { MailMemory } from '../../stack/inet/share/mail.ts'
@@ -28,7 +29,6 @@ import {
   START,
   THROW,
 } from '../processors/stack-tasks.ts'
-import { sendableError } from '../tasks/channel.ts'
 import { ProcessorGroup } from '../tasks/group.ts'
 import { SharedState } from '../tasks/shared-state.ts'
 
@@ -50,7 +50,7 @@ new Uncaught((error, isRejection) => {
   if (blameModules(error, isRejection) || errorsWaiting === WAITING_MAX) return true
   // The process decides, as with one processor. If it goes on or closes the node, it needs this thread.
   errorsWaiting++
-  void group.call(0, THROW, { error: sendableError(error), isRejection }).finally(() => errorsWaiting--)
+  void group.call(0, THROW, { error: sentError(error), isRejection }).finally(() => errorsWaiting--)
   return true
 })
 

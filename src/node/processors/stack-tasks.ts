@@ -1,11 +1,11 @@
 /** The tasks by which the first processor starts the others, gives them links and tables, and ends them. */
+import type { SentError } from '../../stack/base/sent-error.ts'
 import type { MailMemory } from '../../stack/inet/share/mail.ts'
 import type { OwnedTables, StackTables } from '../../stack/inet/share/tables.ts'
 import type { StackEvent } from '../../stack/streams/runtime.ts'
 import type { GroupMember } from '../../stack/transport/groups.ts'
 import type { LinkConfig, NodeConfig } from '../config/config.ts'
 import type { CloseReport } from '../status/node-status.ts'
-import type { SentError } from '../tasks/channel.ts'
 import { processorTask } from '../tasks/tasks.ts'
 
 export const SHARE = processorTask<SharedArrayBuffer>('share')

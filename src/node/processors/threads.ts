@@ -1,6 +1,8 @@
 /** The first processor's side of the others: it starts their threads, keeps their links and tables, and ends them. */
+
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
+import { receivedError } from '../../stack/base/sent-error.ts'
 import { distFile } from '../../stack/host/package-path.ts'
 import { makeMailMemory } from '../../stack/inet/share/mail.ts'
 import { deliverBeforeExit } from '../../stack/socket/program-hold.ts'
@@ -10,7 +12,6 @@ import type { NodeLink } from '../links/link.ts'
 import type { NodeLoop } from '../loop/loop.ts'
 import type { Network } from '../network/network.ts'
 import type { CloseReport } from '../status/node-status.ts'
-import { receivedError } from '../tasks/channel.ts'
 import { ProcessorGroup } from '../tasks/group.ts'
 import { makeNumberTable } from '../tasks/shared-numbers.ts'
 import { SharedState } from '../tasks/shared-state.ts'

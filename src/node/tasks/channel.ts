@@ -1,13 +1,8 @@
 /** Carries tasks and their results between two threads. */
-import type { MessagePort, Transferable, Worker } from 'node:worker_threads'
-import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 
-export interface SentError {
-  readonly code: ErrorCode | null
-  readonly message: string
-  readonly hint: string | undefined
-  readonly stack: string
-}
+import type { MessagePort, Transferable, Worker } from 'node:worker_threads'
+import { StackError } from '../../stack/base/errors.ts'
+import { receivedError, type SentError, sentError } from '../../stack/base/sent-error.ts'
 
 type TaskMessage =
   | { readonly id: number; readonly task: string; readonly argument: unknown }
@@ -15,19 +10,6 @@ type TaskMessage =
   | { readonly id: number; readonly error: SentError }
 
 export type TaskHandlers = Map<string, (argument: never, from: number) => unknown>
-
-/** Cloning an error would lose its code and its hint. */
-export function sendableError(error: unknown): SentError {
-  const { message, stack = message } = error instanceof Error ? error : new Error(String(error))
-  const { code = null, hint } = error instanceof StackError ? error : {}
-  return { code, message, hint, stack }
-}
-
-export function receivedError({ code, message, hint, stack }: SentError): Error {
-  const error =
-    code === null ? new Error(message) : new StackError(code, message, hint === undefined ? {} : { hint })
-  return Object.assign(error, { stack })
-}
 
 export class TaskChannel {
   private readonly port: MessagePort | Worker
@@ -71,7 +53,7 @@ export class TaskChannel {
         if (handler === undefined) throw new StackError('ERR_NOT_FOUND', `there is no task ${message.task}`)
         this.port.postMessage({ id, result: await handler(message.argument as never, this.peer) })
       } catch (error) {
-        this.port.postMessage({ id, error: sendableError(error) })
+        this.port.postMessage({ id, error: sentError(error) })
       }
       return
     }

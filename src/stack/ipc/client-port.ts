@@ -4,6 +4,7 @@
  */
 
 import { StackError } from '../base/errors.ts'
+import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -20,8 +21,6 @@ import type { MappedText } from './mapped-node.ts'
 import { type FoundAddresses, NameQuestions } from './name-questions.ts'
 import {
   ABORT,
-  type ErrorText,
-  errorFrom,
   FOUND,
   INCOMING,
   nextStreamNumber,
@@ -180,7 +179,7 @@ export class ClientPort implements ChannelUser {
     if (kind === WELCOME) {
       this.welcomed(text as Welcome)
       this.onAnswer?.(text as Welcome)
-    } else if (kind === REFUSED) this.onAnswer?.(errorFrom(text as ErrorText))
+    } else if (kind === REFUSED) this.onAnswer?.(receivedStackError(text as ErrorSummary))
     return kind === WELCOME || kind === REFUSED
   }
 

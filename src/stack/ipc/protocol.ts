@@ -4,7 +4,6 @@
  * those that the node accepts even ones. All frames of a port are in order.
  */
 
-import { type ErrorCode, StackError } from '../base/errors.ts'
 import { parseJson } from '../base/text/json.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
@@ -127,12 +126,6 @@ export const SHARE_NAME_MAX = 200
 export const isShareName = (value: unknown): value is string =>
   typeof value === 'string' && value !== '' && value.length <= SHARE_NAME_MAX
 
-export interface ErrorText {
-  readonly code: ErrorCode
-  readonly message: string
-  readonly hint?: string
-}
-
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
@@ -157,16 +150,6 @@ export function takeText(mp: Mblk | null): unknown {
   } finally {
     if (mp !== null) freemsg(mp)
   }
-}
-
-export function errorText(error: unknown): ErrorText {
-  if (!(error instanceof StackError)) return { code: 'ERR_HOST', message: String(error) }
-  const { code, message, hint } = error
-  return hint === undefined ? { code, message } : { code, message, hint }
-}
-
-export function errorFrom({ code, message, hint }: ErrorText): StackError {
-  return new StackError(code, message, hint === undefined ? {} : { hint })
 }
 
 /** Stream numbers lie below this, and start over there. */

@@ -3,7 +3,9 @@
  * goes to the node as credit allows. The rest waits on the write queue, which then counts as full. Data from the node
  * waits on the read queue until there is room above, and only then is its credit returned.
  */
+
 import { StackError } from '../base/errors.ts'
+import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
 import { nakIoctl } from '../streams/ioctl.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
@@ -44,8 +46,6 @@ import {
   costOf,
   DATA,
   END,
-  type ErrorText,
-  errorFrom,
   FIRST_CREDIT_BYTES,
   NAMES,
   OVER,
@@ -76,7 +76,7 @@ export interface StreamNames {
 
 interface OverText {
   readonly reason: CloseReason
-  readonly error: ErrorText | null
+  readonly error: ErrorSummary | null
 }
 
 export class RemoteConnection implements ConnectionEnd, RemoteStream {
@@ -181,7 +181,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
       case BROKEN:
       case OVER: {
         const text = readText(mp) as OverText
-        const error = text.error === null ? null : errorFrom(text.error)
+        const error = text.error === null ? null : receivedStackError(text.error)
         if (kind === OVER) this.over(text.reason, error)
         else this.broken(text.reason, error)
         break

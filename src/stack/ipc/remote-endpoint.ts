@@ -8,6 +8,7 @@
 import { readZone } from '../base/address/zone.ts'
 import { type Counters, makeCounters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
+import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
 import { nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import { freeb, freemsg } from '../streams/mblk/alloc.ts'
@@ -40,8 +41,6 @@ import {
   DATAGRAM,
   DATAGRAM_CREDIT_BYTES,
   DATAGRAM_CREDIT_STEP_BYTES,
-  type ErrorText,
-  errorFrom,
   NAMES,
   OVER,
   REFUSAL,
@@ -94,8 +93,8 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
         break
       }
       case OVER: {
-        const { error } = readText(mp) as { error: ErrorText }
-        this.over('aborted', errorFrom(error))
+        const { error } = readText(mp) as { error: ErrorSummary }
+        this.over('aborted', receivedStackError(error))
         break
       }
       case ANSWER:

@@ -2,7 +2,9 @@
  * A listener whose TCP is in another process. The node accepts a few connections ahead of the program, and their data
  * is buffered within their credit.
  */
+
 import type { StackError } from '../base/errors.ts'
+import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -12,18 +14,7 @@ import type { SocketName } from '../transport/names.ts'
 import { readConnectionSettings } from '../transport/setting-ranges.ts'
 import { CONNECTION_SETTINGS, type ConnectionSettings } from '../transport/settings.ts'
 import type { ClientPort, RemoteStream } from './client-port.ts'
-import {
-  ABORT,
-  ACCEPTED,
-  CLOSE,
-  type ErrorText,
-  errorFrom,
-  INCOMING,
-  NAMES,
-  OVER,
-  SET,
-  takeText,
-} from './protocol.ts'
+import { ABORT, ACCEPTED, CLOSE, INCOMING, NAMES, OVER, SET, takeText } from './protocol.ts'
 import type { StreamNames } from './remote-connection.ts'
 
 /** A connection that the program has not accepted yet. Its frames are buffered. */
@@ -82,7 +73,7 @@ export class RemoteListening implements ListeningEnd, RemoteStream {
       this.port.add(detail, incoming)
       this.arrivals.add(incoming)
     } else if (kind === OVER) {
-      this.over('aborted', errorFrom((text as { error: ErrorText }).error))
+      this.over('aborted', receivedStackError((text as { error: ErrorSummary }).error))
     }
   }
 

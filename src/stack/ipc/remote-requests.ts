@@ -1,10 +1,12 @@
 /** Forwards a stream's ioctl requests to the modules and stack in the node, and delivers the replies. */
+
 import { StackError } from '../base/errors.ts'
+import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import type { ClientPort } from './client-port.ts'
-import { ANSWER, type ErrorText, errorFrom, REQUEST, readText } from './protocol.ts'
+import { ANSWER, REQUEST, readText } from './protocol.ts'
 
 export class RemoteRequests {
   private readonly port: ClientPort
@@ -40,7 +42,7 @@ export class RemoteRequests {
     this.waiting.delete(number)
     const text = readText(body)
     if (kind === ANSWER) ackIoctl(this.wq, mp, text)
-    else nakIoctl(this.wq, mp, errorFrom(text as ErrorText))
+    else nakIoctl(this.wq, mp, receivedStackError(text as ErrorSummary))
   }
 
   /** Fails all pending requests. */

@@ -2,11 +2,13 @@
  * Causes a fault in a lab in namespaces by running `putnext lab fault`. That command finds its way into the user
  * namespace of a lab without root, and its work does not hold up the page.
  */
+
 import { execFile } from 'node:child_process'
 import { dirname } from 'node:path'
 import { compiledFile } from '../../lab/base/compiled-file.ts'
 import { readEvent } from '../../lab/file/events/events.ts'
-import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { receivedStackError } from '../../stack/base/sent-error.ts'
 import type { CommandedLab } from './lab-clients.ts'
 
 /** @param what - an event in the words of a lab file @throws RangeError; the command's StackError */
@@ -24,13 +26,8 @@ export function causeFault({ name, topology, directory }: CommandedLab, what: st
 
 function errorOf(stdout: string, stderr: string): StackError {
   try {
-    const { code, message, hint } = JSON.parse(stdout).error as {
-      code: string
-      message: string
-      hint?: string
-    }
-    const known = code === 'ERR_USAGE' ? 'ERR_BAD_ARGUMENT' : (code as ErrorCode)
-    return new StackError(known, message, hint === undefined ? {} : { hint })
+    const { error } = JSON.parse(stdout)
+    return receivedStackError(error.code === 'ERR_USAGE' ? { ...error, code: 'ERR_BAD_ARGUMENT' } : error)
   } catch {
     return new StackError('ERR_HOST', `"putnext lab fault" failed: ${stderr.trim()}`)
   }

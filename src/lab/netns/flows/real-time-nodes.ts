@@ -105,9 +105,10 @@ export class RealTimeNodes {
     } catch (error) {
       this.closing.signal.throwIfAborted()
       if (over.signal.aborted) throw new Error(silence(name))
-      const { code, message } = error as { code?: string; message: string }
+      const { code, cause } = error as { code?: string; cause?: unknown }
       if (code !== 'ERR_NOT_FOUND') throw new Error(`${name}: ${failureText(error)}`)
-      if (!message.includes('upgrade')) throw new Error(`${name} does not run`)
+      // The socket's error is the cause if nobody answered. An answer of the node has none.
+      if (cause !== undefined) throw new Error(`${name} does not run`)
       throw new Error(
         `an earlier version of Putnext started ${name}: take the lab down, and bring it up again`,
       )

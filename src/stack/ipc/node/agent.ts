@@ -3,6 +3,7 @@
 import { threadId } from 'node:worker_threads'
 import { linkNames } from '../../base/address/zone.ts'
 import { StackError } from '../../base/errors.ts'
+import { errorSummary } from '../../base/sent-error.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
 import { TcpConnection } from '../../socket/tcp/connection.ts'
 import { NO_MEMORY } from '../../streams/health/drops.ts'
@@ -22,7 +23,6 @@ import { type FoundAddresses, isNameQuestion, type NameQuestion, QUESTIONS_MAX }
 import {
   CONNECT,
   ENDPOINT,
-  errorText,
   FIND,
   FOUND,
   HELLO,
@@ -211,7 +211,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       this.openStream(id, kind, text)
     } catch (error) {
       if (!(error instanceof StackError)) throw error
-      this.sendText(id, OVER, 0, { reason: 'aborted', error: errorText(error) })
+      this.sendText(id, OVER, 0, { reason: 'aborted', error: errorSummary(error) })
     }
     return true
   }
@@ -297,7 +297,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
       movesTo = this.takeShare(hello)
       if (hello.mapped === true && movesTo === null) side = this.home.map(this)
     } catch (error) {
-      this.sendText(0, REFUSED, 0, errorText(error))
+      this.sendText(0, REFUSED, 0, errorSummary(error))
       this.end('closed')
       return true
     }

@@ -5,6 +5,7 @@
  */
 
 import { StackError } from '../../base/errors.ts'
+import { errorSummary } from '../../base/sent-error.ts'
 import type { TcpConnection } from '../../socket/tcp/connection.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -27,7 +28,6 @@ import {
   costOf,
   DATA,
   END,
-  errorText,
   FIRST_CREDIT_BYTES,
   OVER,
   REFUSAL,
@@ -85,7 +85,7 @@ export class IpcConnection implements IpcStream {
     connection.onUrgent = () => this.say(URGENT, (this.sent + connection.urgentAhead) | 0)
     connection.onTrouble = (_error, code) => this.say(TROUBLE, code)
     connection.onClosed = (reason, error) => {
-      this.say(OVER, 0, { reason, error: error === null ? null : errorText(error) })
+      this.say(OVER, 0, { reason, error: error === null ? null : errorSummary(error) })
       this.end()
     }
     connection.onReadable = () => this.pump()
@@ -127,7 +127,7 @@ export class IpcConnection implements IpcStream {
   /** Aborts the connection, because a byte stream must not lose data. */
   private giveUp(): void {
     this.agent.count('no-views')
-    const error = errorText(new StackError('ERR_NO_BUFFERS', 'too many views of blocks are alive'))
+    const error = errorSummary(new StackError('ERR_NO_BUFFERS', 'too many views of blocks are alive'))
     this.say(OVER, 0, { reason: 'aborted', error })
     this.abort()
   }
@@ -224,7 +224,7 @@ export class IpcConnection implements IpcStream {
     const { reason, error } = this.connection.stream.driverState as ConnectionEnd
     if (error === null || this.saidBroken) return
     this.saidBroken = true
-    this.say(BROKEN, 0, { reason, error: errorText(error) })
+    this.say(BROKEN, 0, { reason, error: errorSummary(error) })
   }
 
   private took(cost: number): void {
@@ -278,7 +278,7 @@ export class IpcConnection implements IpcStream {
     } catch (error) {
       // Our client validates the settings with the same code, but cannot know what a user's code refuses.
       if (!isNodeRefusal(error, settings)) return
-      this.say(OVER, 0, { reason: 'aborted', error: errorText(error as StackError) })
+      this.say(OVER, 0, { reason: 'aborted', error: errorSummary(error as StackError) })
       this.abort()
     }
   }
@@ -291,7 +291,7 @@ export class IpcConnection implements IpcStream {
         : this.connection.stream.ioctl(typeof command === 'string' ? command : '', argument)
     answered.then(
       answer => this.say(ANSWER, number, answer),
-      error => this.say(REFUSAL, number, errorText(error)),
+      error => this.say(REFUSAL, number, errorSummary(error)),
     )
   }
 

@@ -2,13 +2,15 @@
  * The door of the IPC port: accepts programs as they connect. A process with no file descriptor left cannot even refuse
  * a client, so the door keeps one in reserve for that.
  */
+
 import { closeSync, openSync } from 'node:fs'
 import { backoff } from '../../base/delay.ts'
 import { StackError } from '../../base/errors.ts'
+import { errorSummary } from '../../base/sent-error.ts'
 import { ERRNO, errnoName } from '../../host/host-error.ts'
 import { DESC_WORDS, POLL_READABLE, type Shim } from '../../host/shim.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { errorText, REFUSED } from '../protocol.ts'
+import { REFUSED } from '../protocol.ts'
 
 export const BACKLOG = 64
 /** First and longest pause before another try when no client can be accepted. */
@@ -138,7 +140,7 @@ function sayNo({ shim, arenaId }: DoorPlace, fd: number, error: StackError): voi
     shim.fdClose(fd)
     return
   }
-  const text = Buffer.from(JSON.stringify(errorText(error)))
+  const text = Buffer.from(JSON.stringify(errorSummary(error)))
   const frame = Buffer.concat([Buffer.from(Int32Array.of(0, REFUSED, text.length, 0).buffer), text])
   shim.sendDescriptor(fd, -1)
   shim.pin(port, 1, frame)

@@ -2,7 +2,9 @@
  * The node's proxy for a datagram endpoint whose program is in another process. Received datagrams go to the client as
  * credit allows. The rest queue in the endpoint, and UDP drops and counts any overflow (`receive-full`).
  */
+
 import { StackError } from '../../base/errors.ts'
+import { errorSummary } from '../../base/sent-error.ts'
 import type { UdpEndpoint } from '../../socket/endpoint.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -18,7 +20,6 @@ import {
   DATAGRAM,
   DATAGRAM_CREDIT_BYTES,
   DATAGRAM_CREDIT_STEP_BYTES,
-  errorText,
   NAMES,
   OVER,
   REFUSAL,
@@ -84,7 +85,7 @@ export class IpcEndpoint implements IpcStream {
   private down(): void {
     if (this.over) return
     const error = this.endpoint.stream.poll().error ?? new StackError('ERR_HANGUP', 'the stack is gone')
-    this.agent.sendText(this.id, OVER, 0, { error: errorText(error) })
+    this.agent.sendText(this.id, OVER, 0, { error: errorSummary(error) })
     this.end()
   }
 
@@ -171,7 +172,7 @@ export class IpcEndpoint implements IpcStream {
         this.agent.sendText(this.id, ANSWER, number, answer)
       },
       error => {
-        if (!this.over) this.agent.sendText(this.id, REFUSAL, number, errorText(error))
+        if (!this.over) this.agent.sendText(this.id, REFUSAL, number, errorSummary(error))
       },
     )
   }

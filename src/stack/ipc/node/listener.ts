@@ -1,19 +1,10 @@
 /** A listener whose program is in another process. It accepts connections ahead of the program, up to a limit. */
 
+import { errorSummary } from '../../base/sent-error.ts'
 import type { TcpConnection } from '../../socket/tcp/connection.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
-import {
-  ABORT,
-  ACCEPT_AHEAD,
-  ACCEPTED,
-  CLOSE,
-  errorText,
-  INCOMING,
-  OVER,
-  SET,
-  takeText,
-} from '../protocol.ts'
+import { ABORT, ACCEPT_AHEAD, ACCEPTED, CLOSE, INCOMING, OVER, SET, takeText } from '../protocol.ts'
 import { IpcConnection } from './connection.ts'
 import { isNodeRefusal } from './refused-settings.ts'
 import type { ListenerMember, SharedListener } from './shared-listener.ts'
@@ -55,7 +46,7 @@ export class IpcListener implements IpcStream, ListenerMember {
   }
 
   down(error: Error): void {
-    this.agent.sendText(this.id, OVER, 0, { reason: 'aborted', error: errorText(error) })
+    this.agent.sendText(this.id, OVER, 0, { reason: 'aborted', error: errorSummary(error) })
     this.end()
   }
 

@@ -1,12 +1,13 @@
 /** `lab-machine`: answers a {@link MachineRequest} on one machine of a lab. */
+
 import type { Writable } from 'node:stream'
 import { json } from 'node:stream/consumers'
 import { pingAllPairs } from '../../../lab/inspect/all-pairs.ts'
 import type { MachineAnswer, MachineRequest } from '../../../lab/inspect/machine-request.ts'
 import { labStatus } from '../../../lab/inspect/status.ts'
-import { sentError } from '../../../lab/machines/messages.ts'
 import { applyEvent, faultState } from '../../../lab/netns/apply-event.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
+import { errorSummary } from '../../../stack/base/sent-error.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE } from '../exit-codes.ts'
@@ -40,7 +41,7 @@ export const labMachine: CommandRun = async invocation => {
   try {
     answer = { result: await perform((await json(stdin)) as MachineRequest, invocation) }
   } catch (error) {
-    answer = { error: sentError(error) }
+    answer = { error: errorSummary(error) }
   }
   stderr.write(`\n${JSON.stringify(answer)}\n`)
   return EXIT_DONE
