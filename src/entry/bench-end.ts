@@ -3,6 +3,9 @@
  * kernel sockets of its namespace. It acts as a server, and sends or makes calls on request. Started by `processes.ts`
  * with its options as the only argument.
  */
+
+import { fileFrames, placeOfFrame } from '../stack/base/stack-trace.ts'
+import { withPlace } from '../stack/base/user-code.ts'
 import './with-plugins.ts'
 import * as kernelNet from 'node:net'
 import { VERSION } from '../node/node.ts'
@@ -51,14 +54,8 @@ const program = await openProgram(options, host)
 const meter = new Meter(host?.runtime.arena.copies ?? null)
 
 function onEvent({ name, text }: StackEvent): void {
-  // The second line says where it was thrown.
-  if (name === 'stream.module-fault')
-    fail(
-      text
-        .split(/\n\s*/, 2)
-        .join(' ')
-        .replace(/\?changed=\d+/, ''),
-    )
+  if (name !== 'stream.module-fault') return
+  fail(withPlace(text.split('\n', 1)[0]!, placeOfFrame(fileFrames(text)[0])))
 }
 
 async function openOwn({ stack: given, port }: EndOptions): Promise<BenchStack | null> {

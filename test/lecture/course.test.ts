@@ -64,7 +64,7 @@ async function firstFailure(part: PartName, text: string): Promise<string | null
     for (const check of Object.values(checks)) await check(exercise)
     return null
   } catch (error) {
-    return failureOf(error).message
+    return failureOf(error, '/').message
   }
 }
 

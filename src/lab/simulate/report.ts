@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { inspect, types } from 'node:util'
 import { constants, gunzipSync, gzipSync } from 'node:zlib'
+import { isFrameLine, splitTrace, traceFrames } from '../../stack/base/stack-trace.ts'
 import { forShell } from '../../stack/base/text/shell.ts'
 
 /** The recordings of this process. Tests that a loop makes may have one name. */
@@ -38,8 +39,7 @@ function headOf(path: string): string {
 
 /** Returns the last three lines of a log. A stack keeps only its first frame, so that its message shows. */
 export function lastWordsOf(log: readonly string[]): string[] {
-  const isFrame = (line = ''): boolean => /^\s+at \S/.test(line)
-  return log.filter((line, at) => !(isFrame(line) && isFrame(log[at - 1]))).slice(-3)
+  return log.filter((line, at) => !(isFrameLine(line) && isFrameLine(log[at - 1] ?? ''))).slice(-3)
 }
 
 export const asError = (thrown: unknown): Error =>
@@ -52,14 +52,15 @@ export const messageOf = (error: Error & { errors?: unknown }): string =>
 
 /** Two failures count as the same if they have one kind, and one place in the user's code. */
 export function signatureOf(error: Error | undefined): string | undefined {
-  const place = error?.stack?.split('\n').find(line => /^\s+at (?!.*(node_modules|node:)).*:\d/.test(line))
+  const frame = traceFrames(error?.stack ?? '').find(({ file }) => !/node_modules|^node:|^$/.test(file))
+  const place = frame && `${frame.file}:${frame.line}:${frame.column}`
   return error && `${error.name} ${place ?? error.message.replace(/\d+|\n.*/gs, '')}`
 }
 
 /** Keeps the error itself, since runners make their diff from its fields. */
 export function withMessage(error: Error, message: string): Error {
   const { message: before, stack = '' } = error
-  const frames = /\n\s+at .*/s.exec(stack.replace(before, ''))?.[0] ?? ''
+  const [, frames] = splitTrace(stack.replace(before, ''))
   const target = Object.isExtensible(error) ? error : new Error(message, { cause: error })
   // A DOMException has no setter for its message.
   for (const [key, value] of Object.entries({ message, stack: `${error.name}: ${message}${frames}` }))

@@ -3,7 +3,7 @@
  * process. The module is removed, like one that throws in its `put`, and every node keeps running.
  */
 
-import { pathToFileURL } from 'node:url'
+import { stackOf, type TraceFrame, traceFrames } from '../../stack/base/stack-trace.ts'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
 import { listFailure, reportCodeFault, traceOf } from '../../stack/streams/checks/code-failure.ts'
@@ -48,7 +48,7 @@ export function answersFor(runtime: Runtime, names: readonly string[], modules: 
  */
 export function blameModules(error: unknown, isRejection: boolean): boolean {
   const urls = importUrlsOf(error)
-  const frames = framesOf(error)
+  const frames = traceFrames(stackOf(error))
   const exact = [...loaded].filter(({ names }) => urls.includes(names[0]!))
   const named = exact.length > 0 ? exact : [...loaded].filter(file => isNamedIn(frames, file))
   // A rejected Node call that was not awaited has no caller in its stack trace. Putnext awaits its own calls, so
@@ -88,15 +88,10 @@ function importUrlsOf(error: unknown): (string | null | undefined)[] {
   return urls
 }
 
-const isNamedIn = (frames: readonly string[], { names }: Loaded): boolean =>
-  [...names, pathToFileURL(names.at(-1)!).href].some(name => frames.some(frame => frame.includes(`${name}:`)))
+const isNamedIn = (frames: readonly TraceFrame[], { names }: Loaded): boolean =>
+  frames.some(({ file }) => names.includes(file))
 
-function framesOf(error: unknown): string[] {
-  const stack = error instanceof Error ? (error.stack ?? '') : ''
-  return stack.split('\n').filter(line => /^\s+at /.test(line))
-}
-
-const isNodes = (frame: string): boolean => /[( ]node:|<anonymous>|at async Promise\./.test(frame)
+const isNodes = ({ file }: TraceFrame): boolean => /^(?:node:|<anonymous>|$)/.test(file)
 
 function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
   const queues = [...runtime.streams].flatMap(stream => [

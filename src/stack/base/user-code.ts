@@ -1,10 +1,10 @@
 /** Describes the mistakes of a user's connection module, protocol, congestion control or queue, with file and line. */
+
 import { sharedTable } from './shared-table.ts'
+import { fileFrames, placeOfFrame, stackOf } from './stack-trace.ts'
 
 /** The stack frame of the call that defined each of them. */
 const sites = sharedTable<object, string>('definitionSites')
-
-const FRAME = /^ +at (?:.*?\()?(file:\/\/)?(\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm
 
 /** Remembers where the user called `define`. @returns `definition` */
 export function noteSite<Definition extends object>(
@@ -39,19 +39,11 @@ export function resultError(definition: object, text: string): TypeError {
   return withSite(definition, Object.assign(new TypeError(text), { stack: `TypeError: ${text}` }))
 }
 
-function framesOf(stack: string): { file: string; line: string }[] {
-  return [...stack.matchAll(FRAME)].map(([, scheme, path, line]) => ({
-    file: scheme === undefined ? path! : decodeURIComponent(path!),
-    line: line!,
-  }))
-}
-
 /** @returns the error's line in the definition's file, or else where it was thrown; null if neither is known */
 export function placeIn(definition: object, error: unknown): string | null {
-  const [site] = framesOf(sites.get(definition) ?? '')
-  const frames = framesOf(error instanceof Error ? (error.stack ?? '') : '')
-  const frame = frames.find(({ file }) => file === site?.file) ?? frames[0] ?? site
-  return frame === undefined ? null : `${frame.file}:${frame.line}`
+  const [site] = fileFrames(sites.get(definition) ?? '')
+  const frames = fileFrames(stackOf(error))
+  return placeOfFrame(frames.find(({ file }) => file === site?.file) ?? frames[0] ?? site)
 }
 
 export const withPlace = (text: string, place: string | null): string =>

@@ -1,6 +1,8 @@
 /** Names the place of a copy, from a stack trace or from a return address. */
+
 import { basename, isAbsolute } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { traceFrames } from '../../stack/base/stack-trace.ts'
 import { readSourceMap } from '../../stack/host/file/source-map.ts'
 import { readText } from '../../stack/host/privilege.ts'
 import { PRELOAD } from './library.ts'
@@ -8,12 +10,10 @@ import type { CopyOrigin } from './profile.ts'
 import { shortFunctionName, symbolFinder } from './symbols.ts'
 import type { RowKey } from './table.ts'
 
-const FRAME = /^\s*at (?:async )?(?:(.*?) \((.+):(\d+):(\d+)\)|(.+):(\d+):(\d+))$/
-/** Evaluated code has no file, so its copies belong to the line that evaluated it. */
-const EVAL_FRAME = /^.*eval at [^(]*\((.+:\d+:\d+)\)+, .*$/
 const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|entry)\/.*)$/
 /** Files of Putnext that copy on behalf of their caller. */
-const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/(mblk|checked)\/|driver\/shim-memory)/
+const HELPERS =
+  /^src\/stack\/(base\/|packet\/|streams\/mblk\/|(streams\/)?checks\/calls\/|driver\/shim-memory)/
 /** The word in a path that names a module, such as `tcp`, `wire`, `socket` or `store`. */
 const MODULE = /^src\/(?:stack\/(?:inet|module|driver)|node\/services|distributed\/service|\w+)\/([a-z\d]+)/
 
@@ -90,12 +90,11 @@ export class CopyOrigins {
   }
 
   private frameOf(text: string): Frame | null {
-    const match = FRAME.exec(text.replace(EVAL_FRAME, ' at eval ($1)'))
-    if (match === null || text.includes(`/dist/${PRELOAD}:`)) return null
+    const [frame] = traceFrames(` ${text}`)
+    if (!frame?.file || frame.file.endsWith(`/dist/${PRELOAD}`)) return null
     // The bundler appends a number to a name that a chunk has twice.
-    const name = (match[1] ?? '').replace(/^Object\.|\$\d+| \[as .*/g, '')
-    const [script, row, column] = match.slice(match[2] === undefined ? 5 : 2)
-    const { file, line } = this.inSource(pathOf(script!), Number(row), Number(column))
+    const name = frame.name.replace(/^Object\.|\$\d+| \[as .*/g, '')
+    const { file, line } = this.inSource(frame.file, frame.line, frame.column)
     const [, root, path] = SOURCE_PATH.exec(file) ?? []
     if (root !== undefined && this.isPutnext(root)) return { kind: 'putnext', name, file: path!, line }
     return { kind: file.startsWith('node:') ? 'node' : 'program', name, file, line }

@@ -3,6 +3,7 @@
  * and each place in the code. Peers control how often a handler throws, and often the message, so more warnings would
  * let them flood the log.
  */
+import { traceFrames } from '../../../stack/base/stack-trace.ts'
 
 /** Maximum number of warnings. The last one says so. */
 const REPORTED_MAX = 64
@@ -12,7 +13,7 @@ function placeOf(error: unknown): string {
   if (!(error instanceof Error)) return ''
   const stack = String(error.stack)
   const frames = stack.slice(stack.indexOf(error.message) + String(error.message).length)
-  return /^\s+at .*/m.exec(frames)?.[0] ?? ''
+  return JSON.stringify(traceFrames(frames)[0] ?? '')
 }
 
 /** @returns a default `onError` for a server */

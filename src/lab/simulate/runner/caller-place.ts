@@ -1,6 +1,7 @@
 /** Finds the line of the test that is calling the simulator. */
+
 import { dirname, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { fileFrames } from '../../../stack/base/stack-trace.ts'
 import { outsideLives } from '../life.ts'
 import { testGlobal } from './context.ts'
 
@@ -20,10 +21,7 @@ function stackNow(): string {
 /** @returns the place as `shop.test.js:12:5`, or an empty text if the stack has no frame of the test */
 export const callerPlace = (): string =>
   outsideLives(() => {
-    const frames = stackNow().matchAll(/^\s+at (?:async )?(?:.*? \()?((?:file:\/\/)?\/.*)(:\d+:\d+)\)?$/gm)
-    const places = [...frames].map(
-      ([, file, at]) => (/^file:/.test(file!) ? fileURLToPath(file!) : file) + at!,
-    )
+    const places = fileFrames(stackNow()).map(({ file, line, column }) => `${file}:${line}:${column}`)
     // The first frame is in this file, or in the bundle that has it. The simulator's other frames are nearby.
     const own = `${dirname(places[0] ?? '/').replace(/\/runner$/, '')}/`
     const place = places.find(one => !one.startsWith(own))

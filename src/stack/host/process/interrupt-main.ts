@@ -2,9 +2,10 @@
  * Examines and ends a main thread that does not return to its event loop. V8's inspector interrupts running JavaScript
  * to evaluate an expression. These sessions stay within the process, and open no port.
  */
+
 import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { fileFrames, placeOfFrame } from '../../base/stack-trace.ts'
 
 /** Longest wait for the main thread, in ms. It cannot be interrupted in a system call. */
 const ANSWER_MS = 2_000
@@ -38,14 +39,8 @@ const evaluate = (expression: string): Promise<unknown> =>
 
 /** The innermost `FILE:LINE` of a user's code that the main thread runs; null if it runs none, or does not say. */
 export async function placeInUsersCode(ownFolder: string): Promise<string | null> {
-  const frames = String(await evaluate(STACK)).matchAll(
-    /^ +at (?:.*?\()?((?:file:)?\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm,
-  )
-  for (const [, name, line] of frames) {
-    const file = name!.startsWith('file:') ? fileURLToPath(name!) : name!
-    if (!file.startsWith(ownFolder)) return `${file}:${line}`
-  }
-  return null
+  const frames = fileFrames(String(await evaluate(STACK)))
+  return placeOfFrame(frames.find(({ file }) => !file.startsWith(ownFolder)))
 }
 
 /** Returns true if a debugger has paused the main thread. V8 tells a new session so before its first reply. */

@@ -1,5 +1,7 @@
 /** Adds the place to an error from the `open` of a user's module. Commands and labs show only an error's message. */
+
 import { StackError } from '../../base/errors.ts'
+import { fileFrames, placeOfFrame, stackOf } from '../../base/stack-trace.ts'
 import { isBuiltIn } from '../built-in.ts'
 import type { AnyModule } from '../module.ts'
 import { placeInStack } from './stack-frames.ts'
@@ -23,11 +25,5 @@ export function placeOfError(info: object, error: unknown): string | null {
   if (located !== undefined || !(error instanceof Error)) return located ?? null
   // The error may come from deep in a call that the user's module has made.
   const place = isBuiltIn(info) ? null : placeInStack(error.stack)
-  if (place !== null) return place
-  return (
-    /^ +at (?:.*?\()?(?:file:\/\/)?(\/.*?)(?:\?\S*)?(:\d+):\d+\)?$/m
-      .exec(error.stack ?? '')
-      ?.slice(1)
-      .join('') ?? null
-  )
+  return place ?? placeOfFrame(fileFrames(stackOf(error))[0])
 }

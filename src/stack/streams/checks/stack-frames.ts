@@ -1,6 +1,6 @@
 /** Finds the line of a user's module in a stack trace. */
+import { fileFrames, placeOfFrame } from '../../base/stack-trace.ts'
 
-const FRAME = /^ +at (?:(.*?) \()?(?:file:\/\/)?(\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm
 /** Putnext's files, compiled or not. The module may import another copy of Putnext than the suite's. */
 const OWN_FILE =
   /\/dist\/(chunks\/|streams\/|packet\/|connection\.js|testing\.js)|\/src\/stack\/(base|streams|packet|module|transport)\/(?!.*\.test\.ts)/
@@ -14,11 +14,9 @@ interface Frame {
 }
 
 export function framesOf(stack: string): Frame[] {
-  const frames = [...stack.matchAll(FRAME)].map(([frame, name = '', file = '', line]) => ({
-    name,
-    place: OWN_FILE.test(file)
-      ? null
-      : `${frame.includes('file://') ? decodeURIComponent(file) : file}:${line}`,
+  const frames = fileFrames(stack).map(frame => ({
+    name: frame.name,
+    place: OWN_FILE.test(frame.file) ? null : placeOfFrame(frame),
   }))
   const end = frames.findIndex(({ name }) => CALLER.test(name))
   return end < 0 ? frames : frames.slice(0, end)

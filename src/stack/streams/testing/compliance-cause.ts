@@ -1,4 +1,5 @@
 /** Looks for the mistake behind a broken rule, in the events and the remains of its case. */
+import { splitTrace } from '../../base/stack-trace.ts'
 import { seconds } from '../../base/time.ts'
 import type { Timer, Timers } from '../../base/timers.ts'
 import { textOf } from '../../base/user-code.ts'
@@ -20,7 +21,7 @@ export const KEPT_VIEW = 'Finish all writes before putnext or freemsg, and keep 
 
 /** @param stack - an error with its name, as `error.stack` has it */
 export function thrownText(stack: string): string {
-  const [message = ''] = stack.split(/\n +at /, 1)
+  const [message] = splitTrace(stack)
   return message.replace(/^(Stack)?Error: /, '')
 }
 

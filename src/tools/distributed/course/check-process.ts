@@ -1,5 +1,6 @@
 /** The process in which a student's code runs. Arguments: the part, and the path of the student's file. */
 import { spawnSync } from 'node:child_process'
+import { realpathSync } from 'node:fs'
 import * as nodeModule from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
@@ -12,6 +13,7 @@ import { type CheckFailure, type CheckReport, EXERCISE_QUERY, failureOf, LOADS }
 
 const [partName = '', file = ''] = process.argv.slice(2)
 const part = findPart(partName)
+const realFile = realpathSync(file)
 
 // The command may be killed while the student's code loops. Only another thread can notice that.
 const END_WITH_COMMAND = `setInterval(() => {
@@ -30,8 +32,10 @@ function report(message: CheckReport): Promise<unknown> {
   return new Promise(resolve => send(message, resolve))
 }
 
+const describeError = (error: unknown): CheckFailure => failureOf(error, realFile)
+
 /** @returns true if the sentence holds */
-async function judge(sentence: string, check: () => unknown, describe = failureOf): Promise<boolean> {
+async function judge(sentence: string, check: () => unknown, describe = describeError): Promise<boolean> {
   await report({ begins: sentence })
   const failure = await new Promise((resolve, reject) => {
     interrupt = reject
@@ -43,7 +47,7 @@ async function judge(sentence: string, check: () => unknown, describe = failureO
 
 /** A failed `import` does not say where the syntax is wrong; `node --check` does. */
 function describeLoadError(error: unknown): CheckFailure {
-  const failure = failureOf(error)
+  const failure = describeError(error)
   if (failure.line !== undefined || !(error instanceof SyntaxError)) return failure
   const options = { input: readTextFile(file), encoding: 'utf8' } as const
   const { stderr } = spawnSync(process.execPath, ['--input-type=module', '--check'], options)

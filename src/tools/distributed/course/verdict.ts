@@ -1,5 +1,7 @@
 /** The outcome of one check, and the messages in which the checking process reports it. */
+
 import { inspect } from 'node:util'
+import { lineInFile, stackOf } from '../../../stack/base/stack-trace.ts'
 
 export interface CheckFailure {
   readonly message: string
@@ -27,15 +29,15 @@ const MESSAGE_MAX = 2_000
 /** Number of causes of an error that are searched for the student's line. */
 const CAUSES_MAX = 8
 
-/** Describes a thrown value, with the innermost line of the student's file that it passed. */
-export function failureOf(thrown: unknown): CheckFailure {
+/** Describes a thrown value, with the innermost line that it passed in `file`, the real path of the exercise. */
+export function failureOf(thrown: unknown, file: string): CheckFailure {
   if (!(thrown instanceof Error)) return { message: `it threw ${inspect(thrown)}`.slice(0, MESSAGE_MAX) }
   const isLanguageError = /^(Type|Reference|Range|Syntax)Error$/.test(thrown.name)
   const message = (isLanguageError ? String(thrown) : thrown.message).slice(0, MESSAGE_MAX)
   let error: unknown = thrown
   for (let depth = 0; error instanceof Error && depth < CAUSES_MAX; depth++, error = error.cause) {
-    const line = Number.parseInt(error.stack?.split(`${EXERCISE_QUERY}:`)[1] ?? '', 10)
-    if (line > 0) return { message, line }
+    const line = lineInFile(stackOf(error), file)
+    if (line !== null) return { message, line }
   }
   return { message }
 }
