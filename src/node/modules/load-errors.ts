@@ -19,8 +19,16 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
   ],
 ]
 
-/** @param message - of the error that the import threw. @returns options for a StackError */
-export function loadHint(message: string): { hint?: string } {
+/**
+ * @param message - of the error that the import threw
+ * @param edited - imported files that have changed since they were loaded
+ * @returns options for a StackError
+ */
+export function loadHint(message: string, edited: readonly string[]): { hint?: string } {
+  if (edited.length > 0)
+    return {
+      hint: `it imports the old version of ${edited.join(', ')}: restart the node's process to load the new one`,
+    }
   const hint = HINTS.find(([pattern]) => pattern.test(message))?.[1]
   return hint === undefined ? {} : { hint }
 }

@@ -1,9 +1,9 @@
 /** Loads a user's protocol modules: ES modules that export one or more ModuleInfo objects. */
 
-import { realpathSync, statSync } from 'node:fs'
+import { realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { StackError } from '../../stack/base/errors.ts'
+import { fileFrames, lineInFile, placeOfFrame, stackOf } from '../../stack/base/stack-trace.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { monitorStalls } from '../../stack/host/process/own-process.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
@@ -12,14 +12,22 @@ import { moduleFiles } from '../../stack/streams/built-in.ts'
 import { isModuleInfo } from '../../stack/streams/checks/declaration.ts'
 import { errorLocators } from '../../stack/streams/checks/open-error.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
 import { checkedControl, isCongestionControl } from '../../stack/transport/congestion/define.ts'
-import { type CodeGate, type CodeSource, type SigningConfig, signatures } from '../base/code-source.ts'
+import {
+  type CodeGate,
+  type CodeSource,
+  type PreparedImport,
+  type SigningConfig,
+  signatures,
+} from '../base/code-source.ts'
 import type { ImportedFile } from '../services/declaration.ts'
+import { type FileVersion, importCurrent, versionAt } from './file-versions.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
+import { editedImports, useVersion } from './old-versions.ts'
 import { providePutnext } from './own-package.ts'
-import { importNamed, nameScriptsOnOldNode } from './script-name.ts'
 
 let hasImported = false
 /** True once this thread has run a user's file, whose variables then last as long as the thread. */
@@ -33,9 +41,12 @@ interface ModuleFile {
   readonly queues: readonly AnyDiscipline[]
   /** The URL of its import, which differs after an edit, and its real path. */
   readonly names: readonly string[]
+  readonly version: FileVersion
   /** All exports of the file. */
   readonly exported: Readonly<Record<string, unknown>>
 }
+
+type LoadedFile = ImportedFile & Pick<ModuleFile, 'names' | 'version'>
 
 /**
  * Loads a user's file, or reloads it if it was edited since the last load.
@@ -50,12 +61,15 @@ export async function importFile(
   directory: string,
   code: CodeSource | null = null,
   onImport?: () => void,
-): Promise<ImportedFile & { /** How stacks name it. */ readonly names: readonly string[] }> {
-  const { path, url, run } = await prepareFile(file, directory, code)
+): Promise<LoadedFile> {
+  const { path, run } = await prepareFile(file, directory, code)
+  let version: FileVersion | undefined
   onImport?.()
   hasImported = true
   try {
-    const exported = await run()
+    const exported = await run(found => {
+      version = found
+    })
     const real = realPathOf(path)
     const inits = Object.values(exported)
       .filter(isQueue)
@@ -66,7 +80,8 @@ export async function importFile(
     for (const info of modulesOf(exported)) moduleFiles.set(info, real)
     return {
       path,
-      names: [url, real],
+      names: [version!.url, real],
+      version: version!,
       exported,
       whereThrown: error => whereThrown(error, path),
     }
@@ -74,7 +89,7 @@ export async function importFile(
     const text = cause instanceof Error ? cause.message : String(cause)
     const line = cause instanceof Error ? await lineOf(cause, path) : null
     const where = line === null ? path : `${path}:${line}`
-    const hint = (await import('./load-errors.ts')).loadHint(text)
+    const hint = (await import('./load-errors.ts')).loadHint(text, version ? editedImports(version) : [])
     throw new StackError('ERR_BAD_CONFIG', `the module file ${where} does not load: ${text}`, {
       cause,
       ...hint,
@@ -82,31 +97,46 @@ export async function importFile(
   }
 }
 
+/** As {@link importFile}, for a service of a node, which logs if the service has old code. */
+export async function importService(
+  runtime: Runtime,
+  file: string,
+  directory: string,
+  code: CodeSource | null,
+): Promise<ImportedFile> {
+  const imported = await importFile(file, directory, code)
+  useVersion(runtime, 'service', imported.version)
+  return imported
+}
+
 /** Finds a file and verifies its signature, but does not run it. @throws StackError as {@link importFile} */
 export async function prepareFile(file: string, directory: string, code: CodeSource | null) {
   const path = findModuleFile(file, directory)
   if (path === null) throw noModuleFile(file, directory)
-  return { path, ...(await prepare(path, code)) }
+  return { path, run: await prepare(path, code) }
 }
 
 const realPathOf = (path: string): string => (mounted.has(path) ? path : realpathSync(path))
 
-async function prepare(path: string, code: CodeSource | null): ReturnType<CodeSource['prepare']> {
+type Import = (onVersion: (version: FileVersion) => void) => Promise<Record<string, unknown>>
+
+async function prepare(path: string, code: CodeSource | null): Promise<Import> {
+  const verified =
+    ({ url, run }: PreparedImport): Import =>
+    onVersion => {
+      onVersion(versionAt(realPathOf(path), url))
+      return run()
+    }
   const fromPackage = mounted.get(path)
   if (fromPackage !== undefined)
-    return fromPackage(await (await import('./typescript.ts')).ownTranspiler(path))
+    return verified(fromPackage(await (await import('./typescript.ts')).ownTranspiler(path)))
   const real = realpathSync(path)
   const typescript = isTypeScript(path) || code !== null ? await import('./typescript.ts') : null
-  if (code !== null) return code.prepare(path, await typescript!.ownTranspiler(real))
+  if (code !== null) return verified(await code.prepare(path, await typescript!.ownTranspiler(real)))
   typescript?.teachTypeScript(real)
   if (/\.[jt]s$/.test(real)) (await import('./module-syntax.ts')).allowModuleSyntax(real)
   providePutnext(path)
-  // Put the modification time in the URL, so that an edited file is loaded again.
-  const changed = `?changed=${Math.trunc(statSync(path).mtimeMs)}`
-  return {
-    url: pathToFileURL(real).href + changed,
-    run: () => importNamed(path, changed),
-  }
+  return onVersion => importCurrent(real, onVersion)
 }
 
 /**
@@ -140,8 +170,7 @@ export async function loadModuleFile(
   code: CodeSource | null = null,
 ): Promise<ModuleFile> {
   await monitorStalls()
-  if (code === null) nameScriptsOnOldNode()
-  const { path, names, exported } = await importFile(file, directory, code)
+  const { path, names, version, exported } = await importFile(file, directory, code)
   const modules = modulesOf(exported)
   const controls = controlsOf(exported)
   const queues = queuesOf(exported)
@@ -150,7 +179,7 @@ export async function loadModuleFile(
       throw new StackError('ERR_BAD_CONFIG', `${path}: ${name} is built in; give your control another name`)
   if (modules.length + controls.length + queues.length === 0)
     throw (await import('./load-errors.ts')).noModuleExported(path, exported)
-  return { modules, controls, queues, names, exported }
+  return { modules, controls, queues, names, version, exported }
 }
 
 export function noModuleFile(name: string, directory: string): StackError {
@@ -167,35 +196,24 @@ export function noModuleFile(name: string, directory: string): StackError {
 }
 
 /** The line of a file that an error refers to; null if it refers to another file, or the line is unknown. */
-async function lineOf(error: Error, path: string): Promise<string | null> {
-  const named = lineIn(error.stack ?? '', path)
+async function lineOf(error: Error, path: string): Promise<number | null> {
+  const named = lineInFile(stackOf(error), realPathOf(path))
   if (named !== null || !(error instanceof SyntaxError) || isTypeScript(path) || mounted.has(path))
     return named
-  return lineIn((await import('./load-errors.ts')).syntaxReport(path), path)
+  return lineInFile((await import('./load-errors.ts')).syntaxReport(realPathOf(path)), realPathOf(path))
 }
 
 /** Returns the position in a module's file at which `error` was thrown, as precisely as it is known. */
 export function whereThrown(error: unknown, path: string): string {
-  const line = error instanceof Error ? lineIn(error.stack ?? '', realPathOf(path)) : null
+  const line = lineInFile(stackOf(error), realPathOf(path))
   return line === null ? path : `${path}:${line}`
 }
 
 /** As {@link whereThrown}, but the module may be written in a file that `path` only imports. */
 function placeOf(error: unknown, path: string, real: string): string {
-  const stack = error instanceof Error ? (error.stack ?? '') : ''
-  const line = lineIn(stack, real)
+  const line = lineInFile(stackOf(error), real)
   if (line !== null) return `${path}:${line}`
-  for (const [, name, number] of stack.matchAll(
-    /^ +at (?:.*?\()?((?:file:)?\/.*?)(?:\?\S*)?:(\d+):\d+\)?$/gm,
-  )) {
-    const file = name!.startsWith('file:') ? fileURLToPath(name!) : name!
-    if (!['dist/', 'src/'].some(folder => file.startsWith(PACKAGE_ROOT + folder))) return `${file}:${number}`
-  }
-  return path
-}
-
-function lineIn(text: string, path: string): string | null {
-  const plain = text.replaceAll(pathToFileURL(path).href, path).replaceAll(/\?(?:changed|signed)=\w+/g, '')
-  const at = plain.indexOf(`${path}:`)
-  return at < 0 ? null : (/^\d+/.exec(plain.slice(at + path.length + 1))?.[0] ?? null)
+  const isOwn = (file: string): boolean =>
+    ['dist/', 'src/'].some(folder => file.startsWith(PACKAGE_ROOT + folder))
+  return placeOfFrame(fileFrames(stackOf(error)).find(({ file }) => !isOwn(file))) ?? path
 }

@@ -24,7 +24,7 @@ const EARLY_MAX = 1_024
 
 /** The modules of a file that was read. */
 export interface ReadModules {
-  /** The URL of the import. It differs after an edit. */
+  /** It differs after an edit. */
   readonly version: string
   /** @returns the names of the modules */
   load(): string[]
@@ -73,9 +73,9 @@ export class OwnModules {
   /** Checks and imports a file. Its modules are not in use yet. */
   async read(file: string, directory?: string, allowsOlder = false): Promise<ReadModules> {
     const { runtime } = this
-    // A node without modules from files never loads this code, nor the two files below.
+    // A node without modules from files never loads this code, nor the files below.
     const { loadModuleFile } = await import('./module-loader.ts')
-    const { modules, controls, queues, names } = await loadModuleFile(
+    const { modules, controls, queues, names, version } = await loadModuleFile(
       file,
       directory,
       this.source(allowsOlder),
@@ -86,13 +86,15 @@ export class OwnModules {
     })
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
-    const [versions, { keepsData, whenDrained }] = await Promise.all([
+    const [versions, { keepsData, whenDrained }, { useVersion }] = await Promise.all([
       import('./reload.ts'),
       import('./drain-wait.ts'),
+      import('./old-versions.ts'),
     ])
     const load = (): string[] => {
       answersFor(runtime, names, modules)
       this.register(modules, controls, queues)
+      useVersion(runtime, 'module', version)
       const loaded = [...modules, ...controls, ...queues].map(({ name }) => name)
       this.note({ action: 'code.loaded', detail: { file, modules: loaded } })
       return loaded
@@ -116,7 +118,8 @@ export class OwnModules {
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
       })
-      return reloaded
+      const warnings = useVersion(runtime, 'module', version)
+      return warnings.length === 0 ? reloaded : reloaded.map(one => ({ ...one, warnings }))
     }
     const tryReload = (): void => {
       admit()
@@ -124,7 +127,7 @@ export class OwnModules {
     }
     const whenIdle = <Result>(act: () => Result): Promise<Result> =>
       whenDrained(runtime, () => versions.outdatedInstances(runtime, modules), keepsData, act, 'refuse')
-    return { version: names[0]!, load, reload, tryReload, whenIdle }
+    return { version: `${version.url} ${version.changedMs}`, load, reload, tryReload, whenIdle }
   }
 
   /**

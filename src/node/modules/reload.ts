@@ -20,6 +20,8 @@ export interface Reloaded {
   /** Number of instances of this version that a fault has removed. */
   readonly fallen: number
   readonly kind?: 'congestion' | 'protocol' | 'queue'
+  /** What keeps an old version of the module's file or of its imports, and what to do. Absent if nothing does. */
+  readonly warnings?: readonly string[]
 }
 
 /** A connection keeps the version of a congestion control that it has, so nothing is replaced. */

@@ -1,6 +1,6 @@
 /**
  * Gives a user's file its plain URL as its name in V8, so that breakpoints bind by file and stack traces are plain. The
- * URL of its import has a query, which makes Node load an edited file again. Before Node 22.15, this file also runs in
+ * URL of an edited file has a query, which makes Node load it again. Before Node 22.15, this file also runs in
  * the loader's thread.
  */
 import { readFileSync } from 'node:fs'
@@ -18,11 +18,11 @@ interface Loaded {
   readonly source?: string | ArrayBuffer | NodeJS.TypedArray | undefined
 }
 
-type LoadHook = (url: string, context: object, next: (url: string, context: object) => Loaded) => Loaded
+type Hook<Result> = (url: string, context: object, next: (url: string, context: object) => Result) => Result
 
 /** Exists in Node 22.15 and later; our type definitions are for an earlier version. */
 const { registerHooks } = nodeModule as {
-  registerHooks?: (hooks: { load: LoadHook }) => { deregister(): void }
+  registerHooks?: (hooks: { resolve: Hook<unknown>; load: Hook<Loaded> }) => { deregister(): void }
 }
 
 /** A bundle has no file for the loader's thread. If this file runs as TypeScript, a test runner loads the modules. */
@@ -61,8 +61,8 @@ export async function load(
 
 let hasThread = false
 
-/** Before Node 22.15 a hook needs a thread, which slows every later import. Only protocol modules are worth that. */
-export function nameScriptsOnOldNode(): void {
+/** Before Node 22.15 a hook needs a thread, which slows every later import. Only an edited file needs it. */
+function nameScriptsOnOldNode(): void {
   if (hasThread || registerHooks !== undefined || !hasNodesLoader()) return
   hasThread = true
   try {
@@ -72,18 +72,32 @@ export function nameScriptsOnOldNode(): void {
   }
 }
 
-/** @param query - `?changed=NUMBER` */
-export async function importNamed(path: string, query: string): Promise<Record<string, unknown>> {
+/**
+ * @param url - of the file at `path`, plain or with `?changed=NUMBER`
+ * @returns its exports, and whether Node is known to have loaded this URL before, which needs Node 22.15
+ */
+export async function importNamed(
+  path: string,
+  url: string,
+): Promise<{ exported: Record<string, unknown>; wasLoaded: boolean }> {
   await compileCache()?.preloadEntries(readFileSync(path, 'utf8'))
-  const load: LoadHook = (url, context, next) => {
-    if (!url.endsWith(query)) return next(url, context)
+  if (VERSION_QUERY.test(url)) nameScriptsOnOldNode()
+  let wasLoaded = false
+  const resolve: Hook<unknown> = (name, context, next) => {
+    // A test runner's own loader calls neither hook.
+    wasLoaded ||= name === url
+    return next(name, context)
+  }
+  const load: Hook<Loaded> = (name, context, next) => {
+    if (name !== url) return next(name, context)
+    wasLoaded = false
     // The file's own imports load as they would without Putnext.
     hooks?.deregister()
     return named(url, next(url, context))
   }
-  const hooks = hasNodesLoader() ? registerHooks?.({ load }) : undefined
+  const hooks = hasNodesLoader() ? registerHooks?.({ resolve, load }) : undefined
   try {
-    return await import(`${pathToFileURL(path).href}${query}`)
+    return { exported: await import(url), wasLoaded }
   } finally {
     hooks?.deregister()
   }

@@ -149,7 +149,9 @@ export class WholeNode {
     const all = (await this.view.reload({ file, directory, allowsOlder })).map(({ result }) => result)
     return all[0]!.map((first, at) => ({
       ...first,
-      ...sumCounters(all.map(list => list[at]!).map(({ module: _, kind: __, ...counts }) => counts)),
+      ...sumCounters(
+        all.map(list => list[at]!).map(({ module: _, kind: __, warnings: ___, ...counts }) => counts),
+      ),
     }))
   }
 

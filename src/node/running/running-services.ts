@@ -253,7 +253,12 @@ export class RunningServices {
       still: work => this.still(work),
       importFile: file =>
         this.still(async () =>
-          (await import('../modules/module-loader.ts')).importFile(file, directory, this.signedCode),
+          (await import('../modules/module-loader.ts')).importService(
+            node.runtime,
+            file,
+            directory,
+            this.signedCode,
+          ),
         ),
       signedCode: this.signedCode,
       machineSockets: async () =>

@@ -55,3 +55,9 @@ const NAMED = /(?<![\w./-])(?:docs|scripts)\/[\w./-]*\w/g
 export function withPackagePaths(text: string, cwd?: string): string {
   return text.replace(NAMED, path => packagePath(path, cwd))
 }
+
+/** The file that this thread was started with. `services.app` later puts its own in `process.argv`. */
+export const MAIN_FILE: string | undefined = process.argv[1]
+
+/** When this thread began, in ms since 1970. */
+export const startedMs = (): number => performance.timeOrigin

@@ -1,15 +1,16 @@
 /** The labs of a sweep, and hashes of the files from which they come, so that results of two versions never mix. */
+
 import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { type LabFileOptions, parseLab } from '../../lab/file/lab-file.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { importedNames } from '../../stack/base/text/imports.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import type { Combination } from './plan.ts'
 
 const SCRIPT_IN_JSON = /"([^"]+\.[cm]?[jt]s)"/g
-const RELATIVE_IMPORT = /\b(?:from|import|require)\s*\(?\s*['"](\.\.?\/[^'"]+)['"]/g
 /** Endings that `require` tries. */
 const ENDINGS = ['', '.js', '.json', '/index.js']
 
@@ -70,8 +71,8 @@ export class SweepInputs {
     const hash = this.scripts.has(path) ? null : hashOfFile(path)
     if (hash === null) return
     this.scripts.set(path, hash)
-    for (const [, imported] of readFileSync(path, 'utf8').matchAll(RELATIVE_IMPORT))
-      for (const name of [imported!.replace(/js$/, 'ts'), ...ENDINGS.map(ending => imported + ending)])
+    for (const imported of importedNames(readFileSync(path, 'utf8')).filter(name => /^\.\.?\//.test(name)))
+      for (const name of [imported.replace(/js$/, 'ts'), ...ENDINGS.map(ending => imported + ending)])
         this.addScript(resolve(dirname(path), name))
   }
 

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -93,6 +93,17 @@ it('all instances are replaced, with what was set and what they hand over; or no
   await run('plumb n1 push w0 mark')
   expect(marks()[0]).toMatchObject({ version: 2 })
   expect((await run('plumb n1 reload')).code).toBe(2)
+})
+
+it('warns of an imported file that keeps its old version', async () => {
+  const helper = join(directory, 'helper.mjs')
+  writeFileSync(helper, '')
+  appendFileSync(file, "import './helper.mjs'")
+  expect((await run(`plumb n1 reload ${file}`)).stderr).toBe('')
+  utimesSync(helper, 1, 1)
+  expect((await run(`plumb n1 reload ${file}`)).stderr).toMatch(
+    /keeps the old version of .*helper\.mjs.*restart/,
+  )
 })
 
 it('--watch: after each change, and past a mistake', async () => {

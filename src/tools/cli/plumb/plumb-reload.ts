@@ -1,11 +1,12 @@
 /** `putnext plumb NODE reload FILE`: replaces a running module with its edited version, once or after each change. */
+
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { findModuleFile } from '../../../node/modules/module-path.ts'
 import type { Reloaded } from '../../../node/modules/reload.ts'
+import { lineInFile } from '../../../stack/base/stack-trace.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { Invocation } from '../command.ts'
 import { noteFarPath } from '../remote/node-target.ts'
@@ -22,6 +23,7 @@ export async function reload(
   noteFarPath(out, client, file)
   const once = async (): Promise<readonly Reloaded[]> => {
     const { reloaded = [] } = await client.change({ op: 'reload', file, ...olderOf(args) })
+    for (const warning of reloaded[0]?.warnings ?? []) out.warn(warning)
     return reloaded
   }
   if (!args.flag('watch')) {
@@ -107,14 +109,9 @@ class Faults {
 
   /** Summarizes a fault: its message, and the first stack frame in the module's file. */
   private relevantLines(text: string): string[] {
-    const [what, ...stack] = text.split('\n')
+    const [what] = text.split('\n')
     const real = existsSync(this.file) ? realpathSync(this.file) : this.file
-    // Signed files, and those on nodes of earlier releases, have a query in their names.
-    const frames = stack.join('\n').replaceAll(pathToFileURL(real).href, real)
-    const line = frames
-      .replaceAll(/\?(?:changed|signed)=\w+/g, '')
-      .split(`${real}:`)[1]
-      ?.match(/^\d+/)?.[0]
-    return line === undefined ? [] : [`${what}\n  at ${this.file}:${line}`]
+    const line = lineInFile(text, real)
+    return line === null ? [] : [`${what}\n  at ${this.file}:${line}`]
   }
 }

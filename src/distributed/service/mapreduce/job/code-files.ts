@@ -1,13 +1,14 @@
 /** Finds the files of a job's code without running it: modules, their imports, and the scripts that commands name. */
+
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
+import { importedNames } from '../../../../stack/base/text/imports.ts'
 import { versionOf } from '../host/file-version.ts'
 import { CODE_FILES, type JobCode, type Step, StepKind } from '../mapreduce-types.ts'
 import { argumentsOf } from '../steps/functions.ts'
 import { isProgram } from '../steps/program.ts'
 
 const JAVASCRIPT = /\.[cm]?[jt]s$/
-const IMPORT = /\b(?:from|import|require)\s*\(?\s*(['"`])([^'"`\n]+)\1/g
 /** Endings that `require` tries. */
 const ENDINGS = ['', '.js', '.json', '/index.js']
 const SCRIPT = /\.(?:[cm]?[jt]s|sh|bash|py|awk|sed|jq|pl|rb|php|lua|tcl|r|jl|jar)$/i
@@ -56,7 +57,7 @@ function importsOf(path: string): string[] {
   } catch {
     return []
   }
-  return [...text.matchAll(IMPORT)].flatMap(([, , name = '']) => {
+  return importedNames(text).flatMap(name => {
     if (!name.startsWith('.') && !isAbsolute(name)) return []
     const plain = resolve(dirname(path), name)
     return ENDINGS.map(ending => plain + ending).find(isFile) ?? []

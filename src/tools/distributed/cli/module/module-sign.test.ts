@@ -249,3 +249,19 @@ describe.skipIf(why !== '')(`cli/module: nodes that run only signed code${why}`,
     }
   })
 })
+
+it('a node says that files which are signed apart share no variables', async () => {
+  const service = 'export default { start() {} }'
+  await signed('wall.mjs', moduleText(''))
+  await signed('admin.mjs', `import './wall.mjs'\n${service}`, '--with @wall.mjs')
+  await signed('both.mjs', `export * from './wall.mjs'\n${service}`, '--with @wall.mjs')
+  const warnings = async (module: string, admin: string): Promise<string[]> => {
+    const node = await startNode('apart', [module], { services: { own: { admin } } })
+    await node.close()
+    return node.events.since().flatMap(({ name, text }) => (name === 'module.old-version' ? text : []))
+  }
+  expect(await warnings('wall.mjs', './admin.mjs')).toEqual([
+    expect.stringMatching(/^the service admin.mjs and the module wall.mjs are signed apart, .*\/wall.mjs: /),
+  ])
+  expect(await warnings('both.mjs', './both.mjs')).toEqual([])
+})

@@ -1,0 +1,70 @@
+/** Says where a node runs old code of a user's file, or two copies of it. */
+import { basename } from 'node:path'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { type FileVersion, heldByProgram, isEdited, plainUrl } from './file-versions.ts'
+
+/** A file that a node runs as a service, or for its modules. One file may be both. */
+interface UsedFile extends FileVersion {
+  readonly role: 'service' | 'module'
+}
+
+const RESTART = "restart the node's process"
+
+/** The latest version of each file that a node was given. */
+const used = new WeakMap<Runtime, Map<string, UsedFile>>()
+
+const titleOf = ({ role, real }: UsedFile): string => `the ${role} ${basename(real)}`
+const isSigned = ({ url }: FileVersion): boolean => url.includes('?signed=')
+
+/** Whether `holder` runs another version of `file` than the node was last given. */
+const keepsOld = (holder: FileVersion, file: FileVersion): boolean =>
+  holder.imports.includes(file.real) && file.url !== plainUrl(file.real)
+
+const oldImport = (holder: UsedFile, real: string): string =>
+  `${titleOf(holder)} keeps the old version of ${real}, which it imports: ${RESTART} to load that file again`
+
+function conflicts(file: UsedFile, other: UsedFile): string[] {
+  if (file.url === other.url) return []
+  if (file.real === other.real)
+    return [`${titleOf(other)} keeps the old version of ${file.real}: ${RESTART} to load that file again`]
+  if (isSigned(file)) {
+    const shared = [file.real, ...file.imports].filter(
+      real => real === other.real || other.imports.includes(real),
+    )
+    if (shared.length === 0) return []
+    return [
+      `${titleOf(file)} and ${titleOf(other)} are signed apart, so each has its own copy of ${shared.join(', ')}: ` +
+        'to share variables, export both from one signed file',
+    ]
+  }
+  return [
+    ...(keepsOld(other, file) ? [oldImport(other, file.real)] : []),
+    ...(keepsOld(file, other) ? [oldImport(file, other.real)] : []),
+  ]
+}
+
+/** The imported files that were edited since they were loaded. A signed file loads all its imports anew. */
+export const editedImports = (version: FileVersion): string[] =>
+  isSigned(version) ? [] : version.imports.filter(isEdited)
+
+/**
+ * Notes that a node now runs this version, and logs what keeps another one.
+ * @returns the warnings, each with what to do
+ */
+export function useVersion(runtime: Runtime, role: UsedFile['role'], version: FileVersion): string[] {
+  const files = used.get(runtime) ?? new Map<string, UsedFile>()
+  const file = { ...version, role }
+  used.set(runtime, files.set(`${role} ${file.real}`, file))
+  const warnings = new Set([
+    ...editedImports(file).map(real => oldImport(file, real)),
+    ...[...files.values()].flatMap(other => conflicts(file, other)),
+  ])
+  if (heldByProgram.has(file.real) && file.url !== plainUrl(file.real))
+    warnings.add(
+      `the program keeps another copy of ${file.real}, which is its main file or was written while it ran: ` +
+        'to share variables, put them in a file that both import',
+    )
+  if ((runtime.siblings?.index ?? 0) === 0)
+    for (const text of warnings) runtime.event('warn', 'module.old-version', text)
+  return [...warnings]
+}
