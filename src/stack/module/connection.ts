@@ -102,5 +102,5 @@ export function defineConnectionModule<S>(
     }),
   })
   // The compliance suite recognizes a connection module by these members.
-  return Object.assign(madeFrom('connection', module, info), { kind: 'connection', definition: module })
+  return madeFrom('connection', module, Object.assign(info, { kind: 'connection', definition: module }))
 }

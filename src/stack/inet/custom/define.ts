@@ -101,12 +101,12 @@ function installable<Name extends 'protocol' | 'transport', D extends Definition
   }
   const procedures = { open, close: () => {}, read: { put: putnext }, write: { put: putnext } }
   const driver: DriverInfo = builtIn({ name, driver: true, hiwat: 1, lowat: 1, ...procedures })
-  return {
-    ...madeFrom(kind, definition, driver),
+  return madeFrom(kind, definition, {
+    ...driver,
     kind,
     definition,
-    install: runtime => install(runtime, kind, definition, claim),
-  }
+    install: (runtime: Runtime) => install(runtime, kind, definition, claim),
+  })
 }
 
 function install(

@@ -22,11 +22,13 @@ const ORIGIN = Symbol.for('putnext.origin')
 interface Origin {
   readonly kind: KindName
   readonly definition: object
+  /** The members that it was made with. A user's copy may have more. */
+  readonly keys: readonly string[]
 }
 
 /** Records the definition from which a `define…` function has made a module or driver. */
 export const madeFrom = <Info extends object>(kind: KindName, definition: object, info: Info): Info =>
-  Object.assign(info, { [ORIGIN]: { kind, definition } })
+  Object.assign(info, { [ORIGIN]: { kind, definition, keys: Object.keys(info) } })
 
 const originOf = (info: object): Origin | undefined => (info as { [ORIGIN]?: Origin })[ORIGIN]
 
@@ -76,7 +78,7 @@ export function findingsOf(value: object): Finding[] {
   const added = findingsIn(KINDS.plain, value)
   const origin = originOf(value)
   if (origin === undefined) return added
-  const isNew = ({ path }: Finding): boolean => !(path in origin.definition) && path !== 'install'
+  const isNew = ({ path }: Finding): boolean => !origin.keys.includes(path)
   return [...findingsIn(KINDS[origin.kind], origin.definition), ...added.filter(isNew)]
 }
 
