@@ -190,7 +190,7 @@ describe('the type of the former state', () => {
     definePacketModule({ name: 'mine', up: (_, state) => expectTypeOf(state).toBeUndefined() })
     defineConnectionModule({
       name: 'mine',
-      open: (_, former) => ({ count: Number(former?.count ?? 0) }),
+      open: options => ({ count: options.integer('count', 0, 9) }),
       greet: (_, state) => void expectTypeOf(state).toEqualTypeOf<State>(),
     })
     defineConnectionModule({

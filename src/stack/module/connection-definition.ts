@@ -35,14 +35,14 @@ export type ByteSender<S> = (
 ) => void
 
 /** The argument of `defineConnectionModule`. `S` is the state that the module keeps for each connection. */
-export interface ConnectionModuleDefinition<S, Former = S> {
+export interface ConnectionModuleDefinition<S> {
   readonly name: string
   /**
    * Reads the options, and returns the state for one connection.
-   * @param former - after a reload, the state of the old version. It has its type if you write
+   * @param former - after a reload, the state of the old version. If you use it, declare its type, or write
    * `defineConnectionModule<State>`
    */
-  open(options: PacketModuleOptions, former?: Former): S
+  open(options: PacketModuleOptions, former?: S): S
   /** Sends the first bytes to the peer, once the connection is established. */
   readonly greet?: ByteSender<S>
   /**

@@ -6,7 +6,6 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
-import type { FormerConnectionState } from '../base/former-state.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { noteSite } from '../base/user-code.ts'
@@ -56,9 +55,6 @@ export type {
  * HELLO
  * ```
  */
-export function defineConnectionModule<S, Former = FormerConnectionState<S>>(
-  definition: ConnectionModuleDefinition<S, Former>,
-): ModuleInfo<ConnectionInstance<S>>
 export function defineConnectionModule<S>(
   module: ConnectionModuleDefinition<S>,
 ): ModuleInfo<ConnectionInstance<S>> {

@@ -2,7 +2,6 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
-import type { FormerPacketState } from '../base/former-state.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { isPromise } from '../streams/checks/async-hook.ts'
 import { shown } from '../streams/checks/calls/misuse.ts'
@@ -33,6 +32,7 @@ import {
   WR,
 } from '../streams/index.ts'
 import { Packet } from './checked/packet.ts'
+import type { FormerPacketState } from './former-state.ts'
 import { splitPacket } from './headers.ts'
 import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'
 import { PacketSide } from './side.ts'
