@@ -43,13 +43,16 @@ export interface Memory {
 /** Length in bytes below which a loop is cheaper than creating a view or calling native code. */
 const SHORT_BYTES = 96
 
-/** Moves bytes with `copyWithin` inside one buffer; otherwise with a loop if they are few, or through a subarray. */
+/** Moves bytes with `copyWithin` inside one buffer; otherwise with a loop if they are few, or with `set`. */
 export const portableMemory: Memory = {
   move(to, toOffset, from, fromOffset, length) {
     if (to === (from as Uint8Array)) {
       to.copyWithin(toOffset, fromOffset, fromOffset + length)
     } else if (length <= SHORT_BYTES) {
       for (let i = 0; i < length; i++) to[toOffset + i] = from[fromOffset + i]!
+    } else if (fromOffset === 0 && length === (from as Uint8Array).length) {
+      // A program's whole buffer needs no view, which costs more than copying a small one.
+      to.set(from as Uint8Array, toOffset)
     } else {
       to.set((from as Uint8Array).subarray(fromOffset, fromOffset + length), toOffset)
     }
