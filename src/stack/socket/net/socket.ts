@@ -35,6 +35,13 @@ import { reportsCanceledWrites } from './version.ts'
 
 type Done = (error?: Error | null) => void
 
+interface Setters {
+  __lookupSetter__(name: string): (value: unknown) => void
+}
+
+/** Node's setter of `_handle`. V8 does not optimise an assignment to a member of `super`. */
+const setNodeHandle = (net.Socket.prototype as unknown as Setters).__lookupSetter__('_handle')
+
 /** `net.Socket` with the members that its published types lack. The same from Node 20 to 26. */
 interface NodeSocket extends HandleSocket {
   get _handle(): NetSocketHandle | null
@@ -116,7 +123,7 @@ export class Socket extends NodeSocket {
         'A socket of a stack cannot be sent to another process',
       )
     if (handle === null || handle.constructor === NetSocketHandle) {
-      super._handle = handle
+      setNodeHandle.call(this, handle)
       return
     }
     handle.close()
@@ -125,7 +132,7 @@ export class Socket extends NodeSocket {
     ours.socket = this
     ours.userBuffer = this.#onread
     ours.onMessages = this.#onMessages
-    super._handle = ours
+    setNodeHandle.call(this, ours)
   }
 
   // ---- connecting

@@ -28,6 +28,17 @@ describe('mblk/copy', () => {
     fc.assert(property, { numRuns: 500 })
   })
 
+  it.each([
+    [0, 200],
+    [0, 199],
+    [1, 199],
+  ])('moves the bytes from %i on of a view of 200, %i of them, and no others', (from, length) => {
+    const view = Uint8Array.from({ length: 220 }, (_, i) => i + 1).subarray(10, 210)
+    const to = new Uint8Array(220)
+    portableMemory.move(to, 5, view, from, length)
+    expect([...to]).toEqual([...to.keys()].map(i => (i >= 5 && i < 5 + length ? 6 + from + i : 0)))
+  })
+
   it('counts bytes and calls by place, and nothing that is not a copy', () => {
     const arena = new Arena({ sizeBytes: 1024 * 1024 })
     const to = new Uint8Array(10)
