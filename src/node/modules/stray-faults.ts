@@ -6,7 +6,7 @@
 import { stackOf, type TraceFrame, traceFrames } from '../../stack/base/stack-trace.ts'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
-import { listFailure, reportCodeFault, traceOf } from '../../stack/streams/checks/code-failure.ts'
+import { listFailure, recordFailure, traceOf } from '../../stack/streams/checks/code-failure.ts'
 import { isOutdated } from '../../stack/streams/checks/fallen.ts'
 import { placeOfError } from '../../stack/streams/checks/open-error.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
@@ -124,5 +124,9 @@ function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown)
   const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
   const place = placeOfError(files[0]?.modules[0] ?? {}, error)
   const failure = { module: names.join(' or '), stream: NO_STREAM, reason: textOf(error), place }
-  reportCodeFault(runtime, failure, `${who} did not catch an error: ${traceOf(error)}`)
+  recordFailure(
+    runtime,
+    { ...failure, kind: 'plain', source: null },
+    `${who} did not catch an error: ${traceOf(error)}`,
+  )
 }

@@ -13,6 +13,7 @@ import { isStopper } from '../../stack/streams/checks/fallen.ts'
 import { watchLoss } from '../../stack/streams/checks/held-data.ts'
 import { framedStreams, hostedDrivers } from '../../stack/streams/checks/hosted-driver.ts'
 import { noteOptions } from '../../stack/streams/checks/instance.ts'
+import { HookRunner } from '../../stack/streams/checks/runner.ts'
 import { makeIoctl, readIoctl } from '../../stack/streams/ioctl.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { M_IOCACK, M_IOCNAK } from '../../stack/streams/mblk/types.ts'
@@ -69,24 +70,29 @@ const HEAD = 'head'
 
 const queueView = (q: AnyQueue): QueueView => ({ bytes: q.bytes, full: q.zero.full })
 
-/** Queries a module. If the module throws, returns `otherwise`: the fault affects only that module. */
-function ask<T>(q: AnyQueue, question: () => T, otherwise: T): T {
+/** Queries a module. If the module throws, returns nothing: the fault affects only that module. */
+function ask<T>(q: AnyQueue, hook: string, question: () => T): T | undefined {
+  const { runtime } = q.stream
+  const runner = new HookRunner('plain', q.info, runtime, error =>
+    runtime.event('warn', 'stream.describe-fault', `${q.holderName}: ${String(error)}`),
+  )
   try {
-    const answer = question()
+    const answer = runner.check(hook, question())
     // A bigint or a cycle would otherwise throw where the answer is sent or recorded.
     JSON.stringify(answer)
     return answer
   } catch (error) {
-    q.stream.runtime.event('warn', 'stream.describe-fault', `${q.holderName}: ${String(error)}`)
-    return otherwise
+    runner.fail(error)
+    return undefined
   }
 }
 
 function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], isBrief = false): InstanceView {
   const { info, state } = q
-  const counters = kind === 'head' ? {} : ask(q, () => ({ ...info.counters?.(state) }), {})
+  const counters = kind === 'head' ? {} : { ...ask(q, 'counters', () => info.counters?.(state)) }
   Object.assign(counters, q.stream.runtime.verifier?.counters(q))
-  const settings = kind === 'head' || isBrief ? null : ask(q, () => info.describe?.(state) ?? null, null)
+  const settings =
+    kind === 'head' || isBrief ? null : (ask(q, 'describe', () => info.describe?.(state)) ?? null)
   const queues = { read: queueView(q), write: queueView(q.other) }
   return {
     label,

@@ -1,7 +1,8 @@
 /** Ends a connection whose connection module has refused the data, or has a bug. Both ends get an error. */
 import type { ErrorCode } from '../base/errors.ts'
+import { recordInstanceFault } from '../streams/checks/code-failure.ts'
 import { resetConnection } from '../streams/checks/drain.ts'
-import { noteFailure, reportFault, standingAbove } from '../streams/checks/fallen.ts'
+import { standingAbove } from '../streams/checks/fallen.ts'
 import { makeError } from '../streams/condition.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { put } from '../streams/putnext.ts'
@@ -25,7 +26,6 @@ export function reportBug(q: AnyQueue, error: unknown): void {
   const { stream, info } = q
   if (!q.removed) return stream.moduleFault(q, error)
   // The module failed while it was closed, or afterwards.
-  const cause = reportFault(q, error, false)
-  noteFailure(q, cause, false)
+  const cause = recordInstanceFault(q, error, true)
   resetWith(q.isRead ? q : q.other, 'ERR_MODULE_FAULT', `module ${info.name} failed: ${cause.reason}`)
 }

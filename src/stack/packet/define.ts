@@ -2,8 +2,8 @@
 
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
+import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
-import { isPromise } from '../streams/checks/async-hook.ts'
 import { shown } from '../streams/checks/calls/misuse.ts'
 import { listedName } from '../streams/checks/code-failure.ts'
 import { madeFrom } from '../streams/checks/declaration.ts'
@@ -32,7 +32,6 @@ import {
   WR,
 } from '../streams/index.ts'
 import { Packet } from './checked/packet.ts'
-import type { FormerPacketState } from './former-state.ts'
 import { splitPacket } from './headers.ts'
 import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'
 import { PacketSide } from './side.ts'

@@ -1,5 +1,6 @@
 /** One direction of a packet module's instance: lends packets to the module's hook, and carries out its verdicts. */
-import { isFirstWarning, isPromise } from '../streams/checks/async-hook.ts'
+import { isPromise } from '../base/is-promise.ts'
+import { isFirstWarning } from '../streams/checks/async-hook.ts'
 import { putnext } from '../streams/checks/calls/queues.ts'
 import { policyOf } from '../streams/checks/instance.ts'
 import { failInstance, runnerOf } from '../streams/checks/keeper.ts'

@@ -36,7 +36,7 @@ export function insertModule(
   read.other.next = above.other.next
   try {
     supervisor.admit(read, options, onFault, () => {
-      info.checkDriver?.(stream.driver.name)
+      callModule(read, 'checkDriver', () => info.checkDriver?.(stream.driver.name))
       openInstance(read, options)
     })
   } catch (error) {

@@ -7,14 +7,11 @@ import type { ModuleFailure, ModuleFailures } from './failures.ts'
 import { KINDS, type KindName } from './kinds.ts'
 import { placeOfError } from './open-error.ts'
 
-interface Reporter {
+interface Recorder {
   readonly deviations: Deviations
-  event(level: 'error', name: string, text: string): void
-}
-
-interface Recorder extends Reporter {
   readonly counters: { 'module-faults': number }
   readonly failures: ModuleFailures
+  event(level: 'error', name: string, text: string): void
 }
 
 export interface CodeFailure extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
@@ -92,7 +89,7 @@ export function endReplaced(
  * @param hasNamesake - code of another kind has failed under the same name
  */
 export function noteCodeFailure(
-  { deviations }: Pick<Reporter, 'deviations'>,
+  { deviations }: Pick<Recorder, 'deviations'>,
   failure: CodeFailure,
   hasNamesake = false,
 ): void {
@@ -108,19 +105,26 @@ export function noteCodeFailure(
   })
 }
 
+/**
+ * Records an exception from a procedure of a queue's module or driver.
+ * @param isListed - false if status has nothing to show, or if the caller takes the module off, which lists it
+ * @param outcome - follows the instance's name in the log
+ */
+export function recordInstanceFault(
+  q: AnyQueue,
+  error: unknown,
+  isListed: boolean,
+  outcome = '',
+): CodeFailure {
+  const failure = failureOf(q, error)
+  const text = error instanceof Error ? traceOf(error) : `module ${q.info.name} failed: ${failure.reason}`
+  const source = isListed ? q.info : null
+  recordFailure(q.stream.runtime, { ...failure, kind: 'plain', source }, `${q.holderName}${outcome}: ${text}`)
+  return failure
+}
+
 /** Reports an exception of an instance that is closing. There is nothing left to stop, or to list. */
 export function reportCloseFault(q: AnyQueue, error: unknown, noun = 'module'): void {
   noteCodeFailure(q.stream.runtime, { ...failureOf(q, error), noun })
   q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${traceOf(error)}`)
-}
-
-/** Reports an exception to the verdict, and then to the log. @param text - for the log */
-export function reportCodeFault(
-  runtime: Reporter,
-  failure: CodeFailure,
-  text: string,
-  name: 'stream.module-fault' | 'stream.close-fault' = 'stream.module-fault',
-): void {
-  noteCodeFailure(runtime, failure)
-  runtime.event('error', name, text)
 }

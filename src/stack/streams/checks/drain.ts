@@ -6,8 +6,7 @@ import type { AnyQueue } from '../module.ts'
 import { put } from '../putnext.ts'
 import { getq, putq, QUEUE_MESSAGES_MAX } from '../queue.ts'
 import { type AbortableEnd, kindOfStream } from '../stream-kinds.ts'
-import { failureOf, listedName, reportCodeFault } from './code-failure.ts'
-import { noteFailure } from './fallen.ts'
+import { listedName, recordInstanceFault } from './code-failure.ts'
 import { lastPassed } from './last-passed.ts'
 
 type Stream = AnyQueue['stream']
@@ -60,11 +59,8 @@ function serve(q: AnyQueue): void {
     if (q.keeper === null) q.service(q)
     else q.keeper.run('service', q.service, q, q)
   } catch (error) {
-    const text = `${q.holderName} while popped: ${error instanceof Error ? error.stack : String(error)}`
-    const { reason, place, ...names } = failureOf(q, error)
-    reportCodeFault(q.stream.runtime, { ...names, reason, place }, text)
     // On a link, the module is about to go, and only packets are lost.
-    if (isByteStream(q.stream)) noteFailure(q, { reason, place }, false)
+    recordInstanceFault(q, error, isByteStream(q.stream), ' while popped')
     resetConnection(q.stream, `the module ${q.info.name} failed`)
   }
 }

@@ -7,9 +7,9 @@ import type { Mblk } from '../mblk/mblk.ts'
 import { M_DATA, M_PCPROTO, M_PROTO } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
 import { putnext } from '../putnext.ts'
-import { failureOf, listedName, listFailure, recordFailure } from './code-failure.ts'
+import { listedName, listFailure } from './code-failure.ts'
 import type { ModuleFailure } from './failures.ts'
-import { changeInstance, instanceOf, notePolicy, openedWith, policyOf } from './instance.ts'
+import { changeInstance, instanceOf, notePolicy, openedWith } from './instance.ts'
 
 type Stream = AnyQueue['stream']
 
@@ -18,27 +18,6 @@ const FALLEN_MAX = 24
 const NONE: readonly AnyQueue[] = []
 const fallen = new WeakMap<Stream, readonly AnyQueue[]>()
 const stoppers = new WeakSet<AnyModule>()
-
-const OUTCOMES = {
-  remove:
-    'threw and was removed, so the data that it held is lost (if it was on a TCP connection, that is reset)',
-  stop: 'threw and was removed, and no data passes its position until it is replaced',
-}
-
-/** Counts and logs an exception from a queue's procedure. @param isModule - false for a driver or a head */
-export function reportFault(
-  q: AnyQueue,
-  error: unknown,
-  isModule: boolean,
-): Pick<ModuleFailure, 'reason' | 'place'> {
-  const { runtime } = q.stream
-  const failure = failureOf(q, error)
-  const outcome = isModule ? ` ${OUTCOMES[policyOf(q.isRead ? q : q.other)]}` : ''
-  const text =
-    (error instanceof Error ? error.stack : null) ?? `module ${q.info.name} failed: ${failure.reason}`
-  recordFailure(runtime, { ...failure, kind: 'plain', source: null }, `${q.holderName}${outcome}: ${text}`)
-  return { reason: failure.reason, place: failure.place }
-}
 
 /** @returns the read queues of the stream's failed modules, in the order in which they threw */
 export function fallenOn(stream: Stream): readonly AnyQueue[] {
@@ -63,27 +42,20 @@ export function noteFallen(
     stream,
     all.filter((one, at) => at >= all.length - FALLEN_MAX || stopperOf(one) !== null),
   )
-  noteFailure(read, cause, stopper !== null)
-}
-
-/** Adds the failure of a module or a driver to those that status reports show. */
-export function noteFailure(
-  { stream, info }: AnyQueue,
-  cause: Pick<ModuleFailure, 'reason' | 'place'>,
-  isStopped: boolean,
-): void {
-  const failure = { module: info.name, stream: listedName(stream), ...cause }
-  listFailure(stream.runtime, { ...failure, kind: 'plain', source: info }, isStopped && stream.isNamed)
+  const { info } = read
+  const fault = {
+    kind: 'plain',
+    module: info.name,
+    stream: listedName(stream),
+    ...cause,
+    source: info,
+  } as const
+  listFailure(stream.runtime, fault, stopper !== null && stream.isNamed)
 }
 
 /** True if a reload has replaced this version of a module. Its failures are then no news. */
 export const isOutdated = ({ registry }: Stream['runtime'], info: AnyModule): boolean =>
   registry.has(info.name) && registry.find(info.name) !== info
-
-/** Lists the failure of an instance that was removed or closed before. It may have lost data all the same. */
-export function noteLateFailure(read: AnyQueue, cause: Pick<ModuleFailure, 'reason' | 'place'>): void {
-  if (read.keeper !== null && !isOutdated(read.stream.runtime, read.info)) noteFailure(read, cause, false)
-}
 
 /** Forgets the failures of some modules on a named stream, unless they last on another socket of that name. */
 export function forgetFailures(stream: Stream, isGone: (failure: ModuleFailure) => boolean): void {

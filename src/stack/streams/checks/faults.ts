@@ -9,10 +9,16 @@ import { makePair } from '../queue.ts'
 import type { Stream } from '../stream.ts'
 import { failIoctls, Head } from '../stream-head.ts'
 import { type AnnouncingEnd, kindOfStream } from '../stream-kinds.ts'
-import { failureOf, reportCodeFault } from './code-failure.ts'
+import { recordInstanceFault, reportCloseFault } from './code-failure.ts'
 import { isByteStream, resetConnection } from './drain.ts'
-import { makeStopper, noteFailure, noteFallen, noteLateFailure, reportFault } from './fallen.ts'
+import { isOutdated, makeStopper, noteFallen } from './fallen.ts'
 import { chosenPolicy, policyOf } from './instance.ts'
+
+const OUTCOMES = {
+  remove:
+    ' threw and was removed, so the data that it held is lost (if it was on a TCP connection, that is reset)',
+  stop: ' threw and was removed, and no data passes its position until it is replaced',
+}
 
 /** See `Stream.moduleFault` in `runtime.ts`. */
 export function moduleFault(this: Stream, q: AnyQueue, error: unknown): void {
@@ -21,15 +27,20 @@ export function moduleFault(this: Stream, q: AnyQueue, error: unknown): void {
   // Calls that were in progress when the module failed may fail too.
   if (q.removed && q.keeper?.hasFailed) return
   const isModule = read !== this.top && read !== this.bottom
-  const { reason, place } = reportFault(q, error, isModule)
-  if (q.removed && isModule) noteLateFailure(read, { reason, place })
+  const isRunning = !q.removed && !this.isClosed && read !== this.top
+  const isUsers = read.keeper !== null
+  // An instance that was removed before may have lost data all the same.
+  const isListed = isModule
+    ? q.removed && isUsers && !isOutdated(this.runtime, read.info)
+    : isRunning && (isUsers || isByteStream(this))
+  const { reason, place } = recordInstanceFault(q, error, isListed, isModule ? OUTCOMES[policyOf(read)] : '')
   // Do not notify the queue that just failed: it would fail again.
-  if (q.removed || this.isClosed || read === this.top) return
+  if (!isRunning) return
   const above = read.next!
   if (isModule) {
     this.runtime.siblings?.onFault(read, reason, place)
     this.takeOff(read, reason, place)
-  } else if (read.keeper !== null || isByteStream(this)) noteFailure(read, { reason, place }, false)
+  }
   announceFault(above, `module ${q.info.name} failed: ${reason}`, isModule ? read : null)
 }
 
@@ -57,13 +68,7 @@ export function takeOff(this: Stream, read: AnyQueue, reason: string, where: str
 export function closeFault(read: AnyQueue, error: unknown): void {
   // The message that a module failed on is already free, which its `close` cannot know.
   if (read.keeper?.hasFailed && (error as StackError | null)?.code === 'ERR_MODULE_FAULT') return
-  const text = (error instanceof Error && error.stack) || String(error)
-  reportCodeFault(
-    read.stream.runtime,
-    failureOf(read, error),
-    `${read.holderName}: ${text}`,
-    'stream.close-fault',
-  )
+  reportCloseFault(read, error)
 }
 
 /**

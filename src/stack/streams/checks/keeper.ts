@@ -2,6 +2,8 @@
  * Runs the code of one instance of a user's module, and marks the blocks that the instance holds. The calls in
  * `calls/` compare these marks with the instance that is running. See docs/internals/stack.md.
  */
+
+import { isPromise } from '../../base/is-promise.ts'
 import { rethrow } from '../../base/rethrow.ts'
 import { hasBuiltInCode } from '../built-in.ts'
 import type { Arena } from '../mblk/arena.ts'
@@ -9,7 +11,6 @@ import type { BlockKeeper, FreeRoutine, Mblk } from '../mblk/mblk.ts'
 import { M_DATA } from '../mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../module.ts'
 import { Account } from './account.ts'
-import { isPromise } from './async-hook.ts'
 import { Instance } from './instance.ts'
 import type { KindName } from './kinds.ts'
 import { lastPassed } from './last-passed.ts'

@@ -19,7 +19,7 @@ export function openSuccessor(this: Stream, old: AnyQueue, info: AnyModule): Any
   read.other.next = old.removed ? read.next.other.next : old.other.next
   try {
     admit(old.stream.runtime, info)
-    info.checkDriver?.(this.driver.name)
+    callModule(read, 'checkDriver', () => info.checkDriver?.(this.driver.name))
     const { options, policy } = instanceOf(old)
     const former = old.removed ? undefined : callModule(old, 'handOver', () => old.info.handOver?.(old))
     openInstance(read, options, former)

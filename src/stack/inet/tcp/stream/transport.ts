@@ -6,8 +6,7 @@
 import type { IpAddress } from '../../../base/address/address.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { Timer } from '../../../base/timers.ts'
-import { recordFailure } from '../../../streams/checks/code-failure.ts'
-import { noteFailure, reportFault } from '../../../streams/checks/fallen.ts'
+import { recordFailure, recordInstanceFault } from '../../../streams/checks/code-failure.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../../streams/module.ts'
@@ -153,10 +152,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
   faulted(tcb: Tcb, error: unknown): void {
     const q = streamOf(tcb)?.q
     if (q !== undefined) q.stream.moduleFault(q, error)
-    else if (this.flusher !== null) {
-      const cause = reportFault(this.flusher, error, false)
-      noteFailure(this.flusher, cause, false)
-    }
+    else if (this.flusher !== null) recordInstanceFault(this.flusher, error, true)
     abort(this.tcp, tcb)
   }
 
