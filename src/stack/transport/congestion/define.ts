@@ -64,5 +64,4 @@ export function registerCongestionControl(runtime: Runtime, given: CongestionCon
   congestionControlsOf(runtime).set(control.name, control)
   endReplaced(runtime, 'congestion', control)
   reportFindings(runtime, control.name, findingsIn(KINDS.congestion, control))
-  runtime.failures.forget(({ module, stream }) => module === control.name && stream === 'tcp')
 }
