@@ -66,8 +66,8 @@ it("takes a stream's kind from its driver, and not from the members of its state
     TcpListener.open(runtime, { port: 7 }).stream,
     Stream.open(runtime, 'tcp', { options: { connect: { address: '127.0.0.1', port: 7 } } }),
     UdpEndpoint.open(runtime, { bind: { port: 7 } }).stream,
-    [...runtime.streams].find(({ name }) => name === 'tcp')!,
-    [...runtime.streams].find(({ name }) => name === 'udp')!,
+    [...runtime.streams].find(({ driver }) => driver.name === 'tcp')!,
+    [...runtime.streams].find(({ driver }) => driver.name === 'udp')!,
     own,
   ]
   expect(streams.map(kindOfStream)).toEqual([
