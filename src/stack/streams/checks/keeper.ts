@@ -99,22 +99,23 @@ export class ModuleKeeper extends Instance implements BlockKeeper {
     return this.armedTimers > 0
   }
 
-  /** Calls the put procedure of one of the instance's queues. @param mp - consumed */
-  runPut(q: AnyQueue, mp: Mblk): void {
-    const { arena } = this
+  /** The `entry` of an instance's queues: calls the put procedure. @param mp - consumed */
+  static runPut(q: AnyQueue, mp: Mblk): void {
+    const keeper = q.keeper!
+    const { arena } = keeper
     const outer = arena.running
     let result: unknown
-    this.receive(q, mp)
-    arena.running = this
+    keeper.receive(q, mp)
+    arena.running = keeper
     lastPassed.mp = null
     try {
       result = q.put(q, mp)
     } catch (error) {
-      throw this.leaveWith(error, outer)
+      throw keeper.leaveWith(error, outer)
     }
-    this.leave(outer)
-    if (mp.live === true && mp.keeper === this) q.stream.runtime.leaks.isNeeded = true
-    if (result !== undefined || this.violation !== null) this.review('put', result)
+    keeper.leave(outer)
+    if (mp.live === true && mp.keeper === keeper) q.stream.runtime.leaks.isNeeded = true
+    if (result !== undefined || keeper.violation !== null) keeper.review('put', result)
   }
 
   /** Calls another function of the module. @param hook - its name, for messages */

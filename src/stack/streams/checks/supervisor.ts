@@ -29,10 +29,6 @@ declare module '../mblk/mblk.ts' {
   }
 }
 
-function putUnderKeeper(q: AnyQueue, mp: Mblk): void {
-  q.keeper!.runPut(q, mp)
-}
-
 /** @internal */
 export class Checks implements Supervisor {
   readonly offered = checkSent
@@ -49,7 +45,7 @@ export class Checks implements Supervisor {
     const keeper = new ModuleKeeper(read, info)
     keeper.onFault = upper?.keeper?.onFault ?? null
     read.keeper = read.other.keeper = keeper
-    read.entry = read.other.entry = putUnderKeeper
+    read.entry = read.other.entry = ModuleKeeper.runPut
   }
 
   run<Argument, Result>(
