@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { commentBefore } from '../../scripts/project/build/exported-names.mjs'
 import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
 import { ERROR_CODES } from '../../src/stack/base/errors.ts'
+import { type FailureRule, type Hooks, KINDS } from '../../src/stack/streams/checks/kinds.ts'
 import * as streams from '../../src/stack/streams/index.ts'
 import { INTERNAL_VARIABLES, VARIABLE_GROUPS } from './environment-variables.ts'
 import { ROOT } from './tree.ts'
@@ -29,6 +30,50 @@ it('errors.md has every code with its errno, its meaning and a remedy (-u writes
   const [before, after] = page('errors.md').split(/^\| Code \| errno .*\n(?:\|.*\n)+/m)
   await expect(before + table(['Code', 'errno', 'Meaning', 'Remedy'], rows) + after).toMatchFileSnapshot(
     join(ROOT, 'docs/reference/errors.md'),
+  )
+})
+
+it('modules.md has the table of kinds (-u writes it anew)', async () => {
+  const failures: Record<FailureRule, string> = {
+    'follows-on-fault': 'It is removed, and [`onFault`](#when-a-module-fails) decides whether data passes.',
+    'resets-connection': 'The connection is reset.',
+    'takes-link-down': 'Its link goes down.',
+    'drops-packets': 'Its link drops every packet.',
+    'falls-back': 'The connection goes on with CUBIC.',
+    'loses-packet': 'That datagram is dropped.',
+  }
+  const listed = (hooks: Hooks): string =>
+    Object.entries(hooks)
+      .map(([name, { required }]) => (required ? `**\`${name}\`**` : `\`${name}\``))
+      .join(', ')
+  const rows = Object.values(KINDS).map(({ noun, hooks, driverHooks, handlers, refusesAsync, failure }) => {
+    const having = (rule: string): string[] =>
+      Object.keys(hooks).filter(name => hooks[name]!.promise === rule)
+    const isAll = refusesAsync || having('fails').length === Object.keys(hooks).length
+    const names = (rule: string): string =>
+      having(rule)
+        .map(name => `\`${name}\``)
+        .join(', ')
+    const promises = [
+      isAll ? 'Refused.' : names('fails') && `Refused for ${names('fails')}.`,
+      names('holds') && `Correct for ${names('holds')} after \`packet.hold()\`.`,
+      !isAll ? 'Gets a warning.' : handlers && 'A handler gets a warning.',
+    ].filter(Boolean)
+    const all = [
+      listed(hooks),
+      driverHooks && `With \`driver: true\`: ${listed(driverHooks)}`,
+      handlers && `Handlers: ${listed(handlers)}`,
+    ]
+    return [
+      noun,
+      all.filter(Boolean).join('. '),
+      promises.join(' ').replace('. Gets a', '. Otherwise a'),
+      failures[failure],
+    ]
+  })
+  const [before, after] = page('modules.md').split(/^\| kind \| hooks .*\n(?:\|.*\n)+/m)
+  await expect(before + table(['kind', 'hooks', '`async`', 'if it fails'], rows) + after).toMatchFileSnapshot(
+    join(ROOT, 'docs/reference/modules.md'),
   )
 })
 

@@ -7,15 +7,15 @@ import { fileFrames, lineInFile, placeOfFrame, stackOf } from '../../stack/base/
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { monitorStalls } from '../../stack/host/process/own-process.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
-import { checkedQueue, isQueue } from '../../stack/module/impair/disciplines.ts'
+import { checkedQueue } from '../../stack/module/impair/disciplines.ts'
 import { moduleFiles } from '../../stack/streams/built-in.ts'
-import { isModuleInfo } from '../../stack/streams/checks/declaration.ts'
+import { exportsOf, isModuleInfo } from '../../stack/streams/checks/declaration.ts'
 import { errorLocators } from '../../stack/streams/checks/open-error.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { CongestionControl } from '../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
-import { checkedControl, isCongestionControl } from '../../stack/transport/congestion/define.ts'
+import { checkedControl } from '../../stack/transport/congestion/define.ts'
 import {
   type CodeGate,
   type CodeSource,
@@ -71,8 +71,7 @@ export async function importFile(
       version = found
     })
     const real = realPathOf(path)
-    const inits = Object.values(exported)
-      .filter(isQueue)
+    const inits = exportsOf<AnyDiscipline>('queue', exported)
       .map(({ init }) => init)
       .filter(init => typeof init === 'function')
     for (const code of [...modulesOf(exported), ...inits])
@@ -155,10 +154,10 @@ export const modulesOf = (exported: Readonly<Record<string, unknown>>): AnyModul
 ]
 
 export const controlsOf = (exported: Readonly<Record<string, unknown>>): CongestionControl[] =>
-  [...new Set(Object.values(exported))].filter(isCongestionControl).map(checkedControl)
+  exportsOf<CongestionControl>('congestion', exported).map(checkedControl)
 
 export const queuesOf = (exported: Readonly<Record<string, unknown>>): AnyDiscipline[] =>
-  [...new Set(Object.values(exported))].filter(isQueue).map(checkedQueue)
+  exportsOf<AnyDiscipline>('queue', exported).map(checkedQueue)
 
 /**
  * Loads protocol modules, congestion controls and queues as {@link importFile} does.

@@ -31,10 +31,6 @@ export function checkedQueue(discipline: AnyDiscipline): AnyDiscipline {
   throw refusal(KINDS.queue, copy.name, `it ${problem}`)
 }
 
-/** True for a result of `defineQueue`, of any copy of Putnext. */
-export const isQueue = (value: unknown): value is AnyDiscipline =>
-  (value as { kind?: unknown } | null)?.kind === 'queue'
-
 /** Adds or replaces a queue of a stack. A link keeps the earlier version until its impairment changes. */
 export function registerQueue(runtime: Runtime, discipline: AnyDiscipline): void {
   ownQueuesOf(runtime).set(discipline.name, checkedQueue(discipline))

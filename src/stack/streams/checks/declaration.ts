@@ -71,6 +71,10 @@ export function kindOf(value: unknown): KindName | null {
   return originOf(value)?.kind ?? (value['driver'] === true ? 'driver' : 'plain')
 }
 
+/** A file's exports of one kind, each once. */
+export const exportsOf = <Value>(kind: KindName, exported: Members): Value[] =>
+  [...new Set(Object.values(exported))].filter(value => kindOf(value) === kind) as Value[]
+
 /** The members of an export, and of its definition, that have no effect. */
 export function findingsOf(value: object): Finding[] {
   const kind = kindOf(value)

@@ -14,15 +14,17 @@ import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
-import { type AnyDriver, type AnyModule, isDriver } from '../../../stack/streams/module.ts'
+import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
+import { findingsOf, kindOf } from '../../../stack/streams/checks/declaration.ts'
+import type { KindName } from '../../../stack/streams/checks/kinds.ts'
+import type { AnyDriver, AnyModule } from '../../../stack/streams/module.ts'
 import { type ComplianceCase, moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/streams/testing/compliance-bench.ts'
 import { connectionRules } from '../../../stack/streams/testing/compliance-connection.ts'
 import { packetRules } from '../../../stack/streams/testing/compliance-packets.ts'
-import { connectionDefinition } from '../../../stack/streams/testing/compliance-peer.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/streams/testing/mistake.ts'
+import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
 import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
-import { isProtocol } from '../../../stack/transport/custom.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { type CaseResult, printResults } from './check-report.ts'
@@ -69,13 +71,47 @@ const IMPORT_MS_MIN = 3_000
 export const tryImport = ({ args, signal }: Invocation, file: string): Promise<void> =>
   trialImport(file, Math.max(IMPORT_MS_MIN, args.number('timeout') ?? RULE_MS), signal)
 
-const isTransport = (info: AnyModule): info is CustomTransport =>
-  isDriver(info) && 'kind' in info && info.kind === 'transport'
+/** The rules for one export, and what is known about their failures. */
+interface Suite {
+  readonly rules: readonly ComplianceCase[]
+  /** Advice for a broken rule; '' if there is none. */
+  readonly hintFor?: (rule: ComplianceCase, error: unknown, timeoutMs: number) => string
+  readonly usualMs: number
+}
+
+/** @param share - the options that belong to a queue or a control */
+type SuiteMaker = (value: never, options: ComplianceOptions, share: (one: HasOptions) => object) => Suite
+
+const SUITES: Partial<Record<KindName, SuiteMaker>> = {
+  plain: (info, options) => moduleSuite(info, options, RULE_MS),
+  packet: (info, options) => moduleSuite(info, options, RULE_MS),
+  connection: (info, options) => moduleSuite(info, options, TRANSFER_RULE_MS),
+  driver: (info: AnyDriver, options) => ({
+    rules: linkCompliance(info, options),
+    hintFor: (_rule, error) =>
+      error instanceof OpenMistake && options.open === undefined ? OPTIONS_HINT : '',
+    usualMs: RULE_MS,
+  }),
+  transport: (one: CustomTransport) => ({ rules: transportCompliance(one), usualMs: TRANSFER_RULE_MS }),
+  congestion: (control: CongestionControl, _options, share) => ({
+    rules: congestionCompliance({ control, options: share(control) }),
+    usualMs: TRANSFER_RULE_MS,
+  }),
+  queue: (one: AnyDiscipline, _options, share) => ({
+    rules: queueCompliance(one, share(one)),
+    usualMs: TRANSFER_RULE_MS,
+  }),
+}
+
+/** The exports that a suite checks. */
+const checkedExports = (exported: Readonly<Record<string, unknown>>): { name: string }[] =>
+  [...modulesOf(exported), ...controlsOf(exported), ...queuesOf(exported)].filter(
+    one => kindOf(one)! in SUITES,
+  )
 
 /** Whether a file exports anything that a suite checks. */
 export const hasRules = (exported: Readonly<Record<string, unknown>>): boolean =>
-  controlsOf(exported).length + queuesOf(exported).length > 0 ||
-  modulesOf(exported).some(info => isTransport(info) || !isProtocol(info))
+  checkedExports(exported).length > 0
 
 interface HasOptions {
   readonly options?: object
@@ -110,21 +146,24 @@ export function checkExports(
   const optionsFor = (one: HasOptions): object => shareOf(one, options.open ?? {}, exported)
   for (const control of controlsOf(exported))
     optionsOf(control, withOptions(control.name, optionsFor(control)), 'ERR_BAD_CONFIG')
-  return [
-    ...modulesOf(exported).flatMap(info => (isDriver(info) ? [] : checkModule(invocation, info, options))),
-    ...modulesOf(exported)
-      .filter(isTransport)
-      .flatMap(one => checkRules(invocation, one.name, transportCompliance(one))),
-    ...modulesOf(exported).flatMap(info =>
-      isDriver(info) && !isProtocol(info) ? checkDriver(invocation, info, options) : [],
-    ),
-    ...controlsOf(exported).flatMap(control =>
-      checkRules(invocation, control.name, congestionCompliance({ control, options: optionsFor(control) })),
-    ),
-    ...queuesOf(exported).flatMap(one =>
-      checkRules(invocation, one.name, queueCompliance(one, optionsFor(one))),
-    ),
-  ]
+  return checkedExports(exported).flatMap(one => {
+    const suite = SUITES[kindOf(one)!]!(one as never, options, optionsFor)
+    return checkRules(invocation, one.name, {
+      ...suite,
+      rules: [...memberRules(invocation, one), ...suite.rules],
+    })
+  })
+}
+
+/** A broken rule for each member that is a mistake. A function that other files may call gets only a warning. */
+function memberRules({ out }: Invocation, one: { name: string }): ComplianceCase[] {
+  return findingsOf(one).flatMap(({ path, text, remedy, isMistake }) => {
+    if (!isMistake) out.warn(`${one.name}: ${text}; ${remedy}`)
+    const run = (): never => {
+      throw new ModuleMistake(`${text}; ${remedy}`)
+    }
+    return isMistake ? { name: `"${path}" has an effect`, run } : []
+  })
 }
 
 export const moduleCheck: CommandRun = async invocation => {
@@ -145,44 +184,38 @@ export const moduleCheck: CommandRun = async invocation => {
   return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
-function checkModule(invocation: Invocation, info: AnyModule, options: ComplianceOptions): CaseResult[] {
-  const hintFor = (rule: number, error: unknown, timeoutMs: number): string => {
+function moduleSuite(info: AnyModule, options: ComplianceOptions, usualMs: number): Suite {
+  const hintFor = (rule: ComplianceCase, error: unknown, timeoutMs: number): string => {
     if (error instanceof OpenMistake && options.open === undefined) return OPTIONS_HINT
     if (error instanceof ModuleMistake) return ''
-    const name = rules[rule]!.name
+    const { name } = rule
     if (name in packetRules || name in connectionRules) return ''
     const isEnough = (allowance: ComplianceOptions): boolean =>
-      outcomeOf(moduleCompliance(() => info, { ...options, ...allowance })[rule]!.run, timeoutMs) === 'kept'
+      outcomeOf(
+        moduleCompliance(() => info, { ...options, ...allowance })[rules.indexOf(rule)]!.run,
+        timeoutMs,
+      ) === 'kept'
     return ALLOWANCES.find(([allowance]) => isEnough(allowance))?.[1] ?? ''
   }
   const rules = moduleCompliance(() => info, options)
-  const usualMs = connectionDefinition(info) === null ? RULE_MS : TRANSFER_RULE_MS
-  return checkRules(invocation, info.name, rules, hintFor, usualMs)
-}
-
-function checkDriver(invocation: Invocation, info: AnyDriver, options: ComplianceOptions): CaseResult[] {
-  const hintFor = (_rule: number, error: unknown): string =>
-    error instanceof OpenMistake && options.open === undefined ? OPTIONS_HINT : ''
-  return checkRules(invocation, info.name, linkCompliance(info, options), hintFor, RULE_MS)
+  return { rules, hintFor, usualMs }
 }
 
 function checkRules(
   { args, out }: Invocation,
   module: string,
-  rules: readonly ComplianceCase[],
-  hintFor: (rule: number, error: unknown, timeoutMs: number) => string = () => '',
-  usualMs = TRANSFER_RULE_MS,
+  { rules, hintFor = () => '', usualMs }: Suite,
 ): CaseResult[] {
   out.line(`${module}:`)
   const timeoutMs = args.number('timeout') ?? usualMs
   const endless = `it does not end within ${timeoutMs / 1_000} s: look for a loop; later rules are not checked`
   const results: CaseResult[] = []
-  for (const [i, one] of rules.entries()) {
+  for (const one of rules) {
     const outcome = outcomeOf(one.run, timeoutMs)
     const failure =
       typeof outcome === 'string'
         ? { problem: outcome === 'kept' ? '' : endless, hint: '' }
-        : { ...problemOf(outcome.error), hint: hintFor(i, outcome.error, timeoutMs) }
+        : { ...problemOf(outcome.error), hint: hintFor(one, outcome.error, timeoutMs) }
     results.push({
       module,
       rule: one.name,

@@ -1,4 +1,5 @@
 /** Declarations of the commands for user modules; see {@link CommandSpec}. */
+import { KINDS } from '../../../stack/streams/checks/kinds.ts'
 import type { CommandSpec } from '../command.ts'
 
 const moduleNew: CommandSpec = {
@@ -20,7 +21,7 @@ const moduleNew: CommandSpec = {
     kind: {
       type: 'string',
       value: 'KIND',
-      choices: ['packet', 'connection', 'transport', 'congestion', 'queue', 'driver'],
+      choices: Object.entries(KINDS).flatMap(([name, { hasTemplate }]) => (hasTemplate ? name : [])),
       summary: 'kind of module to create',
       fallback: 'a plain STREAMS module',
     },
@@ -57,6 +58,7 @@ export const moduleCheck: CommandSpec = {
   description:
     'Tests every module that FILE exports. The exit code is 3 if a module breaks one of these ' +
     'rules:\n\n' +
+    '- A module must have no hook that Putnext never calls, such as a misspelt one.\n' +
     '- Every module must follow the STREAMS rules for put and service procedures, flow control, ' +
     'control messages and memory.\n' +
     '- Packets that a module passes on must have correct lengths and checksums.\n' +

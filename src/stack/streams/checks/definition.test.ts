@@ -1,0 +1,218 @@
+/** Each mistake of definition in each kind of the table, and the correct definitions that resemble one. */
+import { EventEmitter } from 'node:events'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { defineProtocol, defineTransport } from '../../inet/custom/define.ts'
+import { defineConnectionModule } from '../../module/connection.ts'
+import { defineDriver } from '../../module/driver/define.ts'
+import { defineQueue } from '../../module/queue.ts'
+import { definePacketModule } from '../../packet/index.ts'
+import { defineCongestionControl } from '../../transport/congestion/define.ts'
+import { putnext } from '../index.ts'
+import type { AnyModule } from '../module.ts'
+import { Registry } from '../registry.ts'
+import { Stream } from '../stream.ts'
+import { numberedPacket } from '../testing/packets.ts'
+import { insertBetween, makeRig } from '../testing/probe.ts'
+import { makeTestRuntime, type TestRuntime } from '../testing/runtime.ts'
+import { findingsOf, kindOf } from './declaration.ts'
+import { reportHandlers } from './definition.ts'
+import { KINDS, type KindName } from './kinds.ts'
+import { type Members, memberAt } from './members.ts'
+
+const work = (): null => null
+
+function testRuntime(): TestRuntime {
+  const test = makeTestRuntime()
+  onTestFinished(test.finish)
+  return test
+}
+
+let shared: TestRuntime | undefined
+/** A plain module has no `define…` function, so its first push checks it. */
+function pushed(info: AnyModule): AnyModule {
+  shared ??= makeTestRuntime()
+  const { stream } = makeRig(shared)
+  try {
+    stream.push(info)
+  } finally {
+    stream.close()
+  }
+  return info
+}
+
+/** For each kind: its `define…` function, its released error code, and what it needs besides its required hooks. */
+const USES: Record<KindName, [(definition: never) => object, string, object]> = {
+  plain: [pushed, 'ERR_BAD_CONFIG', { hiwat: 2, lowat: 1 }],
+  packet: [definePacketModule, 'ERR_BAD_CONFIG', { up: work }],
+  connection: [defineConnectionModule, 'ERR_BAD_ARGUMENT', { up: work }],
+  driver: [defineDriver, 'ERR_BAD_CONFIG', {}],
+  queue: [defineQueue, 'ERR_BAD_ARGUMENT', {}],
+  congestion: [defineCongestionControl, 'ERR_BAD_ARGUMENT', { grow: work, ssthresh: work }],
+  protocol: [defineProtocol, 'ERR_BAD_ARGUMENT', { over: { ip: 253 } }],
+  transport: [defineTransport, 'ERR_BAD_ARGUMENT', { over: { ip: 253 }, headerBytes: 8 }],
+}
+
+function withMember(object: object, path: string, value: unknown): Members {
+  const [key, ...inner] = path.split('.') as [string]
+  const outer = (memberAt(object, key) ?? {}) as object
+  return { ...object, [key]: inner.length === 0 ? value : withMember(outer, inner.join('.'), value) }
+}
+
+const correct = (kind: KindName): object =>
+  Object.entries(KINDS[kind].hooks)
+    .filter(([, { required }]) => required)
+    .reduce((all, [path]) => withMember(all, path, work), { name: 'mine', ...USES[kind][2] } as object)
+
+/** `CODE message` if the definition is refused; otherwise the members that are named. */
+function answer(kind: KindName, definition: unknown): string {
+  try {
+    const paths = findingsOf(USES[kind][0](definition as never)).map(({ path }) => path)
+    return paths.length === 0 ? 'accepted' : `names ${paths}`
+  } catch (error) {
+    return `${(error as { code: string }).code} ${(error as Error).message}`
+  }
+}
+
+describe.each(Object.keys(KINDS) as KindName[])('%s', name => {
+  const kind = KINDS[name]
+  const [define, code] = USES[name]
+  const hooks = Object.entries(kind.hooks)
+  const first = hooks[0]![0]
+  const given = (path: string, value: unknown): string => answer(name, withMember(correct(name), path, value))
+  const refused = (text: string): unknown => expect.stringMatching(new RegExp(`^${code} .*${text}`))
+  const unused = (key: string): unknown => (kind.isOpen ? `names ${key}` : refused(`unknown key "${key}"`))
+
+  it('is accepted, and recognised', () => {
+    expect(answer(name, correct(name))).toBe('accepted')
+    expect(kindOf(define(correct(name) as never))).toBe(name)
+  })
+
+  it('refuses a hook that is no function, a generator, missing, or in the wrong case', () => {
+    for (const [path, { required }] of hooks) {
+      expect(given(path, 7)).toEqual(refused(`"${path}" must be a function, not 7`))
+      for (const generator of [function* () {}, async function* () {}])
+        expect(given(path, generator)).toEqual(refused(`"${path}" is a generator`))
+      if (required) expect(given(path, undefined)).toEqual(refused(`lacks the function "${path}"`))
+      const shouted = path.replace(/\w+$/, key => key.toUpperCase())
+      const wrong = withMember(withMember(correct(name), path, undefined), shouted, work)
+      expect(answer(name, wrong)).toEqual(refused(`no hook "${shouted}"; write ${path}`))
+    }
+  })
+
+  it('refuses an async hook only where it cannot work', () => {
+    for (const [path, { promise }] of hooks)
+      expect(given(path, async () => null)).toEqual(
+        promise === 'fails' || kind.refusesAsync ? refused(`remove "async" from "${path}"`) : 'accepted',
+      )
+  })
+
+  it('refuses or names a misspelt hook, a guessed one, and each of another kind', () => {
+    const foreign = Object.values(KINDS).flatMap(other => Object.keys(other.hooks))
+    const known = [...hooks.map(([path]) => path.split('.')[0]), ...kind.settings]
+    for (const key of [`${first}s`, 'outbound', ...foreign])
+      if (!key.includes('.') && !known.includes(key)) expect(given(key, work)).toEqual(unused(key))
+    if (name !== 'plain') expect(given('read', { put: work })).toEqual(unused('read'))
+  })
+
+  it('names an inherited method that is never called', () => {
+    expect(answer(name, Object.assign(Object.create({ dwon: work }), correct(name)))).toBe('names dwon')
+  })
+
+  it('refuses or names a misspelt onFault', () => {
+    const hasPolicy = kind.settings.includes('onFault')
+    expect(given('onfault', 'stop')).toEqual(hasPolicy ? refused('write onFault') : unused('onfault'))
+    expect(given('onFault', 'halt')).toEqual(hasPolicy ? refused('"remove" or "stop"') : unused('onFault'))
+  })
+
+  it('refuses a missing name, and a bad one no later than a registry', () => {
+    expect(given('name', undefined)).toEqual(refused('needs a name'))
+    const named = (): object => define({ ...correct(name), name: 'My Own' } as never)
+    const use = kind.runsUnregistered ? () => new Registry().register(named() as AnyModule) : named
+    expect(use).toThrow(
+      expect.objectContaining({ code: 'ERR_BAD_ARGUMENT', message: expect.stringMatching(/^bad .* name/) }),
+    )
+  })
+
+  it('accepts helpers that are called through this, also by each other', () => {
+    const helped = {
+      ...correct(name),
+      [first]() {
+        return this.outer()
+      },
+      outer() {
+        return this.inner()
+      },
+      inner: work,
+    }
+    expect(answer(name, helped)).toBe('accepted')
+  })
+
+  it('accepts hooks that are inherited', () => {
+    expect(answer(name, Object.create(correct(name)))).toBe('accepted')
+  })
+})
+
+describe('a module', () => {
+  const plain = correct('plain')
+  const side = { put: putnext }
+  const lower = { hiwat: 2, lowat: 1, read: side, write: side, link: work, unlink: work }
+
+  it.each<[KindName, object, string]>([
+    ['plain', { read: { ...side, servce: work } }, 'names read.servce'],
+    ['plain', { read: { putt: work } }, 'lacks the function "read.put"'],
+    ['plain', { lower }, 'names lower'],
+    ['plain', { superDatagram: true }, 'names superDatagram'],
+    ['packet', { dwon: work, open: () => [].values(), values: 1, table: new Map() }, 'names dwon'],
+    ['packet', { spilt: true }, 'names spilt'],
+    ['packet', { close: work, up: (_: unknown, file: { close(): void }) => file.close() }, 'names close'],
+    ['packet', { _block: work, down: false, hiwat: 100, lowat: 1 }, 'accepted'],
+    ['connection', { onFault: 'stop', version: 2 }, 'accepted'],
+  ])('%s with %o: %s', (kind, members, text) => {
+    expect(answer(kind, { ...correct(kind), ...members })).toContain(text)
+  })
+
+  it('is judged by what a spread adds', () => {
+    const made = definePacketModule({ ...correct('packet'), _block: work, version: 2 } as never)
+    expect(answer('plain', { ...made, name: 'copy' })).toBe('accepted')
+    expect(answer('plain', { ...made, down: work })).toBe('names down')
+  })
+
+  it('may be an instance of a class, which is the this of its hooks', () => {
+    class Counter extends EventEmitter {
+      readonly name = 'counter'
+      #seen = 0
+      get onFault(): 'stop' {
+        return 'stop'
+      }
+      down(): void {
+        this.count()
+      }
+      count(): number {
+        return ++this.#seen
+      }
+    }
+    const [test, counter] = [testRuntime(), new Counter()]
+    const rig = makeRig(test)
+    const info = definePacketModule(counter)
+    insertBetween(rig, info)
+    rig.top.send(numberedPacket(test.arena, 0))
+    expect([counter.count(), info.onFault, test.events]).toEqual([2, 'stop', []])
+  })
+
+  it("has the lower side's hooks checked, and reported once to the verdict", () => {
+    const { runtime } = testRuntime()
+    const open = (side: object): void =>
+      Stream.open(runtime, { ...plain, driver: true, lower: side } as never).close()
+    expect(() => open({ ...lower, link: undefined })).toThrow('lacks the function "lower.link"')
+    for (const _ of [1, 2]) open({ ...lower, chagned: work })
+    expect(runtime.deviations.read().deviations).toMatchObject([
+      { kind: 'skipped', place: 'mine.lower.chagned', count: 1, remedy: 'did you mean "changed"?' },
+    ])
+  })
+})
+
+it('names a misspelt handler', () => {
+  const { runtime, events } = testRuntime()
+  reportHandlers(runtime, KINDS.protocol, correct('protocol') as never, { input: work, stpo: work, count: 0 })
+  expect(events).toMatchObject([{ text: 'mine: Putnext never calls "stpo"; did you mean "stop"?' }])
+})
