@@ -52,7 +52,7 @@ const data = ({ arena }: Pick<TestRuntime, 'arena'>): s.UniqueMblk => chainOf(ar
 const fill = (stream: s.Stream) => (): void => s.holdq(stream.bottom.other)
 const request = (arena: s.Arena): s.Mblk => s.makeIoctl(arena, 1, 'ask', null)
 const flush = (arena: s.Arena): s.Mblk => s.makeFlush(arena, s.FLUSHW)!
-const linkInfo = (arena: s.Arena): s.Mblk => s.makeLinkInfo(arena, { mtu: 1_500, capabilities: 0 })!
+const linkInfo = (arena: s.Arena): s.Mblk => s.makeLinkInfo(arena, { mtu: 1_500, capabilities: 0, up: true })!
 
 const plain =
   (call: Trial['call']): Prepare =>
