@@ -162,7 +162,7 @@ function memberRules({ out }: Invocation, one: { name: string }): ComplianceCase
     const run = (): never => {
       throw new ModuleMistake(`${text}; ${remedy}`)
     }
-    return isMistake ? { name: `"${path}" has an effect`, run } : []
+    return isMistake ? { name: `${path} has an effect`, run } : []
   })
 }
 
