@@ -32,6 +32,7 @@ import {
   WR,
 } from '../streams/index.ts'
 import { Packet } from './checked/packet.ts'
+import type { FormerPacketState } from './former-state.ts'
 import { splitPacket } from './headers.ts'
 import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'
 import { PacketSide } from './side.ts'
