@@ -37,15 +37,15 @@ export { type FlowsOptions, type MeasuredFlow, runFlows } from '../lab/sim/share
 export { type LinkComplianceOptions, linkCompliance } from '../lab/sim/testing/link-compliance.ts'
 export { queueCompliance } from '../lab/sim/testing/queue-compliance.ts'
 export { transportCompliance } from '../lab/sim/testing/transport-compliance.ts'
-export { type ComplianceCase, moduleCompliance } from '../stack/streams/testing/compliance.ts'
-export type { Bench, Check, ComplianceOptions, Direction } from '../stack/streams/testing/compliance-bench.ts'
+export { type ComplianceCase, moduleCompliance } from '../stack/checks/testing/compliance.ts'
+export type { Bench, Check, ComplianceOptions, Direction } from '../stack/checks/testing/compliance-bench.ts'
 export {
   type DriverComplianceOptions,
   type DriverUnderTest,
   driverCompliance,
-} from '../stack/streams/testing/driver-compliance.ts'
-export { chainOf, flat } from '../stack/streams/testing/messages.ts'
-export { numberedPacket, packetNumber } from '../stack/streams/testing/packets.ts'
+} from '../stack/checks/testing/driver-compliance.ts'
+export { chainOf, flat } from '../stack/checks/testing/messages.ts'
+export { numberedPacket, packetNumber } from '../stack/checks/testing/packets.ts'
 export {
   insertBetween,
   makeRig,
@@ -54,14 +54,14 @@ export {
   Probe,
   pushProbe,
   type Rig,
-} from '../stack/streams/testing/probe.ts'
+} from '../stack/checks/testing/probe.ts'
 export {
   makeTestRuntime,
   type TestRuntime,
   type TestRuntimeOptions,
-} from '../stack/streams/testing/runtime.ts'
+} from '../stack/checks/testing/runtime.ts'
 export type { BenchArm } from '../tools/bench/copies/arm-format.ts'
 
 // @kept A part of the compliance suites.
 
-export { DIRECTIONS } from '../stack/streams/testing/compliance-bench.ts'
+export { DIRECTIONS } from '../stack/checks/testing/compliance-bench.ts'

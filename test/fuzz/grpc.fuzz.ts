@@ -18,7 +18,7 @@ import { fromJson, JsonFault, toJson } from '../../src/distributed/service/proto
 import { assert } from '../../src/stack/base/assert.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { Pacer } from '../../src/stack/base/steps.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import {
   ANSWER,
   end,

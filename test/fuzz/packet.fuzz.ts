@@ -1,8 +1,8 @@
 import { deepStrictEqual, ok } from 'node:assert'
 import { Prng, type Random } from '../../src/stack/base/prng.ts'
+import * as blocks from '../../src/stack/checks/index.ts'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
 import * as kit from '../../src/stack/packet/index.ts'
-import * as blocks from '../../src/stack/streams/index.ts'
-import { flat } from '../../src/stack/streams/testing/messages.ts'
 import { drawEdits, drawIp, drawPacket, pick } from '../support/inet/drawn-edits.ts'
 import type { FuzzTarget } from './target.ts'
 

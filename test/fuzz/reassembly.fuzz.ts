@@ -1,12 +1,12 @@
 import { assert } from '../../src/stack/base/assert.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { type Instant, instant, seconds } from '../../src/stack/base/time.ts'
+import { chainOf } from '../../src/stack/checks/testing/messages.ts'
 import { Reassembly } from '../../src/stack/inet/ip/fragments/reassembly.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
 import { sumMessage } from '../../src/stack/streams/mblk/sum.ts'
-import { chainOf } from '../../src/stack/streams/testing/messages.ts'
 import { fragmentHeader, ipv4Packet, ipv6Packet, paddingHeader, pattern } from '../support/inet/packets.ts'
 import type { FuzzTarget } from './target.ts'
 

@@ -7,6 +7,7 @@ import {
 import { assert } from '../../src/stack/base/assert.ts'
 import { fold, sumBytes } from '../../src/stack/base/checksum.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
+import { chainOf, flat } from '../../src/stack/checks/testing/messages.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -16,7 +17,6 @@ import {
 } from '../../src/stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
 import type { Stream } from '../../src/stack/streams/stream.ts'
-import { chainOf, flat } from '../../src/stack/streams/testing/messages.ts'
 import {
   allocUnitdata,
   ERROR_IND,

@@ -184,7 +184,7 @@ ${READ}; print(select.select([], [s], [], 0)[1])`
     const file = `${outside.folder}/next.mjs`
     writeFileSync(
       file,
-      `import { M_DATA, putnext } from '${ROOT}/src/stack/streams/index.ts'
+      `import { M_DATA, putnext } from '${ROOT}/src/stack/checks/index.ts'
       export default { name: 'next', hiwat: 4096, lowat: 1024, open: () => null, close() {}, read: { put: putnext }, write: { put(q, mp) {
         if (mp.type === M_DATA) for (let at = mp.rptr; at < mp.wptr; at++) mp.dblk.bytes[at]++
         putnext(q, mp)

@@ -3,10 +3,10 @@
 
 import { parseAddress } from '../../src/stack/base/address/address.ts'
 import { seconds } from '../../src/stack/base/time.ts'
+import { Lockstep } from '../../src/stack/checks/lockstep.ts'
 import { makeWire } from '../../src/stack/driver/wire.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { switchDriver } from '../../src/stack/inet/switch/module.ts'
-import { Lockstep } from '../../src/stack/streams/checks/lockstep.ts'
 import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'

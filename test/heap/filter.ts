@@ -1,6 +1,6 @@
 // Packets of known and of new connections through a filter with limits and a dynamic set. Prints what that allocated.
 
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { benchRules, FilterLoad } from '../../src/tools/bench/filter/filter-load.ts'
 import { measureAllocation } from './allocation.ts'
 

@@ -1,14 +1,14 @@
 // Packets there and back over a wire, through eight modules. Prints what that allocated, as JSON. The modules are
 // built in and do nothing. With the argument "checked" there are four of a user's, which add and remove a header.
 
+import * as checked from '../../src/stack/checks/index.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { makeWire } from '../../src/stack/driver/wire.ts'
 import { builtIn } from '../../src/stack/streams/built-in.ts'
-import * as checked from '../../src/stack/streams/index.ts'
 import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import type { ModuleInfo } from '../../src/stack/streams/module.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { measureAllocation } from './allocation.ts'
 
 const PACKETS = 1_000_000

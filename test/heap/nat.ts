@@ -1,5 +1,7 @@
 /** The time and the allocations of a NAT module for one packet. scripts/measure/time-nat.mjs runs this. */
 import { deepStrictEqual, notDeepStrictEqual } from 'node:assert'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { discardDriver, nullModule } from '../../src/stack/driver/null.ts'
 import {
   buildFragments,
@@ -15,8 +17,6 @@ import type { ModuleInfo } from '../../src/stack/streams/module.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
 import { type Queue, WR } from '../../src/stack/streams/queue.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
-import { flat } from '../../src/stack/streams/testing/messages.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { type Allocation, measureAllocation } from './allocation.ts'
 import { natByHand } from './nat-by-hand.ts'
 

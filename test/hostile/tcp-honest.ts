@@ -1,6 +1,6 @@
+import type { Lockstep } from '../../src/stack/checks/lockstep.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
-import type { Lockstep } from '../../src/stack/streams/checks/lockstep.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'

@@ -2,6 +2,8 @@
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { NodeLoop } from '../../src/node/loop/loop.ts'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { numberedPacket } from '../../src/stack/checks/testing/packets.ts'
 import { type KernelCapture, startKernelCapture } from '../../src/stack/driver/kernel-capture.ts'
 import {
   createNamespace,
@@ -19,8 +21,6 @@ import { FLAG_INBOUND, FLAG_OUTBOUND } from '../../src/stack/module/capture/pcap
 import { type PcapngFile, readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
-import { flat } from '../../src/stack/streams/testing/messages.ts'
-import { numberedPacket } from '../../src/stack/streams/testing/packets.ts'
 import { until } from '../support/until.ts'
 import { RawInjector, rawInjectMissing } from './raw-inject.ts'
 

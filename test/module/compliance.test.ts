@@ -3,6 +3,14 @@ import { Duplex } from 'node:stream'
 import { describe, it } from 'vitest'
 import { integrityModule } from '../../src/distributed/trust/integrity/integrity.ts'
 import { milliseconds } from '../../src/stack/base/time.ts'
+import { moduleCompliance } from '../../src/stack/checks/testing/compliance.ts'
+import type { ComplianceOptions } from '../../src/stack/checks/testing/compliance-bench.ts'
+import {
+  type DriverComplianceOptions,
+  type DriverUnderTest,
+  driverCompliance,
+} from '../../src/stack/checks/testing/driver-compliance.ts'
+import { makeTestRuntime, type TestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { bypassModule } from '../../src/stack/driver/bypass.ts'
 import { makeDuplexDriver } from '../../src/stack/driver/duplex.ts'
 import { discardDriver, nullModule } from '../../src/stack/driver/null.ts'
@@ -20,14 +28,6 @@ import { impairModule } from '../../src/stack/module/impair/impair.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import type { AnyDriver, AnyModule } from '../../src/stack/streams/module.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
-import { moduleCompliance } from '../../src/stack/streams/testing/compliance.ts'
-import type { ComplianceOptions } from '../../src/stack/streams/testing/compliance-bench.ts'
-import {
-  type DriverComplianceOptions,
-  type DriverUnderTest,
-  driverCompliance,
-} from '../../src/stack/streams/testing/driver-compliance.ts'
-import { makeTestRuntime, type TestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { FakeTun } from '../support/driver/fake-tun.ts'
 import { confText, TunnelNetwork } from '../support/driver/wireguard.ts'
 

@@ -1,14 +1,14 @@
 /** Mistakes in a connection module: each is named with its line, and resets the connection before data leaks. */
 import { inspect } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { StackError, seconds } from '../../src/stack/checks/index.ts'
+import { chainOf } from '../../src/stack/checks/testing/messages.ts'
+import { insertBetween, makeRig } from '../../src/stack/checks/testing/probe.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { type ConnectionModuleDefinition, defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import { StackError, seconds } from '../../src/stack/streams/index.ts'
-import { chainOf } from '../../src/stack/streams/testing/messages.ts'
-import { insertBetween, makeRig } from '../../src/stack/streams/testing/probe.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 
 type Hooks = Partial<ConnectionModuleDefinition<unknown>>
 type AnyCall = (...args: unknown[]) => unknown

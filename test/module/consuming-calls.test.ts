@@ -8,6 +8,10 @@ import {
   type ProtocolPort,
   type TransportConnection,
 } from '../../src/entry/transport.ts'
+import * as s from '../../src/stack/checks/index.ts'
+import { chainOf, flat } from '../../src/stack/checks/testing/messages.ts'
+import { makeRig } from '../../src/stack/checks/testing/probe.ts'
+import { makeTestRuntime, type TestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { type DriverLink, defineDriver } from '../../src/stack/driver/index.ts'
 import { makeWire } from '../../src/stack/driver/wire.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
@@ -16,10 +20,6 @@ import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { connect } from '../../src/stack/socket/net/socket.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import * as s from '../../src/stack/streams/index.ts'
-import { chainOf, flat } from '../../src/stack/streams/testing/messages.ts'
-import { makeRig } from '../../src/stack/streams/testing/probe.ts'
-import { makeTestRuntime, type TestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { turnRound } from '../../src/stack/transport/unitdata.ts'
 import { ROOT } from '../project/tree.ts'
 

@@ -1,13 +1,13 @@
 /** Modules that hold a connection's data in unusual ways are removed and reloaded. */
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { prepareStreamChange } from '../../src/node/plumbing/stream-change.ts'
+import * as s from '../../src/stack/checks/index.ts'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import * as s from '../../src/stack/streams/index.ts'
-import { flat } from '../../src/stack/streams/testing/messages.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { transparentModules } from './transparent-modules.ts'
 
 function connection() {

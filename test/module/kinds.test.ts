@@ -4,6 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { definePacketModule } from '../../src/stack/packet/index.ts'
@@ -13,7 +14,6 @@ import type { AnyModule } from '../../src/stack/streams/module.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
 import { kindOfStream } from '../../src/stack/streams/stream-kinds.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 
 const packets: AnyModule = definePacketModule({ name: 'mine' })
 const bytes: AnyModule = defineConnectionModule({ name: 'mine', open: () => null })

@@ -1,16 +1,16 @@
 /** The packet rules of the compliance suite and the verifier of links, on modules with planted mistakes. */
 import { describe, expect, it } from 'vitest'
+import * as streams from '../../src/stack/checks/index.ts'
+import { moduleCompliance } from '../../src/stack/checks/testing/compliance.ts'
+import type { ComplianceOptions } from '../../src/stack/checks/testing/compliance-bench.ts'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { insertBetween, makeRig } from '../../src/stack/checks/testing/probe.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { nullModule } from '../../src/stack/driver/null.ts'
 import { impairModule } from '../../src/stack/module/impair/impair.ts'
 import { buildFragments, buildMessage, buildPacket } from '../../src/stack/packet/build.ts'
 import { PacketReader } from '../../src/stack/packet/index.ts'
 import { LinkVerifier } from '../../src/stack/packet/verify/verifier.ts'
-import * as streams from '../../src/stack/streams/index.ts'
-import { moduleCompliance } from '../../src/stack/streams/testing/compliance.ts'
-import type { ComplianceOptions } from '../../src/stack/streams/testing/compliance-bench.ts'
-import { flat } from '../../src/stack/streams/testing/messages.ts'
-import { insertBetween, makeRig } from '../../src/stack/streams/testing/probe.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { NAT_OPTIONS, plantedNat } from '../support/planted-nat.ts'
 
 type Change = (mp: streams.Mblk, p: PacketReader, q: streams.AnyQueue) => streams.Mblk

@@ -3,12 +3,12 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { replaceInstances } from '../../src/node/modules/reload.ts'
 import { answersFor, blameModules } from '../../src/node/modules/stray-faults.ts'
 import { dismissOn, failedModulesOf } from '../../src/node/plumbing/failed-modules.ts'
+import * as s from '../../src/stack/checks/index.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import * as s from '../../src/stack/streams/index.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 
 type Put = (q: s.AnyQueue, mp: s.Mblk) => unknown
 const HERE = { address: '127.0.0.1', port: 7 }

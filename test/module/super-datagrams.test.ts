@@ -1,5 +1,8 @@
 /** Datagrams give the same results whether they travel alone or inside super-datagrams. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import * as streams from '../../src/stack/checks/index.ts'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { bypassModule } from '../../src/stack/driver/bypass.ts'
 import { tunDriver } from '../../src/stack/driver/tun.ts'
 import { VIRTIO_HEADER_SIZE, writeVirtioHeader } from '../../src/stack/driver/virtio.ts'
@@ -13,10 +16,7 @@ import {
   popHeaders,
 } from '../../src/stack/packet/index.ts'
 import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
-import * as streams from '../../src/stack/streams/index.ts'
 import { releaseReads } from '../../src/stack/streams/read-bound.ts'
-import { flat } from '../../src/stack/streams/testing/messages.ts'
-import { makeTestRuntime, type TestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { FakeTun } from '../support/driver/fake-tun.ts'
 import { pattern } from '../support/inet/packets.ts'
 import { NODE, PEER, SharedStacks } from '../support/inet/shared-stacks.ts'

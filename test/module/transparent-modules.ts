@@ -1,5 +1,5 @@
 /** Correct modules that pass a byte stream on unchanged, each of which holds data in another way. */
-import * as s from '../../src/stack/streams/index.ts'
+import * as s from '../../src/stack/checks/index.ts'
 
 export const TRANSPARENT = ['queueing', 'pacing', 'delaying', 'copying', 'flushing', 'history'] as const
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { filterModule } from '../../src/stack/inet/filter/module.ts'
 import { buildMessage, type PacketSpec } from '../../src/stack/packet/index.ts'
 import { LINK_FRAMES } from '../../src/stack/streams/link-info.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { FilteringRouter } from '../support/inet/filter/router.ts'
 import { TestLink } from '../support/inet/test-link.ts'
 

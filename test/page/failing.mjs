@@ -1,4 +1,4 @@
-import { M_DATA, putnext } from '../../src/stack/streams/index.ts'
+import { M_DATA, putnext } from '../../src/stack/checks/index.ts'
 
 /** @type {import('../../src/stack/streams/module.ts').PutProcedure<undefined>} */
 const put = (q, mp) => {

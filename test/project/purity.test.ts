@@ -69,7 +69,7 @@ describe('check-purity', () => {
     const source = 'Date.now()'
     using tree = new Tree({
       'src/stack/inet/a.test.ts': source,
-      'src/stack/streams/testing/a.ts': source,
+      'src/stack/checks/testing/a.ts': source,
       'src/distributed/store/raft/node.ts': source,
       'src/stack/host/a.ts': source,
       'src/distributed/store/raft/core.ts': source,

@@ -4,7 +4,7 @@ import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import type { RpcConnectOptions } from '../../src/distributed/rpc/client/options.ts'
 import { RpcServer } from '../../src/distributed/rpc/server/server.ts'
 import type { RpcServerOptions } from '../../src/distributed/rpc/server/settings.ts'
-import { freemsg, M_DATA, type Mblk, putnext } from '../../src/stack/streams/index.ts'
+import { freemsg, M_DATA, type Mblk, putnext } from '../../src/stack/checks/index.ts'
 import { intHandler, PROGRAM, serviceOf, VERSION } from '../support/rpc/server-harness.ts'
 import { World } from './world.ts'
 

@@ -1,7 +1,7 @@
 /** A NAT by hand that is right unless a mistake is planted. It shares no code with the kit or the judge. */
 import { addressBytes } from '../../src/stack/base/address/address-bytes.ts'
-import * as streams from '../../src/stack/streams/index.ts'
-import { chainOf, flat } from '../../src/stack/streams/testing/messages.ts'
+import * as streams from '../../src/stack/checks/index.ts'
+import { chainOf, flat } from '../../src/stack/checks/testing/messages.ts'
 
 export const NAT_OPTIONS = { inside: ['10.1.0.10', 'fd01::10'], outside: ['192.0.2.99', 'fd02::1234'] }
 

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
-import { flat } from '../../src/stack/streams/testing/messages.ts'
 import { TcpStacks } from './stacks.ts'
 
 let t: TcpStacks

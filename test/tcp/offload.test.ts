@@ -1,6 +1,7 @@
 /** Devices that take back what they offered: kernels from 6.10.3 on refuse some super-packets with EINVAL. */
 import { describe, expect, it } from 'vitest'
 import { milliseconds } from '../../src/stack/base/time.ts'
+import { makeTestRuntime, type TestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { tunDriver } from '../../src/stack/driver/tun.ts'
 import { VIRTIO_HEADER_SIZE } from '../../src/stack/driver/virtio.ts'
 import { ERRNO } from '../../src/stack/host/host-error.ts'
@@ -11,7 +12,6 @@ import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
-import { makeTestRuntime, type TestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 import { FakeTun } from '../support/driver/fake-tun.ts'
 import { bytesAt, checkMessage } from './bytes.ts'
 

@@ -10,11 +10,11 @@ import {
   type TransportConnection,
   type TransportDefinition,
 } from '../../src/entry/transport.ts'
+import * as s from '../../src/stack/checks/index.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { InetStack } from '../../src/stack/inet/stack.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import * as s from '../../src/stack/streams/index.ts'
-import { makeTestRuntime } from '../../src/stack/streams/testing/runtime.ts'
 
 /** The test fails if a block leaks, or is freed twice. */
 function begin() {

@@ -23,7 +23,10 @@ const before = (folder, order) => order.slice(0, order.indexOf(folder))
 const inOrder = (folders, below) =>
   Object.fromEntries(folders.map(folder => [folder, [...below, ...before(folder, folders)]]))
 
-const STACK = on('stack', 'base streams host machine transport inet packet module driver socket ipc kernel')
+const STACK = on(
+  'stack',
+  'base streams checks host machine transport inet packet module driver socket ipc kernel',
+)
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
   ...on('node', 'given-plugins.ts plugin.ts base loop tasks services flows dns config modules network links'),
@@ -38,7 +41,7 @@ const LAB = on(
 const CORE = [...STACK, ...NODE, ...LAB]
 const LAYER = on('distributed', 'rpc store cluster trust lecture service plugins')
 /** A service sees sockets, and not the protocols behind them. */
-const FOR_SERVICES = on('stack', 'base host machine streams transport socket')
+const FOR_SERVICES = on('stack', 'base host machine streams checks transport socket')
 
 /**
  * The folders that each folder may import: the one place where the architecture is written down for a machine. A file belongs
@@ -49,16 +52,17 @@ const FOR_SERVICES = on('stack', 'base host machine streams transport socket')
 export const ALLOWED = {
   'stack/base': [],
   'stack/streams': on('stack', 'base'),
+  'stack/checks': on('stack', 'base streams'),
   'stack/host': on('stack', 'base'),
-  'stack/machine': on('stack', 'base host streams'),
-  'stack/transport': on('stack', 'base streams'),
-  'stack/inet': on('stack', 'base streams transport'),
-  'stack/packet': on('stack', 'base streams inet'),
-  'stack/module': on('stack', 'base streams transport packet'),
-  'stack/driver': on('stack', 'base host streams module'),
-  'stack/socket': on('stack', 'base streams transport'),
-  'stack/ipc': on('stack', 'base streams host machine driver transport socket'),
-  'stack/kernel': on('stack', 'base streams machine transport socket'),
+  'stack/machine': on('stack', 'base host streams checks'),
+  'stack/transport': on('stack', 'base streams checks'),
+  'stack/inet': on('stack', 'base streams checks transport'),
+  'stack/packet': on('stack', 'base streams checks inet'),
+  'stack/module': on('stack', 'base streams checks transport packet'),
+  'stack/driver': on('stack', 'base host streams checks module'),
+  'stack/socket': on('stack', 'base streams checks transport'),
+  'stack/ipc': on('stack', 'base streams checks host machine driver transport socket'),
+  'stack/kernel': on('stack', 'base streams checks machine transport socket'),
 
   ...inOrder(NODE, STACK),
   'node/services': [...FOR_SERVICES, ...before('node/services', NODE)],
@@ -67,7 +71,7 @@ export const ALLOWED = {
   ...inOrder(LAB, [...STACK, ...NODE]),
   'lab/simulate': CORE,
 
-  'distributed/rpc': on('stack', 'base streams transport socket'),
+  'distributed/rpc': on('stack', 'base streams checks transport socket'),
   'distributed/store': [...on('stack', 'base machine'), 'distributed/rpc'],
   'distributed/cluster': ['stack/base', ...on('distributed', 'rpc store')],
   'distributed/trust': [...FOR_SERVICES, ...NODE_WITHOUT_SERVICES, ...on('distributed', 'rpc store')],
@@ -94,7 +98,8 @@ export const ALLOWED = {
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 const TESTED_ON = {
-  'stack/streams': ['stack/packet', 'stack/transport'],
+  'stack/streams': on('stack', 'checks packet transport'),
+  'stack/checks': on('stack', 'packet transport'),
   'stack/module': ['stack/driver'],
   'stack/driver': ['stack/inet', 'stack/socket'],
   'stack/socket': ['stack/inet'],

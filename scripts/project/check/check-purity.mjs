@@ -9,6 +9,7 @@ import { codeOnly, filesUnder, isMain, lineAt, readSource, report } from './sour
 export const PURE_FOLDERS = [
   'stack/base',
   'stack/streams',
+  'stack/checks',
   'stack/transport',
   'stack/inet',
   'distributed/rpc',

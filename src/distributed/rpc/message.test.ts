@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { hex, toHex } from '../../../test/support/xdr/values.ts'
+import { chainOf, flat } from '../../stack/checks/testing/messages.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import { blockCount, messageBytes } from '../../stack/streams/mblk/message.ts'
-import { chainOf, flat } from '../../stack/streams/testing/messages.ts'
 import { AUTH_SHORT, AUTH_SYS, NO_AUTH, readSysAuth, shortAuth, sysAuth } from './auth.ts'
 import {
   CallHeader,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { chainOf } from '../../stack/checks/testing/messages.ts'
 import type { Impair } from '../../stack/module/impair/impair.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
-import { chainOf } from '../../stack/streams/testing/messages.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { simulateLab } from './lab.ts'
 import { startLab } from './start-lab.ts'

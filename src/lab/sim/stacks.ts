@@ -1,10 +1,10 @@
 /** Two stacks joined by a wire, or one with its loopback, in virtual time: for programs that need no node around them. */
 import { type Instant, milliseconds } from '../../stack/base/time.ts'
+import { Lockstep } from '../../stack/checks/lockstep.ts'
 import { impairModule, makeWire, type WireOptions } from '../../stack/driver/index.ts'
 import { InetStack } from '../../stack/inet/stack.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
-import { Lockstep } from '../../stack/streams/checks/lockstep.ts'
 import { Arena, type ArenaOptions } from '../../stack/streams/mblk/arena.ts'
 import type { AnyDriver } from '../../stack/streams/module.ts'
 import type { Runtime, StackEvent } from '../../stack/streams/runtime.ts'

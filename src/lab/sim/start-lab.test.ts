@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest'
+import { numberedPacket } from '../../stack/checks/testing/packets.ts'
 import { destination, UdpEndpoint } from '../../stack/socket/endpoint.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
-import { numberedPacket } from '../../stack/streams/testing/packets.ts'
 import { startLab } from './start-lab.ts'
 
 const linkWith = (impair: object) => ({ links: [{ endpoints: ['a', 'b'], impair }] })

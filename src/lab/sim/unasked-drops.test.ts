@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { seconds } from '../../stack/base/time.ts'
+import { numberedPacket } from '../../stack/checks/testing/packets.ts'
+import { makeTestRuntime, type TestRuntime } from '../../stack/checks/testing/runtime.ts'
 import { holdWireEnd, makeWire } from '../../stack/driver/wire.ts'
 import { definePacketModule } from '../../stack/packet/define.ts'
 import { allocb, freemsg } from '../../stack/streams/mblk/alloc.ts'
@@ -7,8 +9,6 @@ import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { canputnext, putq } from '../../stack/streams/queue.ts'
 import { Stream } from '../../stack/streams/stream.ts'
-import { numberedPacket } from '../../stack/streams/testing/packets.ts'
-import { makeTestRuntime, type TestRuntime } from '../../stack/streams/testing/runtime.ts'
 
 let near: TestRuntime
 let far: TestRuntime

@@ -1,6 +1,6 @@
 /** A failed module as a node reports it, and the words in which commands and the web UI show it. */
 import type { Mark } from '../../stack/base/mark.ts'
-import type { ModuleFailure } from '../../stack/streams/checks/failures.ts'
+import type { ModuleFailure } from '../../stack/checks/failures.ts'
 
 /** A module that has failed, and was neither replaced nor dismissed. */
 export interface FailedModule extends ModuleFailure {

@@ -4,7 +4,7 @@ import { Server } from 'node:net'
 import { inspect } from 'node:util'
 import { splitHostPort } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { isModuleInfo } from '../../stack/streams/checks/declaration.ts'
+import { isModuleInfo } from '../../stack/checks/declaration.ts'
 import type { FlowModule, GatewayFlow } from './types.ts'
 
 export interface CheckedAnswer {

@@ -1,8 +1,8 @@
 /** Changes the modules of an open link. Instances that both lists have keep their state. */
 
 import { isDeepStrictEqual } from 'node:util'
+import { forgetFallen, isStopper, undoInsert } from '../../stack/checks/fallen.ts'
 import { pushable } from '../../stack/module/outbound.ts'
-import { forgetFallen, isStopper, undoInsert } from '../../stack/streams/checks/fallen.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig } from '../config/config.ts'

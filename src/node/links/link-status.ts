@@ -1,8 +1,8 @@
 /** The state of a link, as `putnext node status` shows it. */
 
+import { isStopper } from '../../stack/checks/fallen.ts'
+import { hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { Tun } from '../../stack/driver/tun.ts'
-import { isStopper } from '../../stack/streams/checks/fallen.ts'
-import { hostedDrivers } from '../../stack/streams/checks/hosted-driver.ts'
 import { driverName } from '../config/network.ts'
 import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'

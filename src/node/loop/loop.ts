@@ -22,6 +22,7 @@
  */
 
 import type { Random } from '../../stack/base/prng.ts'
+import { Runtime } from '../../stack/checks/runtime.ts'
 import { bypassModule } from '../../stack/driver/bypass.ts'
 import { shimMemory } from '../../stack/driver/shim-memory.ts'
 import { type DeviceKind, tunDriver, watchDevice } from '../../stack/driver/tun.ts'
@@ -33,7 +34,6 @@ import { HostMachine } from '../../stack/machine/host.ts'
 import type { Incarnation, Machine } from '../../stack/machine/machine.ts'
 import { ProgramHold } from '../../stack/socket/program-hold.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
-import { Runtime } from '../../stack/streams/checks/runtime.ts'
 import { Pace } from '../../stack/streams/health/pace.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { makeTestRuntime } from '../../stack/checks/testing/runtime.ts'
 import { Pace } from '../../stack/streams/health/pace.ts'
-import { makeTestRuntime } from '../../stack/streams/testing/runtime.ts'
 import { RateWatch } from './rate-watch.ts'
 
 const PERIOD_US = 200_000

@@ -1,7 +1,7 @@
 /** Explains why a module file does not load. A node loads this code only after such a failure. */
 import { readFileSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
-import { isIncompleteModule, missingMembers } from '../../stack/streams/checks/declaration.ts'
+import { isIncompleteModule, missingMembers } from '../../stack/checks/declaration.ts'
 import { hasModuleSyntax } from './module-syntax.ts'
 
 /** Timeout for Node to check one file, in ms. */

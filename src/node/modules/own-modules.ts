@@ -2,11 +2,11 @@
 
 import { basename } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
+import { endReplaced } from '../../stack/checks/code-failure.ts'
 import { barInspector } from '../../stack/host/process/inspector-bar.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../stack/module/impair/disciplines.ts'
-import { endReplaced } from '../../stack/streams/checks/code-failure.ts'
 import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../stack/transport/audit.ts'

@@ -1,9 +1,9 @@
 /** Replaces the running instances of an edited module: all instances on a node, or none. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { fallenOn, isStopper } from '../../stack/streams/checks/fallen.ts'
-import { type HostedDriver, hostedDrivers } from '../../stack/streams/checks/hosted-driver.ts'
-import { dismiss } from '../../stack/streams/checks/replace.ts'
+import { fallenOn, isStopper } from '../../stack/checks/fallen.ts'
+import { type HostedDriver, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
+import { dismiss } from '../../stack/checks/replace.ts'
 import type { AnyDriver, AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { checkInstall, isProtocol, protocolHosts } from '../../stack/transport/custom.ts'

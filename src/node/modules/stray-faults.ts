@@ -6,9 +6,9 @@
 import { stackOf, type TraceFrame, traceFrames } from '../../stack/base/stack-trace.ts'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
-import { listFailure, recordFailure, traceOf } from '../../stack/streams/checks/code-failure.ts'
-import { isOutdated } from '../../stack/streams/checks/fallen.ts'
-import { placeOfError } from '../../stack/streams/checks/open-error.ts'
+import { listFailure, recordFailure, traceOf } from '../../stack/checks/code-failure.ts'
+import { isOutdated } from '../../stack/checks/fallen.ts'
+import { placeOfError } from '../../stack/checks/open-error.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 

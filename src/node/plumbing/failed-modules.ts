@@ -1,6 +1,6 @@
 /** Reads and dismisses the failed modules of a stack. Every report of them begins here. */
-import { listedName } from '../../stack/streams/checks/code-failure.ts'
-import { dismissFailures, fallenOn, standingAbove, stopperOf } from '../../stack/streams/checks/fallen.ts'
+import { listedName } from '../../stack/checks/code-failure.ts'
+import { dismissFailures, fallenOn, standingAbove, stopperOf } from '../../stack/checks/fallen.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { kindOfStream } from '../../stack/streams/stream-kinds.ts'

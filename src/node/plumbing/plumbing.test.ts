@@ -1,12 +1,12 @@
 import { afterEach, expect, it } from 'vitest'
 import { seconds } from '../../stack/base/time.ts'
+import { makeTestRuntime } from '../../stack/checks/testing/runtime.ts'
 import { discardDriver } from '../../stack/driver/null.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { M_IOCTL } from '../../stack/streams/mblk/types.ts'
 import type { ModuleInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
 import { Stream } from '../../stack/streams/stream.ts'
-import { makeTestRuntime } from '../../stack/streams/testing/runtime.ts'
 import { describeStream, requestOf } from './plumbing.ts'
 
 /** Answers no request. */

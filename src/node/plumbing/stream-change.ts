@@ -1,8 +1,8 @@
 /** Changes to the modules of one stream, in two steps, so that several processors make a change all or none. */
 
+import { undoInsert } from '../../stack/checks/fallen.ts'
+import { changeInstance, noteOptions, openedWith } from '../../stack/checks/instance.ts'
 import type { LinkFilter } from '../../stack/inet/filter/module.ts'
-import { undoInsert } from '../../stack/streams/checks/fallen.ts'
-import { changeInstance, noteOptions, openedWith } from '../../stack/streams/checks/instance.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'

@@ -1,9 +1,9 @@
 /** Every processor reports about itself and takes part in each change, so that people see one node. */
 
+import { isStopper } from '../../stack/checks/fallen.ts'
 import type { FilterTally } from '../../stack/inet/filter/filter.ts'
 import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
-import { isStopper } from '../../stack/streams/checks/fallen.ts'
 import type { SiblingStacks } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { FailureChoice } from '../base/failed-module.ts'

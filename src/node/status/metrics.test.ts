@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { makeTestRuntime } from '../../stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../stack/checks/testing/runtime.ts'
 import { formatMetrics } from './metrics.ts'
 import { nodeMetrics, stackFamilies } from './node-metrics.ts'
 

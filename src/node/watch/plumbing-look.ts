@@ -1,6 +1,6 @@
 /** Describes the streams of one stack for the page, in a time that does not depend on their number. */
 
-import { isLinkStream } from '../../stack/streams/checks/hosted-driver.ts'
+import { isLinkStream } from '../../stack/checks/hosted-driver.ts'
 import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'

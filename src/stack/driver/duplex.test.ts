@@ -1,11 +1,11 @@
 import { Duplex, duplexPair } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { afterEach, describe, expect, it } from 'vitest'
+import { flat } from '../checks/testing/messages.ts'
+import { numberedPacket, packetNumber } from '../checks/testing/packets.ts'
+import { makeTestRuntime, type TestRuntime } from '../checks/testing/runtime.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { Stream } from '../streams/stream.ts'
-import { flat } from '../streams/testing/messages.ts'
-import { numberedPacket, packetNumber } from '../streams/testing/packets.ts'
-import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { type DuplexLink, type DuplexOptions, makeDuplexDriver } from './duplex.ts'
 
 const open: TestRuntime[] = []

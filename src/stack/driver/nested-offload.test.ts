@@ -12,11 +12,11 @@ import {
   SOURCE6,
 } from '../../../test/support/inet/packets.ts'
 import { fold, sumBytes } from '../base/checksum.ts'
+import { flat } from '../checks/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../checks/testing/runtime.ts'
 import { POLL_READABLE } from '../host/shim.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { Stream } from '../streams/stream.ts'
-import { flat } from '../streams/testing/messages.ts'
-import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { type Tun, tunDriver } from './tun.ts'
 
 /** From the outside in, behind the addresses of the frame; the last is the transport. */

@@ -2,6 +2,8 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { FakeTun } from '../../../test/support/driver/fake-tun.ts'
 import { milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
+import { numberedPacket } from '../checks/testing/packets.ts'
+import { makeTestRuntime, type TestRuntime } from '../checks/testing/runtime.ts'
 import { ERRNO } from '../host/host-error.ts'
 import {
   DESC_RX_BASE,
@@ -31,8 +33,6 @@ import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_UDP } from '../strea
 import { messageBytes } from '../streams/mblk/message.ts'
 import { dupToSend, keepToSend, turnUp } from '../streams/mblk/only-sent.ts'
 import { Stream } from '../streams/stream.ts'
-import { numberedPacket } from '../streams/testing/packets.ts'
-import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { type Tun, tunDriver } from './tun.ts'
 import { VIRTIO_HEADER_SIZE } from './virtio.ts'
 

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
+import { makeTestRuntime, type TestRuntime } from '../checks/testing/runtime.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -12,7 +13,6 @@ import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom } from '../streams/mblk/pullup.ts'
 import { M_PCPROTO } from '../streams/mblk/types.ts'
 import { Stream } from '../streams/stream.ts'
-import { makeTestRuntime, type TestRuntime } from '../streams/testing/runtime.ts'
 import { makeWire, WIRE_CAPABILITIES, type WireEnd, type WireOptions } from './wire.ts'
 
 const runtimes: TestRuntime[] = []

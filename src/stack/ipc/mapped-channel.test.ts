@@ -1,10 +1,10 @@
 /** The mapped channel against a program at the other end that writes what it likes into the memory that both map. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { allocb, freeb, freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import type { ChannelUser } from './channel.ts'
 import { openChannelStream, seat } from './channel-stream.ts'
 import { type BlockSide, KIND, LENGTH, MappedChannel, NOTHING, SPACE } from './mapped-channel.ts'

@@ -3,7 +3,7 @@
  * the next turn of the event loop, so that their writes are batched.
  */
 import { HostRandom } from '../base/host-random.ts'
-import { Runtime } from '../streams/checks/runtime.ts'
+import { Runtime } from '../checks/runtime.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import { Deadline } from './deadline.ts'
 import type { Machine } from './machine.ts'

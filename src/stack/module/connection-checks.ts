@@ -1,8 +1,8 @@
 /** Checks the arguments of a connection module's calls, and the results of its hooks. */
 import { StackError } from '../base/errors.ts'
 import { isBytes, resultError } from '../base/user-code.ts'
-import { type Call, misuse, shown } from '../streams/checks/calls/misuse.ts'
-import type { HookRunner } from '../streams/checks/runner.ts'
+import { type Call, misuse, shown } from '../checks/calls/misuse.ts'
+import type { HookRunner } from '../checks/runner.ts'
 
 /** A `StackError` from a module refuses the peer's data. Any other error is a bug. */
 export const isRefusal = (error: unknown): error is StackError =>

@@ -1,8 +1,8 @@
 /** Ends a connection whose connection module has refused the data, or has a bug. Both ends get an error. */
 import type { ErrorCode } from '../base/errors.ts'
-import { recordInstanceFault } from '../streams/checks/code-failure.ts'
-import { resetConnection } from '../streams/checks/drain.ts'
-import { standingAbove } from '../streams/checks/fallen.ts'
+import { recordInstanceFault } from '../checks/code-failure.ts'
+import { resetConnection } from '../checks/drain.ts'
+import { standingAbove } from '../checks/fallen.ts'
 import { makeError } from '../streams/condition.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { put } from '../streams/putnext.ts'

@@ -8,9 +8,9 @@
 
 import { StackError } from '../base/errors.ts'
 import { withSite } from '../base/user-code.ts'
-import { type Call, misuse } from '../streams/checks/calls/misuse.ts'
-import { isStopper } from '../streams/checks/fallen.ts'
-import { HookRunner } from '../streams/checks/runner.ts'
+import { type Call, misuse } from '../checks/calls/misuse.ts'
+import { isStopper } from '../checks/fallen.ts'
+import { HookRunner } from '../checks/runner.ts'
 import { flushAsAsked } from '../streams/flush.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'

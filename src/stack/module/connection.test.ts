@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest'
+import { insertBetween, makeRig } from '../checks/testing/probe.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { definePacketModule } from '../packet/index.ts'
 import type { AnyModule } from '../streams/module.ts'
-import { insertBetween, makeRig } from '../streams/testing/probe.ts'
-import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import { defineConnectionModule } from './connection.ts'
 
 const GUESSED = {

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest'
+import { insertBetween, makeRig } from '../checks/testing/probe.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { CTL_LINK_QUERY, controlCode, LINK_FRAMES, makeLinkInfo, readLinkInfo } from '../streams/link-info.ts'
 import type { AnyModule } from '../streams/module.ts'
-import { insertBetween, makeRig } from '../streams/testing/probe.ts'
-import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import { buildMessage, definePacketModule, type Packet } from './index.ts'
 
 const UDP = { source: '10.0.0.1', destination: '10.0.0.2', udp: {} }

@@ -4,12 +4,10 @@ import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
-import { shown } from '../streams/checks/calls/misuse.ts'
-import { listedName } from '../streams/checks/code-failure.ts'
-import { madeFrom } from '../streams/checks/declaration.ts'
-import { boundMembers, checkDefinition, refusal } from '../streams/checks/definition.ts'
-import { runnerOf } from '../streams/checks/keeper.ts'
-import { KINDS } from '../streams/checks/kinds.ts'
+import { shown } from '../checks/calls/misuse.ts'
+import { listedName } from '../checks/code-failure.ts'
+import { madeFrom } from '../checks/declaration.ts'
+import { boundMembers, checkDefinition, refusal } from '../checks/definition.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -30,7 +28,9 @@ import {
   readLinkInfo,
   unshare,
   WR,
-} from '../streams/index.ts'
+} from '../checks/index.ts'
+import { runnerOf } from '../checks/keeper.ts'
+import { KINDS } from '../checks/kinds.ts'
 import { Packet } from './checked/packet.ts'
 import type { FormerPacketState } from './former-state.ts'
 import { splitPacket } from './headers.ts'

@@ -1,9 +1,9 @@
 /** Fields of frames that are written out byte by byte, so that no offset comes from our own builder. */
 import { afterEach, describe, expect, it } from 'vitest'
 import { PacketModuleOptions } from '../base/module-options.ts'
+import { flat } from '../checks/testing/messages.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
-import { flat } from '../streams/testing/messages.ts'
-import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import { buildMessage, Packet, packetAddress, parseMac } from './index.ts'
 
 const { arena } = makeTestRuntime()

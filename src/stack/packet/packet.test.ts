@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
+import { flat } from '../checks/testing/messages.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { allocb, dupmsg, esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID } from '../streams/mblk/mblk.ts'
-import { flat } from '../streams/testing/messages.ts'
-import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import {
   buildFragments,
   buildMessage,

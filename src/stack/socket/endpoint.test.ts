@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { makeTestHost } from '../../../test/support/socket/host.ts'
+import { flat } from '../checks/testing/messages.ts'
 import { allocb, freemsg } from '../streams/mblk/alloc.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
-import { flat } from '../streams/testing/messages.ts'
 import { destination, remoteOf, UdpEndpoint, type UdpError } from './endpoint.ts'
 
 const PORT = 4_000

@@ -5,7 +5,7 @@
 
 import { formatAddress, fromWords, type IpAddress, parseAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
-import { checkSent } from '../streams/checks/calls/sent.ts'
+import { checkSent } from '../checks/calls/sent.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { canputnext, qenable } from '../streams/queue.ts'

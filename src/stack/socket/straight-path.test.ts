@@ -5,6 +5,8 @@ import { request } from '../../../test/support/inet/udp/udp-test.ts'
 import { parseAddress } from '../base/address/address.ts'
 import { Prng } from '../base/prng.ts'
 import { milliseconds } from '../base/time.ts'
+import { chainOf, flat } from '../checks/testing/messages.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { Destinations } from '../inet/ip/routing/destinations.ts'
 import { lowerPathMtu } from '../inet/ip/routing/lower-path-mtu.ts'
 import { StraightPath } from '../inet/ip/straight-path.ts'
@@ -16,8 +18,6 @@ import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
 import { Stream } from '../streams/stream.ts'
-import { chainOf, flat } from '../streams/testing/messages.ts'
-import { makeTestRuntime } from '../streams/testing/runtime.ts'
 import {
   FAMILY,
   HOP_LIMIT,

@@ -1,6 +1,7 @@
 /** Requests that cannot be made or answered as they should: nothing is left behind, and whoever asked hears of it. */
 import { afterEach, expect, it } from 'vitest'
 import { StackError } from '../base/errors.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { ackIoctl, IOC_ARGUMENT_BYTES_MAX, nakIoctl } from './ioctl.ts'
 import { allocb, freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
@@ -8,7 +9,6 @@ import { M_IOCTL } from './mblk/types.ts'
 import { putnext } from './putnext.ts'
 import type { Queue } from './queue.ts'
 import { Stream } from './stream.ts'
-import { makeTestRuntime } from './testing/runtime.ts'
 
 const { runtime, arena, finish } = makeTestRuntime({ arenaOptions: { sizeBytes: 1024 * 1024 } })
 

@@ -2,6 +2,9 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { StackError } from '../base/errors.ts'
 import { microseconds } from '../base/time.ts'
+import { numberedPacket, packetNumber } from '../checks/testing/packets.ts'
+import { insertBetween, makeRig, type Rig } from '../checks/testing/probe.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { allocb, freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { M_DATA, M_ERROR } from './mblk/types.ts'
@@ -10,9 +13,6 @@ import { MODULES_MAX } from './plumbing.ts'
 import { putnext } from './putnext.ts'
 import { bcanputnext, getq, putbq, putq, type Queue } from './queue.ts'
 import { Stream } from './stream.ts'
-import { numberedPacket, packetNumber } from './testing/packets.ts'
-import { insertBetween, makeRig, type Rig } from './testing/probe.ts'
-import { makeTestRuntime } from './testing/runtime.ts'
 
 const rigs: Rig[] = []
 afterEach(() => {

@@ -1,12 +1,12 @@
 /** The depth guard: chains of calls longer than the JavaScript stack likes go on from the run queue, in order. */
 import { describe, expect, it } from 'vitest'
+import { numberedPacket, packetNumber } from '../checks/testing/packets.ts'
+import { makeRig } from '../checks/testing/probe.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { ModuleInfo } from './module.ts'
 import { DEPTH_MAX, putnext } from './putnext.ts'
 import type { Stream } from './stream.ts'
-import { numberedPacket, packetNumber } from './testing/packets.ts'
-import { makeRig } from './testing/probe.ts'
-import { makeTestRuntime } from './testing/runtime.ts'
 
 const pass: ModuleInfo<null> = {
   name: 'pass',

@@ -1,5 +1,7 @@
 /** putq(9F), getq(9F), putbq(9F), flushq(9F), flushband(9F), bcanput(9F) and their order. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { insertBetween, makeRig, type Rig } from '../checks/testing/probe.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { allocb, freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
 import { M_CTL, M_DATA, M_IOCACK, M_IOCTL, M_PCPROTO, M_PROTO } from './mblk/types.ts'
@@ -21,8 +23,6 @@ import {
   releaseq,
   rmvq,
 } from './queue.ts'
-import { insertBetween, makeRig, type Rig } from './testing/probe.ts'
-import { makeTestRuntime } from './testing/runtime.ts'
 
 let rig: Rig
 let q: AnyQueue

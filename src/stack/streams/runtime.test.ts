@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { Prng, type Random } from '../base/prng.ts'
 import { after, ManualClock, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
-import { Runtime } from './checks/runtime.ts'
+import { Runtime } from '../checks/runtime.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { Arena } from './mblk/arena.ts'
 import { putnext } from './putnext.ts'
 import { qenable } from './queue.ts'
 import { Stream } from './stream.ts'
-import { makeTestRuntime } from './testing/runtime.ts'
 
 describe('streams/runtime: the time of a turn', () => {
   it('a turn asks the clock once, and what runs in it reads that', () => {

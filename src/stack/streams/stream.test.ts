@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
+import { numberedPacket, packetNumber } from '../checks/testing/packets.ts'
+import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { freemsg } from './mblk/alloc.ts'
 import { putnext, qreply } from './putnext.ts'
 import { Stream } from './stream.ts'
-import { numberedPacket, packetNumber } from './testing/packets.ts'
-import { makeTestRuntime } from './testing/runtime.ts'
 
 it('a message that is put back is read again, before those that wait', () => {
   const test = makeTestRuntime()

@@ -12,8 +12,7 @@ import type { RowKey } from './table.ts'
 
 const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|entry)\/.*)$/
 /** Files of Putnext that copy on behalf of their caller. */
-const HELPERS =
-  /^src\/stack\/(base\/|packet\/|streams\/mblk\/|(streams\/)?checks\/calls\/|driver\/shim-memory)/
+const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/mblk\/|checks\/calls\/|driver\/shim-memory)/
 /** The word in a path that names a module, such as `tcp`, `wire`, `socket` or `store`. */
 const MODULE = /^src\/(?:stack\/(?:inet|module|driver)|node\/services|distributed\/service|\w+)\/([a-z\d]+)/
 

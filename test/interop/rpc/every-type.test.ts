@@ -16,10 +16,10 @@ import {
   xdrUint,
   xdrVoid,
 } from '../../../src/distributed/rpc/xdr/index.ts'
+import { flat } from '../../../src/stack/checks/testing/messages.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
-import { flat } from '../../../src/stack/streams/testing/messages.ts'
 import { anything, toHex, withOpaque } from '../../support/xdr/values.ts'
 import { KERNEL4, KERNEL6, lacking, ON_KERNEL, STACK4, STACK6, TcpSite } from '../tcp/site.ts'
 import { EveryTypeV1Client, EveryTypeV3Client } from './every-type-client.ts'

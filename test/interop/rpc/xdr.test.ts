@@ -17,11 +17,11 @@ import {
   XdrEncoder,
   XdrOpaque,
 } from '../../../src/distributed/rpc/xdr/index.ts'
+import { chainOf, flat } from '../../../src/stack/checks/testing/messages.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
-import { chainOf, flat } from '../../../src/stack/streams/testing/messages.ts'
 import { Color, type Everything, everythingXdr } from '../../support/xdr/example.ts'
 import { anything, patterned, toHex, withOpaque } from '../../support/xdr/values.ts'
 import { framed, lackingXdrPeer, unframed, XdrPeer } from './xdr-peer.ts'

@@ -2,6 +2,8 @@
 import { parseAddress } from '../../../src/stack/base/address/address.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { seconds } from '../../../src/stack/base/time.ts'
+import { Lockstep } from '../../../src/stack/checks/lockstep.ts'
+import { flat } from '../../../src/stack/checks/testing/messages.ts'
 import {
   type BatchCipher,
   type Carrier,
@@ -18,13 +20,11 @@ import { type WireguardLink, wireguardDriver } from '../../../src/stack/driver/w
 import { ENDPOINT_WORDS, formatEndpoint, makeEndpoint } from '../../../src/stack/driver/wireguard/endpoint.ts'
 import { portableCipher } from '../../../src/stack/driver/wireguard/portable.ts'
 import { formatKey, KeyPair } from '../../../src/stack/driver/wireguard/primitives.ts'
-import { Lockstep } from '../../../src/stack/streams/checks/lockstep.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import { messageFrom } from '../../../src/stack/streams/mblk/pullup.ts'
 import type { Runtime, StackEvent } from '../../../src/stack/streams/runtime.ts'
 import { Stream } from '../../../src/stack/streams/stream.ts'
-import { flat } from '../../../src/stack/streams/testing/messages.ts'
 
 export const privateKeyOf = (n: number): string => formatKey(new Uint8Array(32).fill(n))
 export const publicKeyOf = (n: number): string => formatKey(new KeyPair(new Uint8Array(32).fill(n)).publicKey)

@@ -1,6 +1,7 @@
 /** Modules, captures and watchers that note the test's packets, in a form that must not depend on any fast path. */
 import { crc32 } from 'node:zlib'
 import { IPPROTO_TCP, IPPROTO_UDP, IPV4_DF, NH_FRAGMENT } from '../../../src/stack/base/wire.ts'
+import { flat } from '../../../src/stack/checks/testing/messages.ts'
 import { makeCaptureModule } from '../../../src/stack/module/capture/capture.ts'
 import { FLAG_OUTBOUND } from '../../../src/stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../../src/stack/module/capture/pcapng-reader.ts'
@@ -13,7 +14,6 @@ import { putnext } from '../../../src/stack/streams/putnext.ts'
 import { getq, putq, type Queue } from '../../../src/stack/streams/queue.ts'
 import type { Runtime } from '../../../src/stack/streams/runtime.ts'
 import type { Stream } from '../../../src/stack/streams/stream.ts'
-import { flat } from '../../../src/stack/streams/testing/messages.ts'
 import { TCP_HOST, UDP_HOST } from './pair.ts'
 
 export const digest = (bytes: Uint8Array): string => `${bytes.length} ${crc32(bytes)}`

@@ -1,13 +1,13 @@
 /** The traffic of the test of fast paths, and the programs that send and receive it. */
 import { formatAddress } from '../../../src/stack/base/address/address.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
+import { flat } from '../../../src/stack/checks/testing/messages.ts'
 import { type Destination, destination, remoteOf, UdpEndpoint } from '../../../src/stack/socket/endpoint.ts'
 import { TcpConnection } from '../../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../src/stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
 import { messageFrom } from '../../../src/stack/streams/mblk/pullup.ts'
-import { flat } from '../../../src/stack/streams/testing/messages.ts'
 import { digest } from './observers.ts'
 import { type Pair, type PairedStack, TCP_HOST, UDP_HOST } from './pair.ts'
 

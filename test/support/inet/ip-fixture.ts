@@ -1,6 +1,8 @@
 /** A stack's IP with one link and streams above, for tests. */
 
 import { parseAddress } from '../../../src/stack/base/address/address.ts'
+import { flat } from '../../../src/stack/checks/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../src/stack/checks/testing/runtime.ts'
 import type { IpCounter } from '../../../src/stack/inet/ip/counters.ts'
 import type { Ip, IpOptions } from '../../../src/stack/inet/ip/ip.ts'
 import { plumbIp } from '../../../src/stack/inet/ip/plumb.ts'
@@ -8,8 +10,6 @@ import { allocb, freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../src/stack/streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../src/stack/streams/mblk/mblk.ts'
 import { Stream } from '../../../src/stack/streams/stream.ts'
-import { flat } from '../../../src/stack/streams/testing/messages.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import {
   allocUnitdata,
   FAMILY,

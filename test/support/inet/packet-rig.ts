@@ -1,5 +1,8 @@
 /** A packet module between two probes. */
 import { onTestFinished } from 'vitest'
+import { flat } from '../../../src/stack/checks/testing/messages.ts'
+import { insertBetween, makeRig, type Probe } from '../../../src/stack/checks/testing/probe.ts'
+import { makeTestRuntime } from '../../../src/stack/checks/testing/runtime.ts'
 import {
   buildMessage,
   definePacketModule,
@@ -8,9 +11,6 @@ import {
 } from '../../../src/stack/packet/index.ts'
 import { LINK_FRAMES, makeLinkInfo } from '../../../src/stack/streams/link-info.ts'
 import type { AnyModule } from '../../../src/stack/streams/module.ts'
-import { flat } from '../../../src/stack/streams/testing/messages.ts'
-import { insertBetween, makeRig, type Probe } from '../../../src/stack/streams/testing/probe.ts'
-import { makeTestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 
 export const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 

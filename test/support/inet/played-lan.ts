@@ -12,9 +12,9 @@ import {
 import { after, milliseconds } from '../../../src/stack/base/time.ts'
 import { Timer } from '../../../src/stack/base/timers.ts'
 import { ETHERTYPE_ARP, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../../src/stack/base/wire.ts'
+import { flat } from '../../../src/stack/checks/testing/messages.ts'
 import { describeRoutes, interfaceAddresses, pathMtu, sourceFor } from '../../../src/stack/inet/ip/control.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
-import { flat } from '../../../src/stack/streams/testing/messages.ts'
 import { EtherFixture } from './ether-fixture.ts'
 import { icmpMessage, ipv4Packet, ipv6Packet, pattern, udpDatagram } from './packets.ts'
 

@@ -1,11 +1,11 @@
 /** Reassembly with an arena around it, and what it told. */
 import { expect } from 'vitest'
 import { instant } from '../../../src/stack/base/time.ts'
+import { chainOf, flat } from '../../../src/stack/checks/testing/messages.ts'
 import { Reassembly, type ReassemblyLimits } from '../../../src/stack/inet/ip/fragments/reassembly.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
-import { chainOf, flat } from '../../../src/stack/streams/testing/messages.ts'
 import {
   fragmentHeader,
   type Ipv4Fields,

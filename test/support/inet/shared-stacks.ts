@@ -1,9 +1,9 @@
 /** The stacks of a node's processors in one thread, and a peer. The test decides at which one each packet arrives. */
 import { milliseconds } from '../../../src/stack/base/time.ts'
+import { Lockstep } from '../../../src/stack/checks/lockstep.ts'
 import { makeMailMemory } from '../../../src/stack/inet/share/mail.ts'
 import type { StackShare } from '../../../src/stack/inet/share/share.ts'
 import { InetStack } from '../../../src/stack/inet/stack.ts'
-import { Lockstep } from '../../../src/stack/streams/checks/lockstep.ts'
 import { LINK_FRAMES } from '../../../src/stack/streams/link-info.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import type { Runtime } from '../../../src/stack/streams/runtime.ts'

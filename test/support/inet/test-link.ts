@@ -1,4 +1,6 @@
 /** A link for tests: keeps what is sent, and brings what the test says. */
+
+import { chainOf, flat } from '../../../src/stack/checks/testing/messages.ts'
 import { CTL_LINK_QUERY, controlCode, makeLinkInfo } from '../../../src/stack/streams/link-info.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
@@ -8,7 +10,6 @@ import { putnext, qreply } from '../../../src/stack/streams/putnext.ts'
 import { getq, putq, type Queue, qenable } from '../../../src/stack/streams/queue.ts'
 import type { Runtime } from '../../../src/stack/streams/runtime.ts'
 import { Stream } from '../../../src/stack/streams/stream.ts'
-import { chainOf, flat } from '../../../src/stack/streams/testing/messages.ts'
 
 /** What one packet was when it was sent. */
 export interface SentPacket {

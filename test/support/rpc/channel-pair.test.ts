@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { takeEnvelope } from '../../../src/distributed/rpc/channel/channel.ts'
 import { encodeMessage, XdrDecoder, XdrEncoder, xdrInt } from '../../../src/distributed/rpc/xdr/index.ts'
 import { milliseconds } from '../../../src/stack/base/time.ts'
+import { makeTestRuntime } from '../../../src/stack/checks/testing/runtime.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
-import { makeTestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import { type TestChannel, TestNet } from './channel-pair.ts'
 
 function rig(conditions = {}) {

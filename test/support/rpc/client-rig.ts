@@ -4,7 +4,7 @@ import { RpcClient } from '../../../src/distributed/rpc/client/client.ts'
 import type { RpcClientOptions } from '../../../src/distributed/rpc/client/options.ts'
 import { RpcError } from '../../../src/distributed/rpc/outcome.ts'
 import { milliseconds } from '../../../src/stack/base/time.ts'
-import { makeTestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../../src/stack/checks/testing/runtime.ts'
 import { type NetConditions, type TestChannel, TestNet } from './channel-pair.ts'
 import { ScriptedServer } from './scripted-server.ts'
 

@@ -6,7 +6,7 @@ import { RpcServer } from '../../../src/distributed/rpc/server/server.ts'
 import type { RpcHandler, RpcProcedure } from '../../../src/distributed/rpc/stub-types.ts'
 import type { XdrCodec } from '../../../src/distributed/rpc/xdr/index.ts'
 import { milliseconds } from '../../../src/stack/base/time.ts'
-import { makeTestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../../src/stack/checks/testing/runtime.ts'
 import { type TestChannel, TestNet } from './channel-pair.ts'
 
 export const PROGRAM = 0x2000_0077

@@ -25,9 +25,9 @@ import {
   XdrOpaque,
   xdrInt,
 } from '../../../src/distributed/rpc/xdr/index.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../src/stack/checks/testing/runtime.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../src/stack/streams/testing/runtime.ts'
 import { type NetConditions, type TestChannel, TestNet } from './channel-pair.ts'
 
 export const PROGRAM = 0x2000_0042

@@ -1,9 +1,9 @@
 /** A stack of its own for tests of sockets: driven by the event loop, with its loopback, poisoned and checked at the end. */
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Clock, instant, ManualClock } from '../../../src/stack/base/time.ts'
+import { Runtime } from '../../../src/stack/checks/runtime.ts'
 import { InetStack } from '../../../src/stack/inet/stack.ts'
 import type { SocketHost } from '../../../src/stack/socket/host.ts'
-import { Runtime } from '../../../src/stack/streams/checks/runtime.ts'
 import { Arena, type ArenaOptions } from '../../../src/stack/streams/mblk/arena.ts'
 
 export interface TestHost extends SocketHost {

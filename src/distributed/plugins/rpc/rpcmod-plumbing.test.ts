@@ -4,10 +4,10 @@ import { until } from '../../../../test/support/until.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { Node } from '../../../node/node.ts'
 import { describePlumbing, popModule, pushableModules, pushModule } from '../../../node/plumbing/plumbing.ts'
+import { flat } from '../../../stack/checks/testing/messages.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
-import { flat } from '../../../stack/streams/testing/messages.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'latin1'))
 const LAST = '\x80\0\0'

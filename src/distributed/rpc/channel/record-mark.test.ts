@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { hex, patterned, toHex } from '../../../../test/support/xdr/values.ts'
+import { chainOf, flat } from '../../../stack/checks/testing/messages.ts'
 import { allocb, dupmsg, esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena, SUPER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { blockCount } from '../../../stack/streams/mblk/message.ts'
-import { chainOf, flat } from '../../../stack/streams/testing/messages.ts'
 import { FOREIGN_PIECES, LOOSE_BYTES, markFragments, markRecord, RecordSplitter } from './record-mark.ts'
 
 const arena = new Arena({ sizeBytes: 16 * 1024 * 1024, poison: true })

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
+import { moduleCompliance } from '../../../stack/checks/testing/compliance.ts'
+import { insertBetween, makeRig, type Probe } from '../../../stack/checks/testing/probe.ts'
+import { makeTestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { type Arena, SUPER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA, M_ERROR, M_PROTO } from '../../../stack/streams/mblk/types.ts'
-import { moduleCompliance } from '../../../stack/streams/testing/compliance.ts'
-import { insertBetween, makeRig, type Probe } from '../../../stack/streams/testing/probe.ts'
-import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
 import { type RpcmodCounters, rpcmod } from './rpcmod.ts'
 
 const message = (arena: Arena, bytes: Uint8Array): Mblk => messageFrom(arena, bytes, 0, bytes.length, 'edge')!

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { RpcClient } from './client.ts'
 import type { RpcConnectOptions } from './options.ts'
 

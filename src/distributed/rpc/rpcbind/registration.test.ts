@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { ProcessErrors } from '../../../../test/support/uncaught.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { seconds } from '../../../stack/base/time.ts'
-import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { RpcRegistration } from './registration.ts'
 
 describe('rpc/rpcbind/registration: an onTrouble that throws', () => {

@@ -6,7 +6,7 @@ import {
   serviceOf,
   VERSION,
 } from '../../../../test/support/rpc/server-harness.ts'
-import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { type OpaqueAuth, sysAuth } from '../auth.ts'
 import { AUTH_TOOWEAK, GARBAGE_ARGS } from '../status.ts'
 import { RpcServer } from './server.ts'

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { Color, lookupXdr, resultXdr, treeXdr } from '../../../../test/support/xdr/example.ts'
 import { hex, patterned } from '../../../../test/support/xdr/values.ts'
+import { chainOf, flat } from '../../../stack/checks/testing/messages.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { BorrowedMblk } from '../../../stack/streams/mblk/mblk.ts'
-import { chainOf, flat } from '../../../stack/streams/testing/messages.ts'
 import {
   decodeMessage,
   type XdrCodec,

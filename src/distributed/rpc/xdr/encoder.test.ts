@@ -9,12 +9,12 @@ import {
   treeXdr,
 } from '../../../../test/support/xdr/example.ts'
 import { patterned, toHex } from '../../../../test/support/xdr/values.ts'
+import { flat } from '../../../stack/checks/testing/messages.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { blockCount, linkb } from '../../../stack/streams/mblk/message.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
-import { flat } from '../../../stack/streams/testing/messages.ts'
 import {
   encodeMessage,
   type XdrCodec,

@@ -2,9 +2,9 @@ import fc from 'fast-check'
 import { afterEach, describe, expect, it } from 'vitest'
 import { everythingXdr } from '../../../../test/support/xdr/example.ts'
 import { anything, hex, patterned, toHex, withOpaque } from '../../../../test/support/xdr/values.ts'
+import { chainOf, flat } from '../../../stack/checks/testing/messages.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
-import { chainOf, flat } from '../../../stack/streams/testing/messages.ts'
 import { decodeMessage, encodeMessage, type XdrCodec, XdrDecoder, XdrEncoder, XdrError } from './index.ts'
 
 const arena = new Arena({ sizeBytes: 8 * 1024 * 1024, poison: true })

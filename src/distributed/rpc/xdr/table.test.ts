@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
+import { chainOf, flat } from '../../../stack/checks/testing/messages.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
-import { chainOf, flat } from '../../../stack/streams/testing/messages.ts'
 import { decodeMessage, encodeMessage, type XdrCodec, XdrDecoder, XdrEncoder, xdr } from './index.ts'
 import { UNROLL_AFTER } from './table.ts'
 

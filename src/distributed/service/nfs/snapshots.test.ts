@@ -24,7 +24,7 @@ import { FileSite, NOTHING_SET } from '../../../../test/support/nfs/file-site.ts
 import { until } from '../../../../test/support/until.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { ManualClock, seconds } from '../../../stack/base/time.ts'
-import { Runtime } from '../../../stack/streams/checks/runtime.ts'
+import { Runtime } from '../../../stack/checks/runtime.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { Nfsstat3 as S } from './protocol/nfs3-types.ts'
 import { Snapshots } from './snapshots.ts'

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../../stack/base/prng.ts'
-import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
+import { makeTestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { Guesses } from './guesses.ts'
 import { PasswordDesk } from './password-desk.ts'
 import { hashPassword, isPassword, type Scrypt, scryptOnThread } from './passwords.ts'

@@ -1,11 +1,11 @@
 import { createHmac } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
+import { makeTestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
-import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
 import { integrityModule } from './integrity.ts'
 import { ReplayGuard, SENDERS_MAX, SKEW_MS, WINDOW_PACKETS } from './replay-guard.ts'
 

@@ -4,8 +4,8 @@
  */
 
 import type { Duration } from '../../../stack/base/time.ts'
+import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { InetStack } from '../../../stack/inet/stack.ts'
-import { Lockstep } from '../../../stack/streams/checks/lockstep.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'

@@ -4,9 +4,17 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { type Duration, milliseconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import { ETHERNET_HEADER_SIZE, IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
+import { placeOfError } from '../../../stack/checks/open-error.ts'
+import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
+import { strayWrite } from '../../../stack/checks/testing/compliance-cause.ts'
+import { type DriverUnderTest, driverCompliance } from '../../../stack/checks/testing/driver-compliance.ts'
+import { flat } from '../../../stack/checks/testing/messages.ts'
+import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
+import { numberedPacket } from '../../../stack/checks/testing/packets.ts'
+import { type Probe, pushProbe } from '../../../stack/checks/testing/probe.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { makeWire, type WireEnd } from '../../../stack/driver/wire.ts'
 import { DriverInstance } from '../../../stack/module/driver/instance.ts'
-import { placeOfError } from '../../../stack/streams/checks/open-error.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -20,14 +28,6 @@ import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/module.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
-import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
-import { strayWrite } from '../../../stack/streams/testing/compliance-cause.ts'
-import { type DriverUnderTest, driverCompliance } from '../../../stack/streams/testing/driver-compliance.ts'
-import { flat } from '../../../stack/streams/testing/messages.ts'
-import { ModuleMistake, OpenMistake } from '../../../stack/streams/testing/mistake.ts'
-import { numberedPacket } from '../../../stack/streams/testing/packets.ts'
-import { type Probe, pushProbe } from '../../../stack/streams/testing/probe.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../stack/streams/testing/runtime.ts'
 
 /** Options of {@link linkCompliance}. */
 export interface LinkComplianceOptions {

@@ -5,14 +5,14 @@ import { withOptions } from '../../../stack/base/named-options.ts'
 import { atOnce, type Steps } from '../../../stack/base/steps.ts'
 import { milliseconds } from '../../../stack/base/time.ts'
 import { ECN_CE, IPPROTO_UDP } from '../../../stack/base/wire.ts'
+import { chainOf, flat } from '../../../stack/checks/testing/messages.ts'
+import { makeTestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { type Impair, impairModule, makeWire, packTrace } from '../../../stack/driver/index.ts'
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../../stack/module/impair/disciplines.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
-import { chainOf, flat } from '../../../stack/streams/testing/messages.ts'
-import { makeTestRuntime } from '../../../stack/streams/testing/runtime.ts'
 
 const LINK = { direction: 'out', rate: '8mbit', limit: 100 }
 const ARENA_BYTES = 4 * 2 ** 20

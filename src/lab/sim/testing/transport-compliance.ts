@@ -1,9 +1,9 @@
 /** The rules that programs rely on when a transport takes TCP's place, as cases for any test runner. */
 
 import { assert } from '../../../stack/base/assert.ts'
+import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { HELD_MAX } from '../../../stack/inet/custom/buffers.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
-import type { ComplianceCase } from '../../../stack/streams/testing/compliance.ts'
 import { type BenchLink, type BenchProgram, TransportBench } from './transport-bench.ts'
 
 /** Bytes that a connection must not accept while its peer reads none. */

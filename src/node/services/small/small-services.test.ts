@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { ipv4Packet, udpDatagram } from '../../../../test/support/inet/packets.ts'
 import { makeTestHost, type TestHost } from '../../../../test/support/socket/host.ts'
 import { nonZero } from '../../../stack/base/counters.ts'
+import { chainOf, flat } from '../../../stack/checks/testing/messages.ts'
 import { destination, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { DriverInfo } from '../../../stack/streams/module.ts'
 import { put, putnext } from '../../../stack/streams/putnext.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
-import { chainOf, flat } from '../../../stack/streams/testing/messages.ts'
 import { type SmallServiceOptions, SmallServices } from './small-services.ts'
 
 const PORTS = { echo: 7, discard: 9, chargen: 19 }

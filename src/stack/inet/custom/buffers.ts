@@ -1,6 +1,6 @@
 /** The messages of one connection. The stack owns them all, so that it can free them whatever the protocol does. */
 
-import { lend } from '../../streams/checks/lend.ts'
+import { lend } from '../../checks/lend.ts'
 import { dupb, dupmsg, freeb } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { linkb, messageBytes, unlinkb } from '../../streams/mblk/message.ts'

@@ -9,7 +9,7 @@ import {
   PACKET_BYTES_MAX,
   UDP_HEADER_SIZE,
 } from '../../base/wire.ts'
-import { lend } from '../../streams/checks/lend.ts'
+import { lend } from '../../checks/lend.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { linkb } from '../../streams/mblk/message.ts'

@@ -1,8 +1,8 @@
 /** One connection of a user's transport: the driver's end of the program's stream, and the calls of the protocol, unchecked. */
 import { makeCounters } from '../../base/counters.ts'
 import type { StackError } from '../../base/errors.ts'
-import { reportHandlers } from '../../streams/checks/definition.ts'
-import { KINDS } from '../../streams/checks/kinds.ts'
+import { reportHandlers } from '../../checks/definition.ts'
+import { KINDS } from '../../checks/kinds.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'

@@ -1,8 +1,8 @@
 /** A running protocol without connections. */
 import { isBytes } from '../../base/user-code.ts'
-import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
-import { reportHandlers } from '../../streams/checks/definition.ts'
-import { KINDS } from '../../streams/checks/kinds.ts'
+import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+import { reportHandlers } from '../../checks/definition.ts'
+import { KINDS } from '../../checks/kinds.ts'
 import { dupmsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'

@@ -24,9 +24,9 @@ import {
   NDP_ADVERTISEMENT,
   NDP_SOLICITATION,
 } from '../../base/wire.ts'
+import { chainOf } from '../../checks/testing/messages.ts'
 import { OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { chainOf } from '../../streams/testing/messages.ts'
 import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { ERROR_CODE, ERROR_IND, KIND, UD_BROADCAST } from '../../transport/unitdata.ts'
 import { holdAddress } from '../ip/addresses/virtual-address.ts'

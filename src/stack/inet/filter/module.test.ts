@@ -2,11 +2,11 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { type PacketEnds, reversed, tcpOf } from '../../../../test/support/inet/filter/packets.ts'
 import { TestLink } from '../../../../test/support/inet/test-link.ts'
 import { ACK, RST, SYN } from '../../base/wire.ts'
+import { chainOf, flat } from '../../checks/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.ts'
 import { LINK_FRAMES } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
-import { chainOf, flat } from '../../streams/testing/messages.ts'
-import { makeTestRuntime, type TestRuntime } from '../../streams/testing/runtime.ts'
 import { filterModule } from './module.ts'
 
 const RULES = `table inet t { chain c {

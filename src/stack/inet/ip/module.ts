@@ -4,8 +4,8 @@
  */
 
 import { StackError } from '../../base/errors.ts'
+import { isStopper } from '../../checks/fallen.ts'
 import { builtIn } from '../../streams/built-in.ts'
-import { isStopper } from '../../streams/checks/fallen.ts'
 import { readError } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { TestLink } from '../../../../test/support/inet/test-link.ts'
-import { putnext } from '../../streams/index.ts'
+import { putnext } from '../../checks/index.ts'
+import { makeTestRuntime } from '../../checks/testing/runtime.ts'
 import { LINK_FRAMES } from '../../streams/link-info.ts'
 import { Stream } from '../../streams/stream.ts'
-import { makeTestRuntime } from '../../streams/testing/runtime.ts'
 import { switchDriver } from './module.ts'
 
 const frame = (to: number, from: number, vlan: number, bytes = 46): Uint8Array =>

@@ -13,11 +13,11 @@ import {
   text,
 } from '../../../../test/support/inet/udp/udp-test.ts'
 import { nonZero } from '../../base/counters.ts'
+import { chainOf, flat } from '../../checks/testing/messages.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { M_CTL } from '../../streams/mblk/types.ts'
 import { WR } from '../../streams/queue.ts'
-import { chainOf, flat } from '../../streams/testing/messages.ts'
 import { ERROR_HOST_UNREACHABLE, ERROR_PORT_UNREACHABLE } from '../../transport/path-errors.ts'
 import {
   ERROR_CODE,

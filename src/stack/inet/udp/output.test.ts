@@ -11,10 +11,10 @@ import {
   text,
 } from '../../../../test/support/inet/udp/udp-test.ts'
 import { nonZero } from '../../base/counters.ts'
+import { flat } from '../../checks/testing/messages.ts'
 import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../streams/mblk/mblk.ts'
 import { M_PCPROTO, M_PROTO } from '../../streams/mblk/types.ts'
-import { flat } from '../../streams/testing/messages.ts'
 import {
   ERROR_BROADCAST,
   ERROR_MALFORMED,

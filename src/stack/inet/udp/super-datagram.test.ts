@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { pattern } from '../../../../test/support/inet/packets.ts'
 import { field, makeUdpTest } from '../../../../test/support/inet/udp/udp-test.ts'
 import { nonZero } from '../../base/counters.ts'
+import { chainOf, flat } from '../../checks/testing/messages.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -11,7 +12,6 @@ import {
   OFFLOAD_GSO_UDP,
 } from '../../streams/mblk/mblk.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { chainOf, flat } from '../../streams/testing/messages.ts'
 import { SEGMENT_SIZE_FIELD, turnRound } from '../../transport/unitdata.ts'
 
 const asSuper =

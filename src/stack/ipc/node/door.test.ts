@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { makeTestRuntime } from '../../checks/testing/runtime.ts'
 import { ERRNO } from '../../host/host-error.ts'
 import type { Shim } from '../../host/shim.ts'
-import { makeTestRuntime } from '../../streams/testing/runtime.ts'
 import { IpcDoor } from './door.ts'
 
 /** A host whose accept answers what the test says; everything else works. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { chainOf } from '../../checks/testing/messages.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { Arena } from '../../streams/mblk/arena.ts'
-import { chainOf } from '../../streams/testing/messages.ts'
 import { parseCaptureFilter } from './capture-filter.ts'
 
 const arena = new Arena({ sizeBytes: 1024 * 1024 })

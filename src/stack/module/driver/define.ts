@@ -3,18 +3,12 @@ import { StackError } from '../../base/errors.ts'
 import { isPromise } from '../../base/is-promise.ts'
 import { PacketModuleOptions } from '../../base/module-options.ts'
 import { MTU_MAX, MTU_MIN } from '../../base/wire.ts'
-import {
-  driverFlush,
-  headFlush,
-  makeLinkInfo,
-  makeLinkQuery,
-  nakIoctl,
-} from '../../streams/checks/calls/control.ts'
-import { freemsg } from '../../streams/checks/calls/messages.ts'
-import { getq, putnext, putq, qreply } from '../../streams/checks/calls/queues.ts'
-import { madeFrom } from '../../streams/checks/declaration.ts'
-import { checkDefinition, refusal } from '../../streams/checks/definition.ts'
-import { KINDS } from '../../streams/checks/kinds.ts'
+import { driverFlush, headFlush, makeLinkInfo, makeLinkQuery, nakIoctl } from '../../checks/calls/control.ts'
+import { freemsg } from '../../checks/calls/messages.ts'
+import { getq, putnext, putq, qreply } from '../../checks/calls/queues.ts'
+import { madeFrom } from '../../checks/declaration.ts'
+import { checkDefinition, refusal } from '../../checks/definition.ts'
+import { KINDS } from '../../checks/kinds.ts'
 import { readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'

@@ -1,7 +1,7 @@
 /** Finishes the work that a lower link has left undone, because a multiplexor may copy, wrap or forward any packet. */
 import { tagBytes } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
-import { acquired } from '../../streams/checks/calls/ownership.ts'
+import { acquired } from '../../checks/calls/ownership.ts'
 import { completeChecksum } from '../../streams/mblk/complete-checksum.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'

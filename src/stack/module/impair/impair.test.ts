@@ -2,6 +2,9 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { ipv4Packet } from '../../../../test/support/inet/packets.ts'
 import { sumBytes } from '../../base/checksum.ts'
 import { milliseconds } from '../../base/time.ts'
+import { chainOf, flat } from '../../checks/testing/messages.ts'
+import { numberedPacket, packetNumber } from '../../checks/testing/packets.ts'
+import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.ts'
 import { discardDriver } from '../../driver/null.ts'
 import { makeWire, WIRE_CAPABILITIES } from '../../driver/wire.ts'
 import {
@@ -20,9 +23,6 @@ import {
   OFFLOAD_GSO_UDP,
 } from '../../streams/mblk/mblk.ts'
 import { Stream } from '../../streams/stream.ts'
-import { chainOf, flat } from '../../streams/testing/messages.ts'
-import { numberedPacket, packetNumber } from '../../streams/testing/packets.ts'
-import { makeTestRuntime, type TestRuntime } from '../../streams/testing/runtime.ts'
 import { type Impair, impairModule } from './impair.ts'
 
 interface Bad {

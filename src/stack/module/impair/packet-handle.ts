@@ -1,6 +1,6 @@
 /** The objects that a queue's discipline gets in place of messages. */
 import { ECN_CE } from '../../base/wire.ts'
-import { lend } from '../../streams/checks/lend.ts'
+import { lend } from '../../checks/lend.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
 import type { QueuedPacket } from './discipline.ts'

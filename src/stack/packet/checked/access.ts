@@ -1,7 +1,7 @@
 /** Knows whether a user's code may still use a `Packet`, and whether the `Packet` still owns its message. */
-import { type Call, misuse } from '../../streams/checks/calls/misuse.ts'
-import { acquired, checkBorrowed, checkHeld } from '../../streams/checks/calls/ownership.ts'
-import type { ModuleKeeper } from '../../streams/checks/keeper.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
+import { acquired, checkBorrowed, checkHeld } from '../../checks/calls/ownership.ts'
+import type { ModuleKeeper } from '../../checks/keeper.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import { type BorrowedMblk, type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../streams/module.ts'

@@ -3,8 +3,8 @@ import { formatAddress as formatIp, type IpAddress, parseAddress } from '../../b
 import { type MacAddress, parseMac } from '../../base/address/mac.ts'
 import { type PacketAddress, packetAddress } from '../../base/address/packet-address.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
-import { mustBeBytes } from '../../streams/checks/calls/arguments.ts'
-import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
+import { mustBeBytes } from '../../checks/calls/arguments.ts'
+import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import { PacketCursor } from '../reader.ts'
 
 /** An IP address: text, the result of `packetAddress`, or the result of a packet's `source()` or `destination()`. */

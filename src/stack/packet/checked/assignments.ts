@@ -3,7 +3,7 @@
  * file, and would let a guessed name read as undefined, so that a filter never matches.
  */
 import { nearest } from '../../base/text/did-you-mean.ts'
-import { type Call, misuse } from '../../streams/checks/calls/misuse.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 
 const SETTABLE =
   `source destination hopLimit trafficClass sourcePort destinationPort sequence acknowledgment tcpFlags

@@ -1,5 +1,5 @@
 /** The calls that add and remove headers, as users get them: each checks its arguments, and then calls its namesake. */
-import { type Call, misuse, shown } from '../../streams/checks/calls/misuse.ts'
+import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import * as headers from '../headers.ts'
 import * as resize from '../resize.ts'

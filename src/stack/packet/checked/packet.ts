@@ -1,6 +1,6 @@
 /** The packet that users get: each member checks its arguments and the message, and then calls an unchecked cursor. */
 import type { MacAddress } from '../../base/address/mac.ts'
-import type { Call } from '../../streams/checks/calls/misuse.ts'
+import type { Call } from '../../checks/calls/misuse.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { PacketFault } from '../layout.ts'
 import { replacePayload } from '../payload.ts'

@@ -3,7 +3,7 @@
  * wrong one. It wraps put procedures, so the data path of other stacks has no test for it.
  */
 import { seconds } from '../../base/time.ts'
-import { isLinkStream } from '../../streams/checks/hosted-driver.ts'
+import { isLinkStream } from '../../checks/hosted-driver.ts'
 import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
 import { freeb } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'

@@ -6,7 +6,7 @@
  */
 
 import net from 'node:net'
-import { type Converter, converterOf } from '../../streams/checks/converter.ts'
+import { type Converter, converterOf } from '../../checks/converter.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Admission } from '../../transport/gate.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'

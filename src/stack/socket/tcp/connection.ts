@@ -7,8 +7,8 @@
  */
 import { StackError } from '../../base/errors.ts'
 import { rethrow } from '../../base/rethrow.ts'
-import { checkSent } from '../../streams/checks/calls/sent.ts'
-import { drainWritten } from '../../streams/checks/drain.ts'
+import { checkSent } from '../../checks/calls/sent.ts'
+import { drainWritten } from '../../checks/drain.ts'
 import { esballoc, freemsg } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { type Mblk, toProgram } from '../../streams/mblk/mblk.ts'

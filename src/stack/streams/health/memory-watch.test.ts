@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { seconds } from '../../base/time.ts'
+import { makeTestRuntime } from '../../checks/testing/runtime.ts'
 import { builtIn } from '../built-in.ts'
 import { allocb, freemsg } from '../mblk/alloc.ts'
 import type { Mblk } from '../mblk/mblk.ts'
 import type { DriverInfo, ModuleInfo } from '../module.ts'
 import { putnext } from '../putnext.ts'
 import { Stream } from '../stream.ts'
-import { makeTestRuntime } from '../testing/runtime.ts'
 
 const sink: DriverInfo<object> = {
   name: 'sink',

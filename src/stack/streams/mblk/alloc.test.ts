@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { chainOf, flat } from '../testing/messages.ts'
+import { chainOf, flat } from '../../checks/testing/messages.ts'
 import { allocb, allocHeader, copyHead, dupb, dupmsg, esballoc, freeb, freemsg } from './alloc.ts'
 import { Arena, HEADROOM_BYTES } from './arena.ts'
 import { bytes, isUnique, type Mblk } from './mblk.ts'

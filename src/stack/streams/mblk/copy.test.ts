@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { chainOf, flat } from '../testing/messages.ts'
+import { chainOf, flat } from '../../checks/testing/messages.ts'
 import { freemsg } from './alloc.ts'
 import { Arena } from './arena.ts'
 import { copyBytes, portableMemory } from './copy.ts'

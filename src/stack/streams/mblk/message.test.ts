@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { chainOf, flat } from '../testing/messages.ts'
+import { chainOf, flat } from '../../checks/testing/messages.ts'
 import { allocb, dupmsg, freeb, freemsg } from './alloc.ts'
 import { Arena, HEADROOM_BYTES } from './arena.ts'
 import { bytes, type Mblk } from './mblk.ts'

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Prng } from '../../base/prng.ts'
-import { copyBytes } from '../checks/calls/messages.ts'
+import { copyBytes } from '../../checks/calls/messages.ts'
 import { freemsg } from './alloc.ts'
 import { Arena, SUPER_BLOCK_BYTES } from './arena.ts'
 import type { Mblk } from './mblk.ts'

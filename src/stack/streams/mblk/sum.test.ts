@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { fold } from '../../base/checksum.ts'
-import { chainOf } from '../testing/messages.ts'
+import { chainOf } from '../../checks/testing/messages.ts'
 import { freemsg } from './alloc.ts'
 import { Arena } from './arena.ts'
 import { sumMessage } from './sum.ts'

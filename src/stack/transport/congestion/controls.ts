@@ -2,7 +2,7 @@
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { readNamedOptions, withoutOptions } from '../../base/named-options.ts'
 import { textOf } from '../../base/user-code.ts'
-import { refusePromise } from '../../streams/checks/runner.ts'
+import { refusePromise } from '../../checks/runner.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { bbr } from './bbr.ts'
 import type { CongestionControl } from './control.ts'

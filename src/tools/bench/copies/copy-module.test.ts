@@ -1,4 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
+import { flat } from '../../../stack/checks/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { discardDriver } from '../../../stack/driver/null.ts'
 import { makeWire } from '../../../stack/driver/wire.ts'
 import {
@@ -15,8 +17,6 @@ import { linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_PROTO } from '../../../stack/streams/mblk/types.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
-import { flat } from '../../../stack/streams/testing/messages.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../stack/streams/testing/runtime.ts'
 import { copyModule } from './copy-module.ts'
 
 const tests: TestRuntime[] = []

@@ -76,7 +76,7 @@ for (const id of Object.keys(STEPS) as (keyof typeof STEPS)[]) {
 describe('bench/copies: the arms over a wire', () => {
   it('own: the module of a file stands on the link, at both ends of a wire', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'putnext-bench-'))
-    const streams = new URL('../../../stack/streams/index.ts', import.meta.url).href
+    const streams = new URL('../../../stack/checks/index.ts', import.meta.url).href
     const file = join(directory, 'seal.mjs')
     // It spoils the version of each packet, which only another one puts right again.
     writeFileSync(

@@ -1,5 +1,5 @@
 /** `putnext bench filter`: the time that the packet filter takes for one packet, in process and without a device. */
-import { Lockstep } from '../../../stack/streams/checks/lockstep.ts'
+import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Arm } from '../harness/harness.ts'
 import { priced } from '../harness/priced.ts'

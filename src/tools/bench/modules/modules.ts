@@ -4,10 +4,10 @@
  */
 
 import { StackError } from '../../../stack/base/errors.ts'
+import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { type Discard, discardDriver } from '../../../stack/driver/null.ts'
 import { shimMemory } from '../../../stack/driver/shim-memory.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
-import { Lockstep } from '../../../stack/streams/checks/lockstep.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { AnyModule } from '../../../stack/streams/module.ts'

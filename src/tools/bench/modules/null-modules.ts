@@ -2,8 +2,9 @@
  * No-op modules, each with its own code, so that each needs an indirect call as real modules do.
  * V8 would inline shared code.
  */
+
+import { putnext as checkedPutnext } from '../../../stack/checks/calls/queues.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
-import { putnext as checkedPutnext } from '../../../stack/streams/checks/calls/queues.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { AnyModule, PutProcedure } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'

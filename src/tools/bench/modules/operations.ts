@@ -1,8 +1,8 @@
 /** The message operations that `bench modules` times, each as a loop over preallocated messages. */
 import { assert } from '../../../stack/base/assert.ts'
 import { IPV4_HEADER_SIZE } from '../../../stack/base/wire.ts'
+import { putnext } from '../../../stack/checks/calls/queues.ts'
 import { discardDriver, nullModule } from '../../../stack/driver/null.ts'
-import { putnext } from '../../../stack/streams/checks/calls/queues.ts'
 import { allocb, dupb, dupmsg, freeb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { copyBytes } from '../../../stack/streams/mblk/copy.ts'

@@ -2,10 +2,10 @@
 
 import { Prng } from '../../../stack/base/prng.ts'
 import { instant } from '../../../stack/base/time.ts'
+import { Runtime } from '../../../stack/checks/runtime.ts'
 import { makeWire } from '../../../stack/driver/wire.ts'
 import { InetStack } from '../../../stack/inet/stack.ts'
 import { destination, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
-import { Runtime } from '../../../stack/streams/checks/runtime.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'

@@ -1,5 +1,5 @@
 /** Declarations of the commands for user modules; see {@link CommandSpec}. */
-import { KINDS } from '../../../stack/streams/checks/kinds.ts'
+import { KINDS } from '../../../stack/checks/kinds.ts'
 import type { CommandSpec } from '../command.ts'
 
 const moduleNew: CommandSpec = {

@@ -7,9 +7,9 @@ import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { ControlPort } from '../../../node/control/control.ts'
 import { Node } from '../../../node/node.ts'
+import { flat } from '../../../stack/checks/testing/messages.ts'
+import { numberedPacket } from '../../../stack/checks/testing/packets.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
-import { flat } from '../../../stack/streams/testing/messages.ts'
-import { numberedPacket } from '../../../stack/streams/testing/packets.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import './inject.ts'
 

@@ -12,7 +12,7 @@ import { ControlPort } from '../../../node/control/control.ts'
 import { Node } from '../../../node/node.ts'
 import type { TimelineEntry } from '../../../node/watch/entries.ts'
 import { NodeWatch } from '../../../node/watch/node-watch.ts'
-import { isStopper } from '../../../stack/streams/checks/fallen.ts'
+import { isStopper } from '../../../stack/checks/fallen.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import { put } from '../../../stack/streams/putnext.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
@@ -20,7 +20,7 @@ import { Stream } from '../../../stack/streams/stream.ts'
 import '../node/node-status.ts'
 import './plumb.ts'
 
-const STREAMS = new URL('../../../stack/streams/index.ts', import.meta.url).href
+const STREAMS = new URL('../../../stack/checks/index.ts', import.meta.url).href
 const WALL = `import { M_DATA, putnext } from '${STREAMS}'
 export default { name: 'wall', hiwat: 2, lowat: 1, open: () => null, close() {}, read: { put: putnext },
   write: { put(q, mp) { if (mp.type === M_DATA && mp.wptr === mp.rptr) throw new Error('a bug'); putnext(q, mp) } } }`

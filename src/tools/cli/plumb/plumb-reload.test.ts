@@ -37,7 +37,7 @@ afterEach(async () => {
 
 /** A module that tells its version, how often it was replaced, and what `set` gave it. */
 function write(version: number, open = '', put = ''): void {
-  const streams = new URL('../../../stack/streams/index.ts', import.meta.url).href
+  const streams = new URL('../../../stack/checks/index.ts', import.meta.url).href
   const text = `import { putnext } from '${streams}'
 export const mark = {
   name: 'mark', hiwat: 2, lowat: 1,

@@ -1,11 +1,11 @@
 /** A router with the links a0 and b0 and a filter. Its own transports see nothing, and so answer nothing. */
 import { milliseconds } from '../../../../src/stack/base/time.ts'
+import { chainOf } from '../../../../src/stack/checks/testing/messages.ts'
 import type { RuleFilter } from '../../../../src/stack/inet/filter/filter.ts'
 import { IpFilter } from '../../../../src/stack/inet/filter/ip-hooks.ts'
 import { setForwarding } from '../../../../src/stack/inet/ip/control.ts'
 import { transmit } from '../../../../src/stack/inet/ip/output/transmit.ts'
 import { freemsg } from '../../../../src/stack/streams/mblk/alloc.ts'
-import { chainOf } from '../../../../src/stack/streams/testing/messages.ts'
 import { IpFixture } from '../ip-fixture.ts'
 import type { TestLink } from '../test-link.ts'
 

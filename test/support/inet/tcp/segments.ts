@@ -2,6 +2,7 @@
 
 import { fromWords, type IpAddress } from '../../../../src/stack/base/address/address.ts'
 import { fold, sumBytes } from '../../../../src/stack/base/checksum.ts'
+import { flat } from '../../../../src/stack/checks/testing/messages.ts'
 import { tcpPseudoHeaderSum } from '../../../../src/stack/inet/wire/tcp.ts'
 import { allocb } from '../../../../src/stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../../src/stack/streams/mblk/arena.ts'
@@ -11,7 +12,6 @@ import {
   OFFLOAD_GSO_TCP4,
   OFFLOAD_GSO_TCP6,
 } from '../../../../src/stack/streams/mblk/mblk.ts'
-import { flat } from '../../../../src/stack/streams/testing/messages.ts'
 import { FAMILY, HOP_LIMIT, LOCAL, REMOTE, TRAFFIC_CLASS } from '../../../../src/stack/transport/unitdata.ts'
 import { indication } from '../fake-ip.ts'
 

@@ -2,6 +2,8 @@
 
 import { type IpAddress, parseAddress, sameAddress } from '../../../../src/stack/base/address/address.ts'
 import { Prng } from '../../../../src/stack/base/prng.ts'
+import { flat } from '../../../../src/stack/checks/testing/messages.ts'
+import { makeTestRuntime } from '../../../../src/stack/checks/testing/runtime.ts'
 import { abort, release } from '../../../../src/stack/inet/tcp/close/close.ts'
 import type { TcpHost } from '../../../../src/stack/inet/tcp/host.ts'
 import { closeListener, listen } from '../../../../src/stack/inet/tcp/open/listen.ts'
@@ -19,8 +21,6 @@ import type { Arena, ArenaOptions } from '../../../../src/stack/streams/mblk/are
 import type { Mblk } from '../../../../src/stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../../src/stack/streams/mblk/message.ts'
 import { messageFrom } from '../../../../src/stack/streams/mblk/pullup.ts'
-import { flat } from '../../../../src/stack/streams/testing/messages.ts'
-import { makeTestRuntime } from '../../../../src/stack/streams/testing/runtime.ts'
 import type { CloseReason } from '../../../../src/stack/transport/close-reason.ts'
 import {
   CONNECTION_SETTINGS,

@@ -1,17 +1,17 @@
 /** A stack of UDP over a fake IP, for the tests of this folder. */
 
 import { type IpAddress, parseAddress } from '../../../../src/stack/base/address/address.ts'
+import { flat } from '../../../../src/stack/checks/testing/messages.ts'
+import {
+  makeTestRuntime,
+  type TestRuntime,
+  type TestRuntimeOptions,
+} from '../../../../src/stack/checks/testing/runtime.ts'
 import type { UdpCounters } from '../../../../src/stack/inet/udp/counters.ts'
 import { type UdpLinkOptions, udpDriver } from '../../../../src/stack/inet/udp/module.ts'
 import { allocb } from '../../../../src/stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../../src/stack/streams/mblk/mblk.ts'
 import { Stream } from '../../../../src/stack/streams/stream.ts'
-import { flat } from '../../../../src/stack/streams/testing/messages.ts'
-import {
-  makeTestRuntime,
-  type TestRuntime,
-  type TestRuntimeOptions,
-} from '../../../../src/stack/streams/testing/runtime.ts'
 import type { EndpointOptions } from '../../../../src/stack/transport/udp-options.ts'
 import {
   allocUnitdata,

@@ -8,10 +8,10 @@ import {
   pattern,
 } from '../../../../../test/support/inet/packets.ts'
 import { instant } from '../../../base/time.ts'
+import { chainOf, flat } from '../../../checks/testing/messages.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { Arena } from '../../../streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../streams/mblk/mblk.ts'
-import { chainOf, flat } from '../../../streams/testing/messages.ts'
 import { fragment } from './fragment.ts'
 import { Reassembly } from './reassembly.ts'
 

@@ -17,9 +17,9 @@ import {
 } from '../../../../../test/support/inet/reassembly-site.ts'
 import { countSteps } from '../../../../../test/support/inet/steps.ts'
 import { type Instant, after as later, milliseconds, seconds } from '../../../base/time.ts'
+import { chainOf } from '../../../checks/testing/messages.ts'
 import { dupmsg, freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { chainOf } from '../../../streams/testing/messages.ts'
 
 beforeEach(begin)
 afterEach(end)

@@ -23,6 +23,7 @@ import {
 } from '../../../../../test/support/inet/reassembly-site.ts'
 import { nonZero } from '../../../base/counters.ts'
 import { after as later, seconds } from '../../../base/time.ts'
+import { chainOf } from '../../../checks/testing/messages.ts'
 import { dupmsg, freemsg } from '../../../streams/mblk/alloc.ts'
 import {
   type Mblk,
@@ -30,7 +31,6 @@ import {
   OFFLOAD_CSUM_VALID,
   OFFLOAD_GSO_UDP,
 } from '../../../streams/mblk/mblk.ts'
-import { chainOf } from '../../../streams/testing/messages.ts'
 
 beforeEach(begin)
 afterEach(end)

@@ -13,6 +13,7 @@ import {
 } from '../../../../../test/support/inet/packets.ts'
 import type { TestLink } from '../../../../../test/support/inet/test-link.ts'
 import { fold, sumBytes } from '../../../base/checksum.ts'
+import { chainOf } from '../../../checks/testing/messages.ts'
 import { LINK_CSUM, LINK_USO } from '../../../streams/link-info.ts'
 import {
   type Mblk,
@@ -20,7 +21,6 @@ import {
   OFFLOAD_CSUM_VALID,
   OFFLOAD_GSO_UDP,
 } from '../../../streams/mblk/mblk.ts'
-import { chainOf } from '../../../streams/testing/messages.ts'
 import { addRoute, setForwarding } from '../control.ts'
 import type { IpCounter } from '../counters.ts'
 

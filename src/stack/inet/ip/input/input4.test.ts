@@ -10,6 +10,7 @@ import {
 } from '../../../../../test/support/inet/packets.ts'
 import { MAPPED_WORD } from '../../../base/address/address.ts'
 import { seconds } from '../../../base/time.ts'
+import { chainOf } from '../../../checks/testing/messages.ts'
 import {
   type Mblk,
   OFFLOAD_CSUM_NEEDED,
@@ -18,7 +19,6 @@ import {
   OFFLOAD_GSO_UDP,
 } from '../../../streams/mblk/mblk.ts'
 import type { Stream } from '../../../streams/stream.ts'
-import { chainOf } from '../../../streams/testing/messages.ts'
 import {
   FAMILY,
   FLAGS,

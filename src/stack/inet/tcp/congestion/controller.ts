@@ -3,7 +3,7 @@
 import { isPromise } from '../../../base/is-promise.ts'
 import { withoutOptions } from '../../../base/named-options.ts'
 import { placeIn, resultError, textOf, withPlace } from '../../../base/user-code.ts'
-import { HookRunner } from '../../../streams/checks/runner.ts'
+import { HookRunner } from '../../../checks/runner.ts'
 import type {
   AckSample,
   CongestionCause,

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { MAPPED_WORD, parseAddress } from '../../../base/address/address.ts'
 import { Prng } from '../../../base/prng.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../streams/testing/runtime.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../checks/testing/runtime.ts'
 import { CONNECTION_SETTINGS, type TcpSettings } from '../../../transport/settings.ts'
 import { LOCAL, REMOTE } from '../../../transport/unitdata.ts'
 import type { TcpHost } from '../host.ts'

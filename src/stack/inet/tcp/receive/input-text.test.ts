@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest'
 import { pattern } from '../../../../../test/support/inet/packets.ts'
 import { established, Peer } from '../../../../../test/support/inet/tcp/peer.ts'
 import { makeTcpTest, type TcpTest } from '../../../../../test/support/inet/tcp/tcp-test.ts'
+import { chainOf } from '../../../checks/testing/messages.ts'
 import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { HEADER_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { chainOf } from '../../../streams/testing/messages.ts'
 import { lastBlocks, memoryInUse, SHORT, SPENT } from '../memory.ts'
 
 const SCALED = { windowScale: 7, sack: true } as const

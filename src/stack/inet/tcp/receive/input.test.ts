@@ -14,10 +14,10 @@ import {
   PORT,
 } from '../../../../../test/support/inet/tcp/tcp-test.ts'
 import { nonZero } from '../../../base/counters.ts'
+import { chainOf } from '../../../checks/testing/messages.ts'
 import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4 } from '../../../streams/mblk/mblk.ts'
 import { M_DATA } from '../../../streams/mblk/types.ts'
-import { chainOf } from '../../../streams/testing/messages.ts'
 import { segmentIn } from './input.ts'
 import { takeData } from './receive.ts'
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { countSteps } from '../../../../../test/support/inet/steps.ts'
+import { chainOf, flat } from '../../../checks/testing/messages.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { Arena } from '../../../streams/mblk/arena.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { chainOf, flat } from '../../../streams/testing/messages.ts'
 import { TcpReassembly } from './reassembly.ts'
 
 const arena = (): Arena => new Arena({ sizeBytes: 4 * 1024 * 1024, poison: true })

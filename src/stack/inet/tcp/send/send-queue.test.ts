@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { Prng } from '../../../base/prng.ts'
+import { chainOf, flat } from '../../../checks/testing/messages.ts'
 import { allocb, dupb, esballoc, freemsg } from '../../../streams/mblk/alloc.ts'
 import { Arena } from '../../../streams/mblk/arena.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { blockCount } from '../../../streams/mblk/message.ts'
 import { messageFrom } from '../../../streams/mblk/pullup.ts'
-import { chainOf, flat } from '../../../streams/testing/messages.ts'
 import { SEGMENT_BLOCKS_MAX, SendQueue } from './send-queue.ts'
 
 const MIB = 1024 * 1024

@@ -4,14 +4,14 @@ import { ipv4Packet } from '../../../../../test/support/inet/packets.ts'
 import { TestLink } from '../../../../../test/support/inet/test-link.ts'
 import { milliseconds, seconds } from '../../../base/time.ts'
 import { RST, SYN } from '../../../base/wire.ts'
+import { chainOf, flat } from '../../../checks/testing/messages.ts'
+import { makeTestRuntime, type TestRuntime } from '../../../checks/testing/runtime.ts'
 import { allocb, freemsg } from '../../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../../streams/mblk/mblk.ts'
 import { messageFrom } from '../../../streams/mblk/pullup.ts'
 import { M_DATA, M_PCPROTO, M_PROTO } from '../../../streams/mblk/types.ts'
 import { getq } from '../../../streams/queue.ts'
 import { Stream } from '../../../streams/stream.ts'
-import { chainOf, flat } from '../../../streams/testing/messages.ts'
-import { makeTestRuntime, type TestRuntime } from '../../../streams/testing/runtime.ts'
 import {
   CONN_CON,
   CONN_IND,

@@ -6,7 +6,7 @@
 import type { IpAddress } from '../../../base/address/address.ts'
 import { after, type Instant, milliseconds } from '../../../base/time.ts'
 import type { Timer } from '../../../base/timers.ts'
-import { recordFailure, recordInstanceFault } from '../../../streams/checks/code-failure.ts'
+import { recordFailure, recordInstanceFault } from '../../../checks/code-failure.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../../streams/module.ts'

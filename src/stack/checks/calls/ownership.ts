@@ -1,0 +1,142 @@
+/**
+ * Checks that the caller holds the message that it uses. In a procedure or timer of a user's module the caller is
+ * known, and must be the block's keeper. Elsewhere the caller may be a program, so only certain mistakes are refused.
+ */
+import { StackError } from '../../base/errors.ts'
+import { freeb } from '../../streams/mblk/alloc.ts'
+import {
+  type BlockKeeper,
+  type BorrowedMblk,
+  byProgram,
+  isKeeper,
+  type Mblk,
+} from '../../streams/mblk/mblk.ts'
+import type { AnyQueue } from '../../streams/module.ts'
+import type { ModuleKeeper } from '../keeper.ts'
+import type { Call } from './misuse.ts'
+import { FOREIGN, LENT, notLive, PASSED, QUEUED, violation } from './sent.ts'
+
+/** A longer chain must be a circle: no arena has as many blocks. */
+const BLOCKS_MAX = 1 << 21
+
+/** Returns true if the queue `at` comes after the module on its stream. A message there has passed the module. */
+function isAhead(at: Mblk['at'], { queue }: ModuleKeeper): boolean {
+  for (let q: AnyQueue | null = (at as AnyQueue | null)?.isRead ? queue : queue.other; q !== null; q = q.next)
+    if (q.next === at) return at !== null
+  return false
+}
+
+/** Returns true if a module may use a block that another module, or a program, holds. */
+function isShared({ keeper, giver, at }: Mblk, caller: BlockKeeper): boolean {
+  if (isKeeper(keeper)) return giver !== caller && !isAhead(at, caller as ModuleKeeper)
+  return at?.isProgram === true && keeper !== 'passed' && giver !== caller
+}
+
+function outOfRange(call: Call, mp: Mblk, bp: Mblk): Error {
+  const { rptr, wptr, dblk } = bp
+  const range = `has rptr ${rptr - dblk.base} and wptr ${wptr - dblk.base} in memory of ${dblk.lim - dblk.base} bytes`
+  return violation(
+    call,
+    mp,
+    bp,
+    `${range}. Keep both within the block: use prepend, adjmsg or a larger allocb`,
+  )
+}
+
+const isInBounds = ({ rptr, wptr, dblk }: Mblk): boolean =>
+  (rptr | 0) === rptr && (wptr | 0) === wptr && rptr >= dblk.base && rptr <= wptr && wptr <= dblk.lim
+
+function sizeOfBlock(call: Call, mp: Mblk, bp: Mblk): number {
+  if (isInBounds(bp)) return bp.wptr - bp.rptr
+  throw outOfRange(call, mp, bp)
+}
+
+/** The usual case, in which {@link checkHeld} has nothing against a block. @param caller - the running module */
+export const isPlainlyHeld = (bp: Mblk, caller: BlockKeeper): boolean =>
+  bp.keeper === caller && bp.live === true && bp.queued === false && isInBounds(bp)
+
+const circle = (call: Call, mp: Mblk): Error =>
+  violation(call, mp, mp, 'is a circle of blocks. A block can be in a chain only once: link a dupb of it')
+
+/** Checks a message that is only read. Any holder may have lent it. @returns its size in bytes */
+export function checkBorrowed(call: Call, borrowed: BorrowedMblk): number {
+  const mp = borrowed as Mblk
+  let size = 0
+  let bp: Mblk | null = mp
+  let blocks = 0
+  do {
+    if (bp?.live !== true) throw notLive(call, mp, bp)
+    if (++blocks > BLOCKS_MAX) throw circle(call, mp)
+    size += sizeOfBlock(call, mp, bp)
+    bp = bp.cont
+  } while (bp !== null)
+  return size
+}
+
+/** Checks one block of a message that the caller changes or gives up. */
+export function checkBlock(call: Call, mp: Mblk, bp: Mblk, mayBeQueued: boolean): void {
+  if (bp?.live !== true) throw notLive(call, mp, bp)
+  if (bp.keeper === 'lent') throw violation(call, mp, bp, LENT)
+  const caller = bp.dblk.arena.running
+  if (caller === null ? bp.keeper === 'passed' : bp.keeper !== caller && !isShared(bp, caller))
+    throw violation(call, mp, bp, caller === null || bp.giver === caller ? PASSED : FOREIGN)
+  if (bp.queued && !mayBeQueued) throw violation(call, mp, bp, QUEUED)
+}
+
+/**
+ * Checks a message that the caller changes or gives up.
+ * @param mayBeQueued - the call works on a message that stays on the caller's queue
+ * @returns its size in bytes
+ */
+export function checkHeld(call: Call, mp: Mblk, mayBeQueued = false): number {
+  let size = 0
+  let bp: Mblk | null = mp
+  let blocks = 0
+  do {
+    checkBlock(call, mp, bp, mayBeQueued && blocks === 0)
+    if (++blocks > BLOCKS_MAX) throw circle(call, mp)
+    size += sizeOfBlock(call, mp, bp)
+    bp = bp.cont
+  } while (bp !== null)
+  return size
+}
+
+/** The next module may have changed a message already, so the caller's copy of it would be wrong. */
+export function checkNotPassed(call: Call, borrowed: BorrowedMblk): number {
+  const size = checkBorrowed(call, borrowed)
+  const mp = borrowed as Mblk
+  if (mp.giver !== null && mp.giver === mp.dblk.arena.running) checkBlock(call, mp, mp, true)
+  return size
+}
+
+/** Makes the caller the holder of a message that a call returns. @returns `mp` */
+export function acquired<Message extends Mblk | null>(mp: Message): Message {
+  if (mp === null) return mp
+  const caller = mp.dblk.arena.running as ModuleKeeper | null
+  if (caller === null) return byProgram(mp)
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = caller
+  if (mp.at === null || mp.at.isProgram) mp.at = caller
+  mp.heldChecks = 0
+  caller.queue.stream.runtime.leaks.isNeeded = true
+  return mp
+}
+
+/** Stands for the memory of a freed block, so that a later access is found at its line. */
+const FREED_BYTES = new Proxy<Uint8Array>(new Uint8Array(0), { get: touchFreed, set: touchFreed })
+
+function touchFreed(_: unknown, key: string | symbol): never {
+  // Test runners and debuggers look at every object that they meet.
+  if (typeof key === 'symbol' || !/^(\d|NaN|-|subarray|set|fill|copyWithin|slice|buffer)/.test(key))
+    return undefined as never
+  const text = 'mp.bytes: the message has been freed. Read and write its bytes before freemsg'
+  const error = new StackError('ERR_MODULE_FAULT', text)
+  Error.captureStackTrace(error, touchFreed)
+  throw error
+}
+
+/** Frees a checked block. */
+export function release(bp: Mblk): void {
+  const isRetired = bp.keeper !== null
+  freeb(bp)
+  if (isRetired) bp.bytes = FREED_BYTES
+}

@@ -1,0 +1,56 @@
+/** The checks at a stream's head, and the errors of ownership. Every node loads this file, unlike `ownership.ts`. */
+
+import type { BlockKeeper, Mblk } from '../../streams/mblk/mblk.ts'
+import { lastPassed } from '../last-passed.ts'
+import { type Call, misuse, shown } from './misuse.ts'
+
+const ONCE = 'A message is passed on, queued or freed exactly once'
+const FREED = `has been freed. ${ONCE}: add the missing "return", or use the result of a call such as pullupmsg`
+export const PASSED = `has been passed on. ${ONCE}: add the missing "return", or keep a dupmsg(mp) for later`
+export const QUEUED = `is on a queue. ${ONCE}: add the missing "return" after putq, or take it off with getq`
+export const FOREIGN = `belongs to another part of the stack. ${ONCE}: drop old references to it, or keep a dupmsg(mp)`
+export const LENT =
+  'is only lent to you, and the stack frees it. To change it or pass it on, use a dupmsg or copymsg of it'
+const LOAN_OVER =
+  'was only lent to you, and has been freed since. To use it later, hold it with keep or dupmsg'
+
+export function violation(call: Call, mp: Mblk, bp: Mblk, problem: string): Error {
+  const what = bp === mp ? 'the message' : 'a block of the message'
+  return misuse(call, mp.dblk.arena, `${what} ${problem}`, 'ERR_MODULE_FAULT')
+}
+
+export function notLive(call: Call, mp: Mblk, bp: Mblk): Error {
+  if (bp?.live === false && bp.keeper === 'lent') return violation(call, mp, bp, LOAN_OVER)
+  if (bp?.live === false) return violation(call, mp, bp, bp.keeper === 'passed' ? PASSED : FREED)
+  if (bp !== mp) return violation(call, mp, mp, `has ${shown(bp)} as "cont", which must be a block or null`)
+  const hint =
+    mp === null ? '; a call returns null if it has no message or no memory, so check its result' : ''
+  return misuse(call, null, `a message is needed, not ${shown(mp)}${hint}`)
+}
+
+/** Checks a message that is sent at a stream's head. Built-in code sends there too, so only certain mistakes count. */
+export function checkSent(call: Call, mp: Mblk): void {
+  if (!mp.live || mp.queued || mp.keeper !== null) checkMarks(call, mp)
+}
+
+function checkMarks(call: Call, mp: Mblk): void {
+  if (mp.live !== true) throw notLive(call, mp, mp)
+  const { running } = mp.dblk.arena
+  if (running !== null && mp.giver === running && mp.keeper !== running && mp.keeper !== 'taken')
+    throw violation(call, mp, mp, PASSED)
+  if (mp.queued) throw violation(call, mp, mp, QUEUED)
+}
+
+/** Notes that a checked message leaves its holder. @param giver - null for a program */
+export function handOn(mp: Mblk, giver: BlockKeeper | null): void {
+  // The code that gets this message may change the previous one, as TCP does when it links the two.
+  const { running } = mp.dblk.arena
+  if (running !== null) lastPassed.check(running)
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) markPassed(bp, giver)
+}
+
+export function markPassed(bp: Mblk, giver: BlockKeeper | null): void {
+  bp.giver = giver
+  bp.keeper = 'passed'
+  bp.at = null
+}

@@ -1,0 +1,130 @@
+/** Records a failure of users' code of any kind: in the counter, the verdict, the log and the status. */
+
+import { textOf } from '../base/user-code.ts'
+import type { Deviations } from '../streams/health/deviations.ts'
+import type { AnyQueue } from '../streams/module.ts'
+import type { ModuleFailure, ModuleFailures } from './failures.ts'
+import { KINDS, type KindName } from './kinds.ts'
+import { placeOfError } from './open-error.ts'
+
+interface Recorder {
+  readonly deviations: Deviations
+  readonly counters: { 'module-faults': number }
+  readonly failures: ModuleFailures
+  event(level: 'error', name: string, text: string): void
+}
+
+export interface CodeFailure extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
+  /** The kind of code, such as `driver`. Default: `module`. */
+  readonly noun?: string
+}
+
+/** The name under which the failures on a stream are listed. */
+export const listedName = (stream: AnyQueue['stream']): string =>
+  stream.isNamed ? stream.name : stream.driver.name
+
+/** Describes an exception from a procedure of a queue's module. */
+export const failureOf = ({ stream, info }: AnyQueue, error: unknown): CodeFailure => ({
+  module: info.name,
+  stream: listedName(stream),
+  reason: textOf(error),
+  place: placeOfError(info, error),
+})
+
+/** Modules of the three kinds that are pushed on streams can replace each other, so their failures have no noun. */
+const nounOf = (kind: KindName): string | undefined =>
+  KINDS[kind].noun.endsWith('module') ? undefined : KINDS[kind].noun
+
+/** One failure of a user's code. */
+export interface Fault extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
+  readonly kind: KindName
+  /** The version of the code, or the instance, whose replacement ends the failure. Null if it is not to be listed. */
+  readonly source: object | null
+}
+
+/** The text of an error for the log. */
+export const traceOf = (error: unknown): string => (error instanceof Error && error.stack) || textOf(error)
+
+/** @param text - for the log; null if the caller logs it, to limit the rate */
+export function recordFailure(runtime: Recorder, fault: Fault, text: string | null): void {
+  const { kind, module, stream } = fault
+  const noun = nounOf(kind)
+  const hasNamesake = runtime.failures
+    .list()
+    .some(one => one.module === module && one.stream === stream && one.noun !== noun)
+  runtime.counters['module-faults']++
+  noteCodeFailure(runtime, { ...fault, noun: noun ?? 'module' }, hasNamesake)
+  listFailure(runtime, fault)
+  if (text !== null)
+    runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text)
+}
+
+/** Only lists a failure: one that another thread has recorded, or one that was dismissed and still lasts. */
+export function listFailure(
+  { failures }: Pick<Recorder, 'failures'>,
+  { kind, source, module, stream, reason, place }: Fault,
+  isStopped = false,
+): void {
+  const noun = nounOf(kind)
+  const stops = kind === 'queue' || kind === 'driver' ? { kind, isStopped: true } : { isStopped }
+  if (source !== null)
+    failures.add({ module, stream, reason, place, ...stops, ...(noun && { noun }) }, source)
+}
+
+/** Ends the failures of the versions that `code` has replaced. @param isRestarted - also those of this version */
+export function endReplaced(
+  { failures }: Pick<Recorder, 'failures'>,
+  kind: KindName,
+  code: { readonly name: string },
+  isRestarted = false,
+): void {
+  failures.end(
+    (source, { module, noun }) =>
+      module === code.name && noun === nounOf(kind) && (isRestarted || source !== code),
+  )
+}
+
+/**
+ * Tells only the verdict, which keeps a failure also after a fix or a dismissal.
+ * @param hasNamesake - code of another kind has failed under the same name
+ */
+export function noteCodeFailure(
+  { deviations }: Pick<Recorder, 'deviations'>,
+  failure: CodeFailure,
+  hasNamesake = false,
+): void {
+  const { noun = 'module', module, stream, place, reason } = failure
+  const at = place === null ? '' : ` at ${place}`
+  deviations.note({
+    kind: 'code',
+    place: `${stream}/${module}${hasNamesake ? ` (${noun})` : ''}`,
+    count: 1,
+    unit: 'failure',
+    text: `of the ${noun} ${module} on ${stream}${at}: ${reason.replaceAll(/\s*\n\s*/g, ' ')}`,
+    remedy: `fix the ${noun}, and repeat the run`,
+  })
+}
+
+/**
+ * Records an exception from a procedure of a queue's module or driver.
+ * @param isListed - false if status has nothing to show, or if the caller takes the module off, which lists it
+ * @param outcome - follows the instance's name in the log
+ */
+export function recordInstanceFault(
+  q: AnyQueue,
+  error: unknown,
+  isListed: boolean,
+  outcome = '',
+): CodeFailure {
+  const failure = failureOf(q, error)
+  const text = error instanceof Error ? traceOf(error) : `module ${q.info.name} failed: ${failure.reason}`
+  const source = isListed ? q.info : null
+  recordFailure(q.stream.runtime, { ...failure, kind: 'plain', source }, `${q.holderName}${outcome}: ${text}`)
+  return failure
+}
+
+/** Reports an exception of an instance that is closing. There is nothing left to stop, or to list. */
+export function reportCloseFault(q: AnyQueue, error: unknown, noun = 'module'): void {
+  noteCodeFailure(q.stream.runtime, { ...failureOf(q, error), noun })
+  q.stream.runtime.event('error', 'stream.close-fault', `${q.holderName}: ${traceOf(error)}`)
+}

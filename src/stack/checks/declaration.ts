@@ -1,0 +1,105 @@
+/** Recognises the kind of a user's value, and checks a `ModuleInfo` before its first instance opens. */
+import { isBuiltIn } from '../streams/built-in.ts'
+import type { AnyModule } from '../streams/module.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import {
+  checkDefinition,
+  type Finding,
+  findingsIn,
+  type Lack,
+  lacksText,
+  missingHooks,
+  policyProblem,
+  refusal,
+  reportFindings,
+} from './definition.ts'
+import { KINDS, type KindName } from './kinds.ts'
+import { isObject, type Members } from './members.ts'
+
+/** A module may come from another copy of Putnext than the node's, and a spread keeps this member. */
+const ORIGIN = Symbol.for('putnext.origin')
+
+interface Origin {
+  readonly kind: KindName
+  readonly definition: object
+  /** The members that it was made with. A user's copy may have more. */
+  readonly keys: readonly string[]
+}
+
+/** Records the definition from which a `define…` function has made a module or driver. */
+export const madeFrom = <Info extends object>(kind: KindName, definition: object, info: Info): Info =>
+  Object.assign(info, { [ORIGIN]: { kind, definition, keys: Object.keys(info) } })
+
+const originOf = (info: object): Origin | undefined => (info as { [ORIGIN]?: Origin })[ORIGIN]
+
+const VALUES: readonly Lack[] = [
+  ['name', 'string', "name: 'mine'"],
+  ['hiwat', 'number', 'hiwat: 65_536'],
+  ['lowat', 'number', 'lowat: 16_384'],
+]
+
+const lacksOf = (value: object): Lack[] => [
+  ...VALUES.filter(([key, type]) => typeof (value as Members)[key] !== type),
+  ...missingHooks(KINDS.plain.hooks, value),
+]
+
+/** True for a value with the shape of a `ModuleInfo` or `DriverInfo`. */
+export const isModuleInfo = (value: unknown): value is AnyModule =>
+  isObject(value) && lacksOf(value).length === 0
+
+/** Returns true if a value looks like a module, but lacks a few required members. */
+export function isIncompleteModule(value: unknown): value is object {
+  if (!isObject(value) || !(isObject(value['read']) || isObject(value['write']))) return false
+  const { length } = lacksOf(value)
+  return length > 0 && length <= 4
+}
+
+/** @returns the end of a sentence that names the missing members and the remedy; null if none is missing */
+export function missingMembers(value: object): string | null {
+  const lacks = lacksOf(value)
+  return lacks.length === 0 ? null : lacksText(lacks)
+}
+
+/** The kind of an export of a user's file; null if it is none of ours. */
+export function kindOf(value: unknown): KindName | null {
+  if (!isObject(value)) return null
+  const tag = value['kind'] as KindName
+  const row = typeof tag === 'string' && Object.hasOwn(KINDS, tag) ? KINDS[tag] : null
+  if (row?.settings.includes('kind')) return tag
+  if (!isModuleInfo(value)) return null
+  if (row !== null && 'definition' in value) return tag
+  return originOf(value)?.kind ?? (value['driver'] === true ? 'driver' : 'plain')
+}
+
+/** A file's exports of one kind, each once. */
+export const exportsOf = <Value>(kind: KindName, exported: Members): Value[] =>
+  [...new Set(Object.values(exported))].filter(value => kindOf(value) === kind) as Value[]
+
+/** The members of an export, and of its definition, that have no effect. */
+export function findingsOf(value: object): Finding[] {
+  const kind = kindOf(value)
+  if (kind !== null && !isModuleInfo(value)) return findingsIn(KINDS[kind], value)
+  const added = findingsIn(KINDS.plain, value)
+  const origin = originOf(value)
+  if (origin === undefined) return added
+  const isNew = ({ path }: Finding): boolean => !origin.keys.includes(path)
+  return [...findingsIn(KINDS[origin.kind], origin.definition), ...added.filter(isNew)]
+}
+
+export function mustBePolicy(policy: unknown, module: string): void {
+  const problem = policyProblem(policy)
+  if (problem !== null) throw refusal(KINDS.plain, module, problem)
+}
+
+/** A module may be pushed on every connection, so each is checked only once. */
+const admitted = new WeakMap<AnyModule, readonly Finding[]>()
+
+/** Refuses a user's module or driver that cannot work, and reports its members that have no effect. */
+export function admit(runtime: Runtime, info: AnyModule): void {
+  if (isBuiltIn(info) && originOf(info) === undefined) return
+  if (!admitted.has(info)) {
+    checkDefinition(KINDS.plain, info)
+    admitted.set(info, findingsOf(info))
+  }
+  reportFindings(runtime, info.name, admitted.get(info)!)
+}

@@ -1,0 +1,191 @@
+/** The one checker of users' definitions. It refuses what cannot work, and reports what Putnext would never use. */
+import { StackError } from '../base/errors.ts'
+import { copySite } from '../base/user-code.ts'
+import { mustBeName } from '../streams/registry.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import { shown } from './calls/misuse.ts'
+import { isFirstWarning } from './first-warning.ts'
+import type { Hooks, Kind } from './kinds.ts'
+import {
+  codeOf,
+  hooksOf,
+  isObject,
+  type Members,
+  memberAt,
+  type UnusedMember,
+  unusedMembers,
+} from './members.ts'
+
+/** Describes a member that has no effect. */
+export interface Finding extends Pick<UnusedMember, 'path' | 'isMistake'> {
+  readonly text: string
+  readonly remedy: string
+}
+
+const tagOf = (value: unknown): string => Object.prototype.toString.call(value)
+const knownKeys = (kind: Kind): string[] => ['name', ...kind.settings]
+
+/** The error for a definition that breaks a rule of its kind. */
+export const refusal = (kind: Kind, name: string, text: string): StackError =>
+  new StackError(kind.code, `the ${kind.noun} ${name}: ${text}`)
+
+/** A missing member: its path, its type, and how to write it. */
+export type Lack = readonly [path: string, type: string, example: string]
+
+/** The hooks that are required and absent. Those of `lower` are required only with it. */
+export const missingHooks = (hooks: Hooks, definition: object): Lack[] =>
+  Object.entries(hooks).flatMap(([path, { required }]) =>
+    required === undefined ||
+    typeof memberAt(definition, path) === 'function' ||
+    (path.startsWith('lower.') && !memberAt(definition, 'lower'))
+      ? []
+      : [[path, 'function', required] as const],
+  )
+
+export function lacksText(lacks: readonly Lack[]): string {
+  const names = lacks.map(([path, type]) => `the ${type} "${path}"`).join(' and ')
+  return `lacks ${names}; add, for example: ${lacks.map(([, , example]) => example).join(', ')}`
+}
+
+function hookProblem(kind: Kind, hooks: Hooks, definition: object): string | null {
+  for (const [path, { promise }] of Object.entries(hooks)) {
+    const hook = memberAt(definition, path)
+    // A module may leave a hook out with `up: isOn && up`.
+    if (hook === undefined || (kind.isOpen && !hook)) continue
+    if (typeof hook !== 'function') return `"${path}" must be a function, not ${shown(hook)}`
+    if (tagOf(hook).includes('Generator'))
+      return `"${path}" is a generator, so it would never run; remove the *`
+    if (tagOf(hook).includes('Async') && (promise === 'fails' || kind.refusesAsync))
+      return `remove "async" from "${path}", because Putnext cannot wait; ${kind.later}`
+  }
+  return null
+}
+
+export function policyProblem(policy: unknown): string | null {
+  if (policy === undefined || policy === 'remove' || policy === 'stop') return null
+  return `onFault must be "remove" or "stop", not ${String(policy)}`
+}
+
+/** If this were ignored, a filter would open its link when it fails. */
+const isMeantAsPolicy = (key: string, value: unknown): boolean =>
+  /^on[-_]?faults?$/i.test(key) || (/fault|fail|error/i.test(key) && value === 'stop')
+
+function policyKeyProblem(definition: Members): string | null {
+  const key = Object.keys(definition).find(one => one !== 'onFault' && isMeantAsPolicy(one, definition[one]))
+  return key === undefined
+    ? policyProblem(definition['onFault'])
+    : `there is no setting "${key}"; write onFault`
+}
+
+function finding(hooks: Hooks, member: UnusedMember): Finding {
+  const { path, value, near, isMistake } = member
+  const text = `Putnext never ${typeof value === 'function' ? 'calls' : 'reads'} "${path}"`
+  const known = `the hooks are ${Object.keys(hooks).join(', ')}`
+  const other = isMistake ? known : `${known}; if your other files call it, begin its name with _`
+  return { path, isMistake, text, remedy: near === null ? other : `did you mean "${near}"?` }
+}
+
+/** The members of a valid definition that have no effect. */
+export function findingsIn(kind: Kind, definition: object): Finding[] {
+  const hooks = hooksOf(kind, definition)
+  return unusedMembers(definition, hooks, knownKeys(kind)).flatMap(one => {
+    // Where there is no such setting, a failure always stops the data.
+    if (isMeantAsPolicy(one.key, one.value) && !(one.key === 'onFault' && one.value === 'stop'))
+      return { ...finding(hooks, one), isMistake: true, remedy: `a ${kind.noun} has no such setting` }
+    return one.isMistake || typeof one.value === 'function' ? finding(hooks, one) : []
+  })
+}
+
+function strangerProblem(kind: Kind, hooks: Hooks, definition: object): string | null {
+  for (const { path, key, near, value } of unusedMembers(definition, hooks, knownKeys(kind))) {
+    const meant = path.slice(0, -key.length) + near
+    if (meant in hooks && typeof value === 'function' && key.toLowerCase() === near!.toLowerCase())
+      if (!memberAt(definition, meant)) return `there is no hook "${path}"; write ${meant}`
+    if (kind.isOpen || !Object.hasOwn(definition, key)) continue
+    const known = [...Object.keys(hooks), ...kind.settings].filter(one => one !== 'kind')
+    return `unknown key "${key}"; ${near === null ? `known: ${known.join(', ')}` : `did you mean "${near}"?`}`
+  }
+  return null
+}
+
+/** @throws StackError with the kind's code, or `ERR_BAD_ARGUMENT` for the spelling of its name */
+export function checkDefinition(kind: Kind, definition: unknown): void {
+  if (!isObject(definition) || typeof definition['name'] !== 'string')
+    throw new StackError(
+      kind.code,
+      `a ${kind.noun} needs a name: write an object such as { name: 'mine', … }`,
+    )
+  const { name } = definition
+  if (!kind.runsUnregistered) mustBeName(kind.noun, name)
+  const hooks = hooksOf(kind, definition)
+  const lacks = missingHooks(hooks, definition)
+  const problem =
+    hookProblem(kind, hooks, definition) ??
+    (kind.settings.includes('onFault') ? policyKeyProblem(definition) : null) ??
+    strangerProblem(kind, hooks, definition) ??
+    (lacks.length > 0 ? `it ${lacksText(lacks)}` : null)
+  if (problem !== null) throw refusal(kind, name, problem)
+}
+
+/** The hooks and settings of a definition, also inherited ones. Each hook has the definition as its `this`. */
+export function boundMembers<Definition extends object>(kind: Kind, definition: Definition): Definition {
+  const members: Record<string, unknown> = {}
+  for (const key of knownKeys(kind)) if (key in definition) members[key] = (definition as Members)[key]
+  for (const key of Object.keys(kind.hooks)) {
+    const hook = (definition as Members)[key] as (() => unknown) | undefined
+    // V8 does not inline a bound function, so only those are bound that need it.
+    if (hook) members[key] = /\b(this|super)\b/.test(codeOf(hook)) ? hook.bind(definition) : hook
+  }
+  return copySite(definition, members as Definition)
+}
+
+/** A checked, frozen copy of a definition, which has its inherited members too. */
+export function frozenCopy<Definition extends object>(
+  kind: Kind,
+  definition: Definition,
+  tag: string,
+): Definition {
+  checkDefinition(kind, definition)
+  const copy = Object.setPrototypeOf({ ...definition, kind: tag }, Object.getPrototypeOf(definition))
+  return copySite(definition, Object.freeze(copy))
+}
+
+/** Puts findings into the log and the verdict, once for each stack. */
+export function reportFindings(runtime: Runtime, name: string, findings: readonly Finding[]): void {
+  for (const { path, text, remedy } of findings) {
+    if (!isFirstWarning(runtime, name, `unused ${path}`)) continue
+    runtime.deviations.note({
+      kind: 'skipped',
+      place: `${name}.${path}`,
+      count: 1,
+      unit: 'member',
+      text: `without effect: ${text}`,
+      remedy,
+    })
+    runtime.event('warn', 'module.unused-hook', `${name}: ${text}; ${remedy}`)
+  }
+}
+
+/** The findings in each definition's first handlers. A transport returns new ones for every connection. */
+const handlerFindings = new WeakMap<object, readonly Finding[]>()
+
+/** Reports the unused members of a protocol or transport, and of the handlers that it has returned. */
+export function reportHandlers(
+  runtime: Runtime,
+  kind: Kind,
+  definition: { name: string },
+  handlers: object,
+): void {
+  if (!handlerFindings.has(definition)) {
+    const callers = Object.keys(kind.hooks).map(hook => codeOf(memberAt(definition, hook)))
+    // Handlers are often the object that holds a connection's state, with methods that other code calls.
+    const unused = unusedMembers(handlers, kind.handlers!, [], callers.join('\n')).filter(
+      ({ value, isMistake }) => typeof value === 'function' && (isMistake || handlers.constructor === Object),
+    )
+    handlerFindings.set(definition, [
+      ...findingsIn(kind, definition),
+      ...unused.map(one => finding(kind.handlers!, one)),
+    ])
+  }
+  reportFindings(runtime, definition.name, handlerFindings.get(definition)!)
+}

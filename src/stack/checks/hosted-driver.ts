@@ -1,0 +1,27 @@
+/** The streams of a node's links that have a user's driver, or lie below one. The node fills these tables. */
+import type { AnyDriver, AnyQueue } from '../streams/module.ts'
+
+type Stream = AnyQueue['stream']
+
+/** A user's driver at the bottom of a link. */
+export interface HostedDriver {
+  /** The version that runs, or that has failed. */
+  readonly info: AnyDriver
+  readonly hasFailed: boolean
+  hasCarrier(): boolean
+  /** The MTU in bytes, if the driver's description has one. */
+  mtu(): number | undefined
+  /** Throws if another version does not suit the link. Opens nothing. */
+  check(info: AnyDriver): void
+  /** Closes the driver, and opens this version. If that throws, the link is as it was before. */
+  restart(info: AnyDriver): void
+}
+
+export const hostedDrivers = new WeakMap<Stream, HostedDriver>()
+
+/** Lower links that carry Ethernet frames up to their multiplexor. */
+export const framedStreams = new WeakSet<Stream>()
+
+/** False for a stream above IP or a transport, whose data are no packets. */
+export const isLinkStream = (stream: Stream): boolean =>
+  stream.driver.lower === undefined || stream.driver.packets === 'ip' || hostedDrivers.has(stream)

@@ -1,0 +1,198 @@
+/**
+ * Runs the code of one instance of a user's module, and marks the blocks that the instance holds. The calls in
+ * `calls/` compare these marks with the instance that is running. See docs/internals/stack.md.
+ */
+
+import { isPromise } from '../base/is-promise.ts'
+import { rethrow } from '../base/rethrow.ts'
+import { hasBuiltInCode } from '../streams/built-in.ts'
+import type { Arena } from '../streams/mblk/arena.ts'
+import type { BlockKeeper, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
+import { M_DATA } from '../streams/mblk/types.ts'
+import type { AnyModule, AnyQueue } from '../streams/module.ts'
+import { Account } from './account.ts'
+import { Instance } from './instance.ts'
+import type { KindName } from './kinds.ts'
+import { lastPassed } from './last-passed.ts'
+import { HookRunner } from './runner.ts'
+
+/** The functions that pass data on, so that a Promise from one of them may do so later. */
+const PROCEDURES = ['put', 'service', 'timer', 'callback']
+
+/** @internal */
+export class ModuleKeeper extends Instance implements BlockKeeper {
+  /** The instance's read queue. */
+  readonly queue: AnyQueue
+  /** False for a copy of a built-in module. */
+  readonly usesCheckedCalls: boolean
+  violation: Error | null = null
+  /** True once a fault has removed the instance. Its timers no longer run. */
+  hasFailed = false
+  /** Handles the exceptions of a link's driver, also those of its lower side. */
+  onFault: ((q: AnyQueue, error: unknown) => void) | null = null
+  /** The last message that arrived. */
+  latest: Mblk | null = null
+  /** The directions in which the end of a connection's data has passed kept data: 1 for up, and 2 for down. */
+  endedSides = 0
+  /** The last M_PROTO that `getq` took off one of the instance's queues. */
+  dequeuedProto: Mblk | null = null
+  /** True once a procedure has returned a Promise. */
+  isAsync = false
+  /** Number of the instance's timers that are armed. `Timers` counts them. */
+  armedTimers = 0
+  readonly arena: Arena
+  private readonly up = new Account()
+  private readonly down = new Account()
+  private readonly name: string
+
+  constructor(queue: AnyQueue, info: AnyModule) {
+    super()
+    this.queue = queue
+    this.name = info.name
+    this.usesCheckedCalls = !hasBuiltInCode(info)
+    this.arena = queue.stream.runtime.arena
+  }
+
+  get isClosed(): boolean {
+    return this.queue.removed && !this.hasFailed
+  }
+
+  get holderName(): string {
+    return `${this.queue.stream.name}/${this.name}`
+  }
+
+  /** Makes the instance the holder of a message that arrives at one of its queues. */
+  receive(q: AnyQueue, mp: Mblk): void {
+    let size = mp.wptr - mp.rptr
+    mp.keeper = this
+    for (let bp = mp.cont; bp !== null; bp = bp.cont) {
+      bp.keeper = this
+      size += bp.wptr - bp.rptr
+    }
+    mp.heldChecks = 0
+    this.latest = mp
+    this.account(q).add(mp.type, size)
+  }
+
+  account(q: AnyQueue): Account {
+    return q.isRead === true ? this.up : this.down
+  }
+
+  /** @param bytes - negative for a message that leaves */
+  owe(q: AnyQueue, mp: Mblk, bytes: number): void {
+    this.account(q).add(mp.type, bytes)
+  }
+
+  /** Bytes of M_DATA or M_PROTO that the instance has received in one direction, less those that it has sent. */
+  balance(q: AnyQueue, type: number): number {
+    // Unchecked calls leave no trace in the account.
+    if (!this.usesCheckedCalls) return 0
+    return type === M_DATA ? this.account(q).data : this.account(q).proto
+  }
+
+  /** Bytes of M_DATA that may still be in the instance. See {@link Account.unsent}. */
+  missingBytes(q: AnyQueue): number {
+    return this.usesCheckedCalls ? this.account(q).unsent : 0
+  }
+
+  get awaitsTimer(): boolean {
+    return this.armedTimers > 0
+  }
+
+  /** The `entry` of an instance's queues: calls the put procedure. @param mp - consumed */
+  static runPut(q: AnyQueue, mp: Mblk): void {
+    const keeper = q.keeper!
+    const { arena } = keeper
+    const outer = arena.running
+    let result: unknown
+    keeper.receive(q, mp)
+    arena.running = keeper
+    lastPassed.mp = null
+    try {
+      result = q.put(q, mp)
+    } catch (error) {
+      throw keeper.leaveWith(error, outer)
+    }
+    keeper.leave(outer)
+    if (mp.live === true && mp.keeper === keeper) q.stream.runtime.leaks.isNeeded = true
+    if (result !== undefined || keeper.violation !== null) keeper.review('put', result)
+  }
+
+  /** Calls another function of the module. @param hook - its name, for messages */
+  run<Argument, Result>(
+    hook: string,
+    work: (argument: Argument) => Result,
+    self: unknown,
+    argument: Argument,
+  ): Result {
+    const { arena } = this
+    const outer = arena.running
+    let result: Result
+    arena.running = this
+    lastPassed.mp = null
+    try {
+      result = work.call(self, argument)
+    } catch (error) {
+      throw this.leaveWith(error, outer)
+    }
+    this.leave(outer)
+    if (result !== undefined || this.violation !== null) this.review(hook, result)
+    return result
+  }
+
+  /** @param outer - the module that was running before this one */
+  private leave(outer: BlockKeeper | null): void {
+    this.arena.running = outer
+    if (lastPassed.mp !== null) lastPassed.check(this)
+  }
+
+  /** @returns the reason of the failure: a misuse comes before the exception, which may only be its consequence */
+  private leaveWith(error: unknown, outer: BlockKeeper | null): unknown {
+    const reason = this.takeViolation() ?? error
+    this.leave(outer)
+    return reason
+  }
+
+  /** The caller may be in the middle of anything, so after an exception the module fails only when it is next called. */
+  runFreeRoutine(routine: FreeRoutine, bytes: Uint8Array, cookie: number): void {
+    const { arena } = this
+    const outer = arena.running
+    arena.running = this
+    try {
+      routine(bytes, cookie)
+    } catch (error) {
+      if (this.isClosed) rethrow(error)
+      else this.violation ??= error as Error
+    }
+    arena.running = outer
+    lastPassed.mp = null
+  }
+
+  private takeViolation(): Error | null {
+    const { violation } = this
+    this.violation = null
+    return violation
+  }
+
+  private review(hook: string, result: unknown): void {
+    if (isPromise(result)) {
+      this.isAsync ||= PROCEDURES.includes(hook)
+      runnerOf('plain', this.queue).review(hook, result)
+    }
+    if (this.violation !== null) throw this.takeViolation()
+  }
+
+  fail(error: unknown): void {
+    failInstance(this.queue, error)
+  }
+}
+
+/** Makes the instance of `q` fail outside its procedures. */
+export function failInstance(q: AnyQueue, error: unknown): void {
+  q.stream.runtime.refresh()
+  q.stream.moduleFault(q, error)
+}
+
+/** Judges the Promises of the instance of `q`. Few modules return any, so an instance does not keep a runner. */
+export const runnerOf = (kind: KindName, q: AnyQueue): HookRunner =>
+  new HookRunner(kind, q.info, q.stream.runtime, error => failInstance(q, error))

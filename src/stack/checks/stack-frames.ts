@@ -1,0 +1,27 @@
+/** Finds the line of a user's module in a stack trace. */
+import { fileFrames, placeOfFrame } from '../base/stack-trace.ts'
+
+/** Putnext's files, compiled or not. The module may import another copy of Putnext than the suite's. */
+const OWN_FILE =
+  /\/dist\/(chunks\/|streams\/|packet\/|connection\.js|testing\.js)|\/src\/stack\/(base|streams|checks|packet|module|transport)\/(?!.*\.test\.ts)/
+/** The callers of a module's code. Frames beyond them belong to the test. */
+const CALLER = /^(ModuleKeeper\.run|runAttempt)/
+
+interface Frame {
+  readonly name: string
+  /** File and line; null for Putnext's own code. */
+  readonly place: string | null
+}
+
+export function framesOf(stack: string): Frame[] {
+  const frames = fileFrames(stack).map(frame => ({
+    name: frame.name,
+    place: OWN_FILE.test(frame.file) ? null : placeOfFrame(frame),
+  }))
+  const end = frames.findIndex(({ name }) => CALLER.test(name))
+  return end < 0 ? frames : frames.slice(0, end)
+}
+
+/** @returns the file and line of the innermost call in the user's code */
+export const placeInStack = (stack = ''): string | null =>
+  framesOf(stack).find(({ place }) => place !== null)?.place ?? null

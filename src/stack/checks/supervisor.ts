@@ -1,0 +1,102 @@
+/** The framework's `Supervisor`: leads each step that the framework reports to the file that checks it. */
+import type { Mblk } from '../streams/mblk/mblk.ts'
+import { type AnyModule, type AnyQueue, type FaultPolicy, isDriver } from '../streams/module.ts'
+import type { Runtime } from '../streams/runtime.ts'
+import type { Stream } from '../streams/stream.ts'
+import type { Supervisor } from '../streams/supervisor.ts'
+import { checkSent, handOn } from './calls/sent.ts'
+import { admit, mustBePolicy } from './declaration.ts'
+import { drain, resetConnection } from './drain.ts'
+import { forgetFailures, forgetFallen, replaceFallen, stopperOf } from './fallen.ts'
+import { closeFault } from './faults.ts'
+import { watchLoss } from './held-data.ts'
+import { noteOptions, notePolicy } from './instance.ts'
+import { ModuleKeeper } from './keeper.ts'
+import { locateOpenError } from './open-error.ts'
+
+declare module '../streams/supervisor.ts' {
+  /** @internal */
+  interface Keeper extends ModuleKeeper {}
+}
+
+declare module '../streams/mblk/mblk.ts' {
+  /** @internal */
+  interface BlockKeeper {
+    /** The first misuse of a call. It fails the module even if the module catches the error. */
+    violation: Error | null
+    /** True if the instance was closed without a fault, so that no later call can report a violation. */
+    readonly isClosed?: boolean
+  }
+}
+
+/** @internal */
+export class Checks implements Supervisor {
+  readonly offered = checkSent
+  readonly inserted = replaceFallen
+  readonly closeFault = closeFault
+  private readonly runtime: Runtime
+
+  constructor(runtime: Runtime) {
+    this.runtime = runtime
+  }
+
+  attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void {
+    if (isDriver(info)) admit(this.runtime, info)
+    const keeper = new ModuleKeeper(read, info)
+    keeper.onFault = upper?.keeper?.onFault ?? null
+    read.keeper = read.other.keeper = keeper
+    read.entry = read.other.entry = ModuleKeeper.runPut
+  }
+
+  run<Argument, Result>(
+    { keeper }: AnyQueue,
+    hook: string,
+    work: (argument: Argument) => Result,
+    self: unknown,
+    argument: Argument,
+  ): Result {
+    if (keeper!.hasFailed && hook === 'timer') return undefined as Result
+    return keeper!.run(hook, work, self, argument)
+  }
+
+  admit(read: AnyQueue, options: unknown, onFault: FaultPolicy | undefined, open: () => void): void {
+    const { info, stream } = read
+    try {
+      admit(this.runtime, info)
+      mustBePolicy(onFault, info.name)
+      open()
+    } catch (error) {
+      throw locateOpenError(info, stream.name, error)
+    }
+    noteOptions(read, options)
+    notePolicy(read, onFault)
+  }
+
+  leaving(read: AnyQueue, isClosing: boolean): () => void {
+    const { info, stream } = read
+    drain(read, true)
+    if (read.removed) return () => {}
+    const hasLost = watchLoss(read, isClosing ? 'close' : 'pop')
+    return () => {
+      if (hasLost())
+        resetConnection(stream, `the module ${info.name} was removed while it held data`, isClosing)
+      if (!isClosing) forgetFallen(stream, one => stopperOf(one) === read)
+    }
+  }
+
+  closed(stream: Stream): void {
+    forgetFailures(stream, () => true)
+  }
+
+  sent(mp: Mblk): void {
+    handOn(mp, this.runtime.arena.running)
+  }
+
+  fault(q: AnyQueue, error: unknown): void {
+    q.stream.moduleFault(q, error)
+  }
+
+  watch(now: number): void {
+    this.runtime.leaks.check(this.runtime, now)
+  }
+}

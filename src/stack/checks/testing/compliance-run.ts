@@ -1,0 +1,130 @@
+/** Runs the check of one rule on a new bench. If it fails, the error names the mistake wherever that can be found. */
+import { assert } from '../../base/assert.ts'
+import { type Duration, seconds } from '../../base/time.ts'
+import { moduleFiles } from '../../streams/built-in.ts'
+import type { AnyModule } from '../../streams/module.ts'
+import { missingMembers } from '../declaration.ts'
+import { errorLocators } from '../open-error.ts'
+import { placeInStack } from '../stack-frames.ts'
+import type { Bench, Check, ComplianceOptions } from './compliance-bench.ts'
+import { causeOf, expectNoFault, thrownText, watchTimers } from './compliance-cause.ts'
+import { ModuleMistake, OpenMistake } from './mistake.ts'
+import { numberedPacket } from './packets.ts'
+import { lineOfFunction, UseTrace } from './places.ts'
+import { insertBetween, makeRig } from './probe.ts'
+import { makeTestRuntime, type TestRuntime } from './runtime.ts'
+
+const ARENA_BYTES = 16 * 1024 * 1024
+/** Memory of the last check that passed. Allocating it costs more than most checks, and poison hides its past. */
+let spareMemory: Uint8Array | null = null
+/** The places that traces have found, by module and by the text of the mistake. */
+const tracedPlaces = new WeakMap<AnyModule, Map<string, string | null>>()
+
+/** @returns a note on a flaw that breaks no rule; null if there is none */
+export function runCheck(info: AnyModule, options: ComplianceOptions, check: Check): string | null {
+  const missing = missingMembers(info)
+  if (missing !== null) throw new ModuleMistake(`the module ${missing}`)
+  const memory = spareMemory ?? new Uint8Array(ARENA_BYTES)
+  spareMemory = null
+  try {
+    const note = runAttempt(makeTestRuntime({ arenaOptions: { memory } }), info, options, check)
+    spareMemory = memory
+    return note
+  } catch (error) {
+    if (!(error instanceof ModuleMistake) || error.clue.place) throw error
+    const place = tracedPlace(error, info, options, check) ?? placeInSource(error, info, options)
+    throw place === null ? error : new ModuleMistake(error.text, { ...error.clue, place })
+  }
+}
+
+function runAttempt(
+  test: TestRuntime,
+  info: AnyModule,
+  options: ComplianceOptions,
+  check: Check,
+): string | null {
+  const armedTimer = watchTimers(test.runtime.timers)
+  const bench = openBench(test, info, options)
+  try {
+    check(bench)
+    expectNoFault(test)
+    const errors = test.events.filter(({ level }) => level === 'error').map(({ text }) => text)
+    assert(errors.length === 0, `the module failed: ${errors.join('; ')}`)
+    assert(test.runtime.counters['module-faults'] === 0, 'the module failed')
+    // A timer that expires within the module's patience, and does no harm, is tolerated.
+    const shortTimer = bench.stream.isClosed ? armedTimer() : null
+    bench.settle()
+    test.finish()
+    expectNoFault(test)
+    const longTimer = armedTimer()
+    if (longTimer !== null) throw longTimer
+    test.advance(seconds(60))
+    test.arena.assertWhole()
+    return shortTimer?.message ?? null
+  } catch (error) {
+    throw causeOf(bench, error) ?? error
+  }
+}
+
+function openBench(test: TestRuntime, info: AnyModule, options: ComplianceOptions): Bench {
+  const rig = makeRig(test)
+  const message = options.message ?? numberedPacket
+  try {
+    return {
+      ...rig,
+      info,
+      queue: insertBetween(rig, info, options.open),
+      options,
+      transparent: options.transparent ?? true,
+      message(index) {
+        expectNoFault(test)
+        return message(test.arena, index)
+      },
+      settle: () => test.advance(options.patience ?? (0 as Duration)),
+    }
+  } catch (error) {
+    // For a module from a file, the stream has wrapped the error.
+    const cause = errorLocators.has(info) ? (error as Error).cause : error
+    const stack = (cause as Error | null)?.stack ?? String(cause)
+    const clue = { place: placeInStack(stack) ?? moduleFiles.get(info) ?? null }
+    throw new OpenMistake(`"open" threw: ${thrownText(stack)}`, clue, { cause })
+  }
+}
+
+/** Repeats the case, which takes the same course, and traces the block that the module misuses. */
+function tracedPlace(
+  { text, clue }: ModuleMistake,
+  info: AnyModule,
+  options: ComplianceOptions,
+  check: Check,
+): string | null {
+  if (clue.block === undefined) return null
+  const places = tracedPlaces.get(info) ?? new Map<string, string | null>()
+  tracedPlaces.set(info, places)
+  if (!places.has(text)) {
+    const test = makeTestRuntime({ arenaOptions: { sizeBytes: ARENA_BYTES } })
+    const trace = new UseTrace(test.arena)
+    try {
+      runAttempt(test, info, options, check)
+    } catch (again) {
+      if (again instanceof ModuleMistake && again.text === text)
+        places.set(text, trace.placeOf(again.clue.block!))
+    }
+  }
+  return places.get(text) ?? null
+}
+
+/** @returns the line of the function that has the mistake, or else only the file */
+function placeInSource(
+  { clue }: ModuleMistake,
+  info: AnyModule,
+  { source = '' }: ComplianceOptions,
+): string | null {
+  const file = moduleFiles.get(info)
+  if (file === undefined) return null
+  // An asynchronous "put" or "service" is known only by its key, and its function may have another name.
+  const functions = [info.write, info.read].map(side => side[clue.procedure as 'put' | 'service'])
+  const name = functions.find(one => one?.constructor.name === 'AsyncFunction')?.name ?? clue.procedure
+  const line = name ? lineOfFunction(source, name) : null
+  return line === null ? file : `${file}:${line}`
+}

@@ -1,0 +1,142 @@
+/** Sends packets through a module, and judges all that comes out. */
+import { milliseconds } from '../../base/time.ts'
+import { MTU_DEFAULT } from '../../base/wire.ts'
+import { buildMessage } from '../../packet/build.ts'
+import type { PacketSpec } from '../../packet/build-spec.ts'
+import { adviceFor, PacketJudge } from '../../packet/verify/judge.ts'
+import {
+  blocksOf,
+  fieldsOf,
+  type PacketSnapshot,
+  packetText,
+  snapshotOf,
+} from '../../packet/verify/snapshot.ts'
+import * as link from '../../streams/link-info.ts'
+import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
+import { M_DATA } from '../../streams/mblk/types.ts'
+import { type Bench, DIRECTIONS, type Direction } from './compliance-bench.ts'
+import { expectNoFault } from './compliance-cause.ts'
+import { endsOf } from './compliance-flow.ts'
+import { sharedWrite } from './mistake.ts'
+
+const OFFLOADS = link.LINK_CSUM | link.LINK_TSO4 | link.LINK_TSO6 | link.LINK_USO
+/** Wait for a packet that does not come out at once, unless the module gives its patience. */
+const PATIENCE = milliseconds(100)
+
+/** The way in which a packet is handed to the module. */
+export interface TrialForm {
+  /** Offset at which a second block begins. */
+  readonly cut?: number
+  /** The blocks that have another holder. */
+  readonly shared?: 'all' | 'tail'
+  /** A device has verified the checksum of a packet that goes up. */
+  readonly isVerified?: boolean
+  /** The packet is wrong already, so its result is wrong only if it is marked as verified. */
+  readonly isDamaged?: boolean
+  /** The packet is made from one that came out. */
+  readonly isAnswer?: boolean
+}
+
+/** The bytes of a message with the room in front of each block, where another holder may have its headers. */
+const memoryOf = (mp: Mblk): Buffer =>
+  Buffer.concat(blocksOf(mp).map(({ dblk, wptr }) => dblk.bytes.subarray(dblk.base, wptr)))
+
+export class PacketTrial {
+  private readonly bench: Bench
+  private readonly judges = { down: new PacketJudge(), up: new PacketJudge() }
+  private readonly isJudging: boolean
+  /** The link as the module reports it to IP. */
+  private link: link.LinkInfo = { mtu: MTU_DEFAULT, capabilities: OFFLOADS, up: true }
+  /** Number of packets that came out other than they went in. */
+  changed = 0
+
+  /** @param isJudging - false to check only that shared bytes stay untouched */
+  constructor(bench: Bench, isJudging: boolean) {
+    this.bench = bench
+    this.isJudging = isJudging
+    bench.bottom.send(link.makeLinkInfo(bench.test.arena, this.link)!)
+    bench.settle()
+    const report = bench.top.got.findLast(mp => link.controlCode(mp) === link.CTL_LINK_INFO)
+    this.link = (report && link.readLinkInfo(report)) ?? this.link
+  }
+
+  get changesLink(): boolean {
+    return this.link.mtu !== MTU_DEFAULT || !this.allows(OFFLOADS)
+  }
+
+  allows(capabilities: number): boolean {
+    return (this.link.capabilities & capabilities) === capabilities
+  }
+
+  build(packet: PacketSpec | Uint8Array): PacketSnapshot {
+    const mp = buildMessage(this.bench.test.arena, packet)
+    const snapshot = snapshotOf(mp)
+    freemsg(mp)
+    return snapshot
+  }
+
+  /** @returns the packets that came out at the far end */
+  send(direction: Direction, packet: PacketSnapshot, form: TrialForm = {}): PacketSnapshot[] {
+    const { test, options } = this.bench
+    const { from, to } = endsOf(this.bench, direction)
+    if (!from.canSend()) test.advance(options.patience ?? PATIENCE)
+    if (!from.canSend()) return []
+    const { bytes } = packet
+    const mp = buildMessage(test.arena, bytes, form.cut ? [form.cut] : [])
+    mp.offload = packet.offload
+    mp.csumStart = packet.csumStart
+    mp.csumOffset = packet.csumOffset
+    mp.gsoSize = packet.gsoSize
+    if (form.isVerified && direction === 'up') mp.offload ||= OFFLOAD_CSUM_VALID
+    const before = { ...packet, offload: mp.offload }
+    const kept = form.shared && dupmsg((form.shared === 'tail' && mp.cont) || mp)
+    const memory = kept && memoryOf(kept)
+    from.send(mp)
+    test.settle()
+    if (to.got.length === 0) test.advance(options.patience ?? PATIENCE)
+    const out = { down: this.take('down'), up: this.take('up') }
+    const report = (problem: string, after = out[direction][0]): string =>
+      [
+        `going ${direction}${form.cut ? `, in two blocks cut at byte ${form.cut}` : ''}: ${problem}`,
+        packetText('before', before),
+        after ? packetText('after', after) : 'after: nothing',
+      ].join('\n')
+    expectNoFault(test, () => report('the module failed'))
+    if (kept && !memoryOf(kept).equals(memory!))
+      throw sharedWrite(kept.dblk, report('bytes that another holder shares were changed'))
+    if (kept) freemsg(kept)
+    for (const way of this.isJudging ? DIRECTIONS : [])
+      for (const after of out[way]) {
+        const problem = this.problemOf(way, before, after, form)
+        if (problem !== null) throw new Error(`${report(problem, after)}\n${adviceFor(problem)}`)
+        if (!after.bytes.equals(bytes)) this.changed++
+      }
+    return out[direction]
+  }
+
+  private problemOf(
+    way: Direction,
+    before: PacketSnapshot,
+    after: PacketSnapshot,
+    form: TrialForm,
+  ): string | null {
+    const problem = this.judges[way].problemOf(after)
+    if (problem === null && before.gsoSize === 0) return null
+    // A tunnel that gets a made-up datagram on its port unwraps a payload that never was a packet.
+    if (!form.isAnswer && fieldsOf(after).family === 0 && after.bytes.length <= fieldsOf(before).payloadBytes)
+      return null
+    if (problem !== null && (after.offload & OFFLOAD_CSUM_VALID) !== 0)
+      return `OFFLOAD_CSUM_VALID is stale: ${problem}`
+    if (way === 'down' && before.gsoSize > 0 && after.gsoSize === 0 && after.bytes.length > MTU_DEFAULT)
+      return 'a GSO packet lost its gsoSize, and exceeds the MTU; keep it, split the packet, or use maskLinkCapabilities'
+    return form.isDamaged ? null : problem
+  }
+
+  private take(direction: Direction): PacketSnapshot[] {
+    const { to } = endsOf(this.bench, direction)
+    const packets = to.got.filter(mp => mp.type === M_DATA).map(mp => snapshotOf(mp))
+    to.discard()
+    return packets
+  }
+}
