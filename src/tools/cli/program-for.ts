@@ -1,11 +1,12 @@
 /** Loads only the tables of commands that a command line needs. */
 import type { CommandSpec } from './command.ts'
-import { NODE_COMMANDS } from './node/node-commands.ts'
+import { NODE_RUN_COMMAND } from './node/node-run-command.ts'
 import type { CliProgram } from './program.ts'
 
 /** Those that start most often come first. */
 const TABLES: readonly (() => Promise<readonly CommandSpec[]>)[] = [
-  async () => NODE_COMMANDS,
+  async () => [NODE_RUN_COMMAND],
+  async () => (await import('./node/node-commands.ts')).NODE_COMMANDS,
   async () => (await import('./lab/lab-commands.ts')).LAB_COMMANDS,
   async () => (await import('./core-commands.ts')).CORE_COMMANDS,
 ]
