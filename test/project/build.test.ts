@@ -3,10 +3,11 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { Script } from 'node:vm'
+import { decode, encode } from '@jridgewell/sourcemap-codec'
 import { parseSync } from 'rolldown/utils'
 import { describe, expect, it } from 'vitest'
 import { sourcesOf } from '../../scripts/measure/lib/loaded-code.mjs'
-import { bindNames, RUN_ONCE } from '../../scripts/project/build/bind.mjs'
+import { bindNames, linkedNames, RUN_ONCE } from '../../scripts/project/build/bind.mjs'
 import { planChunks } from '../../scripts/project/build/chunks.mjs'
 import {
   buildInputs,
@@ -16,6 +17,7 @@ import {
   URGENT_RUNS,
   WITH_EFFECTS,
 } from '../../scripts/project/build/inputs.mjs'
+import { thinMap } from '../../scripts/project/build/maps.mjs'
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { asScript } from '../../src/entry/start/as-script.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
@@ -179,8 +181,21 @@ describe('the names of a chunk', () => {
     expect(bindNames(`import { a, b as c } from "./d.js";\n${body}export { text, a as e, c };\n`)).toBe(
       'import * as $_0 from "./d.js"; const {a,b:c}=$_0;\n' +
         `const $chunk = ${RUN_ONCE}((function () { ${body}return { __proto__: null, text, e: a, c }; }), import.meta.url); ` +
-        'const { text, e: $out1, c: $out2 } = $chunk; export { text, $out1 as e, $out2 as c };\n',
+        'export const { text } = $chunk; const { e: $out0, c: $out1 } = $chunk; export { $out0 as e, $out1 as c };\n',
     )
+  })
+
+  it('are exports only if an entry point or an import() needs them', () => {
+    const files = Object.entries({
+      'index.js': 'export { a as first } from "./chunks/a.js";\n',
+      'chunks/a.js': 'const a = 1, b = 2;\nexport { a, b };\n',
+      'chunks/c.js': 'import { b } from "./a.js";\nconst c = () => import("./d.js");\nexport { c };\n',
+      'chunks/d.js': 'const d = 4;\nexport { d };\n',
+    }).map(([fileName, code]) => ({ fileName, code, isEntry: fileName === 'index.js' }))
+    const [, a, c, d] = files.map(({ code, fileName }) => bindNames(code, fileName, linkedNames(files)))
+    expect(a).toContain('export const { a } = $chunk; const {  } = $chunk; export { $chunk };')
+    expect(c).toContain('const {b}=$_0.$chunk??$_0;')
+    expect(d).toContain('export const { d } = $chunk; const {  } = $chunk; export {  };')
   })
 
   it('are listed only once in its script', () => {
@@ -190,6 +205,18 @@ describe('the names of a chunk', () => {
 
   it('cannot be variables', () => {
     expect(() => bindNames('let count = 0;\nexport { count };\n')).toThrow('the variable count')
+  })
+})
+
+describe('a source map', () => {
+  it.each([
+    ['return a.b(c, d(e), 1) === f;', 'return b d'],
+    ['for (const a of b) throw c;', 'for const a of b throw c'],
+    ['const { a } = b, c = new D(...e);', 'const a b c new D e'],
+  ])('keeps the tokens of "%s" at which a stack trace can point', (code, kept) => {
+    const all = [...code.matchAll(/\w+/g)].map(({ index }): [number, 0, 0, number] => [index, 0, 0, index])
+    const { mappings } = JSON.parse(thinMap(JSON.stringify({ mappings: encode([all]) }), code))
+    expect(decode(mappings)[0]!.map(([at]) => /\w+/.exec(code.slice(at))![0])).toEqual(kept.split(' '))
   })
 })
 

@@ -3,7 +3,7 @@
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, isAbsolute, join, relative, sep } from 'node:path'
 import { build } from 'rolldown'
-import { bindNames } from './bind.mjs'
+import { bindNames, linkedNames } from './bind.mjs'
 import { planChunks } from './chunks.mjs'
 import { writeEntryFiles, writeStarter } from './entry-files.mjs'
 import { buildInputs, CACHED_PROGRAMS, PROGRAMS, URGENT, URGENT_RUNS, WITH_EFFECTS } from './inputs.mjs'
@@ -170,10 +170,13 @@ export async function buildCode(root) {
           if (!error) chunkOf = nameChunks(readGraph(this, inputs, programs, withEffects), inputs, sources)
         },
         generateBundle(_, files) {
+          const linked = linkedNames(Object.values(files).filter(file => file.type === 'chunk'))
           dropGoBetweens(files)
           for (const file of Object.values(files)) {
             if (file.type !== 'chunk') continue
-            file.code = file.isEntry ? file.code.replace(UNUSED_HELPERS, '') : bindNames(file.code)
+            file.code = file.isEntry
+              ? file.code.replace(UNUSED_HELPERS, '')
+              : bindNames(file.code, file.fileName, linked)
             fillMarks(file, version)
             addLicences(file, root)
           }

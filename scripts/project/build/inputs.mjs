@@ -84,6 +84,7 @@ export const URGENT = [
   'src/tools/cli/lab/lab-fault.ts',
   'src/tools/cli/lab/lab-status.ts',
   'src/tools/cli/lab/lab-up.ts',
+  'src/tools/cli/node/node-commands.ts',
   'src/tools/cli/node/node-run.ts',
   'src/tools/cli/node/node-status.ts',
   'src/tools/cli/node/ping.ts',

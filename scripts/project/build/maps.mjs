@@ -3,7 +3,20 @@
 import { decode, encode } from '@jridgewell/sourcemap-codec'
 
 /** First characters of closing brackets and of literals, which neither call nor throw. */
-const INERT = /[)\]}"\d]/
+const INERT = /[)\]}"\d]/y
+/**
+ * A variable that is only read or declared, as `a` and `b` in `a.call(b)`. A stack trace points at the property, the call or the
+ * operator. But it does point at what is spread, iterated, destructured, constructed or thrown.
+ */
+const OPERAND =
+  /(?<![.#]|\b(?:of|new|throw|await|extends) |\* |[\]}] = |(?:const|let) [{[][^=]*)[\w$]+(?=[;)\].]|,(?! \()|$| (?:[=!]==|[<>]=?|&&|\|\||\?\??) )/y
+
+/** @param {string} line @param {number} column */
+const isInert = (line, column) =>
+  [INERT, OPERAND].some(token => {
+    token.lastIndex = column
+    return token.test(line)
+  })
 
 /**
  * Drops the mappings of inert tokens, unless they lead to a new line of the source.
@@ -15,7 +28,7 @@ export function thinMap(map, code) {
   const kept = decode(mappings).map((segments, line) =>
     segments.filter(([column, source, sourceLine], at) => {
       const [, sourceBefore, lineBefore] = segments[at - 1] ?? []
-      return source !== sourceBefore || sourceLine !== lineBefore || !INERT.test(lines[line]?.[column] ?? '')
+      return source !== sourceBefore || sourceLine !== lineBefore || !isInert(lines[line] ?? '', column)
     }),
   )
   return JSON.stringify({ ...rest, mappings: encode(kept) })

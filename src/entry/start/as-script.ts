@@ -24,7 +24,7 @@ const LINK = /^(import|export) (?:(.*?) from )?"(.*?)";/gm
 /** The last statement of a file. */
 const EXPORT = /export \{([^}]*)\};(?=\s*(?:\/\*![\s\S]*\*\/\s*)?(?:\/\/# sourceMappingURL=\S+\s*)?$)/
 /** How scripts/project/build/bind.mjs ends a chunk. `$chunk` has all its exports, so a script needs no second list. */
-const BOUND_EXPORT = /const \{ [^}\n]* \} = \$chunk; export \{[^}\n]*\};/
+const BOUND_EXPORT = /export const \{[^}\n]*\} = \$chunk; const \{[^}\n]*\} = \$chunk; export \{[^}\n]*\};/
 /** Leaves out methods of that name, and the texts of messages and templates. */
 const LAZY_IMPORT = /import\((?=["`\w$])(?<!(?:[\w$.`]|async )import\()/g
 const ONLY_A_MAP = /^\s*(?:\/\/# sourceMappingURL=\S+\s*)?$/
