@@ -24,6 +24,7 @@ export {
   milliseconds,
   seconds,
 } from '../stack/base/time.ts'
+export { Runtime } from '../stack/checks/runtime.ts'
 export { InetStack } from '../stack/inet/stack.ts'
 export {
   type AddressInfo,
@@ -64,7 +65,6 @@ export {
 } from '../stack/socket/index.ts'
 export { Arena } from '../stack/streams/mblk/arena.ts'
 export type { DriverInfo, ModuleInfo } from '../stack/streams/module.ts'
-export { Runtime } from '../stack/streams/runtime.ts'
 export { Stream } from '../stack/streams/stream.ts'
 
 // @kept A helper with which the sockets imitate those of Node.js.

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import * as nodeModule from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -53,13 +52,14 @@ describe.skipIf(!compiled)(`a file is loaded once${compiled ? '' : ' [skipped: d
     )
   })
 
-  it.skipIf(!('registerHooks' in nodeModule))(
-    'a file that the program imported and edited is loaded again',
-    () => {
-      expect(seen['program']).toEqual({
-        ran: ['wall.mjs', 'wall.mjs'],
-        logged: [expect.stringContaining('the program keeps another copy of wall.mjs')],
-      })
-    },
-  )
+  const copy = expect.stringContaining('the program keeps another copy of wall.mjs')
+
+  it.each([
+    ['program', { ran: ['wall.mjs', 'wall.mjs'], logged: [copy] }],
+    ['programAndOlderFile', { ran: ['wall.mjs', 'wall.mjs'], logged: [copy] }],
+    ['programFailed', { ran: ['wall.mjs'], logged: [copy] }],
+    ['programAndTwoNodes', { ran: ['wall.mjs', 'wall.mjs'], logged: [copy, copy], told: ['wall', 'wall'] }],
+  ])('%s: a file that the program imported and edited is loaded again', (story, expected) => {
+    expect(seen[story]).toEqual(expected)
+  })
 })

@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url'
 import { importedNames } from '../../stack/base/text/imports.ts'
 import { MAIN_FILE, startedMs } from '../../stack/host/package-path.ts'
 import { findModuleFile } from './module-path.ts'
-import { importNamed } from './script-name.ts'
+import { importNamed, wasImported } from './script-name.ts'
 
 /** Largest number of imported files that are followed from one file. */
 const IMPORTS_MAX = 1_024
@@ -80,6 +80,20 @@ export function versionAt(real: string, url: string): FileVersion {
   return { ...version, imports: [...all] }
 }
 
+/** By real path. Nodes that start together wait for the same answer. */
+const firstLooks = new Map<string, Promise<void>>()
+
+/** Counts a file as edited if the program may have imported an earlier text of it. */
+async function lookFirst(real: string): Promise<void> {
+  const plain = plainUrl(real)
+  // A file that is moved into place keeps its modification time.
+  const isRewritten = (statSync(real, { throwIfNoEntry: false })?.ctimeMs ?? 0) >= startedMs()
+  versionAt(real, plain)
+  const isHeld = await wasImported(real, isRewritten)
+  if (isHeld) heldByProgram.add(real)
+  if (isRewritten && isHeld !== false) versions.set(plain, { ...versions.get(plain)!, changedMs: -1 })
+}
+
 /**
  * Imports the version of a file that the disk has now.
  * @param onVersion - called before the import, so also if it fails
@@ -89,23 +103,14 @@ export async function importCurrent(
   onVersion: (version: FileVersion) => void,
 ): Promise<Record<string, unknown>> {
   const plain = plainUrl(real)
-  const changedMs = changeOf(real)
-  const isKnown = versions.has(plain)
   const isMain = findImport(MAIN_FILE ?? '', real).includes(real)
   // The program's main file may be waiting for this very import, at its top level.
   if (isMain) heldByProgram.add(real)
-  else if (!isEdited(real)) {
-    onVersion(versionAt(real, plain))
-    const { exported, wasLoaded } = await importNamed(real, plain)
-    if (isKnown || !wasLoaded) return exported
-    heldByProgram.add(real)
-    // If the file was written since the program began, the program may have another text.
-    if (changedMs < startedMs()) return exported
-    versions.set(plain, { ...versions.get(plain)!, changedMs: 0 })
-  }
-  const url = `${plain}?changed=${changedMs}`
+  else if (!versions.has(plain)) firstLooks.set(real, lookFirst(real))
+  await firstLooks.get(real)
+  const url = isMain || isEdited(real) ? `${plain}?changed=${changeOf(real)}` : plain
   // Node keeps CommonJS by its path, whatever the query.
-  if (!versions.has(url) && !isMain) delete createRequire(real).cache[real]
+  if (url !== plain && !versions.has(url) && !isMain) delete createRequire(real).cache[real]
   onVersion(versionAt(real, url))
-  return (await importNamed(real, url)).exported
+  return importNamed(real, url)
 }

@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs'
 import * as nodeModule from 'node:module'
 import { pathToFileURL } from 'node:url'
+import type { MessagePort } from 'node:worker_threads'
 import { compileCache } from '../../stack/host/compile-cache.ts'
 import { CODE_URL, distFile, IS_BUNDLED } from '../../stack/host/package-path.ts'
 import { stripQuietly } from '../../stack/host/strip-types.ts'
@@ -18,11 +19,11 @@ interface Loaded {
   readonly source?: string | ArrayBuffer | NodeJS.TypedArray | undefined
 }
 
-type Hook<Result> = (url: string, context: object, next: (url: string, context: object) => Result) => Result
+type LoadHook = (url: string, context: object, next: (url: string, context: object) => Loaded) => Loaded
 
 /** Exists in Node 22.15 and later; our type definitions are for an earlier version. */
 const { registerHooks } = nodeModule as {
-  registerHooks?: (hooks: { resolve: Hook<unknown>; load: Hook<Loaded> }) => { deregister(): void }
+  registerHooks?: (hooks: { load: LoadHook }) => { deregister(): void }
 }
 
 /** A bundle has no file for the loader's thread. If this file runs as TypeScript, a test runner loads the modules. */
@@ -49,24 +50,41 @@ function named(url: string, loaded: Loaded): Loaded {
   return code === null ? loaded : { ...loaded, format: 'module', source: withScriptName(code, url) }
 }
 
+/** Carries each URL that Node loads, from the loader's thread to the importing one. */
+let loads: MessagePort | null = null
+
+/** Node calls it in the loader's thread. */
+export function initialize(port: MessagePort): void {
+  loads = port
+}
+
+/** A hook that does not call the next one must report its URL itself. */
+export const reportLoad = (url: string): void => loads?.postMessage(url)
+
 /** Node's asynchronous load hook. */
 export async function load(
   url: string,
   context: object,
   next: (url: string, context: object) => Promise<Loaded>,
 ): Promise<Loaded> {
+  reportLoad(url)
   const loaded = await next(url, context)
   return VERSION_QUERY.test(url) ? named(url, loaded) : loaded
 }
 
-let hasThread = false
+const threads = (): typeof import('node:worker_threads') =>
+  nodeModule.createRequire(CODE_URL)('node:worker_threads')
 
-/** Before Node 22.15 a hook needs a thread, which slows every later import. Only an edited file needs it. */
-function nameScriptsOnOldNode(): void {
-  if (hasThread || registerHooks !== undefined || !hasNodesLoader()) return
-  hasThread = true
+/** Before Node 22.15 a hook needs a thread, which slows every later import. Only a file that was written while the program ran needs it. */
+function startLoaderThread(): void {
+  if (loads !== null || registerHooks !== undefined || !hasNodesLoader()) return
   try {
-    nodeModule.register(pathToFileURL(distFile('node/script-name.js')))
+    const { port1, port2 } = new (threads().MessageChannel)()
+    nodeModule.register(pathToFileURL(distFile('node/script-name.js')), {
+      data: port2,
+      transferList: [port2],
+    })
+    loads = port1
   } catch {
     // Node's permissions may forbid threads. The module still runs, under the URL of its import.
   }
@@ -74,31 +92,57 @@ function nameScriptsOnOldNode(): void {
 
 /**
  * @param url - of the file at `path`, plain or with `?changed=NUMBER`
- * @returns its exports, and whether Node is known to have loaded this URL before, which needs Node 22.15
+ * @param onLoad - called if Node reads the file for this import, which it tells only from 22.15 on
  */
 export async function importNamed(
   path: string,
   url: string,
-): Promise<{ exported: Record<string, unknown>; wasLoaded: boolean }> {
+  onLoad?: () => void,
+): Promise<Record<string, unknown>> {
   await compileCache()?.preloadEntries(readFileSync(path, 'utf8'))
-  if (VERSION_QUERY.test(url)) nameScriptsOnOldNode()
-  let wasLoaded = false
-  const resolve: Hook<unknown> = (name, context, next) => {
-    // A test runner's own loader calls neither hook.
-    wasLoaded ||= name === url
-    return next(name, context)
-  }
-  const load: Hook<Loaded> = (name, context, next) => {
+  if (VERSION_QUERY.test(url)) startLoaderThread()
+  const load: LoadHook = (name, context, next) => {
     if (name !== url) return next(name, context)
-    wasLoaded = false
+    onLoad?.()
     // The file's own imports load as they would without Putnext.
     hooks?.deregister()
     return named(url, next(url, context))
   }
-  const hooks = hasNodesLoader() ? registerHooks?.({ resolve, load }) : undefined
+  const hooks = hasNodesLoader() ? registerHooks?.({ load }) : undefined
   try {
-    return { exported: await import(url), wasLoaded }
+    return await import(url)
   } finally {
     hooks?.deregister()
   }
+}
+
+const reportedUrls = new Set<string>()
+
+/** Whether the loader's thread has reported this URL since the last question about it. */
+function takeReport(url: string): boolean {
+  while (loads !== null) {
+    const report = threads().receiveMessageOnPort(loads)
+    if (report === undefined) break
+    reportedUrls.add(report.message as string)
+  }
+  return reportedUrls.delete(url)
+}
+
+/**
+ * Finds out whether the program has already imported a file, by importing it. The next import repeats an error.
+ * @param isWorthThread - the answer is worth the thread that it needs before Node 22.15
+ * @returns null if Node cannot tell; the file is then not imported
+ */
+export async function wasImported(path: string, isWorthThread: boolean): Promise<boolean | null> {
+  // The loader of Putnext's own test runner calls no hook.
+  if (isTypeScript(CODE_URL)) return false
+  if (isWorthThread) startLoaderThread()
+  if (IS_BUNDLED || (registerHooks === undefined && loads === null)) return null
+  const url = pathToFileURL(path).href
+  let isRead = false
+  takeReport(url)
+  await importNamed(path, url, () => {
+    isRead = true
+  }).catch(() => {})
+  return !isRead && !takeReport(url)
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { LoadHook } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type { Transpiler } from '../base/code-source.ts'
-import { withScriptName } from './script-name.ts'
+import { reportLoad, withScriptName } from './script-name.ts'
 import { transpilers } from './transpilers.ts'
 
 let strip: Transpiler | null = null
@@ -17,6 +17,7 @@ export async function initialize(found: { readonly name: string; readonly url: s
 export const load: LoadHook = (url, context, nextLoad) => {
   // Signed code has its own hooks, and must not be read from the disk again.
   if (strip === null || !/^file:[^?]*\.m?ts(?:\?(?!signed=)|$)/.test(url)) return nextLoad(url, context)
+  reportLoad(url)
   const path = fileURLToPath(url)
   const source = withScriptName(strip(readFileSync(path, 'utf8'), path), url)
   return { format: 'module', shortCircuit: true, source }
