@@ -5,7 +5,7 @@ import { findingsOf, kindOf } from '../../src/stack/checks/declaration.ts'
 import { reportHandlers } from '../../src/stack/checks/definition.ts'
 import { putnext } from '../../src/stack/checks/index.ts'
 import { KINDS, type KindName } from '../../src/stack/checks/kinds.ts'
-import { type Members, memberAt } from '../../src/stack/checks/members.ts'
+import { type DefinitionMembers, memberAt } from '../../src/stack/checks/members.ts'
 import { numberedPacket } from '../../src/stack/checks/testing/packets.ts'
 import { insertBetween, makeRig } from '../../src/stack/checks/testing/probe.ts'
 import { makeTestRuntime, type TestRuntime } from '../../src/stack/checks/testing/runtime.ts'
@@ -52,7 +52,7 @@ const USES: Record<KindName, [(definition: never) => object, string, object]> = 
   transport: [defineTransport, 'ERR_BAD_ARGUMENT', { over: { ip: 253 }, headerBytes: 8 }],
 }
 
-function withMember(object: object, path: string, value: unknown): Members {
+function withMember(object: object, path: string, value: unknown): DefinitionMembers {
   const [key, ...inner] = path.split('.') as [string]
   const outer = (memberAt(object, key) ?? {}) as object
   return { ...object, [key]: inner.length === 0 ? value : withMember(outer, inner.join('.'), value) }

@@ -99,7 +99,18 @@ describe.skipIf(NOT_BUILT !== '')(titled('released examples', NOT_BUILT), () => 
     for (const path of MODULES) {
       const today = join(ROOT, 'docs', path.slice(path.indexOf('/')))
       if (existsSync(today) && readFileSync(today, 'utf8') === textOf(path)) continue
-      const answer = await run(MAIN, 'module', 'check', '--timeout', '2m', '--json', join(WHOLE, path))
+      // The serial line is a new pseudo-terminal.
+      const options = basename(path) === 'slip.ts' ? ['--options', '{"device":"/dev/ptmx"}'] : []
+      const answer = await run(
+        MAIN,
+        'module',
+        'check',
+        '--timeout',
+        '2m',
+        '--json',
+        ...options,
+        join(WHOLE, path),
+      )
       expect(JSON.parse(answer), path).toMatchObject({ ok: true })
     }
   })

@@ -36,7 +36,7 @@ const nounOf = (kind: KindName): string | undefined =>
   KINDS[kind].noun.endsWith('module') ? undefined : KINDS[kind].noun
 
 /** One failure of a user's code. */
-export interface Fault extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
+export interface CodeFault extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
   readonly kind: KindName
   /** The version of the code, or the instance, whose replacement ends the failure. Null if it is not to be listed. */
   readonly source: object | null
@@ -46,7 +46,7 @@ export interface Fault extends Pick<ModuleFailure, 'module' | 'stream' | 'reason
 export const traceOf = (error: unknown): string => (error instanceof Error && error.stack) || textOf(error)
 
 /** @param text - for the log; null if the caller logs it, to limit the rate */
-export function recordFailure(runtime: Recorder, fault: Fault, text: string | null): void {
+export function recordFailure(runtime: Recorder, fault: CodeFault, text: string | null): void {
   const { kind, module, stream } = fault
   const noun = nounOf(kind)
   const hasNamesake = runtime.failures
@@ -62,7 +62,7 @@ export function recordFailure(runtime: Recorder, fault: Fault, text: string | nu
 /** Only lists a failure: one that another thread has recorded, or one that was dismissed and still lasts. */
 export function listFailure(
   { failures }: Pick<Recorder, 'failures'>,
-  { kind, source, module, stream, reason, place }: Fault,
+  { kind, source, module, stream, reason, place }: CodeFault,
   isStopped = false,
 ): void {
   const noun = nounOf(kind)

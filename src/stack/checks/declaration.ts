@@ -4,7 +4,7 @@ import type { AnyModule } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import {
   checkDefinition,
-  type Finding,
+  type DefinitionFinding,
   findingsIn,
   type Lack,
   lacksText,
@@ -14,7 +14,7 @@ import {
   reportFindings,
 } from './definition.ts'
 import { KINDS, type KindName } from './kinds.ts'
-import { isObject, type Members } from './members.ts'
+import { type DefinitionMembers, isObject } from './members.ts'
 
 /** A module may come from another copy of Putnext than the node's, and a spread keeps this member. */
 const ORIGIN = Symbol.for('putnext.origin')
@@ -39,7 +39,7 @@ const VALUES: readonly Lack[] = [
 ]
 
 const lacksOf = (value: object): Lack[] => [
-  ...VALUES.filter(([key, type]) => typeof (value as Members)[key] !== type),
+  ...VALUES.filter(([key, type]) => typeof (value as DefinitionMembers)[key] !== type),
   ...missingHooks(KINDS.plain.hooks, value),
 ]
 
@@ -72,17 +72,17 @@ export function kindOf(value: unknown): KindName | null {
 }
 
 /** A file's exports of one kind, each once. */
-export const exportsOf = <Value>(kind: KindName, exported: Members): Value[] =>
+export const exportsOf = <Value>(kind: KindName, exported: DefinitionMembers): Value[] =>
   [...new Set(Object.values(exported))].filter(value => kindOf(value) === kind) as Value[]
 
 /** The members of an export, and of its definition, that have no effect. */
-export function findingsOf(value: object): Finding[] {
+export function findingsOf(value: object): DefinitionFinding[] {
   const kind = kindOf(value)
   if (kind !== null && !isModuleInfo(value)) return findingsIn(KINDS[kind], value)
   const added = findingsIn(KINDS.plain, value)
   const origin = originOf(value)
   if (origin === undefined) return added
-  const isNew = ({ path }: Finding): boolean => !origin.keys.includes(path)
+  const isNew = ({ path }: DefinitionFinding): boolean => !origin.keys.includes(path)
   return [...findingsIn(KINDS[origin.kind], origin.definition), ...added.filter(isNew)]
 }
 
@@ -92,7 +92,7 @@ export function mustBePolicy(policy: unknown, module: string): void {
 }
 
 /** A module may be pushed on every connection, so each is checked only once. */
-const admitted = new WeakMap<AnyModule, readonly Finding[]>()
+const admitted = new WeakMap<AnyModule, readonly DefinitionFinding[]>()
 
 /** Refuses a user's module or driver that cannot work, and reports its members that have no effect. */
 export function admit(runtime: Runtime, info: AnyModule): void {

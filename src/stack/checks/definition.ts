@@ -8,16 +8,16 @@ import { isFirstWarning } from './first-warning.ts'
 import type { Hooks, Kind } from './kinds.ts'
 import {
   codeOf,
+  type DefinitionMembers,
   hooksOf,
   isObject,
-  type Members,
   memberAt,
   type UnusedMember,
   unusedMembers,
 } from './members.ts'
 
 /** Describes a member that has no effect. */
-export interface Finding extends Pick<UnusedMember, 'path' | 'isMistake'> {
+export interface DefinitionFinding extends Pick<UnusedMember, 'path' | 'isMistake'> {
   readonly text: string
   readonly remedy: string
 }
@@ -70,14 +70,14 @@ export function policyProblem(policy: unknown): string | null {
 const isMeantAsPolicy = (key: string, value: unknown): boolean =>
   /^on[-_]?faults?$/i.test(key) || (/fault|fail|error/i.test(key) && value === 'stop')
 
-function policyKeyProblem(definition: Members): string | null {
+function policyKeyProblem(definition: DefinitionMembers): string | null {
   const key = Object.keys(definition).find(one => one !== 'onFault' && isMeantAsPolicy(one, definition[one]))
   return key === undefined
     ? policyProblem(definition['onFault'])
     : `there is no setting "${key}"; write onFault`
 }
 
-function finding(hooks: Hooks, member: UnusedMember): Finding {
+function finding(hooks: Hooks, member: UnusedMember): DefinitionFinding {
   const { path, value, near, isMistake } = member
   const text = `Putnext never ${typeof value === 'function' ? 'calls' : 'reads'} "${path}"`
   const known = `the hooks are ${Object.keys(hooks).join(', ')}`
@@ -86,7 +86,7 @@ function finding(hooks: Hooks, member: UnusedMember): Finding {
 }
 
 /** The members of a valid definition that have no effect. */
-export function findingsIn(kind: Kind, definition: object): Finding[] {
+export function findingsIn(kind: Kind, definition: object): DefinitionFinding[] {
   const hooks = hooksOf(kind, definition)
   return unusedMembers(definition, hooks, knownKeys(kind)).flatMap(one => {
     // Where there is no such setting, a failure always stops the data.
@@ -130,9 +130,10 @@ export function checkDefinition(kind: Kind, definition: unknown): void {
 /** The hooks and settings of a definition, also inherited ones. Each hook has the definition as its `this`. */
 export function boundMembers<Definition extends object>(kind: Kind, definition: Definition): Definition {
   const members: Record<string, unknown> = {}
-  for (const key of knownKeys(kind)) if (key in definition) members[key] = (definition as Members)[key]
+  for (const key of knownKeys(kind))
+    if (key in definition) members[key] = (definition as DefinitionMembers)[key]
   for (const key of Object.keys(kind.hooks)) {
-    const hook = (definition as Members)[key] as (() => unknown) | undefined
+    const hook = (definition as DefinitionMembers)[key] as (() => unknown) | undefined
     // V8 does not inline a bound function, so only those are bound that need it.
     if (hook) members[key] = /\b(this|super)\b/.test(codeOf(hook)) ? hook.bind(definition) : hook
   }
@@ -151,7 +152,7 @@ export function frozenCopy<Definition extends object>(
 }
 
 /** Puts findings into the log and the verdict, once for each stack. */
-export function reportFindings(runtime: Runtime, name: string, findings: readonly Finding[]): void {
+export function reportFindings(runtime: Runtime, name: string, findings: readonly DefinitionFinding[]): void {
   for (const { path, text, remedy } of findings) {
     if (!isFirstWarning(runtime, name, `unused ${path}`)) continue
     runtime.deviations.note({
@@ -167,7 +168,7 @@ export function reportFindings(runtime: Runtime, name: string, findings: readonl
 }
 
 /** The findings in each definition's first handlers. A transport returns new ones for every connection. */
-const handlerFindings = new WeakMap<object, readonly Finding[]>()
+const handlerFindings = new WeakMap<object, readonly DefinitionFinding[]>()
 
 /** Reports the unused members of a protocol or transport, and of the handlers that it has returned. */
 export function reportHandlers(

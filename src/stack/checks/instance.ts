@@ -5,7 +5,7 @@ import { kindOfStream } from '../streams/stream-kinds.ts'
 import type { ModuleFailure } from './failures.ts'
 
 /** For a user's module, this record is its keeper. A built-in module gets one when it needs one. @internal */
-export class Instance {
+export class InstanceRecord {
   /** The options, with all later changes. A new version is opened with them. */
   options: unknown = undefined
   /** The `onFault` with which it was pushed, if any. */
@@ -19,14 +19,15 @@ export class Instance {
 }
 
 /** A field of `Queue` would make every connection larger. */
-const builtIns = new WeakMap<AnyQueue, Instance>()
-const BLANK: Readonly<Instance> = new Instance()
+const builtIns = new WeakMap<AnyQueue, InstanceRecord>()
+const BLANK: Readonly<InstanceRecord> = new InstanceRecord()
 
 /** @param read - the read queue of the instance */
-export const instanceOf = (read: AnyQueue): Readonly<Instance> => read.keeper ?? builtIns.get(read) ?? BLANK
+export const instanceOf = (read: AnyQueue): Readonly<InstanceRecord> =>
+  read.keeper ?? builtIns.get(read) ?? BLANK
 
-export function changeInstance(read: AnyQueue, change: Partial<Instance>): void {
-  if (instanceOf(read) === BLANK) builtIns.set(read, new Instance())
+export function changeInstance(read: AnyQueue, change: Partial<InstanceRecord>): void {
+  if (instanceOf(read) === BLANK) builtIns.set(read, new InstanceRecord())
   Object.assign(instanceOf(read), change)
 }
 

@@ -11,7 +11,7 @@ import type { BlockKeeper, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
 import { Account } from './account.ts'
-import { Instance } from './instance.ts'
+import { InstanceRecord } from './instance.ts'
 import type { KindName } from './kinds.ts'
 import { lastPassed } from './last-passed.ts'
 import { HookRunner } from './runner.ts'
@@ -20,7 +20,7 @@ import { HookRunner } from './runner.ts'
 const PROCEDURES = ['put', 'service', 'timer', 'callback']
 
 /** @internal */
-export class ModuleKeeper extends Instance implements BlockKeeper {
+export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
   /** The instance's read queue. */
   readonly queue: AnyQueue
   /** False for a copy of a built-in module. */

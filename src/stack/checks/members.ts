@@ -3,7 +3,7 @@ import { nearest } from '../base/text/did-you-mean.ts'
 import { synonymsOf } from '../base/text/synonyms.ts'
 import { type Hooks, KINDS, type Kind } from './kinds.ts'
 
-export type Members = Readonly<Record<string, unknown>>
+export type DefinitionMembers = Readonly<Record<string, unknown>>
 
 /** A member that is no hook or setting, and that the definition's own code does not use. */
 export interface UnusedMember {
@@ -19,13 +19,14 @@ export interface UnusedMember {
 /** The classes whose methods are not the user's. */
 const NODE_CLASSES = ['Object', 'EventEmitter', 'EventTarget']
 
-export const isObject = (value: unknown): value is Members => typeof value === 'object' && value !== null
+export const isObject = (value: unknown): value is DefinitionMembers =>
+  typeof value === 'object' && value !== null
 
 export const memberAt = (definition: unknown, path: string): unknown =>
   path.split('.').reduce((outer, key) => (isObject(outer) ? outer[key] : undefined), definition)
 
 export const hooksOf = (kind: Kind, definition: object): Hooks =>
-  (definition as Members)['driver'] === true ? { ...kind.hooks, ...kind.driverHooks } : kind.hooks
+  (definition as DefinitionMembers)['driver'] === true ? { ...kind.hooks, ...kind.driverHooks } : kind.hooks
 
 /** The members that an object has or inherits. Getters are not run. */
 function valuesOf(object: object): Map<string, unknown> {

@@ -1,9 +1,9 @@
-/** The framework's `Supervisor`: leads each step that the framework reports to the file that checks it. */
+/** The framework's `StreamSupervisor`: leads each step that the framework reports to the file that checks it. */
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { type AnyModule, type AnyQueue, type FaultPolicy, isDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
-import type { Supervisor } from '../streams/supervisor.ts'
+import type { StreamSupervisor } from '../streams/supervisor.ts'
 import { checkSent, handOn } from './calls/sent.ts'
 import { admit, mustBePolicy } from './declaration.ts'
 import { drain, resetConnection } from './drain.ts'
@@ -16,7 +16,7 @@ import { locateOpenError } from './open-error.ts'
 
 declare module '../streams/supervisor.ts' {
   /** @internal */
-  interface Keeper extends ModuleKeeper {}
+  interface QueueKeeper extends ModuleKeeper {}
 }
 
 declare module '../streams/mblk/mblk.ts' {
@@ -30,7 +30,7 @@ declare module '../streams/mblk/mblk.ts' {
 }
 
 /** @internal */
-export class Checks implements Supervisor {
+export class Checks implements StreamSupervisor {
   readonly offered = checkSent
   readonly inserted = replaceFallen
   readonly closeFault = closeFault

@@ -25,7 +25,7 @@ import { fault } from './putnext.ts'
 import { Registry } from './registry.ts'
 import { Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
-import { type Supervisor, supervisorFor } from './supervisor.ts'
+import { type StreamSupervisor, supervisorFor } from './supervisor.ts'
 
 /** An event for the log, with its values. */
 export interface StackEvent {
@@ -169,7 +169,7 @@ export class Runtime {
   /** Counts drops for {@link deviations}. Not for modules. @internal */
   readonly drops = new UnaskedDrops(() => this.wallMs())
   /** Checks users' code, and handles faults. @internal */
-  readonly supervisor: Supervisor
+  readonly supervisor: StreamSupervisor
   /**
    * Callbacks run when the stack has ended and its streams are closed. They release code that waits for a timer, since
    * timers no longer fire.

@@ -8,13 +8,13 @@ import type { Runtime } from './runtime.ts'
 import type { Stream } from './stream.ts'
 
 /** The supervisor's record of an instance of a user's module. @internal */
-export interface Keeper extends Holder {
+export interface QueueKeeper extends Holder {
   /** Number of its timers that are armed, which `Timers` counts. */
   armedTimers: number
 }
 
 /** @internal */
-export interface Supervisor {
+export interface StreamSupervisor {
   /**
    * A pair of queues has got the procedures of a user's module or multiplexor. Sets their `keeper` and `entry`.
    * @param upper - the multiplexor's queue, if the pair is its lower side
@@ -48,15 +48,15 @@ export interface Supervisor {
   watch(now: number): void
 }
 
-let makeSupervisor: ((runtime: Runtime) => Supervisor) | null = null
+let makeSupervisor: ((runtime: Runtime) => StreamSupervisor) | null = null
 
 /** Names the supervisor of all runtimes. */
-export function superviseWith(make: (runtime: Runtime) => Supervisor): void {
+export function superviseWith(make: (runtime: Runtime) => StreamSupervisor): void {
   makeSupervisor = make
 }
 
 /** There is no default, since users' code would then run unchecked without a word. */
-export function supervisorFor(runtime: Runtime): Supervisor {
+export function supervisorFor(runtime: Runtime): StreamSupervisor {
   if (makeSupervisor === null)
     throw new Error('a runtime needs a supervisor: import Runtime from putnext/streams or checks/runtime.ts')
   return makeSupervisor(runtime)

@@ -6,7 +6,7 @@
 import type { Counters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
 import { resultError, textOf, withPlace } from '../../base/user-code.ts'
-import { type Fault, listFailure, recordFailure } from '../../checks/code-failure.ts'
+import { type CodeFault, listFailure, recordFailure } from '../../checks/code-failure.ts'
 import { endLoan } from '../../checks/lend.ts'
 import { HookRunner } from '../../checks/runner.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -56,7 +56,7 @@ export class QueueRunner implements LinkQueue, Holder {
   leftQueuedUs = 0
   /** The reason why the link drops everything; null while the discipline works. */
   fault: string | null = null
-  private failure: Fault | null = null
+  private failure: CodeFault | null = null
   /** The discipline's function that is running. */
   private hook: string | null = null
   /** True once the link has got another queue. */

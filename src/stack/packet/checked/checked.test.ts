@@ -78,7 +78,7 @@ describe('arguments', () => {
     ['splitPacket(packet)', 'must be a function'],
     ['formatAddress(null)', 'check packet.family first'],
     ["buildPacket({ source: '::1', destination: '::2', udp: { dport: 1 } })", 'udp has no field "dport"'],
-    ["definePacketModule({ name: 'a', split: 'both' })", '"split" of a must be true'],
+    ["definePacketModule({ name: 'a', split: 'both' })", 'module a: "split" must be true'],
     ["definePacketModule({ name: 'a', holdLimits: { timeout: 5 } })", 'has no key "timeout"'],
     ["packet.payload = 'x'", 'use packet.getPayload() and packet.setPayload(value)'],
     ['packet.dport === 80', 'use packet.destinationPort'],
