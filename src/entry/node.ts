@@ -9,7 +9,8 @@ import './with-plugins.ts'
 
 export { EventLog, type NodeEvent } from '../node/base/event-log.ts'
 export type { FailedModule, FailureChoice } from '../node/base/failed-module.ts'
-export { controlSocketPath, programPortPath, stateDirectory } from '../node/base/state-dir.ts'
+export { programPortPath } from '../node/base/find-node.ts'
+export { controlSocketPath, stateDirectory } from '../node/base/state-dir.ts'
 export {
   checkNodeConfig,
   type DeviceLinkConfig,
@@ -68,16 +69,8 @@ export { makeStateDirectory } from '../stack/host/socket-file.ts'
 
 // @kept A part of the control port or of the commands.
 
-export {
-  defaultPortPath,
-  type KernelHostName,
-  kernelHostOf,
-  knownNodes,
-  PORT_SUFFIX,
-  portPathBeside,
-  removeStaleSockets,
-  resolveNode,
-} from '../node/base/state-dir.ts'
+export { type KernelHostName, kernelHostOf, knownNodes, resolveNode } from '../node/base/find-node.ts'
+export { defaultPortPath, PORT_SUFFIX, portPathBeside, removeStaleSockets } from '../node/base/state-dir.ts'
 export { idleImpairKeys, loadTraces, readConfigText, withTrace } from '../node/config/config.ts'
 export type { ClientPart, ControlCall, PeerName } from '../node/control/client.ts'
 export type { ControlContext } from '../node/control/context.ts'

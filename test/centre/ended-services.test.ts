@@ -5,7 +5,7 @@ import { clusterKeys } from '../../src/distributed/cluster/names.ts'
 import { doIf, remove } from '../../src/distributed/cluster/steps.ts'
 import type { CentreOverview } from '../../src/distributed/service/centre/protocol/overview.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { servicesText } from '../../src/node/config/services.ts'
+import { servicesText } from '../../src/node/config/services-text.ts'
 import { CentreSite } from '../support/centre.ts'
 
 const STORE = '10.0.0.2'

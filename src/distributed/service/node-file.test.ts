@@ -1,7 +1,7 @@
 /** The services of this layer in a node file. */
 import { describe, expect, it } from 'vitest'
 import { parseNodeConfig } from '../../node/config/config.ts'
-import { servicesText } from '../../node/config/services.ts'
+import { servicesText } from '../../node/config/services-text.ts'
 
 const HEAD = 'version: 1\nname: n1\n'
 

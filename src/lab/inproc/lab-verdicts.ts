@@ -1,7 +1,8 @@
 /** The verdict of nodes in this process, which outlasts the nodes. */
 import type { Node } from '../../node/node.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { CLEAN_VERDICT, uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
+import { verdictAt } from '../../stack/base/verdict-span.ts'
+import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { Deviations } from '../../stack/streams/health/deviations.ts'
 
 const verdictOf = (node: Node): Verdict => verdictAt({ node: node.name }, node.verdict())

@@ -1,5 +1,6 @@
 /** Asks a lab in real time for its failed modules. */
-import { type FailedModule, failureHint, failureText } from '../../node/base/failed-module.ts'
+import type { FailedModule } from '../../node/base/failed-module.ts'
+import { failureHint, failureText } from '../../node/base/failure-words.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { FABRIC } from '../topology/topology.ts'

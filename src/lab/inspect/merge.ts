@@ -2,7 +2,8 @@
 
 import { withFailures } from '../../node/base/failed-module.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { CLEAN_VERDICT, uniteVerdicts, verdictAt } from '../../stack/base/verdict-sum.ts'
+import { verdictAt } from '../../stack/base/verdict-span.ts'
+import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { FaultState, FileDifference } from '../file/events/differences.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { machineOf } from '../topology/placement.ts'

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { failureText } from '../../node/base/failed-module.ts'
+import { failureText } from '../../node/base/failure-words.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'

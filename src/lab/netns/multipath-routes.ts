@@ -3,7 +3,8 @@
  * it only while all of them are up. So it returns hop by hop, and stays saved until it is whole.
  */
 import type { LinkControl } from '../../stack/host/netlink/links.ts'
-import { type RouteInfo, routeTable } from '../../stack/host/netlink/rtnetlink.ts'
+import { routeTable } from '../../stack/host/netlink/route-congestion.ts'
+import type { RouteInfo } from '../../stack/host/netlink/rtnetlink.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { LabNote } from './router-state.ts'
 

@@ -1,5 +1,4 @@
-/** A failed module as a node reports it, and the words in which commands and the web UI show it. */
-import type { Mark } from '../../stack/base/mark.ts'
+/** A failed module as a node reports it. */
 import type { ModuleFailure } from '../../stack/checks/failures.ts'
 
 /** A module that has failed, and was neither replaced nor dismissed. */
@@ -25,49 +24,3 @@ export const isOnLink = ({ isOpen, isStopped }: FailedModule): boolean => isOpen
 
 /** A node has one failure of each kind of code for each of these names. */
 export const failureName = ({ module, stream }: ModuleFailure): string => `${module} on ${stream}`
-
-export function failureText(failure: FailedModule): string {
-  const { module, stream, place, count, reason, isOpen, isStopped } = failure
-  const what = `the ${failure.noun ?? failure.kind ?? 'module'} ${module} failed${count > 1 ? ` ${count} times` : ''} on ${stream}`
-  const outcome = isStopped
-    ? `, so ${stream} is stopped`
-    : isOpen
-      ? `, so ${stream} is open without it`
-      : ', which affects no link'
-  return `${what}${place === null ? '' : ` at ${place}`}${outcome}: ${reason.replaceAll(/\s*\n\s*/g, ' ')}`
-}
-
-/** @param node - the node's name on the command line */
-export function failureHint({ module, stream, isStopped, kind }: FailedModule, node: string): string {
-  if (kind === 'queue')
-    return `fix the queue, run "putnext plumb ${node} reload FILE", and set the impairment of ${stream} again`
-  if (kind === 'driver') return `fix the driver or its device, then run "putnext plumb ${node} reload FILE"`
-  const effect = isStopped ? `opens ${stream} without the module` : 'forgets the failure'
-  return `fix the module, then run "putnext plumb ${node} reload FILE"; "putnext plumb ${node} dismiss ${stream} ${module}" ${effect}`
-}
-
-/** Role of a node on the map while it has a failed module. The role's part is the {@link failureName}. */
-export const FAILED_ROLE = 'module failed'
-
-type RoleMark = Mark & Required<Pick<Mark, 'role'>>
-
-/**
- * The marks that bring a node's roles up to date with its failures.
- * @param marked - names of the failures that have a role now
- */
-export function failureMarks(marked: readonly string[], failures: readonly FailedModule[]): RoleMark[] {
-  const mark = (name: string, role: string | null, text: string): RoleMark => ({
-    kind: 'service',
-    text,
-    role: [name, role],
-  })
-  const names = failures.map(failureName)
-  return [
-    ...marked
-      .filter(name => !names.includes(name))
-      .map(name => mark(name, null, `no longer has the failed module ${name}`)),
-    ...failures
-      .filter(one => !marked.includes(failureName(one)))
-      .map(one => mark(failureName(one), FAILED_ROLE, `reports that ${failureText(one)}`)),
-  ]
-}

@@ -4,13 +4,8 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import {
-  controlSocketPath,
-  knownNodes,
-  removeStaleSockets,
-  resolveNode,
-  stateDirectory,
-} from './state-dir.ts'
+import { knownNodes, resolveNode } from './find-node.ts'
+import { controlSocketPath, removeStaleSockets, stateDirectory } from './state-dir.ts'
 
 let directory: string
 let env: Record<string, string>

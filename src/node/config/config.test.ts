@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { StackError } from '../../stack/base/errors.ts'
 import { checkNodeConfig, parseNodeConfig, readNodeConfig } from './config.ts'
-import { servicesText } from './services.ts'
+import { servicesText } from './services-text.ts'
 import { ConfigError } from './yaml-reader.ts'
 
 const HEAD = 'version: 1\nname: n1\n'

@@ -1,5 +1,5 @@
 /** The words of impairments and events, and the warnings for values that are easy to misread. It loads no stack. */
-import { withUnits } from '../../stack/module/impair/impair-options.ts'
+import { withUnits } from '../../stack/module/impair/impair-values.ts'
 import { type ImpairPlace, type ImpairRemark, idleImpairKeys, impairPlaces } from './impair-places.ts'
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */

@@ -2,7 +2,7 @@
 
 import { after, microseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
-import { admitsPlainText } from '../../stack/socket/trusted.ts'
+import { admitsPlainText } from '../../stack/socket/plain-text.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { connectionNamesOf } from '../base/connection-names.ts'
 import type { BulkListener } from '../services/iperf/bulk.ts'

@@ -1,11 +1,10 @@
 /** Finds the driver that a link names, and checks that it suits the link. Opens nothing. */
 import { StackError } from '../../stack/base/errors.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
-import { isBuiltIn } from '../../stack/streams/built-in.ts'
 import { type AnyDriver, type AnyModule, isDriver } from '../../stack/streams/module.ts'
 import type { Registry } from '../../stack/streams/registry.ts'
-import { isProtocol } from '../../stack/transport/custom.ts'
 import { BUILT_IN_DRIVERS } from '../config/own-link.ts'
+import { isOwnDriver } from './is-own-driver.ts'
 
 /** The keys of a link that concern its driver. */
 export interface DriverUse {
@@ -13,9 +12,6 @@ export interface DriverUse {
   readonly options?: unknown
   readonly lower: readonly string[]
 }
-
-export const isOwnDriver = (info: AnyModule): boolean =>
-  isDriver(info) && !isBuiltIn(info) && !isProtocol(info)
 
 /** @throws StackError `ERR_BAD_CONFIG` */
 export function checkDriverFits({ options, lower }: DriverUse, info: AnyModule): asserts info is AnyDriver {

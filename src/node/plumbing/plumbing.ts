@@ -24,7 +24,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { callModule } from '../../stack/streams/supervisor.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
-import { isOwnDriver } from '../modules/own-driver.ts'
+import { isOwnDriver } from '../modules/is-own-driver.ts'
 
 /** The queue of one direction of an instance. @sealed */
 export interface QueueView {

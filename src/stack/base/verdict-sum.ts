@@ -1,4 +1,4 @@
-/** Sums and differences of verdicts. */
+/** Sums of verdicts. */
 import type { Deviation, LinkLateness, Verdict } from './verdict.ts'
 
 export const CLEAN_VERDICT: Verdict = { deviations: [], lateness: [] }
@@ -8,7 +8,8 @@ export const UNREAD_PLACE = 'verdict'
 /** The same for a process that has since been replaced. */
 export const LOST_PLACE = 'verdict of an earlier process'
 
-const placeKey = ({ machine, node, place }: Deviation | LinkLateness): string => `${machine} ${node} ${place}`
+export const placeKey = ({ machine, node, place }: Deviation | LinkLateness): string =>
+  `${machine} ${node} ${place}`
 
 /** Identifies a deviation while its count grows. */
 export const deviationKey = (one: Deviation): string => `${one.kind} ${one.unit} ${placeKey(one)}`
@@ -23,7 +24,7 @@ function summed<T>(all: readonly T[], keyOf: (one: T) => string, add: (a: T, b: 
 }
 
 /** @param sign - -1 to subtract `b`. The maximum stays, since it cannot be undone. */
-function addLateness(a: LinkLateness, b: LinkLateness, sign = 1): LinkLateness {
+export function addLateness(a: LinkLateness, b: LinkLateness, sign = 1): LinkLateness {
   const packets = a.packets + sign * b.packets
   const totalUs = Math.max(0, a.packets * a.meanUs + sign * b.packets * b.meanUs)
   return {
@@ -47,27 +48,3 @@ export const uniteVerdicts = (verdicts: readonly Partial<Verdict>[]): Verdict =>
     addLateness,
   ),
 })
-
-/** Names the node or machine in each entry. */
-export const verdictAt = (where: Pick<Deviation, 'node' | 'machine'>, verdict: Verdict): Verdict => ({
-  deviations: verdict.deviations.map(one => ({ ...where, ...one })),
-  lateness: verdict.lateness.map(one => ({ ...where, ...one })),
-})
-
-/** The verdict of the time between two readings. A count that has fallen belongs to a process that started again. */
-export function verdictBetween(before: Verdict, after: Verdict): Verdict {
-  const counts = new Map(before.deviations.map(one => [deviationKey(one), one.count]))
-  const links = new Map(before.lateness.map(one => [placeKey(one), one]))
-  return {
-    deviations: after.deviations.flatMap(one => {
-      const count = one.count - (counts.get(deviationKey(one)) ?? 0)
-      if (count < 0 || one.place === UNREAD_PLACE) return one
-      return count === 0 ? [] : { ...one, count }
-    }),
-    lateness: after.lateness.flatMap(one => {
-      const earlier = links.get(placeKey(one))
-      if (earlier === undefined || earlier.packets > one.packets) return one
-      return earlier.packets === one.packets ? [] : addLateness(one, earlier, -1)
-    }),
-  }
-}

@@ -8,7 +8,8 @@ import {
   type VerdictRules,
   verdictError,
 } from './verdict-rules.ts'
-import { CLEAN_VERDICT, uniteVerdicts, verdictAt, verdictBetween } from './verdict-sum.ts'
+import { verdictAt, verdictBetween } from './verdict-span.ts'
+import { CLEAN_VERDICT, uniteVerdicts } from './verdict-sum.ts'
 
 const deviation = (kind: DeviationKind, count: number, more?: Partial<Deviation>): Deviation => ({
   ...{ kind, place: 'a--b', count, unit: 'packet', text: 'lost', remedy: 'try less', lastMs: count },

@@ -62,7 +62,6 @@ export {
   actsByChance,
   actsPerPacket,
   BUILTIN_QUEUES,
-  checkImpairValues,
   describeImpairOptions,
   IMPAIR_DEFAULTS,
   type ImpairOptions,
@@ -72,8 +71,8 @@ export {
   NO_IMPAIRMENT,
   parseImpairOptions,
   TRACE_STEPS_MAX,
-  withUnits,
 } from '../module/impair/impair-options.ts'
+export { checkImpairValues, withUnits } from '../module/impair/impair-values.ts'
 export type { DuplexLink } from './duplex.ts'
 export {
   type CapSocket,

@@ -61,7 +61,3 @@ export function connectTrusted(
   sealOrAbort(tcp, { address: options.address, serverName }, protocols)
   return tcp
 }
-
-/** Whether a service may open ports without TLS: the stack has no `trust`, or the service's rule says `anyone`. */
-export const admitsPlainText = (runtime: Runtime, service: string): boolean =>
-  (trustOf(runtime)?.refusalOf(service, null) ?? null) === null

@@ -2,7 +2,8 @@
 
 import { knownLabs, LabDirectory } from '../../lab/state/lab-directory.ts'
 import { traitsOf } from '../../lab/state/lab-kind.ts'
-import { knownNodes, stateDirectory } from '../../node/base/state-dir.ts'
+import { knownNodes } from '../../node/base/find-node.ts'
+import { stateDirectory } from '../../node/base/state-dir.ts'
 import type { CommandRun, NamesKind } from './command.ts'
 import { UsageError } from './exit-codes.ts'
 

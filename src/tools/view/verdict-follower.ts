@@ -5,7 +5,8 @@ import type { EntrySink } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import { VerdictFindings } from '../../node/watch/verdict-findings.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { LOST_PLACE, UNREAD_PLACE, verdictBetween } from '../../stack/base/verdict-sum.ts'
+import { verdictBetween } from '../../stack/base/verdict-span.ts'
+import { LOST_PLACE, UNREAD_PLACE } from '../../stack/base/verdict-sum.ts'
 import type { Feed } from './feed.ts'
 
 /** Shortest time between two readings, in ms. */

@@ -2,7 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { forOtherSystems, type SocketHost } from '../../../stack/socket/host.ts'
 import { listenDriver } from '../../../stack/socket/listen-driver.ts'
-import { admitsPlainText } from '../../../stack/socket/trusted.ts'
+import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
 import { gateOf, sealedListeners } from '../../../stack/transport/gate.ts'
 import type { ConnectionSettings } from '../../../stack/transport/settings.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'

@@ -1,6 +1,6 @@
 /** How a running lab differs from its file, and the events that bring it back. */
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
-import { withUnits } from '../../../stack/module/impair/impair-options.ts'
+import { withUnits } from '../../../stack/module/impair/impair-values.ts'
 import type { LabAction, LabEvent, LabLink, Topology } from '../../topology/topology.ts'
 import { startingWaves } from '../dependencies.ts'
 import { impairOf, impairSteps, type LinkImpairment } from '../impairments.ts'

@@ -6,7 +6,8 @@ import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts
 import { parseBytes } from '../../../stack/base/text/size.ts'
 import { parseTimeMs } from '../../../stack/base/text/units.ts'
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
-import { checkImpairValues, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { checkImpairValues } from '../../../stack/module/impair/impair-values.ts'
 import {
   findLink,
   type LabAction,

@@ -2,8 +2,9 @@
 import { withTrace } from '../../../node/config/trace-file.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
-import { checkImpairValues, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { withoutPreset } from '../../../stack/module/impair/impair-presets.ts'
+import { checkImpairValues } from '../../../stack/module/impair/impair-values.ts'
 import { type ControlChoice, controlName, SharedRun } from './run.ts'
 
 /** Options of {@link runFlows}. */

@@ -1,7 +1,7 @@
 /** Declares the service `iperf`: a server that iperf3 measures against. */
 
 import * as v from 'valibot'
-import { admitsPlainText } from '../../../stack/socket/trusted.ts'
+import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
 import { declareService, onTcp, type RunningService } from '../declaration.ts'
 import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
 import { portOption } from '../options.ts'

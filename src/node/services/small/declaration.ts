@@ -1,7 +1,7 @@
 /** Declares the services `echo`, `discard` and `chargen`. */
 
 import * as v from 'valibot'
-import { admitsPlainText } from '../../../stack/socket/trusted.ts'
+import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
 import { declareService } from '../declaration.ts'
 import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
 import { portNumber, portOption } from '../options.ts'

@@ -7,7 +7,8 @@ import { StackError } from '../../base/errors.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
 import type { LinkControl } from './links.ts'
 import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK, NLM_F_CREATE } from './netlink.ts'
-import { encodeTableRouteDelete, familyOf, routeWithCongestion } from './rtnetlink.ts'
+import { encodeTableRouteDelete, routeWithCongestion } from './route-congestion.ts'
+import { familyOf } from './rtnetlink.ts'
 
 const [RTM_NEWRULE, RTM_DELRULE, RULE_HEADER_SIZE, FR_ACT_TO_TBL] = [32, 33, 12, 1]
 const [FRA_DST, FRA_PRIORITY, FRA_TABLE, FRA_IP_PROTO, FRA_DPORT_RANGE] = [1, 6, 15, 22, 24]

@@ -35,7 +35,7 @@ export const RTM_GETROUTE = 26
 
 export const IFINFO_SIZE = 16
 const IFADDR_SIZE = 8
-const RTMSG_SIZE = 12
+export const RTMSG_SIZE = 12
 
 export const AF_INET = 2
 export const AF_INET6 = 10
@@ -63,14 +63,14 @@ const IFA_LOCAL = 2
 const IFA_FLAGS = 8
 const IFA_F_NODAD = 0x02
 
-const RTA_DST = 1
+export const RTA_DST = 1
 const RTA_OIF = 4
 const RTA_GATEWAY = 5
-const RTA_PRIORITY = 6
+export const RTA_PRIORITY = 6
 const RTA_PREFSRC = 7
-const RTA_METRICS = 8
+export const RTA_METRICS = 8
 const RTA_MULTIPATH = 9
-const RTA_TABLE = 15
+export const RTA_TABLE = 15
 const [RTA_VIA, RTA_ENCAP_TYPE, RTA_ENCAP, RTA_NH_ID] = [18, 21, 22, 30]
 /** Attributes that the kernel lists for a route with a next-hop object, but refuses beside the object's id. */
 const OF_NEXT_HOP = [RTA_OIF, RTA_GATEWAY, RTA_MULTIPATH, RTA_VIA, RTA_ENCAP_TYPE, RTA_ENCAP]
@@ -80,12 +80,12 @@ const RTNH_F_ONLINK = 4
 const RTNH_F_LINKDOWN = 16
 const RTPROT_BOOT = 3
 const RTAX_MTU = 2
-const RTAX_CC_ALGO = 16
+export const RTAX_CC_ALGO = 16
 const RT_TABLE_MAIN = 254
 const RTPROT_STATIC = 4
 const RT_SCOPE_UNIVERSE = 0
 const RT_SCOPE_LINK = 253
-const RT_SCOPE_NOWHERE = 255
+export const RT_SCOPE_NOWHERE = 255
 const RTN_UNICAST = 1
 
 export const familyOf = (address: Uint8Array): number => (address.length === 4 ? AF_INET : AF_INET6)
@@ -303,7 +303,7 @@ export interface RouteChange {
   readonly isByHand?: boolean
 }
 
-function encodeRoute(
+export function encodeRoute(
   type: number,
   flags: number,
   scope: number,
@@ -355,7 +355,7 @@ export function encodeRouteQuery(sequence: number, to?: Uint8Array): Uint8Array 
   return writer.bytes(RTA_DST, to).finish()
 }
 
-const viewOf = (bytes: Uint8Array, at = 0): DataView =>
+export const viewOf = (bytes: Uint8Array, at = 0): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset + at, bytes.length - at)
 
 /** The next hops of a route with several, each a `struct rtnexthop` with its attributes; else none. */
@@ -394,50 +394,6 @@ export function encodeRouteRestore(
       type === RTA_MULTIPATH ? Buffer.concat(hops.map(attributeBytes)) : attributeBytes(value),
     )
   return writer.finish()
-}
-
-/**
- * Copies a route for one address into another table, where it chooses a congestion control.
- * @param message - from {@link RouteInfo}
- * @returns a message for {@link encodeRouteRestore}
- */
-export function routeWithCongestion(
-  message: string,
-  to: Uint8Array,
-  table: number,
-  congestion: string,
-): string {
-  const route = viewOf(Buffer.from(message, 'base64'))
-  const attributes = parseAttributes(route, RTMSG_SIZE)
-  const writer = new NetlinkWriter(RTM_NEWROUTE, 0, 0).fixed(RTMSG_SIZE, (view, at) => {
-    new Uint8Array(view.buffer, view.byteOffset).set(attributeBytes(route).subarray(0, RTMSG_SIZE), at)
-    view.setUint8(at + 1, to.length * 8)
-    // The protocol `unspec` keeps it apart from the routes that faults save.
-    view.setUint8(at + 5, 0)
-  })
-  for (const [type, value] of attributes)
-    if (![RTA_DST, RTA_TABLE, RTA_METRICS, RTA_PRIORITY].includes(type))
-      writer.bytes(type, attributeBytes(value))
-  const metrics = attributes.get(RTA_METRICS)
-  writer.bytes(RTA_DST, to).u32(RTA_TABLE, table)
-  writer.nested(RTA_METRICS, nested => {
-    for (const [type, value] of metrics ? parseAttributes(metrics, 0) : [])
-      nested.bytes(type, attributeBytes(value))
-    nested.string(RTAX_CC_ALGO, congestion)
-  })
-  return Buffer.from(writer.finish().subarray(NLMSG_HEADER_SIZE)).toString('base64')
-}
-
-/** Deletes the route to one address from a table. */
-export function encodeTableRouteDelete(sequence: number, to: Uint8Array, table: number): Uint8Array {
-  const route = { to: { address: to, length: to.length * 8 } }
-  return encodeRoute(RTM_DELROUTE, 0, RT_SCOPE_NOWHERE, sequence, route, table)
-}
-
-/** @param message - from {@link RouteInfo} @returns the number of the route's table */
-export function routeTable(message: string): number {
-  const route = viewOf(Buffer.from(message, 'base64'))
-  return u32Of(parseAttributes(route, RTMSG_SIZE).get(RTA_TABLE), route.getUint8(4))
 }
 
 /** Marks the gateways in a request for a route as directly reachable. */

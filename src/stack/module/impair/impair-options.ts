@@ -115,7 +115,7 @@ const LIMIT_MAX = 100_000
 const FULL_PACKET_BYTES = 1_500
 const MATCH_MAX = 256
 
-type WrittenKey = Exclude<keyof typeof IMPAIR_KEYS, 'preset'> | 'traceData'
+export type WrittenKey = Exclude<keyof typeof IMPAIR_KEYS, 'preset'> | 'traceData'
 /** Parses a written value into a setting. Returns undefined if it is invalid. */
 type Reader = (value: unknown) => ImpairSettings[WrittenKey] | undefined
 
@@ -188,7 +188,7 @@ const queueKind: Reader = value => {
 }
 
 /** For each key of {@link ImpairSettings}: its parser, and the expected format for error messages. */
-const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = {
+export const READERS: Readonly<Record<WrittenKey, readonly [Reader, string]>> = {
   delay: [time, 'a time such as 10ms, up to an hour'],
   jitter: [time, 'a time such as 2ms, up to an hour'],
   jitterReorder: [flag, 'true or false'],
@@ -234,11 +234,11 @@ function asRecord(key: string, value: unknown): Readonly<Record<string, unknown>
 }
 
 /** Commands leave a number such as 0.10 or 1e6 as text. */
-const asNumber = (value: unknown): unknown =>
+export const asNumber = (value: unknown): unknown =>
   /^\d+(?:\.\d*0|(?:\.\d+)?e[+-]?\d+|\.0{6}\d+)$/i.test(String(value)) ? Number(value) : value
 
 /** Reads the settings from `record`, ignoring the keys in `others`. */
-function readSettings(
+export function readSettings(
   path: string,
   record: Readonly<Record<string, unknown>>,
   others: readonly string[],
@@ -262,14 +262,6 @@ function readSettings(
     found[key] = setting
   }
   return found as Partial<ImpairSettings>
-}
-
-/** Checks each value by itself. An empty one stands for none. @throws StackError `ERR_BAD_CONFIG` */
-export function checkImpairValues(values: Readonly<Record<string, string>>): void {
-  const written = Object.entries(values).filter(
-    ([key, value]) => value !== '' || !(key === 'preset' || Object.hasOwn(READERS, key)),
-  )
-  readSettings('', withoutPreset(Object.fromEntries(written), 'out'), [])
 }
 
 function readMatch(value: unknown): IpPrefix[] {
@@ -423,7 +415,7 @@ export function actsByChance({
 
 const percent = (share: number): string => `${Number((100 * share).toPrecision(12))}%`
 const inMs = (us: number): string => `${us / 1_000}ms`
-const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = {
+export const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = {
   delay: inMs,
   jitter: inMs,
   target: inMs,
@@ -433,21 +425,6 @@ const TEXTS: Partial<Record<keyof ImpairSettings, (value: number) => string>> = 
   reorder: percent,
   corrupt: percent,
   rate: bits => `${bits}bit`,
-}
-
-/**
- * Adds the implied unit to plain numbers in written settings: a loss of 0.3 becomes 30%, and a delay of 10 becomes
- * 10ms.
- */
-export function withUnits(written: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const unitOf = (key: string, value: unknown): unknown => {
-    const name = key as WrittenKey
-    const number = asNumber(value)
-    const text = Object.hasOwn(TEXTS, key) && typeof number === 'number' && number !== 0 ? TEXTS[name] : null
-    const setting = text == null ? undefined : READERS[name][0](number)
-    return setting === undefined ? value : text!(setting as number)
-  }
-  return Object.fromEntries(Object.entries(written).map(([key, value]) => [key, unitOf(key, value)]))
 }
 
 /** The settings that differ from a perfect link, in the syntax of {@link parseImpairOptions}. */

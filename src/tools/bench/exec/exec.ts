@@ -1,6 +1,6 @@
 /** `putnext bench exec`: a program's network, against slirp4netns and pasta. Their host is a closed namespace. Needs root. */
 
-import { resolveNode } from '../../../node/base/state-dir.ts'
+import { resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import { copiesByPlace } from '../harness/copy-counts.ts'

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { EventLog } from '../../../node/base/event-log.ts'
 import { isFaultPolicy } from '../../../node/base/fault-policy.ts'
-import { resolveNode } from '../../../node/base/state-dir.ts'
+import { resolveNode } from '../../../node/base/find-node.ts'
 import { readFaultEvents } from '../../../node/gateway/faults/fault-events.ts'
 import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
 import { LIMIT_SCHEMAS } from '../../../node/gateway/network/network-options.ts'

@@ -1,6 +1,7 @@
 /** `putnext exec`: runs a program in a guest. The node starts while the program does, whose packets wait in the device. */
 
-import { failureText, withFailures } from '../../../node/base/failed-module.ts'
+import { withFailures } from '../../../node/base/failed-module.ts'
+import { failureText } from '../../../node/base/failure-words.ts'
 import type { GuestNode } from '../../../node/gateway/network/guest-node.ts'
 import { isLogged } from '../../../node/gateway/network/logged-deviations.ts'
 import {

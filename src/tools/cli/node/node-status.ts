@@ -2,9 +2,9 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { failureHint, failureText } from '../../../node/base/failed-module.ts'
+import { failureHint, failureText } from '../../../node/base/failure-words.ts'
 import { isFarNode } from '../../../node/base/far-node.ts'
-import { knownNodes, resolveNode } from '../../../node/base/state-dir.ts'
+import { knownNodes, resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { nonZero } from '../../../stack/base/counters.ts'
@@ -12,7 +12,8 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../../stack/base/verdict-rules.ts'
-import { CLEAN_VERDICT, UNREAD_PLACE, uniteVerdicts, verdictAt } from '../../../stack/base/verdict-sum.ts'
+import { verdictAt } from '../../../stack/base/verdict-span.ts'
+import { CLEAN_VERDICT, UNREAD_PLACE, uniteVerdicts } from '../../../stack/base/verdict-sum.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'
 import { type StatusText, toolPlugins } from '../plugin.ts'
@@ -43,7 +44,7 @@ export const nodeStatus: CommandRun = async invocation => {
 async function statusLines({ args, host }: Invocation, status: NodeStatus): Promise<string[]> {
   // The declarations of all services take longer to load than the rest of this command.
   await host.loadPlugins?.()
-  const { servicesText } = await import('../../../node/config/services.ts')
+  const { servicesText } = await import('../../../node/config/services-text.ts')
   const { name, version, pid, uptimeSeconds, arena, services } = status
   const { warnings, lines } = await remarksOn(status, args.required('NODE'))
   // Older nodes do not report `dns`.

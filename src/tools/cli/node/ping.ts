@@ -1,6 +1,6 @@
 /** `putnext ping`: echo requests through a node's own stack, with output like that of ping(8). */
 
-import { kernelHostOf } from '../../../node/base/state-dir.ts'
+import { kernelHostOf } from '../../../node/base/find-node.ts'
 import { PingStatistics, type PingSummary } from '../../../node/control/ping-statistics.ts'
 import type { EchoResult } from '../../../node/network/network.ts'
 import type { StackError } from '../../../stack/base/errors.ts'

@@ -1,5 +1,6 @@
 /** Failed modules in `putnext plumb`: their lines, and `dismiss`. */
-import { type FailedModule, failureHint, failureName, failureText } from '../../../node/base/failed-module.ts'
+import { type FailedModule, failureName } from '../../../node/base/failed-module.ts'
+import { failureHint, failureText } from '../../../node/base/failure-words.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'

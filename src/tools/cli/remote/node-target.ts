@@ -1,7 +1,7 @@
 /** The node that a command line names. */
 
 import { isFarNode } from '../../../node/base/far-node.ts'
-import { resolveNode } from '../../../node/base/state-dir.ts'
+import { resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import type { Invocation } from '../command.ts'
 import type { Output } from '../output.ts'

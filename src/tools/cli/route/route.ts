@@ -17,7 +17,8 @@ import {
   type Topology,
   TUN_DEVICE,
 } from '../../../lab/topology/topology.ts'
-import { knownNodes, stateDirectory } from '../../../node/base/state-dir.ts'
+import { knownNodes } from '../../../node/base/find-node.ts'
+import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { RouteConfig } from '../../../node/config/schema.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'

@@ -5,7 +5,7 @@ import type { ConnectionEntry, TimelineEntry } from '../../../node/watch/entries
 import { StackError } from '../../../stack/base/errors.ts'
 import { bytesText } from '../../../stack/base/text/size.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
-import { verdictBetween } from '../../../stack/base/verdict-sum.ts'
+import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { groupsOf } from '../../timeline/bottleneck.ts'
 import { bitsText, usText } from '../../timeline/figures.ts'
 import { lacksSamples, limitOf, type TcpLimit } from '../../timeline/tcp-limit.ts'

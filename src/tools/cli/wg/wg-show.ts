@@ -1,6 +1,6 @@
 /** `putnext wg show`, in the formats of wg(8). */
 
-import { knownNodes } from '../../../node/base/state-dir.ts'
+import { knownNodes } from '../../../node/base/find-node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { BINARY_UNITS, inUnits } from '../../../stack/base/text/size.ts'

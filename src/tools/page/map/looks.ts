@@ -1,6 +1,6 @@
 /** The state of nodes and cables at a moment, in the words and classes that the map shows. */
 
-import { FAILED_ROLE } from '../../../node/base/failed-module.ts'
+import { FAILED_ROLE } from '../../../node/base/failure-words.ts'
 import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
 import { nameLines, settingLines } from '../../map/labels.ts'
 import type { Cable } from '../../map/layout.ts'

@@ -1,6 +1,7 @@
 /** The health that a managed node reports. An upgrade compares it before and after each stage. */
 
-import { failureText, isOnLink } from '../../../../node/base/failed-module.ts'
+import { isOnLink } from '../../../../node/base/failed-module.ts'
+import { failureText } from '../../../../node/base/failure-words.ts'
 import { linkState } from '../../../../node/links/link-status.ts'
 import { failedModulesOf } from '../../../../node/plumbing/failed-modules.ts'
 import type { ConfiguredParts } from '../../../../node/running/apply-settings.ts'

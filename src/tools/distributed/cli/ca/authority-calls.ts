@@ -6,7 +6,7 @@ import type { AuthorityListing } from '../../../../distributed/service/authority
 import { namesText, type UnconfirmedNode } from '../../../../distributed/service/authority/uptake.ts'
 import { certificatesPem } from '../../../../distributed/trust/certificates/certificate.ts'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
-import { knownNodes } from '../../../../node/base/state-dir.ts'
+import { knownNodes } from '../../../../node/base/find-node.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'

@@ -13,7 +13,7 @@ import { encode } from '../../../../distributed/trust/certificates/der.ts'
 import { CertificateError } from '../../../../distributed/trust/certificates/faults.ts'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
 import { pemBlocks } from '../../../../distributed/trust/certificates/pem.ts'
-import { resolveNode } from '../../../../node/base/state-dir.ts'
+import { resolveNode } from '../../../../node/base/find-node.ts'
 import type { Invocation } from '../../../cli/command.ts'
 
 export interface ChainVerdict {

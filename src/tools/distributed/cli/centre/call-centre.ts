@@ -7,7 +7,7 @@ import { CentreOnStandby, sendCommand } from '../../../../distributed/service/ce
 import type { CentrePlace } from '../../../../distributed/service/centre/protocol/centre-types.ts'
 import { CENTRE_PORT } from '../../../../distributed/service/centre/protocol/settings.ts'
 import { isAway } from '../../../../distributed/store/client/away.ts'
-import { knownNodes, resolveNode } from '../../../../node/base/state-dir.ts'
+import { knownNodes, resolveNode } from '../../../../node/base/find-node.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Invocation } from '../../../cli/command.ts'

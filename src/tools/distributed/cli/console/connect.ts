@@ -7,7 +7,7 @@ import {
   shellAdvice,
 } from '../../../../distributed/service/console/options.ts'
 import { isFarNode } from '../../../../node/base/far-node.ts'
-import { knownNodes } from '../../../../node/base/state-dir.ts'
+import { knownNodes } from '../../../../node/base/find-node.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'

@@ -11,7 +11,7 @@ import { ELECTION_PORT } from '../../../../distributed/lecture/election/settings
 import { stepDocument, stepText } from '../../../../distributed/lecture/election/step-reports.ts'
 import { ElectionTimeline } from '../../../../distributed/lecture/election/timeline.ts'
 import { NOBODY } from '../../../../distributed/lecture/election/votes.ts'
-import { resolveNode } from '../../../../node/base/state-dir.ts'
+import { resolveNode } from '../../../../node/base/find-node.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Invocation } from '../../../cli/command.ts'

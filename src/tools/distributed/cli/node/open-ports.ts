@@ -3,7 +3,7 @@
 import type { CertificateLife, NodeAccess, PortAccess } from '../../../../distributed/plugins/trust/access.ts'
 import { peopleOf } from '../../../../distributed/store/client/people.ts'
 import { StoreV1Client } from '../../../../distributed/store/protocol/store-types.ts'
-import { knownNodes, resolveNode } from '../../../../node/base/state-dir.ts'
+import { knownNodes, resolveNode } from '../../../../node/base/find-node.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import type { Invocation } from '../../../cli/command.ts'

@@ -5,7 +5,7 @@ import { useTicket } from '../../../../distributed/plugins/trust/ticket/use-tick
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { expectStore, type FoundStore } from '../../../../distributed/store/client/identity.ts'
 import { RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
-import { knownNodes } from '../../../../node/base/state-dir.ts'
+import { knownNodes } from '../../../../node/base/find-node.ts'
 import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'

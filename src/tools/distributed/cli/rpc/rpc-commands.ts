@@ -104,7 +104,8 @@ const ping: CommandSpec = {
       summary:
         'RPC program, as a number (such as 0x20000001) or a well-known name (such as nfs, mountd or ' +
         'rpcbind)',
-      values: async () => (await import('../../../../distributed/rpc/rpcbind/well-known.ts')).programNames(),
+      values: async () =>
+        (await import('../../../../distributed/rpc/rpcbind/program-names.ts')).programNames(),
     },
     {
       name: 'VERS',
@@ -169,7 +170,8 @@ const call: CommandSpec = {
       summary:
         'number or name of the program, with an optional version (default: the newest version in the ' +
         'interface file)',
-      values: async () => (await import('../../../../distributed/rpc/rpcbind/well-known.ts')).programNames(),
+      values: async () =>
+        (await import('../../../../distributed/rpc/rpcbind/program-names.ts')).programNames(),
     },
     {
       name: 'PROC',

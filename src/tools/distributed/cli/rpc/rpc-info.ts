@@ -2,13 +2,14 @@
 
 import type { CallMaker, RpcCallLine } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
 import { NETIDS } from '../../../../distributed/rpc/rpcbind/netid.ts'
+import { programName } from '../../../../distributed/rpc/rpcbind/program-names.ts'
 import {
   type Rpcblist,
   rpcbindV2Procedures,
   rpcbindV3Procedures,
   rpcbindV4Procedures,
 } from '../../../../distributed/rpc/rpcbind/rpcbind-types.ts'
-import { programName, RPCBIND_PORT, RPCBIND_PROGRAM } from '../../../../distributed/rpc/rpcbind/well-known.ts'
+import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../../../distributed/rpc/rpcbind/well-known.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../../../cli/exit-codes.ts'

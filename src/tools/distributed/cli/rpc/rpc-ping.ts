@@ -1,7 +1,7 @@
 /** `putnext rpc ping`: null calls, with output like that of ping(8). */
 
 import type { CallMaker, RpcCallLine } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
-import { programName } from '../../../../distributed/rpc/rpcbind/well-known.ts'
+import { programName } from '../../../../distributed/rpc/rpcbind/program-names.ts'
 import { PingStatistics, type PingSummary } from '../../../../node/control/ping-statistics.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../../../cli/exit-codes.ts'

@@ -7,8 +7,9 @@ import {
   rpcCalls,
 } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
 import { useTicket } from '../../../../distributed/plugins/trust/ticket/use-ticket.ts'
-import { programNumber, RPCBIND_PORT } from '../../../../distributed/rpc/rpcbind/well-known.ts'
-import { resolveNode } from '../../../../node/base/state-dir.ts'
+import { programNumber } from '../../../../distributed/rpc/rpcbind/program-names.ts'
+import { RPCBIND_PORT } from '../../../../distributed/rpc/rpcbind/well-known.ts'
+import { resolveNode } from '../../../../node/base/find-node.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { kernelHost } from '../../../../stack/kernel/index.ts'
