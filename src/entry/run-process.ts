@@ -64,6 +64,7 @@ const host: CommandHost = {
   stderr: process.stderr,
   env: process.env,
   loadPlugins: () => import('./with-plugins.ts'),
+  loadNodePlugins: () => import('./with-node-plugins.ts'),
   beginDaemon,
   ignoreBrokenPipes(streams) {
     for (const name of streams) mayBreak.add(process[name])

@@ -59,6 +59,14 @@ it('light commands reach no code that reads the plug-ins of nodes, unless they l
   expect(files.filter(path => reads.test(readSource(ROOT, path)))).toEqual([])
 })
 
+it('"node run" reaches no code that reads the hooks for labs, unless it loads them first', () => {
+  expect(COMMANDS.filter(({ needsNoLab }) => needsNoLab).map(({ name }) => name)).toEqual(['node run'])
+  const files = filesReached(['src/tools/cli/node/node-run.ts'])
+  expect(files).toContain('src/node/node.ts')
+  const reads = /\b(labPlugins|labCertifier|fromPlugins)\(/
+  expect(files.filter(path => path.startsWith('src/lab/') && reads.test(readSource(ROOT, path)))).toEqual([])
+})
+
 describe('entry points', () => {
   it('name their exports one by one, so that nothing is released by accident', () => {
     const sources = typeEntries(JSON.parse(readSource(ROOT, 'package.json'))).map(path =>

@@ -60,6 +60,7 @@ export const WITH_EFFECTS = [
   'src/entry/client-plugins.ts',
   'src/entry/commands.ts',
   'src/entry/tool-plugins.ts',
+  'src/entry/with-node-plugins.ts',
   'src/entry/with-plugins.ts',
   'src/node/process/thread.ts',
   'src/stack/host/shared-clock.ts',
@@ -69,6 +70,7 @@ export const WITH_EFFECTS = [
 
 /** Commands and programs that start often, or by the hundred. They load hardly any code that they do not use. */
 export const URGENT = [
+  'src/entry/with-node-plugins.ts',
   'src/entry/with-plugins.ts',
   'src/tools/cli/help.ts',
   'src/tools/distributed/cli/job/job.ts',
@@ -95,7 +97,7 @@ export const URGENT = [
 
 const NODE_RUN = [
   'src/entry/run-process.ts',
-  'src/entry/with-plugins.ts',
+  'src/entry/with-node-plugins.ts',
   'src/tools/cli/node/node-run.ts',
   'src/stack/host/process/process-log.ts',
   'src/node/guard/node-guard.ts',

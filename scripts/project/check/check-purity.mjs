@@ -25,6 +25,7 @@ export const SIMULATIONS = [
   'src/lab/sim/world.ts',
   'src/lab/sim/lab.ts',
   'src/node/modules/module-loader.ts',
+  'src/entry/lab-hooks.ts',
   'src/entry/plugins.ts',
   'src/distributed/plugins/centre/lab-operator.ts',
   'src/distributed/plugins/cluster/players.ts',

@@ -13,6 +13,8 @@ export interface CommandHost {
    * light. A light command calls it itself, in the line before an `import()` of code that reads them.
    */
   loadPlugins?(): Promise<unknown>
+  /** The same without the hooks for labs. A command calls {@link loadPlugins} before it imports code that reads these. */
+  loadNodePlugins?(): Promise<unknown>
   /** See `Output.beginDaemon`. @returns with `isJson`, the log for the command's messages */
   beginDaemon?(isJson: boolean, hasProgram: boolean): Promise<MessageLog | null>
   /** Lets the command go on if the reader of these streams quits. By default the process then exits with 0. */

@@ -104,6 +104,8 @@ export interface CommandSpec {
   readonly before?: string
   /** Runs without the plug-ins of nodes and labs, and so starts faster. See `CommandHost.loadPlugins`. */
   readonly isLight?: boolean
+  /** Runs without the plug-ins' hooks for labs. See `CommandHost.loadNodePlugins`. */
+  readonly needsNoLab?: boolean
   readonly load: () => Promise<CommandRun>
 }
 

@@ -81,7 +81,8 @@ export async function runCli(
       host.stdout.write(`${commandHelp(command, helpWidth(out.columns))}\n`)
       return EXIT_DONE
     }
-    if (!command.isLight) await host.loadPlugins?.()
+    if (command.needsNoLab) await host.loadNodePlugins?.()
+    else if (!command.isLight) await host.loadPlugins?.()
     const run = await command.load()
     const code = (await run({ args, out, signal, host })) ?? (signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE)
     out.finish(command.name, code, command.streams === true)

@@ -2,7 +2,6 @@
 
 import type { LabPlugin } from '../../../lab/plugin.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { auditInLab } from './in-lab.ts'
 import { auditInNode } from './in-node.ts'
 import { auditSchema } from './options.ts'
 
@@ -52,5 +51,4 @@ export const auditPlugin: LabPlugin = {
   ],
   aroundChange: ({ audit }, request, body, run) =>
     audit === null ? run() : audit.control(request, body, run),
-  ...auditInLab,
 }

@@ -4,7 +4,6 @@ import type { LabPlugin } from '../../../lab/plugin.ts'
 import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
 import type { BalancerService } from '../../service/balancer/service.ts'
-import { balancerInLab } from './in-lab.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
@@ -56,5 +55,4 @@ export const balancerPlugin: LabPlugin = {
       load: async () => (await import('./control-farm.ts')).changeRoute,
     },
   ],
-  ...balancerInLab,
 }

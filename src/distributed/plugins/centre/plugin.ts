@@ -5,7 +5,6 @@ import { centre } from '../../service/centre/declaration.ts'
 import { COMMANDS_RULE } from '../../service/centre/protocol/settings.ts'
 import { CENTRE_KEYS_RULE } from '../../store/protocol/port.ts'
 import { CENTRE_EVENTS } from './events.ts'
-import { centreInLab } from './in-lab.ts'
 import { centreInNode } from './in-node.ts'
 import { centreSchema } from './options.ts'
 
@@ -73,7 +72,6 @@ export const centrePlugin: LabPlugin = {
     choosesWork: [`trust.allow.${COMMANDS_RULE}`, `trust.allow.${CENTRE_KEYS_RULE}`],
     harmless: ['services.centre.trusted'],
   },
-  ...centreInLab,
   events: CENTRE_EVENTS,
   players: async () => [(await import('./lab-operator.ts')).LabOperator],
 }

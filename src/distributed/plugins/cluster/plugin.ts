@@ -14,7 +14,6 @@ import { member } from '../../service/member/declaration.ts'
 import { programs } from '../../service/moving/declaration.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { CLUSTER_EVENTS } from './events.ts'
-import { clusterInLab } from './in-lab.ts'
 import { shareStores } from './shared-stores.ts'
 
 declare module '../../../node/config/schema.ts' {
@@ -85,7 +84,6 @@ export const clusterPlugin: LabPlugin = {
     choosesWork: ['cluster', 'services.member', 'services.jobs.submitters', 'trust.allow.jobs'],
     harmless: ['services.programs.*', 'services.programs.*.module'],
   },
-  ...clusterInLab,
   events: CLUSTER_EVENTS,
   players: async () => (await import('./players.ts')).PLAYERS,
 }

@@ -3,7 +3,6 @@
 import type { LabPlugin } from '../../../lab/plugin.ts'
 import { consoleService } from '../../service/console/declaration.ts'
 import { powerSchema } from '../../service/power/options.ts'
-import { powerInLab } from './in-lab.ts'
 
 declare module '../../../node/config/schema.ts' {
   interface PluginKeys {
@@ -29,5 +28,4 @@ export const consolePlugin: LabPlugin = {
     commands: ['power.on', 'power.off', 'power.state', 'services.console.terminals.*.command'],
     harmless: ['power.on', 'power.off', 'power.state'],
   },
-  ...powerInLab,
 }

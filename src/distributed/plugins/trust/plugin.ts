@@ -4,7 +4,6 @@ import type { LabPlugin } from '../../../lab/plugin.ts'
 import { authority } from '../../service/authority/declaration.ts'
 import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { gateHooks } from './gate-hooks.ts'
-import { trustInLab } from './in-lab.ts'
 import { trustInNode } from './in-node.ts'
 import { trustSchema } from './options.ts'
 import { checkRules } from './trust-rules.ts'
@@ -86,6 +85,5 @@ export const trustPlugin: LabPlugin = {
       load: async () => (await import('./control-authority.ts')).joinRoute,
     },
   ],
-  ...trustInLab,
   simLog: [[/^tls\./, 'logs']],
 }

@@ -65,6 +65,7 @@ export const nodeRun: CommandRun = async invocation => {
   const control = controlPath(config, args.string('control'), host.env)
   if (args.flag('dry-run')) {
     for (const path of [control, config.ipc?.path]) if (path) checkSocketPath(path)
+    await invocation.host.loadPlugins?.()
     const { tryStart } = await import('./try-start.ts')
     for (const warning of await tryStart(config, dirname(file))) out.warn(warning)
     out.report(
