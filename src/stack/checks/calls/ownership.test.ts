@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { RETIRED_MAX } from '../../streams/mblk/arena.ts'
 import * as s from '../index.ts'
 import { chainOf, flat } from '../testing/messages.ts'
@@ -421,6 +421,33 @@ it('prints a message, a queue and what they refer to in a few lines', () => {
     expect(inspect(value)).toMatch(/^.{10,80}$/)
   s.freemsg(mp)
   expect(inspect(mp)).toBe('Mblk { freed }')
+})
+
+describe('a module that imports another copy of Putnext', () => {
+  let putnext: Put
+  beforeEach(async () => {
+    vi.resetModules()
+    ;({ putnext } = await import('./queues.ts'))
+    rig.stream.top.service = null
+  })
+
+  it('is not blamed for what the next holder does with a message', () => {
+    const held: s.Mblk[] = []
+    insert(putnext)
+    insert((_, mp) => void held.push(mp), 'holder')
+    send()
+    const rptr = ++held[0]!.rptr
+    send()
+    expect([failures(), held[0]!.rptr]).toEqual([[], rptr])
+    for (const mp of held) s.freemsg(mp)
+  })
+
+  it('fails for a change after putnext', () => {
+    insert(steps(putnext, (_, mp) => mp.rptr++))
+    send()
+    test.settle()
+    expect(failures()).toEqual([expect.stringMatching(/^mine: mp.rptr was changed after/)])
+  })
 })
 
 describe('mistakes that would otherwise go unnoticed', () => {
