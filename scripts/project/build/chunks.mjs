@@ -33,19 +33,18 @@ const SPARE_BYTES = { urgent: 20_000, other: 1_200_000 }
 /** The most similar chunks are tried as partners, so many of them. */
 const PARTNERS = 120
 
-/** @param {Users} users @returns {number[]} */
-function membersOf(users) {
-  const members = []
-  for (const [at, word] of users.entries())
-    for (let left = word; left !== 0; left &= left - 1) members.push(at * 32 + 31 - Math.clz32(left & -left))
-  return members
+/** @param {number} count of all users @returns {Users} */
+const noUsers = count => new Int32Array(Math.ceil(count / 32))
+
+/** @param {Users} users @param {number} user */
+function addUser(users, user) {
+  users[user >> 5] = Number(users[user >> 5]) | (1 << user)
 }
 
 /** @param {readonly boolean[]} belongs for each user @returns {Users} */
 function usersWhere(belongs) {
-  const users = new Int32Array(Math.ceil(belongs.length / 32))
-  for (const [user, is] of belongs.entries())
-    if (is) users[user >> 5] = Number(users[user >> 5]) | (1 << user)
+  const users = noUsers(belongs.length)
+  for (const [user, is] of belongs.entries()) if (is) addUser(users, user)
   return users
 }
 
@@ -53,10 +52,12 @@ function usersWhere(belongs) {
 const either = (a, b) => a.map((word, at) => word | Number(b[at]))
 /** @param {Users} a @param {Users} b */
 const both = (a, b) => a.map((word, at) => word & Number(b[at]))
-/** @param {Users} a @param {Users} b */
-const without = (a, b) => a.map((word, at) => word & ~Number(b[at]))
+
 /** @param {Users} all @param {Users} some */
-const includes = (all, some) => some.every((word, at) => (word & ~Number(all[at])) === 0)
+function includes(all, some) {
+  for (let at = 0; at < some.length; at++) if ((Number(some[at]) & ~Number(all[at])) !== 0) return false
+  return true
+}
 
 /** @param {Users} a @param {Users} b @returns {number} how many are in both */
 function countCommon(a, b) {
@@ -83,7 +84,11 @@ function findLoads(graph, inputs, starts) {
     return loaded
   })
   // A module that is loaded wherever an `import()` can run costs its target nothing.
-  const lazyOf = loads.map(loaded => new Set([...loaded].flatMap(id => graph.get(id)?.lazyImports ?? [])))
+  const lazyOf = loads.map(loaded => {
+    const targets = new Set()
+    for (const id of loaded) for (const target of graph.get(id)?.lazyImports ?? []) targets.add(target)
+    return targets
+  })
   for (const [user, start] of starts.entries()) {
     const [first, ...others] = loads.filter((_, other) => lazyOf[other]?.has(start))
     if (first === undefined || inputs.includes(start)) continue
@@ -105,8 +110,11 @@ function exactChunks(graph, loads) {
   const byUsers = new Map()
   /** @type {Map<string, Chunk>} */
   const byModule = new Map()
+  const usersOf = new Map([...graph.keys()].map(id => [id, noUsers(loads.length)]))
+  for (const [user, loaded] of loads.entries())
+    for (const id of loaded) addUser(usersOf.get(id) ?? noUsers(0), user)
   for (const [id, { bytes, isCostly, isAlone }] of graph) {
-    const users = usersWhere(loads.map(loaded => loaded.has(id)))
+    const users = usersOf.get(id) ?? noUsers(0)
     const key = isAlone ? id : users.join()
     /** @type {Chunk} */
     const empty = {
@@ -158,6 +166,21 @@ function absorb(kept, joined) {
 }
 
 /**
+ * Takes bytes from the users that are not exempt.
+ * @param {Float64Array} spare @param {Users} users @param {Users} exempt @param {number} bytes
+ * @returns {boolean} false as soon as one cannot afford them
+ */
+function charge(spare, users, exempt, bytes) {
+  for (let at = 0; at < users.length; at++)
+    for (let word = Number(users[at]) & ~Number(exempt[at]); word !== 0; word &= word - 1) {
+      const user = at * 32 + 31 - Math.clz32(word & -word)
+      spare[user] = Number(spare[user]) - bytes
+      if (Number(spare[user]) < 0) return false
+    }
+  return true
+}
+
+/**
  * Joins two chunks, unless a user cannot afford it.
  * @param {Chunk} kept
  * @param {Chunk} joined
@@ -166,18 +189,13 @@ function absorb(kept, joined) {
 function tryJoin(kept, joined, spare) {
   const users = either(kept.users, joined.users)
   const left = spare.slice()
-  /** @param {Users} some @param {number} bytes */
-  const charge = (some, bytes) => {
-    for (const user of membersOf(some)) left[user] = Number(left[user]) - bytes
-  }
   // A user that loaded both saves a file.
-  charge(both(kept.users, joined.users), -FILE_BYTES)
+  charge(left, both(kept.users, joined.users), noUsers(spare.length), -FILE_BYTES)
   const growing = new Set([kept, joined])
   for (const chunk of growing) {
     if (!includes(chunk.users, users) && chunk.isCostly) return false
     const isNewFile = chunk !== kept && chunk !== joined
-    charge(without(users, chunk.users), chunk.bytes + (isNewFile ? FILE_BYTES : 0))
-    if (left.some(bytes => bytes < 0)) return false
+    if (!charge(left, users, chunk.users, chunk.bytes + (isNewFile ? FILE_BYTES : 0))) return false
     for (const next of chunk.imports) if (!includes(next.users, users)) growing.add(next)
   }
   if (reachesIndirectly(kept, joined) || reachesIndirectly(joined, kept)) return false

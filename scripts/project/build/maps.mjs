@@ -26,9 +26,11 @@ export function thinMap(map, code) {
   const { mappings, ...rest } = JSON.parse(map)
   const lines = code.split('\n')
   const kept = decode(mappings).map((segments, line) =>
-    segments.filter(([column, source, sourceLine], at) => {
-      const [, sourceBefore, lineBefore] = segments[at - 1] ?? []
-      return source !== sourceBefore || sourceLine !== lineBefore || !isInert(lines[line] ?? '', column)
+    // A segment has the column, the source and its line. Destructuring a million of them would be slow.
+    segments.filter((segment, at) => {
+      const before = at > 0 ? segments[at - 1] : undefined
+      const isNewLine = segment[1] !== before?.[1] || segment[2] !== before?.[2]
+      return isNewLine || !isInert(lines[line] ?? '', segment[0])
     }),
   )
   return JSON.stringify({ ...rest, mappings: encode(kept) })
