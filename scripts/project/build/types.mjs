@@ -50,14 +50,20 @@ const typesOfSource = source => source.replace(/^src(.*)\.ts$/, 'dist$1.d.ts')
 
 /**
  * Writes one list for each folder: npm tries every rule on every file below it, which takes a minute with one long list.
+ * A folder with nothing to pack is left out whole, so that npm does not look into it.
  * @param {string} root @param {string} folder @param {ReadonlySet<string>} reached
+ * @returns {boolean} whether the folder has something to pack
  */
 function leaveOut(root, folder, reached) {
   const entries = readdirSync(`${root}${folder}`, { withFileTypes: true })
-  for (const entry of entries) if (entry.isDirectory()) leaveOut(root, `${folder}/${entry.name}`, reached)
-  const others = entries.filter(({ name }) => name.endsWith('.d.ts') && !reached.has(`${folder}/${name}`))
+  const others = entries.filter(entry => {
+    const path = `${folder}/${entry.name}`
+    return entry.isDirectory() ? !leaveOut(root, path, reached) : path.endsWith('.d.ts') && !reached.has(path)
+  })
+  if (others.length === entries.length) return false
   if (others.length > 0)
     writeFileSync(`${root}${folder}/.npmignore`, others.map(({ name }) => `/${name}\n`).join(''))
+  return true
 }
 
 /** Gives each file of dist/ declarations beside it, for scripts that import it by its path. @param {string} root */
@@ -74,8 +80,11 @@ function declareInputs(root) {
 const withTabs = declarations =>
   declarations.replace(/^(?: {4})+/gm, spaces => '\t'.repeat(spaces.length / 4))
 
-/** @param {string} root of the package, ending in a slash */
-export async function buildTypes(root) {
+/**
+ * @param {string} root of the package, ending in a slash
+ * @param {Promise<unknown>} rest resolves when all other files of dist/ are written
+ */
+export async function buildTypes(root, rest) {
   const args = [`${root}node_modules/typescript/bin/tsc`, '-p', 'tsconfig.build.json', '--checkers', '1']
   const env = { ...COMPILER_ENVIRONMENT, ...process.env }
   await promisify(execFile)(process.execPath, args, { cwd: root, env }).catch(({ stdout, stderr }) => {
@@ -93,5 +102,6 @@ export async function buildTypes(root) {
     writeFileSync(`${root}${path}`, text)
     return text
   })
+  await rest
   leaveOut(root, 'dist', reached)
 }

@@ -63,7 +63,8 @@ export function promisedFiles(manifest) {
 /**
  * @param {readonly string[]} packed paths in the package
  * @param {Manifest} manifest
- * @param {ReadonlySet<string>} companions the declarations that users may need, and the maps that scripts name
+ * @param {ReadonlySet<string>} companions the declarations that users may need, the maps that scripts name, and
+ *   the interfaces in RPC language
  * @returns {string[]}
  */
 export function judgeContents(packed, manifest, companions) {
@@ -186,7 +187,7 @@ if (isMain(import.meta.url)) {
     bytes: others.reduce((sum, bytes) => sum + bytes, pack.unpackedSize),
   }
   const problems = [
-    ...judgeContents(packed, manifest, new Set([...types, ...maps])),
+    ...judgeContents(packed, manifest, new Set([...types, ...maps, ...filesUnder('.', 'src', /\.x$/)])),
     ...judgePackedPages(packed),
     ...judgeSize(installed.bytes),
     ...judgeCommands(manifest),
