@@ -84,13 +84,17 @@ function replaceStaleAddon(clone, root) {
   cpSync(join(clone, addon), join(root, addon))
 }
 
-/** Packs a built clone, and installs the tarball. @param {string} clone @param {string} project has a package.json */
-export function installTarball(clone, project) {
-  const options = [...NPM_OPTIONS, '--cache', join(project, 'npm')]
-  run(clone, 'npm', 'pack', '--pack-destination', project, ...options)
+/** @param {string} project */
+const optionsFor = project => [...NPM_OPTIONS, '--cache', join(project, 'npm')]
+
+/**
+ * Packs a built clone into a project, and gives that the dependencies.
+ * @param {string} clone @param {string} project @returns {string} the tarball's path from the project
+ */
+export function packInto(clone, project) {
+  run(clone, 'npm', 'pack', '--pack-destination', project, ...optionsFor(project))
   copyDependencies(clone, clone, project)
-  const tarball = readdirSync(project).find(name => name.endsWith('.tgz'))
-  run(project, 'npm', 'install', `./${tarball}`, ...options)
+  return `./${readdirSync(project).find(name => name.endsWith('.tgz'))}`
 }
 
 /** @param {string} clone a built one @returns {Installed} */
@@ -98,7 +102,7 @@ export function install(clone = CHECKOUT) {
   const node = run(CHECKOUT, 'scripts/on-node', REFERENCE_NODE, 'node', '-p', 'process.execPath')
   const project = temporaryProject()
   const root = join(project, 'node_modules/putnext')
-  installTarball(clone, project)
+  run(project, 'npm', 'install', packInto(clone, project), ...optionsFor(project))
   replaceStaleAddon(clone, root)
   for (const name of BENCH_PACKAGES)
     symlinkSync(join(CHECKOUT, 'node_modules', name), join(project, 'node_modules', name))

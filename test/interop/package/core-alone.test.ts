@@ -76,7 +76,12 @@ beforeAll(() => {
     writeFileSync(list, readFileSync(list, 'utf8').replace(/^.*distributed.*\n/gm, ''))
   writeFileSync(at('noting.mjs'), MODULE)
   writeFileSync(at('lab.yaml'), LAB)
-  expect(node('scripts/build')).toEqual({ status: 0, text: 'build: compiling TypeScript to dist/\n' })
+  // Without PATH, since the build needs only Node.
+  const built = spawnSync(process.execPath, [at('scripts/build')], {
+    env: THRIFTY_COMPILER,
+    encoding: 'utf8',
+  })
+  expect(built).toMatchObject({ status: 0, stdout: '', stderr: 'build: compiling TypeScript to dist/\n' })
 })
 afterAll(() => rmSync(folder, { recursive: true }))
 

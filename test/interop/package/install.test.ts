@@ -59,7 +59,20 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
 
   /** What npm is to install, by the way that it comes. */
   const sources = {
-    git: () => `git+${pathToFileURL(ROOT.replace(/\/$/, ''))}`,
+    git: () => {
+      // Npm clones twice, and would copy the whole history each time. From a git host it fetches one commit too.
+      const clone = [
+        'git',
+        'clone',
+        '--quiet',
+        '--bare',
+        '--depth=1',
+        pathToFileURL(ROOT).href,
+        'putnext.git',
+      ]
+      shell.run(directory, clone)
+      return `git+${pathToFileURL(join(directory, 'putnext.git'))}`
+    },
     tarball: () => shell.pack(),
   }
 

@@ -1,5 +1,5 @@
 /** The declarations as a user's compiler reads them, in a project that has only the tarball and `@types/node`. */
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { installTarball } from '../../../scripts/project/build/installed.mjs'
+import { packInto } from '../../../scripts/project/build/installed.mjs'
 import { filesUnder, readSource } from '../../../scripts/project/check/source-text.mjs'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
@@ -82,7 +82,10 @@ let project = ''
 beforeAll(() => {
   project = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-types-')))
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
-  installTarball(ROOT, project)
+  // Npm would write the same files, at ten times the cost. install.test.ts lets it do that.
+  const unpack = ['xzf', packInto(ROOT, project), '--strip-components=1', '-C', 'node_modules/putnext']
+  mkdirSync(join(project, 'node_modules/putnext'))
+  execFileSync('tar', unpack, { cwd: project })
   mkdirSync(join(project, 'node_modules/@types'))
 })
 afterAll(() => rmSync(project, { recursive: true, force: true }))
