@@ -124,8 +124,9 @@ export async function runLab(lab: PlannedLab, samples?: Sample[]): Promise<numbe
   }
   const before = await run(FROM_MS)
   if (samples !== undefined)
-    simulation.watch.follow(entries =>
-      samples.push(...entries.filter(one => one.type === 'connection' || one.type === 'queue')),
+    simulation.watch.follow(
+      entries => samples.push(...entries.filter(one => one.type === 'connection' || one.type === 'queue')),
+      false,
     )
   const after = await run(UNTIL_MS - FROM_MS)
   simulation.watch.close()
