@@ -13,6 +13,7 @@ import { measureAllocation } from './allocation.ts'
 
 const PACKETS = 1_000_000
 const BATCH = 32
+const FIELD = new Uint8Array(4)
 
 const nullModule: ModuleInfo<null> = builtIn({
   name: 'null',
@@ -32,8 +33,11 @@ const userModule: ModuleInfo<null> = {
     service(q) {
       for (let mp = checked.getq(q); mp !== null; mp = checked.getq(q)) {
         const out = checked.prepend(checked.dupmsg(mp)!, 4)!
+        checked.setBytes(out, 0, FIELD)
+        // V8 boxes a number from 2³¹ up wherever it has not inlined the call, as the manual says.
         checked.setUint32(out, 0, 0x7000_0000 + checked.getUint24(mp, 1))
         if (checked.getUint32(out, 0) < 0x7000_0000) throw new Error('the header was not written')
+        checked.getBytes(out, 2, FIELD)
         checked.putnext(q, out)
         checked.freemsg(mp)
       }

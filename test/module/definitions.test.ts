@@ -1,6 +1,8 @@
 /** Each mistake of definition in each kind of the table, and the correct definitions that resemble one. */
 import { EventEmitter } from 'node:events'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { TEMPLATES } from '../../scripts/project/build/templates.mjs'
+import { checkDriverFits } from '../../src/node/modules/own-driver.ts'
 import { findingsOf, kindOf } from '../../src/stack/checks/declaration.ts'
 import { reportHandlers } from '../../src/stack/checks/definition.ts'
 import { putnext } from '../../src/stack/checks/index.ts'
@@ -14,7 +16,10 @@ import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { defineDriver } from '../../src/stack/module/driver/define.ts'
 import { defineQueue } from '../../src/stack/module/queue.ts'
 import { definePacketModule } from '../../src/stack/packet/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
 import type { AnyModule } from '../../src/stack/streams/module.ts'
+import { deliverSingly } from '../../src/stack/streams/putnext.ts'
 import { Registry } from '../../src/stack/streams/registry.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
 import { defineCongestionControl } from '../../src/stack/transport/congestion/define.ts'
@@ -171,6 +176,32 @@ describe('a module', () => {
     expect(answer(kind, { ...correct(kind), ...members })).toContain(text)
   })
 
+  const filters = (_: unknown, list: { filter(): void; stop(): void }): unknown => [
+    list.filter(),
+    list.stop(),
+  ]
+  const mine = { filter: work }
+
+  it.each<[object, string]>([
+    [{ up: filters, filter: work }, 'fails'],
+    ...['dwon', 'receive', 'outbound', 'onPacket', 'handleIncoming', 'tx'].map((key): [object, string] => [
+      { [key]: work },
+      'fails',
+    ]),
+    [{ up: undefined, inspect: work }, 'fails'],
+    [{ up: filters, stop: work }, 'warns'],
+    [{ block: work }, 'warns'],
+    [{ onChange: work }, 'warns'],
+    [{ up: false, helper: work }, 'warns'],
+    [{ up: () => mine.filter(), filter: work }, 'passes'],
+    [{ _down: work }, 'passes'],
+  ])('with the functions %o %s under --strict', (members, outcome) => {
+    const test = testRuntime()
+    insertBetween(makeRig(test), definePacketModule({ ...correct('packet'), ...members } as never))
+    const counts = [test.events.length, test.runtime.deviations.read().deviations.length]
+    expect(counts).toEqual({ fails: [1, 1], warns: [1, 0], passes: [0, 0] }[outcome])
+  })
+
   it('is judged by what a spread adds', () => {
     const made = definePacketModule({ ...correct('packet'), _block: work, version: 2 } as never)
     expect(answer('plain', { ...made, name: 'copy' })).toBe('accepted')
@@ -208,6 +239,56 @@ describe('a module', () => {
     expect(runtime.deviations.read().deviations).toMatchObject([
       { kind: 'skipped', place: 'mine.lower.chagned', count: 1, remedy: 'did you mean "changed"?' },
     ])
+  })
+})
+
+it("refuses a queue's unknown key, although a hook reads an option of that name", () => {
+  const init = (options: { limit: number }): number => options.limit
+  expect(answer('queue', { ...correct('queue'), init, limit: 5 })).toContain('unknown key "limit"')
+})
+
+it('has a template for each kind that `module new` offers', () => {
+  const offered = Object.entries(KINDS).flatMap(([name, { hasTemplate }]) => (hasTemplate ? name : []))
+  expect(Object.keys(TEMPLATES).sort()).toEqual(['plain', ...offered].sort())
+})
+
+describe("a Promise from a plain driver's", () => {
+  const driver = { ...correct('plain'), driver: true }
+  const late = (): Promise<never> => Promise.reject(new Error('too late'))
+
+  it.each<[string, (runtime: TestRuntime['runtime'], info: never) => void]>([
+    ['checkOptions', (runtime, info) => checkDriverFits({ module: 'mine', lower: [] }, info, runtime)],
+    [
+      'streamName',
+      (runtime, info) => {
+        const stream = Stream.open(runtime, info)
+        expect(stream.name).toBe('mine')
+        stream.close()
+      },
+    ],
+  ])('%s gets a warning, and its rejection is a failure', async (hook, use) => {
+    const { runtime, events } = testRuntime()
+    use(runtime, { ...driver, [hook]: late } as never)
+    await Promise.resolve()
+    expect(events[0]!.text).toContain(`"${hook}" returned a Promise`)
+    expect(runtime.deviations.read().deviations).toMatchObject([{ text: expect.stringMatching('too late') }])
+  })
+
+  it("splitDatagrams is the driver's failure", () => {
+    const { runtime, arena } = testRuntime()
+    const splitDatagrams = (mp: Mblk): Promise<void> => Promise.resolve(freemsg(mp))
+    const stream = Stream.open(runtime, { ...driver, splitDatagrams } as never)
+    stream.push({
+      ...correct('plain'),
+      name: 'above',
+      read: { put: putnext },
+      write: { put: putnext },
+    } as never)
+    deliverSingly(stream.bottom.next!, numberedPacket(arena, 0))
+    expect(runtime.failures.list()).toMatchObject([
+      { module: 'mine', reason: expect.stringMatching('splitDatagrams returned a Promise') },
+    ])
+    stream.close()
   })
 })
 

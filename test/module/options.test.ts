@@ -146,7 +146,7 @@ describe('the type of the former state', () => {
   }
 
   it('is the declared state of a packet module', () => {
-    definePacketModule<State>({
+    definePacketModule<State, State>({
       name: 'mine',
       open(_, former) {
         expectTypeOf(former?.count).toEqualTypeOf<number | undefined>()
@@ -155,7 +155,12 @@ describe('the type of the former state', () => {
         return former ?? { count: 0 }
       },
     })
-    // These compiled when `former` was `any`.
+    // Without the second type, `former` is whatever an older version has left.
+    const migrate = (old?: OldState): State => ({ count: Number(old?.total) })
+    definePacketModule<State>({ name: 'mine', open: (_, former) => migrate(former) })
+    definePacketModule<State>({ name: 'mine', open: (_, former) => ({ count: former?.count.length ?? 0 }) })
+    definePacketModule<State>({ name: 'mine', open: (o, former) => ({ count: o.given ? former.count : 0 }) })
+    definePacketModule<number>({ name: 'mine', open: (_, former) => former?.count ?? 0 })
     definePacketModule<State>({ name: 'mine', open: (_, former) => ({ count: former?.total ?? 0 }) })
     definePacketModule<State>({ name: 'mine', open: (_, former: OldState) => ({ count: +former?.total }) })
     definePacketModule<number>({ name: 'mine', open: (_, former) => (former ?? 0) + 1 })

@@ -48,7 +48,9 @@ it('modules.md has the table of kinds (-u writes it anew)', async () => {
       .join(', ')
   const rows = Object.values(KINDS).map(({ noun, hooks, driverHooks, handlers, refusesAsync, failure }) => {
     const having = (rule: string): string[] =>
-      Object.keys(hooks).filter(name => hooks[name]!.promise === rule)
+      Object.entries({ ...hooks, ...driverHooks }).flatMap(([name, { promise }]) =>
+        promise === rule ? name : [],
+      )
     const isAll = refusesAsync || having('fails').length === Object.keys(hooks).length
     const names = (rule: string): string =>
       having(rule)

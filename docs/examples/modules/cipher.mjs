@@ -207,6 +207,8 @@ function settingsOf(options) {
   const secret = options.text('secret')
   if (secret.length < 8) options.refuse('"secret" needs at least 8 characters, the same at both ends')
   const peers = options.list('peers', peer => options.address(peer), [])
+  if (peers.length === 0 && options.given.peers != null)
+    options.refuse('"peers" is empty: list their addresses, or leave it out to encrypt for all nodes')
   return {
     key: createHash('sha256').update(secret).digest().subarray(0, 16),
     peers: peers.length > 0 ? peers : null,
@@ -223,5 +225,6 @@ export const compliance = {
     { secret: 'short' },
     { secret: 'long enough', more: 1 },
     { secret: 'long enough', peers: ['web'] },
+    { secret: 'long enough', peers: [] },
   ],
 }

@@ -8,7 +8,7 @@ import { untyped } from './untyped.mjs'
 const EXAMPLES = 'docs/examples/modules'
 
 /** The source of each kind, its page in docs/reference, and how a node uses it. Its test is templates/KIND.spec.ts. */
-const KINDS = {
+export const TEMPLATES = {
   plain: ['templates/plain.ts', 'modules.md', 'give a node `modules: [%NAME%]`'],
   packet: ['templates/packet.ts', 'packet.md', 'give a node `modules: [%NAME%]`'],
   connection: [
@@ -60,7 +60,7 @@ export function buildTemplates(root) {
   /** @type {Record<string, object>} */
   const templates = {}
   // The plain module in JavaScript is another one, which needs no vitest.
-  for (const [kind, [source = '', page = '', use = '']] of Object.entries(KINDS))
+  for (const [kind, [source = '', page = '', use = '']] of Object.entries(TEMPLATES))
     for (const ending of kind === 'plain' ? ['ts'] : ['ts', 'mjs']) {
       const file = `%NAME%.${ending}`
       const inLanguage = ending === 'ts' ? String : untyped

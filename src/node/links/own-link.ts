@@ -61,7 +61,7 @@ class OwnLink implements HostedDriver {
   }
 
   check(info: AnyDriver): void {
-    checkDriverFits(this.config, info)
+    checkDriverFits(this.config, info, this.stream.runtime)
   }
 
   restart(info: AnyDriver): void {
@@ -199,7 +199,7 @@ function checkAnswer(stream: Stream, { mtu, ethernet, module }: OwnLinkConfig): 
 export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSurroundings): NodeLink {
   const { runtime, machine } = loop
   const { name } = config
-  const info = findDriver(runtime.registry, config)
+  const info = findDriver(runtime.registry, config, runtime)
   const lower = config.lower.map(other => {
     const link = links?.get(other)
     if (link === undefined) throw new StackError('ERR_NOT_FOUND', `its lower link ${other} is not open`)

@@ -1,8 +1,11 @@
 /** Finds the driver that a link names, and checks that it suits the link. Opens nothing. */
 import { StackError } from '../../stack/base/errors.ts'
+import { isPromise } from '../../stack/base/is-promise.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
+import { checkResult } from '../../stack/checks/code-failure.ts'
 import { type AnyDriver, type AnyModule, isDriver } from '../../stack/streams/module.ts'
 import type { Registry } from '../../stack/streams/registry.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 import { BUILT_IN_DRIVERS } from '../config/own-link.ts'
 import { isOwnDriver } from './is-own-driver.ts'
 
@@ -13,8 +16,12 @@ export interface DriverUse {
   readonly lower: readonly string[]
 }
 
-/** @throws StackError `ERR_BAD_CONFIG` */
-export function checkDriverFits({ options, lower }: DriverUse, info: AnyModule): asserts info is AnyDriver {
+/** @param runtime - null in a dry run @throws StackError `ERR_BAD_CONFIG` */
+export function checkDriverFits(
+  { options, lower }: DriverUse,
+  info: AnyModule,
+  runtime: Runtime | null,
+): asserts info is AnyDriver {
   const refuse = (text: string): never => {
     throw new StackError('ERR_BAD_CONFIG', `${info.name} ${text}`)
   }
@@ -24,11 +31,14 @@ export function checkDriverFits({ options, lower }: DriverUse, info: AnyModule):
     refuse('is no multiplexor, so it has no lower links: remove "lower"')
   if (info.lower !== undefined && lower.length === 0)
     refuse('is a multiplexor: name the links that it uses, as in "lower: [eth0, eth1]"')
-  info.checkOptions?.(options)
+  const result: unknown = info.checkOptions?.(options)
+  if (runtime !== null) checkResult(runtime, info, 'checkOptions', result)
+  // A dry run has no log. The node calls the hook again, and reports this.
+  else if (isPromise(result)) result.then(undefined, () => {})
 }
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */
-export function findDriver(registry: Registry, use: DriverUse): AnyDriver {
+export function findDriver(registry: Registry, use: DriverUse, runtime: Runtime | null = null): AnyDriver {
   if (!registry.has(use.module)) {
     const known = [...BUILT_IN_DRIVERS, ...registry.names().filter(name => isOwnDriver(registry.find(name)))]
     throw new StackError('ERR_NOT_FOUND', `no driver named "${use.module}"${suggestion(use.module, known)}`, {
@@ -36,6 +46,6 @@ export function findDriver(registry: Registry, use: DriverUse): AnyDriver {
     })
   }
   const info = registry.find(use.module)
-  checkDriverFits(use, info)
+  checkDriverFits(use, info, runtime)
   return info
 }

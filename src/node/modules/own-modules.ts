@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
-import { endReplaced } from '../../stack/checks/code-failure.ts'
+import { checkResult, endReplaced } from '../../stack/checks/code-failure.ts'
 import { barInspector } from '../../stack/host/process/inspector-bar.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
@@ -155,7 +155,8 @@ export class OwnModules {
     for (const file of config.modules) if (!before.modules.includes(file)) await load(file)
     const { links, autopush } = await nameModules(config, { registry, directory, load })
     for (const [driver, specs] of Object.entries(autopush))
-      for (const { module } of specs) registry.find(module).checkDriver?.(driver)
+      for (const info of specs.map(({ module }) => registry.find(module)))
+        checkResult(this.runtime, info, 'checkDriver', info.checkDriver?.(driver), driver)
     for (const driver of Object.keys(before.autopush)) registry.setAutopush(driver, [])
     for (const [driver, specs] of Object.entries(autopush)) registry.setAutopush(driver, specs)
     return links

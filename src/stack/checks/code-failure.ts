@@ -6,12 +6,13 @@ import type { AnyQueue } from '../streams/module.ts'
 import type { ModuleFailure, ModuleFailures } from './failures.ts'
 import { KINDS, type KindName } from './kinds.ts'
 import { placeOfError } from './open-error.ts'
+import { HookRunner } from './runner.ts'
 
 interface Recorder {
   readonly deviations: Deviations
   readonly counters: { 'module-faults': number }
   readonly failures: ModuleFailures
-  event(level: 'error', name: string, text: string): void
+  event(level: 'warn' | 'error', name: string, text: string): void
 }
 
 export interface CodeFailure extends Pick<ModuleFailure, 'module' | 'stream' | 'reason' | 'place'> {
@@ -57,6 +58,23 @@ export function recordFailure(runtime: Recorder, fault: CodeFault, text: string 
   listFailure(runtime, fault)
   if (text !== null)
     runtime.event('error', kind === 'queue' ? 'impair.queue-fault' : 'stream.module-fault', text)
+}
+
+/**
+ * Judges the result of a hook that runs outside an instance's procedures. A rejection has nothing to stop.
+ * @param stream - names the place of a failure
+ */
+export function checkResult(
+  runtime: Recorder,
+  info: { readonly name: string },
+  hook: string,
+  result: unknown,
+  stream = info.name,
+): void {
+  new HookRunner('plain', info, runtime, error => {
+    const failure = { module: info.name, stream, reason: textOf(error), place: placeOfError(info, error) }
+    recordFailure(runtime, { ...failure, kind: 'plain', source: null }, `${info.name}: ${traceOf(error)}`)
+  }).check(hook, result)
 }
 
 /** Only lists a failure: one that another thread has recorded, or one that was dismissed and still lasts. */

@@ -81,7 +81,7 @@ function finding(hooks: Hooks, member: UnusedMember): DefinitionFinding {
   const { path, value, near, isMistake } = member
   const text = `Putnext never ${typeof value === 'function' ? 'calls' : 'reads'} "${path}"`
   const known = `the hooks are ${Object.keys(hooks).join(', ')}`
-  const other = isMistake ? known : `${known}; if your other files call it, begin its name with _`
+  const other = `${known}; if your own code calls it, begin its name with _`
   return { path, isMistake, text, remedy: near === null ? other : `did you mean "${near}"?` }
 }
 
@@ -97,7 +97,7 @@ export function findingsIn(kind: Kind, definition: object): DefinitionFinding[] 
 }
 
 function strangerProblem(kind: Kind, hooks: Hooks, definition: object): string | null {
-  for (const { path, key, near, value } of unusedMembers(definition, hooks, knownKeys(kind))) {
+  for (const { path, key, near, value } of unusedMembers(definition, hooks, knownKeys(kind), !!kind.isOpen)) {
     const meant = path.slice(0, -key.length) + near
     if (meant in hooks && typeof value === 'function' && key.toLowerCase() === near!.toLowerCase())
       if (!memberAt(definition, meant)) return `there is no hook "${path}"; write ${meant}`
@@ -151,10 +151,12 @@ export function frozenCopy<Definition extends object>(
   return copySite(definition, Object.freeze(copy))
 }
 
-/** Puts findings into the log and the verdict, once for each stack. */
+/** Puts findings into the log, and the mistakes among them into the verdict, once for each stack. */
 export function reportFindings(runtime: Runtime, name: string, findings: readonly DefinitionFinding[]): void {
-  for (const { path, text, remedy } of findings) {
+  for (const { path, text, remedy, isMistake } of findings) {
     if (!isFirstWarning(runtime, name, `unused ${path}`)) continue
+    runtime.event('warn', 'module.unused-hook', `${name}: ${text}; ${remedy}`)
+    if (!isMistake) continue
     runtime.deviations.note({
       kind: 'skipped',
       place: `${name}.${path}`,
@@ -163,7 +165,6 @@ export function reportFindings(runtime: Runtime, name: string, findings: readonl
       text: `without effect: ${text}`,
       remedy,
     })
-    runtime.event('warn', 'module.unused-hook', `${name}: ${text}; ${remedy}`)
   }
 }
 
@@ -180,7 +181,7 @@ export function reportHandlers(
   if (!handlerFindings.has(definition)) {
     const callers = Object.keys(kind.hooks).map(hook => codeOf(memberAt(definition, hook)))
     // Handlers are often the object that holds a connection's state, with methods that other code calls.
-    const unused = unusedMembers(handlers, kind.handlers!, [], callers.join('\n')).filter(
+    const unused = unusedMembers(handlers, kind.handlers!, [], true, callers.join('\n')).filter(
       ({ value, isMistake }) => typeof value === 'function' && (isMistake || handlers.constructor === Object),
     )
     handlerFindings.set(definition, [

@@ -82,7 +82,7 @@ const ROWS = {
     driverHooks: {
       checkOptions: warns,
       streamName: warns,
-      splitDatagrams: warns,
+      splitDatagrams: fails,
       'lower.link': required(warns, 'link: () => null'),
       'lower.unlink': required(warns, 'unlink() {}'),
       'lower.changed': warns,
@@ -214,4 +214,4 @@ export const KINDS: Readonly<Record<KindName, Kind>> = ROWS
 
 /** What a Promise from a hook or handler means. One from a timer or a callback gets a warning. */
 export const promiseRule = (kind: Kind, hook: string): PromiseRule =>
-  (kind.hooks[hook] ?? kind.handlers?.[hook] ?? warns).promise
+  (kind.hooks[hook] ?? kind.driverHooks?.[hook] ?? kind.handlers?.[hook] ?? warns).promise

@@ -12,7 +12,7 @@ export interface UnusedMember {
   /** The hook or setting beside it that has nearly its name. */
   readonly near: string | null
   readonly value: unknown
-  /** False for data, and for a function that may be meant for the user's other files. */
+  /** True if it looks like a hook or setting. Any other function may be meant for the user's other files. */
   readonly isMistake: boolean
 }
 
@@ -46,13 +46,24 @@ export const codeOf = (value: unknown): string =>
 const names = (code: string, before: string, key: string): boolean =>
   new RegExp(`${before}\\.${key.replace(/\W/g, '\\$&')}(?![\\w$])`).test(code)
 
+const mayName = (code: string, key: string): boolean =>
+  names(code, '', key) || /this\[|= this\s*[;,\n]/.test(code)
+
 /** True for an object such as `{ put }` or `{ link, unlink }`. */
 const holdsHooks = (value: unknown): boolean =>
   isObject(value) &&
   !('name' in value) &&
   ['put', 'unlink'].some(key => codeOf(valuesOf(value).get(key)) !== '')
 
-const isHookOfAnyKind = (key: string): boolean =>
+/** Names for the handling of traffic, such as `filter`, `outbound` or `onPacket`. */
+const TRAFFIC =
+  /^(on|handle|process|filter)?_?((in|out)(put|bound|coming|going)?|(up|down)(stream|wards?|p|n)?|ingress|egress|[rt]x|recv|receive|send|transmit|forward)?_?(packet|data|message|frame)?$/i
+
+/** Names that may be guessed hooks, but are just as usual for a function that other files call. */
+const LIFE_CYCLE = /^(destroy|dispose|teardown|cleanup|stop|end|exit|on[A-Z].*)$/
+
+const looksLikeHook = (key: string): boolean =>
+  (key !== 'on' && TRAFFIC.test(key)) ||
   Object.values(KINDS).some(({ hooks, driverHooks }) =>
     Object.keys({ ...hooks, ...driverHooks }).some(path => path.split('.').includes(key)),
   )
@@ -82,7 +93,7 @@ function strangersIn(
     const isFunction = typeof value === 'function'
     const isSide = holdsHooks(value)
     const near = misspelt(key, isFunction || isSide ? keys : settings.filter(one => !(one in object)))
-    const isMistake = near !== null || isSide || (isFunction && isHookOfAnyKind(key))
+    const isMistake = near !== null || isSide || (isFunction && looksLikeHook(key))
     return { path: prefix + key, near, isMistake, key, value }
   })
 }
@@ -90,17 +101,22 @@ function strangersIn(
 /**
  * Finds the members that nothing uses. A member is in use if a hook names it, or a helper that is in use, or the
  * definition's class. One that resembles a hook must be named as `this.close`, since `file.close` is something else.
+ * @param isOpen - false if that holds for every member, and a leading `_` is no excuse
  * @param callers - further code that has the object in hand
  */
 export function unusedMembers(
   object: object,
   hooks: Hooks,
   settings: readonly string[],
+  isOpen = true,
   callers = '',
 ): Stranger[] {
   const present = Object.keys(hooks).filter(path => memberAt(object, path))
   // Without a hook that does any work, each other function was meant as one.
-  const isIdle = present.every(path => path === 'open')
+  const isIdle = Object.keys(hooks).every(path => path === 'open' || memberAt(object, path) === undefined)
+  // Code may also reach the definition by a variable, which usually has its name.
+  const variable = String((object as DefinitionMembers)['name']).replace(/\W+/g, '_?')
+  const self = new RegExp(`\\b(this|super|info|self|${variable})[?!]?(?=\\.)`, 'gi')
   const parts = present.map(path => memberAt(object, path))
   for (let one = object; one !== null; one = Object.getPrototypeOf(one)) parts.push(one.constructor)
   let code = parts.map(codeOf).join('\n')
@@ -108,9 +124,9 @@ export function unusedMembers(
     isIdle && typeof one.value === 'function' ? { ...one, isMistake: true } : one,
   )
   const isUsed = ({ key, isMistake }: Stranger): boolean =>
-    names(code, '\\b(this|super|info)[?!]?', key) ||
+    names(code.replace(self, 'this'), '\\bthis', key) ||
     names(callers, '', key) ||
-    (!isMistake && (key.startsWith('_') || names(code, '', key) || /this\[|= this\s*[;,\n]/.test(code)))
+    (isOpen && (key.startsWith('_') || (!isMistake && !LIFE_CYCLE.test(key) && mayName(code, key))))
   for (let used = rest.filter(isUsed); used.length > 0; used = rest.filter(isUsed)) {
     rest = rest.filter(one => !used.includes(one))
     code += used.map(({ value }) => `\n${codeOf(value)}`).join('')

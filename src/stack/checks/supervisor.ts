@@ -5,6 +5,7 @@ import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
 import type { StreamSupervisor } from '../streams/supervisor.ts'
 import { checkSent, handOn } from './calls/sent.ts'
+import { checkResult } from './code-failure.ts'
 import { admit, mustBePolicy } from './declaration.ts'
 import { drain, resetConnection } from './drain.ts'
 import { forgetFailures, forgetFallen, replaceFallen, stopperOf } from './fallen.ts'
@@ -94,6 +95,14 @@ export class Checks implements StreamSupervisor {
 
   fault(q: AnyQueue, error: unknown): void {
     q.stream.moduleFault(q, error)
+  }
+
+  promised(q: AnyQueue, hook: string, promise: unknown): void {
+    try {
+      checkResult(this.runtime, q.info, hook, promise)
+    } catch (error) {
+      this.fault(q, error)
+    }
   }
 
   watch(now: number): void {

@@ -32,7 +32,6 @@ import {
 import { runnerOf } from '../checks/keeper.ts'
 import { KINDS } from '../checks/kinds.ts'
 import { Packet } from './checked/packet.ts'
-import type { FormerPacketState } from './former-state.ts'
 import { splitPacket } from './headers.ts'
 import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'
 import { PacketSide } from './side.ts'
@@ -44,9 +43,9 @@ export interface PacketModule<S, Former = any>
   extends Pick<ModuleInfo, 'name' | 'onFault' | 'packets' | 'superDatagrams'> {
   /**
    * Reads the options and returns the module's state. It runs again after `putnext plumb set` and after a reload, and
-   * then receives the previous state as `former`. That has its type if you write `definePacketModule<State>`.
+   * then receives the previous state as `former`. To give that a type, write `definePacketModule<State, State>`.
    */
-  open?(options: PacketModuleOptions, former: Former): S
+  open?(options: PacketModuleOptions, former: Former | undefined): S
   /** Called for each incoming packet. It is passed on unless you drop or hold it. The return value is ignored. */
   readonly up?: (packet: Packet, state: S) => unknown
   /** Called for each outgoing packet. It is passed on unless you drop or hold it. The return value is ignored. */
@@ -92,14 +91,10 @@ const SOCKET_DRIVERS: readonly string[] = ['tcp', 'udp', 'icmp']
  * Pushing the module on a TCP, UDP or ICMP socket fails with `ERR_BAD_CONFIG`, because those streams carry no IP
  * packets.
  */
-export function definePacketModule<S = undefined, Former = FormerPacketState<S>>(
+// biome-ignore lint/suspicious/noExplicitAny: another version made the former state
+export function definePacketModule<S = undefined, Former = any>(
   module: PacketModule<S, Former>,
-): ModuleInfo<PacketModuleInstance<S>>
-/** For an `open` that declares another type for `former`, such as the state of an older version. */
-export function definePacketModule<S = undefined>(
-  module: PacketModule<S>,
-): ModuleInfo<PacketModuleInstance<S>>
-export function definePacketModule<S>(module: PacketModule<S>): ModuleInfo<PacketModuleInstance<S>> {
+): ModuleInfo<PacketModuleInstance<S>> {
   checkDefinition(KINDS.packet, module)
   const { open, up, down, overhead, split, holdLimits, ...declared } = {
     ...module,
@@ -109,7 +104,7 @@ export function definePacketModule<S>(module: PacketModule<S>): ModuleInfo<Packe
     throw refusal(KINDS.packet, module.name, `"split" must be true, 'up' or 'down', not ${shown(split)}`)
   const limits = checkHoldLimits(module.name, holdLimits)
   const stateOf = (q: Queue<Instance<S>>, options: PacketModuleOptions, former: unknown): S => {
-    const state = open?.(options, former) as S
+    const state = open?.(options, former as Former) as S
     if (isPromise(state)) runnerOf('packet', q).review('open', state)
     options.refuseUnknown()
     return state

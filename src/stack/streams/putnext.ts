@@ -3,6 +3,7 @@
  * called it. Its stream is repaired, and everything else keeps running.
  */
 
+import { isPromise } from '../base/is-promise.ts'
 import { freemsg } from './mblk/alloc.ts'
 import { cutDatagrams } from './mblk/datagrams.ts'
 import type { Mblk } from './mblk/mblk.ts'
@@ -47,6 +48,7 @@ export function deliverSingly(q: AnyQueue, mp: Mblk): void {
   const split = q.stream.driver.splitDatagrams ?? cutDatagrams
   mp.next = null
   let rest = split(mp)
+  if (isPromise(rest)) return q.stream.runtime.supervisor.promised(q.stream.bottom, 'splitDatagrams', rest)
   for (let part = rest; part !== null; part = rest) {
     rest = part.next
     part.next = null

@@ -5,6 +5,7 @@
  */
 
 import { StackError } from '../base/errors.ts'
+import { isPromise } from '../base/is-promise.ts'
 import { callGuarded } from '../base/rethrow.ts'
 import { closeModule, openInstance, retire } from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
@@ -134,9 +135,11 @@ export class Stream {
   get name(): string {
     if (this.givenName !== null) return this.givenName
     const { driver, driverState } = this
-    return driver.streamName === undefined || driverState === undefined
-      ? driver.name
-      : driver.streamName(driverState)
+    if (driver.streamName === undefined || driverState === undefined) return driver.name
+    const name = driver.streamName(driverState)
+    if (!isPromise(name)) return name
+    this.runtime.supervisor.promised(this.bottom, 'streamName', name)
+    return driver.name
   }
 
   /** Whether the stream was given a name when opened. Links and services are; short-lived connections are not. */

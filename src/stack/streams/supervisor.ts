@@ -42,6 +42,8 @@ export interface StreamSupervisor {
   sent(mp: Mblk): void
   /** A procedure of any module or driver has thrown. */
   fault(q: AnyQueue, error: unknown): void
+  /** A driver's hook has returned a Promise in place of its result. */
+  promised(q: AnyQueue, hook: string, promise: unknown): void
   /** A `close` has thrown. */
   closeFault(read: AnyQueue, error: unknown): void
   /** Called about once a second, between procedures. @param now - in µs */

@@ -12,7 +12,8 @@ export function mustBeWhole(call: Call, name: string, value: number, min: number
 
 /** Checks that `length` bytes from `offset` are within `size` bytes. @param what - has that size */
 export function mustFit(call: Call, what: string, offset: number, length: number, size: number): void {
-  mustBeWhole(call, `the offset in ${what}`, offset, 0, Infinity)
+  // Joining the name allocates, unless V8 has inlined this function, so it is done only for an error.
+  if (!Number.isInteger(offset) || offset < 0) mustBeWhole(call, `the offset in ${what}`, offset, 0, Infinity)
   mustBeWhole(call, 'the length', length, 0, Infinity)
   if (offset + length <= size) return
   const text = `${length} bytes at offset ${offset} do not fit in ${what}, which has ${size}; check its size first`
