@@ -1,5 +1,6 @@
 /** What a module that converts a connection's data declares to sockets and to the checks. */
 import type { AnyQueue } from '../streams/module.ts'
+import { kindOf } from './declaration.ts'
 
 /** @internal */
 export interface Converter {
@@ -11,12 +12,9 @@ export interface Converter {
   holdsData(released: () => void): boolean
 }
 
-declare module '../streams/module.ts' {
-  interface ModuleInfo<S> {
-    /** Present in a connection module. @internal */
-    converter?(state: S): Converter
-  }
-}
-
-/** @returns undefined for any other kind of module */
-export const converterOf = ({ info, state }: AnyQueue): Converter | undefined => info.converter?.(state)
+/**
+ * The state of a connection module's instance, also of one that an earlier release of Putnext has defined.
+ * @returns undefined for any other kind of module
+ */
+export const converterOf = ({ info, state }: AnyQueue): Converter | undefined =>
+  kindOf(info) === 'connection' ? state : undefined

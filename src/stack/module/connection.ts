@@ -88,7 +88,6 @@ export function defineConnectionModule<S>(
       return instance
     },
     handOver: q => q.state,
-    converter: instance => instance,
     close: q => q.state.close(),
     read: { put: (q, mp) => q.state.putRead(mp), service: q => q.state.serveRead() },
     write: { put: (q, mp) => q.state.putWrite(mp), service: q => q.state.serveWrite() },
