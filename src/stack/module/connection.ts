@@ -9,6 +9,7 @@ import { StackError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { noteSite } from '../base/user-code.ts'
+import type { Converter } from '../checks/converter.ts'
 import { madeFrom } from '../checks/declaration.ts'
 import { boundMembers, checkDefinition } from '../checks/definition.ts'
 import { notePolicy } from '../checks/instance.ts'
@@ -85,7 +86,7 @@ export function defineConnectionModule<S>(
       // Without a connection to reset, data would pass unconverted after a fault.
       if (!instance.isOnSocket) notePolicy(q, 'stop')
       instance.runner.check('open', state)
-      return instance
+      return instance satisfies Converter
     },
     handOver: q => q.state,
     close: q => q.state.close(),
