@@ -142,3 +142,11 @@ it.each<[string, object]>([
   ['mine: it lacks the function "open"', { open: undefined }],
   ['mine: "up" must be a function, not an object', { up: {} }],
 ])('refuses a definition: %s', (text, keys) => expect(() => define(keys)).toThrow(text))
+
+it("gives hooks the node's clock", async () => {
+  const times: number[] = []
+  const downEnd = (_send: unknown, _state: unknown, { nowMs }: { nowMs: number }) => times.push(nowMs)
+  await run({ greet: downEnd, downEnd }, near => near.shutdown())
+  const laterMs = makeTestRuntime().runtime.clock.now() / 1_000 + 1_000
+  expect(times).toEqual([laterMs, laterMs])
+})

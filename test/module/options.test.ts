@@ -220,3 +220,19 @@ describe('the type of the former state', () => {
     expectTypeOf<Parameters<ModuleInfo<State>['open']>[2]>().toBeUnknown()
   })
 })
+
+it.each<[string, object, (options: PacketModuleOptions) => unknown]>([
+  ['its default in the code, dorp, is not', {}, options => options.choice('a', ['drop'], 'dorp' as never)],
+  ['its default in the code, 0, is not', {}, options => options.integer('a', 1, 9, 0)],
+  ['its default in the code, 2, is not', {}, options => options.number('a', 0, 1, 2)],
+  ['its default in the code, no, is not', {}, options => options.boolean('a', 'no' as never)],
+  ['its default in the code, 1, is not', {}, options => options.text('a', 1 as never)],
+  [
+    'write options.integer(key, min, max, 1000)',
+    {},
+    options => options.integer('a', 1000, undefined as never),
+  ],
+  ["gets an item's name, not its value", { a: 'x,y' }, options => options.list('a', item => item)],
+])('names a wrong call of a reader: %s', (text, given, read) => {
+  expect(() => readOptions('mine', given, read)).toThrow(text)
+})

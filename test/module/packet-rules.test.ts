@@ -171,7 +171,7 @@ describe('the verifier of links', () => {
   ]
 
   it('blames the guilty module, and none that passes on, holds or duplicates its packets', () => {
-    const { top, arena, events, blamed } = verified([
+    const { top, arena, events, blamed, runtime } = verified([
       [nullModule],
       [plantedNat('only down')],
       [nullModule],
@@ -181,6 +181,9 @@ describe('the verifier of links', () => {
     for (const part of buildFragments({ ...FLOW, udp: {}, payload: 2_000 }, 576).reverse())
       top.send(buildMessage(arena, part))
     expect(blamed()).toEqual([0, 13, 0, 0])
+    expect(runtime.deviations.read().deviations).toMatchObject([
+      { kind: 'skipped', count: 13, unit: 'packet' },
+    ])
     expect(events.map(({ text }) => text.match(/nat: wrong packet (\d+), going down: the TCP/)?.[1])).toEqual(
       ['1', '10'],
     )

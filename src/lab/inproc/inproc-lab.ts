@@ -39,6 +39,16 @@ import { withPlace } from './start-error.ts'
 import { WireFaults, type WireStatus } from './wire-faults.ts'
 import { WireRouter } from './wire-router.ts'
 
+/** Warnings about users' modules that say more than the verdict. The lab prints them, as its nodes' logs end with it. */
+const MODULE_WARNINGS: ReadonlySet<string> = new Set([
+  'stream.wrong-packet',
+  'stream.bytes-missing',
+  'module.leak',
+  'module.hold-dropped',
+  'module.foreign-queue',
+  'module.bad-counter',
+])
+
 /** Options of {@link InprocLab.start}. */
 export interface InprocOptions {
   /** Receives progress messages, one line each. */
@@ -212,12 +222,12 @@ export class InprocLab implements LiveLab {
 
   private async startWatched(config: NodeConfig, onLife?: LifeListener): Promise<Node> {
     const report = ({ name, text }: { name: string; text: string }): void => {
-      if (name === 'stream.wrong-packet') this.options.say?.(`${config.name}: ${text}`)
+      if (MODULE_WARNINGS.has(name)) this.options.say?.(`${config.name}: ${text}`)
     }
     const onCreated = (node: Node): void => {
       this.verdicts.created(node)
       this.watch.started(node)
-      if (config.verify) node.events.listen(report)
+      node.events.listen(report)
     }
     try {
       return await this.place.start(config, onCreated, onLife)

@@ -28,3 +28,14 @@ it('does not report the packets that a router drops in front of a paused node', 
   const events = ['at 0s: iperf a b udp=yes rate=90mbit for=1s', 'at 100ms: pause b for=800ms']
   expect(await deviationsOf(events, 2)).toEqual([])
 })
+
+it("prints a module's warning that is no deviation", async () => {
+  const said: string[] = []
+  const lab = parseLab('lab', '{version: 1, name: lab, nodes: {a: {}, b: {}}, links: [a -- b]}', {
+    mode: 'sim',
+  })
+  const simulation = await Simulation.start(lab, { say: text => said.push(text) })
+  simulation.lab.node('a').runtime.event('warn', 'module.leak', 'mine holds 9 messages')
+  await simulation.end()
+  expect(said).toContainEqual(expect.stringContaining('a: mine holds 9 messages'))
+})

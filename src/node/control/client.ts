@@ -238,6 +238,7 @@ export class ControlClient {
     loaded?: string[]
     reloaded?: Reloaded[]
     dismissed?: FailedModule[]
+    warnings?: string[]
   }> {
     if (!DRAINING.includes(change.op)) return this.json('POST', '/plumbing', change)
     await this.checkAnswers()

@@ -1,6 +1,7 @@
 /** POST /plumbing and POST /faults: changes to the modules of a node. */
 
 import { StackError } from '../../stack/base/errors.ts'
+import { moduleFiles } from '../../stack/streams/built-in.ts'
 import { type FailedModule, type FailureChoice, failureName } from '../base/failed-module.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { Node } from '../node.ts'
@@ -20,7 +21,12 @@ export async function changePlumbing(node: Node, request: PlumbingRequest): Prom
     const answers = await node.whole.ioctl(request)
     return { answer: answers[0], answers }
   }
-  return { stream: await changeStream(node, request) }
+  const stream = await changeStream(node, request)
+  const pushed =
+    request.op === 'push' || request.op === 'insert' ? node.runtime.registry.find(request.module) : null
+  if (!pushed || !moduleFiles.has(pushed)) return { stream }
+  const warnings = (await import('../modules/unused-members.ts')).unusedMemberWarnings(pushed)
+  return { stream, ...(warnings.length > 0 && { warnings }) }
 }
 
 /** @throws StackError `ERR_NOT_FOUND` if the request names a failure that the node does not have */

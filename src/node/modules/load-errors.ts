@@ -56,6 +56,10 @@ export const incompleteModules = (exported: Readonly<Record<string, unknown>>): 
 export function noModuleExported(path: string, exported: Readonly<Record<string, unknown>>): StackError {
   const [incomplete] = incompleteModules(exported)
   if (incomplete !== undefined) return new StackError('ERR_BAD_CONFIG', `${path}: ${incomplete}`)
+  if (typeof (exported['default'] as { start?: unknown } | null | undefined)?.start === 'function')
+    return new StackError('ERR_BAD_CONFIG', `${path} exports a service, and no module`, {
+      hint: 'a service belongs under services.own. To run its edited file, restart the node, in a lab with: putnext lab fault restart NODE',
+    })
   return new StackError('ERR_BAD_CONFIG', `the module file ${path} exports no ModuleInfo`, {
     hint: 'export an object with name, hiwat, lowat, open, close, read and write, or the result of defineCongestionControl or defineQueue; "putnext module new" writes one',
   })

@@ -8,7 +8,7 @@ interface UsedFile extends FileVersion {
   readonly role: 'service' | 'module'
 }
 
-const RESTART = "restart the node's process"
+const RESTART = "restart the node's process to load that file again"
 
 /** The latest version of each file that a node was given. */
 const used = new WeakMap<Runtime, Map<string, UsedFile>>()
@@ -21,12 +21,11 @@ const keepsOld = (holder: FileVersion, file: FileVersion): boolean =>
   holder.imports.includes(file.real) && file.url !== plainUrl(file.real)
 
 const oldImport = (holder: UsedFile, real: string): string =>
-  `${titleOf(holder)} keeps the old version of ${real}, which it imports: ${RESTART} to load that file again`
+  `${titleOf(holder)} keeps the old version of ${real}, which it imports: ${RESTART}`
 
 function conflicts(file: UsedFile, other: UsedFile): string[] {
   if (file.url === other.url) return []
-  if (file.real === other.real)
-    return [`${titleOf(other)} keeps the old version of ${file.real}: ${RESTART} to load that file again`]
+  if (file.real === other.real) return [`${titleOf(other)} keeps the old version of ${file.real}: ${RESTART}`]
   if (isSigned(file)) {
     const shared = [file.real, ...file.imports].filter(
       real => real === other.real || other.imports.includes(real),
@@ -64,7 +63,22 @@ export function useVersion(runtime: Runtime, role: UsedFile['role'], version: Fi
       `the program keeps another copy of ${file.real}, which is its main file or was written while it ran: ` +
         'to share variables, put them in a file that both import',
     )
-  if ((runtime.siblings?.index ?? 0) === 0)
-    for (const text of warnings) runtime.event('warn', 'module.old-version', text)
+  if ((runtime.siblings?.index ?? 0) === 0) report(runtime, file, [...warnings])
   return [...warnings]
+}
+
+/** Old code is a deviation. A second copy of the same code is none, since it may have no variables. */
+function report(runtime: Runtime, { real }: UsedFile, warnings: readonly string[]): void {
+  for (const text of warnings) runtime.event('warn', 'module.old-version', text)
+  const old = warnings.filter(text => text.endsWith(RESTART)).map(text => text.slice(0, -RESTART.length - 2))
+  if (old.length === 0) return
+  const text = `with only a part of its effect: ${old.join('; ')}`
+  runtime.deviations.note({
+    kind: 'skipped',
+    place: basename(real),
+    count: 1,
+    unit: 'load',
+    text,
+    remedy: RESTART,
+  })
 }

@@ -86,11 +86,13 @@ export class OwnModules {
     })
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
-    const [versions, { keepsData, whenDrained }, { useVersion }] = await Promise.all([
-      import('./reload.ts'),
-      import('./drain-wait.ts'),
-      import('./old-versions.ts'),
-    ])
+    const [versions, { keepsData, whenDrained }, { useVersion }, { unusedMemberWarnings }] =
+      await Promise.all([
+        import('./reload.ts'),
+        import('./drain-wait.ts'),
+        import('./old-versions.ts'),
+        import('./unused-members.ts'),
+      ])
     const load = (): string[] => {
       answersFor(runtime, names, modules)
       this.register(modules, controls, queues)
@@ -118,7 +120,10 @@ export class OwnModules {
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
       })
-      const warnings = useVersion(runtime, 'module', version)
+      const warnings = [
+        ...[...modules, ...controls, ...queues].flatMap(unusedMemberWarnings),
+        ...useVersion(runtime, 'module', version),
+      ]
       return warnings.length === 0 ? reloaded : reloaded.map(one => ({ ...one, warnings }))
     }
     const tryReload = (): void => {

@@ -20,7 +20,7 @@ export interface Reloaded {
   /** Number of instances of this version that a fault has removed. */
   readonly fallen: number
   readonly kind?: 'congestion' | 'protocol' | 'queue'
-  /** What keeps an old version of the module's file or of its imports, and what to do. Absent if nothing does. */
+  /** Members without effect, and what keeps an old version of the file or of its imports. Absent if there are none. */
   readonly warnings?: readonly string[]
 }
 

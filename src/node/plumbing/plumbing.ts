@@ -9,6 +9,7 @@ import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
 import { resetConnection } from '../../stack/checks/drain.ts'
 import { isStopper } from '../../stack/checks/fallen.ts'
+import { isFirstWarning } from '../../stack/checks/first-warning.ts'
 import { watchLoss } from '../../stack/checks/held-data.ts'
 import { framedStreams, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { noteOptions } from '../../stack/checks/instance.ts'
@@ -25,6 +26,7 @@ import type { Stream } from '../../stack/streams/stream.ts'
 import { callModule } from '../../stack/streams/supervisor.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
 import { isOwnDriver } from '../modules/is-own-driver.ts'
+import { badCounterText } from './bad-counter.ts'
 
 /** The queue of one direction of an instance. @sealed */
 export interface QueueView {
@@ -90,7 +92,15 @@ function ask<T>(q: AnyQueue, hook: string, question: () => T): T | undefined {
 function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], isBrief = false): InstanceView {
   const { info, state } = q
   const counters = kind === 'head' ? {} : { ...ask(q, 'counters', () => info.counters?.(state)) }
-  Object.assign(counters, q.stream.runtime.verifier?.counters(q))
+  const { runtime } = q.stream
+  for (const [name, value] of Object.entries(counters))
+    if (
+      typeof value === 'number' &&
+      !Number.isFinite(value) &&
+      isFirstWarning(runtime, info.name, `counter ${name}`)
+    )
+      runtime.event('warn', 'module.bad-counter', badCounterText(info.name, name))
+  Object.assign(counters, runtime.verifier?.counters(q))
   const settings =
     kind === 'head' || isBrief ? null : (ask(q, 'describe', () => info.describe?.(state)) ?? null)
   const queues = { read: queueView(q), write: queueView(q.other) }

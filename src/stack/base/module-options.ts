@@ -4,6 +4,14 @@ import { type DeclaredOptions, READER } from './named-options.ts'
 import { didYouMean } from './text/did-you-mean.ts'
 import { readWord } from './text/json.ts'
 
+/** The errors that a wrong call of a reader has caused, and not the options that were given. */
+export const readerMistakes = new WeakSet<Error>()
+
+function mistake(error: Error): Error {
+  readerMistakes.add(error)
+  return error
+}
+
 /**
  * Reads and validates the options of a module. The module's `open` function receives one. Its methods throw
  * `ERR_BAD_CONFIG` for an invalid value.
@@ -20,6 +28,8 @@ export class PacketModuleOptions {
   private readonly module: string
   /** The items of the list that is being read, by keys such as `ports[0]`. */
   private readonly items = new Map<string, unknown>()
+  /** The items that the reader of a list has yet to read. */
+  private readonly unread = new Set<string>()
   /** The original text of values that were cut out of a longer text, so that `text` can read "1" as well. */
   private readonly words = new Map<string, string>()
 
@@ -43,6 +53,7 @@ export class PacketModuleOptions {
   /** Returns an option as it was given, without validating it. */
   value(key: string): unknown {
     if (typeof key !== 'string') throw new TypeError(`the name of an option must be text, not ${String(key)}`)
+    this.unread.delete(key)
     if (this.items.has(key)) return this.items.get(key)
     this.known.push(key)
     return this.given[key]
@@ -56,7 +67,7 @@ export class PacketModuleOptions {
     const value = this.value(key) ?? fallback
     checkLimits(key, min, max, "integer('port', 1, 65_535)")
     if (typeof value !== 'number' || !Number.isInteger(value) || value < min || value > max)
-      this.refuse(`"${key}" must be a whole number from ${min} to ${max}`)
+      this.refuseValue(key, fallback, `a whole number${rangeText('integer', min, max)}`)
     this.shown[key] = value
     return value
   }
@@ -71,7 +82,7 @@ export class PacketModuleOptions {
     // A command line passes 0.50 as text.
     const value = typeof given === 'string' && given.trim() !== '' ? Number(given) : given
     if (typeof value !== 'number' || !Number.isFinite(value) || value < min || value > max)
-      this.refuse(`"${key}" must be a number from ${min} to ${max}`)
+      this.refuseValue(key, fallback, `a number${rangeText('number', min, max)}`)
     this.shown[key] = value
     return value
   }
@@ -85,6 +96,7 @@ export class PacketModuleOptions {
     const text = typeof this.value(key) === 'string' ? value : (this.words.get(key) ?? value)
     if (typeof text === 'string') return text
     if (text === undefined) this.refuse(`"${key}" is required, and must be text`)
+    if (text === fallback) this.refuseValue(key, fallback, 'text')
     const quotes = `; put it in quotes, which on a command line are ${key.split('[')[0]}='"..."'`
     this.refuse(`"${key}" must be text${typeof text === 'object' ? '' : quotes}`)
   }
@@ -95,7 +107,7 @@ export class PacketModuleOptions {
    */
   boolean(key: string, fallback?: boolean): boolean {
     const value = this.value(key) ?? fallback
-    if (typeof value !== 'boolean') this.refuse(`"${key}" must be true or false`)
+    if (typeof value !== 'boolean') this.refuseValue(key, fallback, 'true or false')
     this.shown[key] = value
     return value
   }
@@ -111,10 +123,12 @@ export class PacketModuleOptions {
   ): Choice {
     const given = this.value(key) ?? fallback
     if (!Array.isArray(choices) || choices.length === 0)
-      throw new TypeError(`"${key}" needs a list of choices, as in options.choice('mode', ['drop', 'mark'])`)
+      throw mistake(
+        new TypeError(`"${key}" needs a list of choices, as in options.choice('mode', ['drop', 'mark'])`),
+      )
     const isPlain = given !== undefined && typeof given !== 'object'
     const value = choices.find(choice => isPlain && String(choice) === String(given))
-    if (value === undefined) this.refuse(`"${key}" must be one of: ${choices.join(', ')}`)
+    if (value === undefined) this.refuseValue(key, fallback, `one of: ${choices.join(', ')}`)
     this.shown[key] = value
     return value
   }
@@ -127,7 +141,9 @@ export class PacketModuleOptions {
   list<Item>(key: string, read: (item: string) => Item, fallback?: readonly NoInfer<Item>[]): Item[] {
     const value = this.value(key) ?? undefined
     if (typeof read !== 'function')
-      throw new TypeError(`"${key}" needs a reader, as in options.list('names', item => options.text(item))`)
+      throw mistake(
+        new TypeError(`"${key}" needs a reader, as in options.list('names', item => options.text(item))`),
+      )
     if (value === undefined)
       return [...(fallback ?? this.refuse(`"${key}" is required, and must be a list, such as a,b`))]
     const text = typeof value === 'string' || Array.isArray(value) ? value : this.words.get(key)
@@ -138,7 +154,14 @@ export class PacketModuleOptions {
       const item = `${key}[${index}]`
       if (typeof text === 'string') this.words.set(item, one as string)
       this.items.set(item, typeof text === 'string' ? readWord(one as string) : one)
+      this.unread.add(item)
       const result = read(item)
+      if (this.unread.delete(item))
+        throw mistake(
+          new TypeError(
+            `the reader of "${key}" gets an item's name, not its value: write item => options.text(item), or use another method`,
+          ),
+        )
       if (item in this.shown) shown.push(this.shown[item])
       delete this.shown[item]
       this.items.delete(item)
@@ -171,6 +194,14 @@ export class PacketModuleOptions {
   /** Throws `ERR_BAD_CONFIG` with the module's name and `text`. */
   refuse(text: string): never {
     throw new StackError('ERR_BAD_CONFIG', `${this.module}: ${text}`)
+  }
+
+  /** Refuses the value that was given, or else the default. */
+  private refuseValue(key: string, fallback: unknown, rule: string): never {
+    const text = `"${key}" must be ${rule}`
+    if (fallback === undefined || (this.value(key) ?? null) !== null) this.refuse(text)
+    const blame = `its default in the code, ${String(fallback)}, is not, so correct that`
+    throw mistake(new StackError('ERR_BAD_CONFIG', `${this.module}: ${text}; ${blame}`))
   }
 
   /** Throws `ERR_BAD_CONFIG` if an option was given that the module has not read. @kept */
@@ -250,7 +281,15 @@ export function defineOptions<Options extends object>(
 
 function checkLimits(key: string, min: number, max: number, example: string): void {
   if (![min, max].every(limit => limit === undefined || (typeof limit === 'number' && !Number.isNaN(limit))))
-    throw new TypeError(`the limits of "${key}" must be numbers, as in options.${example}`)
+    throw mistake(new TypeError(`the limits of "${key}" must be numbers, as in options.${example}`))
+}
+
+/** JavaScript may leave limits out. A single number is often meant as the default. */
+function rangeText(reader: string, min?: number, max?: number): string {
+  if (max !== undefined) return min === undefined ? ` up to ${max}` : ` from ${min} to ${max}`
+  return min === undefined
+    ? ''
+    : ` of at least ${min} (if that is meant as the default, write options.${reader}(key, min, max, ${min}))`
 }
 
 /** Splits `a,b`. It also accepts `[a, b]`, which is no JSON and so arrives from a command line as text. */

@@ -30,7 +30,7 @@ interface Origin {
 export const madeFrom = <Info extends object>(kind: KindName, definition: object, info: Info): Info =>
   Object.assign(info, { [ORIGIN]: { kind, definition, keys: Object.keys(info) } })
 
-const originOf = (info: object): Origin | undefined => (info as { [ORIGIN]?: Origin })[ORIGIN]
+export const originOf = (info: object): Origin | undefined => (info as { [ORIGIN]?: Origin })[ORIGIN]
 
 const VALUES: readonly Lack[] = [
   ['name', 'string', "name: 'mine'"],

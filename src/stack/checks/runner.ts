@@ -2,10 +2,12 @@
 
 import { isPromise } from '../base/is-promise.ts'
 import { resultError, textOf } from '../base/user-code.ts'
+import type { Deviations } from '../streams/health/deviations.ts'
 import { isFirstWarning } from './first-warning.ts'
 import { KINDS, type KindName, promiseRule } from './kinds.ts'
 
 interface Log {
+  readonly deviations?: Deviations
   event(level: 'warn', name: string, text: string): void
 }
 
@@ -107,11 +109,22 @@ export class HookRunner<Definition extends Named = Named> {
     promise.then(undefined, this.fail)
     if (rule === 'holds' && isHeld) return
     const remedy = advice ?? `remove "async"; ${KINDS[kind].later}`
-    this.warn(hook, `"${hook}" returned a Promise, but Putnext does not wait for it; ${remedy}`)
+    if (!this.warn(hook, `"${hook}" returned a Promise, but Putnext does not wait for it; ${remedy}`)) return
+    this.log.deviations?.note({
+      kind: 'skipped',
+      place: `${definition.name}.${hook}`,
+      count: 1,
+      unit: 'hook',
+      text: 'returned a Promise, for which Putnext does not wait',
+      remedy,
+    })
   }
 
-  private warn(hook: string, text: string): void {
+  /** @returns false if the hook has had its warning */
+  private warn(hook: string, text: string): boolean {
     const { name } = this.definition
-    if (isFirstWarning(this.log, name, hook)) this.log.event('warn', 'module.async-hook', `${name}: ${text}`)
+    if (!isFirstWarning(this.log, name, hook)) return false
+    this.log.event('warn', 'module.async-hook', `${name}: ${text}`)
+    return true
   }
 }

@@ -7,6 +7,8 @@ import type { SocketName } from '../transport/names.ts'
 export interface ModuleConnection {
   readonly local: SocketName
   readonly remote: SocketName
+  /** The node's monotonic time, in ms. Unlike `Date.now()`, it follows a simulation. */
+  readonly nowMs: number
   /**
    * Sends a copy of the bytes to the peer, without passing them through `down`.
    * @returns false if this side's data has already ended, or the module has failed

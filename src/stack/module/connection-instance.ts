@@ -130,6 +130,9 @@ export class ConnectionInstance<S> {
       get remote() {
         return transport.remote ?? NO_NAME
       },
+      get nowMs() {
+        return read.stream.runtime.clock.now() / 1_000
+      },
       reply,
       [INSPECT]: (): string =>
         `ModuleConnection { ${nameText(connection.local)} to ${nameText(connection.remote)} }`,

@@ -1,9 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest'
+import { seconds } from '../base/time.ts'
 import { insertBetween, makeRig } from '../checks/testing/probe.ts'
 import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { CTL_LINK_QUERY, controlCode, LINK_FRAMES, makeLinkInfo, readLinkInfo } from '../streams/link-info.ts'
 import type { AnyModule } from '../streams/module.ts'
-import { buildMessage, definePacketModule, type Packet } from './index.ts'
+import { buildMessage, definePacketModule, Packet } from './index.ts'
 
 const UDP = { source: '10.0.0.1', destination: '10.0.0.2', udp: {} }
 const block: AnyModule = definePacketModule({
@@ -80,4 +81,19 @@ it('fails a module whose overhead is no number', () => {
   const { arena, bottom, test } = rigOf(definePacketModule({ name: 'wall', overhead: () => '8' as never }))
   bottom.send(makeLinkInfo(arena, { mtu: 1500, capabilities: 0, up: true })!)
   expect(test.runtime.failures.list()).toMatchObject([{ reason: expect.stringContaining('"overhead" must') }])
+})
+
+it("gives hooks the node's clock, and has a Promise from one in the verdict", () => {
+  const times: number[] = []
+  const { arena, bottom, test } = rigOf(
+    definePacketModule({ name: 'late', up: async ({ nowMs }) => times.push(nowMs) }),
+  )
+  bottom.send(buildMessage(arena, UDP))
+  test.advance(seconds(2))
+  bottom.send(buildMessage(arena, UDP))
+  expect(times[1]! - times[0]!).toBe(2_000)
+  expect(test.runtime.deviations.read().deviations).toMatchObject([
+    { kind: 'skipped', place: 'late.up', count: 1 },
+  ])
+  expect(() => new Packet().nowMs).toThrow('a plain module uses q.stream.runtime.clock.now()')
 })

@@ -265,7 +265,7 @@ describe('the fields of a header', () => {
       () => s.setUint32(mp, 2, 0),
       'shared with another message; call pullupmsg(mp, 6) and unshare',
     )
-    expectRefusal(() => s.setBytes(mp, 0, HIGH), 'setBytes: the bytes at offset 0 are shared')
+    expectRefusal(() => s.setBytes(mp, 0, HIGH), 'If that block is your header, correct the offset')
     expectRefusal(() => s.setUint8(any(tail), 0, 9), 'call unshare(mp) first')
     s.setUint32(mp, 0, 7)
     mp = s.unshare(s.pullupmsg(mp, 6)!)!

@@ -131,7 +131,12 @@ function checkWritable(call: Call, mp: Mblk, offset: number, length: number): vo
     const next = start + bp.wptr - bp.rptr
     if (bp.dblk.ref !== 1 && Math.max(start, offset) < Math.min(next, end)) {
       const remedy = end <= mp.wptr - mp.rptr ? 'unshare(mp)' : `pullupmsg(mp, ${end}) and unshare`
-      const text = `the bytes at offset ${offset} are shared with another message; call ${remedy} first, and use the result`
+      const shared = `are shared with another message; call ${remedy} first, and use the result`
+      const text =
+        bp !== mp && mp.dblk.ref === 1
+          ? `the write ends at offset ${end}, but the first block has ${mp.wptr - mp.rptr} bytes. If that block is your ` +
+            `header, correct the offset or prepend more. If you mean the bytes after it: they ${shared}`
+          : `the bytes at offset ${offset} ${shared}`
       throw misuse(call, null, text)
     }
     start = next

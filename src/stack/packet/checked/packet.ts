@@ -1,6 +1,6 @@
 /** The packet that users get: each member checks its arguments and the message, and then calls an unchecked cursor. */
 import type { MacAddress } from '../../base/address/mac.ts'
-import type { Call } from '../../checks/calls/misuse.ts'
+import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { PacketFault } from '../layout.ts'
 import { replacePayload } from '../payload.ts'
@@ -17,7 +17,7 @@ import {
   reasonOf,
   wholeNumber,
 } from './arguments.ts'
-import { refuseAssignments } from './assignments.ts'
+import { getterOf, refuseAssignments } from './assignments.ts'
 import { PacketReader } from './reader.ts'
 
 /**
@@ -40,6 +40,16 @@ export class Packet extends PacketReader {
   /** Why the message was dropped, until the next one is opened. */
   get dropped(): string | null {
     return this.use('dropped').dropped
+  }
+
+  /** The node's monotonic time, in ms. Unlike `Date.now()`, it follows a simulation. Only for packet modules. */
+  get nowMs(): number {
+    this.use('nowMs')
+    const { owner } = this.access
+    if (owner !== null) return owner.queue.stream.runtime.clock.now() / 1_000
+    const text =
+      'only the packets of definePacketModule have a clock; a plain module uses q.stream.runtime.clock.now()'
+    throw misuse(getterOf(this, 'nowMs'), null, text)
   }
 
   /** @param mp - consumed, until {@link take} returns it. @param framed - it begins with an Ethernet header */

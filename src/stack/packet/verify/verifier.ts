@@ -131,9 +131,18 @@ export class LinkVerifier implements StreamVerifier {
   /** Counts every packet, and logs the 1st, the 10th, the 100th and so on. */
   private blame(q: AnyQueue, problem: string, after: PacketSnapshot | null): void {
     const record = this.recordOf(q)
-    if (!Number.isInteger(Math.log10(++record.blamed))) return
     const label =
       q.stream.instances().find(({ queue }) => queue === q || queue === q.other)?.label ?? q.info.name
+    // Not `code`, which would fail a measurement whose module damages packets on purpose.
+    q.stream.runtime.deviations.note({
+      kind: 'skipped',
+      place: `${q.stream.name}/${label}`,
+      count: 1,
+      unit: 'packet',
+      text: `made wrong by the module: ${problem}`,
+      remedy: 'fix the module; the event stream.wrong-packet shows a packet before and after it',
+    })
+    if (!Number.isInteger(Math.log10(++record.blamed))) return
     const lines = [
       `${q.stream.name}/${label}: wrong packet ${record.blamed}, going ${q.isRead ? 'up' : 'down'}: ${problem}`,
       record.arrival && packetText('before', record.arrival.packet),

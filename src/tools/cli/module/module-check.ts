@@ -9,6 +9,7 @@ import { transportCompliance } from '../../../lab/sim/testing/transport-complian
 import { incompleteModules } from '../../../node/modules/load-errors.ts'
 import { controlsOf, loadModuleFile, modulesOf, queuesOf } from '../../../node/modules/module-loader.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { readerMistakes } from '../../../stack/base/module-options.ts'
 import { withOptions } from '../../../stack/base/named-options.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
@@ -28,6 +29,7 @@ import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { type CaseResult, printResults } from './check-report.ts'
+import { hostClockWarnings } from './host-clock.ts'
 import { trialImport } from './trial-import.ts'
 
 /** The keys allowed in "compliance". */
@@ -60,6 +62,9 @@ const ALLOWANCES: readonly (readonly [ComplianceOptions, string])[] = [
 const OPTIONS_HINT =
   'if the module needs options, give --options JSON, or add: export const compliance = { open: { ... } }'
 
+const mayLackOptions = (error: unknown, { open }: ComplianceOptions): boolean =>
+  error instanceof OpenMistake && open === undefined && !readerMistakes.has(error.cause as Error)
+
 /** Default timeout per rule, in ms. Most rules take a few milliseconds. */
 const RULE_MS = 10_000
 /** The same for rules that simulate whole transfers, which take up to a second. */
@@ -88,8 +93,7 @@ const SUITES: Partial<Record<KindName, SuiteMaker>> = {
   connection: (info, options) => moduleSuite(info, options, TRANSFER_RULE_MS),
   driver: (info: AnyDriver, options) => ({
     rules: linkCompliance(info, options),
-    hintFor: (_rule, error) =>
-      error instanceof OpenMistake && options.open === undefined ? OPTIONS_HINT : '',
+    hintFor: (_rule, error) => (mayLackOptions(error, options) ? OPTIONS_HINT : ''),
     usualMs: RULE_MS,
   }),
   transport: (one: CustomTransport) => ({ rules: transportCompliance(one), usualMs: TRANSFER_RULE_MS }),
@@ -147,6 +151,7 @@ export function checkExports(
   for (const control of controlsOf(exported))
     optionsOf(control, withOptions(control.name, optionsFor(control)), 'ERR_BAD_CONFIG')
   return checkedExports(exported).flatMap(one => {
+    for (const text of hostClockWarnings(one)) out.warn(text)
     const suite = SUITES[kindOf(one)!]!(one as never, options, optionsFor)
     return checkRules(invocation, one.name, {
       ...suite,
@@ -186,7 +191,7 @@ export const moduleCheck: CommandRun = async invocation => {
 
 function moduleSuite(info: AnyModule, options: ComplianceOptions, usualMs: number): Suite {
   const hintFor = (rule: ComplianceCase, error: unknown, timeoutMs: number): string => {
-    if (error instanceof OpenMistake && options.open === undefined) return OPTIONS_HINT
+    if (mayLackOptions(error, options)) return OPTIONS_HINT
     if (error instanceof ModuleMistake) return ''
     const { name } = rule
     if (name in packetRules || name in connectionRules) return ''

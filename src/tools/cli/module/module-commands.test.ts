@@ -44,6 +44,18 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
     expect(checked.stdout).toMatch(/all \d+ rules kept\n$/)
   })
 
+  it("check: warns of the host's clock, and does not ask for options if a default is wrong", () => {
+    writeFileSync(
+      join(directory, 'rate.mjs'),
+      `import { definePacketModule } from 'putnext/packet'
+      export default definePacketModule({ name: 'rate', open: o => o.integer('n', 1, 9, 0), up: () => Date.now() })`,
+    )
+    const { stdout, stderr } = putnext('module', 'check', 'rate.mjs')
+    expect(stderr).toMatch(/"up" uses Date.now\(\).*use packet.nowMs/s)
+    expect(stdout).toContain('its default in the code')
+    expect(stdout).not.toContain('--options')
+  })
+
   it('check: ends a module that loops, and names the rule', () => {
     writeFileSync(
       join(directory, 'loop.mjs'),

@@ -1,4 +1,4 @@
-import { appendFileSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -104,6 +104,9 @@ it('warns of an imported file that keeps its old version', async () => {
   expect((await run(`plumb n1 reload ${file}`)).stderr).toMatch(
     /keeps the old version of .*helper\.mjs.*restart/,
   )
+  expect(node.runtime.deviations.read().deviations).toMatchObject([
+    { kind: 'skipped', place: 'mark.mjs', text: expect.stringContaining('helper.mjs') },
+  ])
 })
 
 it('--watch: after each change, and past a mistake', async () => {
@@ -155,4 +158,24 @@ it('--watch: a module that throws is told of with its line, and a corrected vers
   expect(stdout).toContain('mark: 1 instance restored, with the previous options\n')
   expect(modules()).toEqual(['capture', 'mark', 'capture#2'])
   expect(marks()).toEqual([{ version: 3, replaced: 0, far: true }])
+})
+
+it('warns at each reload and push of a hook that is never called, and of a counter that is no number', async () => {
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('handOver:', 'counters: () => ({ fresh: NaN }), handOvr:'),
+  )
+  for (const line of [`reload ${file}`, `reload ${file}`, 'push w0 mark'])
+    expect((await run(`plumb n1 ${line}`)).stderr).toContain(
+      'never calls "handOvr"; did you mean "handOver"?',
+    )
+  const { stdout, stderr } = await run('plumb n1')
+  expect(stdout).toContain('fresh is not a number')
+  expect(stderr).toContain('the counter "fresh" is not a number; start it at 0')
+  expect(node.events.since().filter(({ name }) => name === 'module.bad-counter')).toHaveLength(1)
+})
+
+it("says what to do with a service's file", async () => {
+  writeFileSync(file, 'export default { start() {} }')
+  expect((await run(`plumb n1 reload ${file}`)).stderr).toMatch(/exports a service.*restart the node/s)
 })

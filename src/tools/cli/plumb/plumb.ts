@@ -7,6 +7,7 @@ import { impairWarnings } from '../../../node/config/impair-words.ts'
 import type { ControlClient, PlumbingView } from '../../../node/control/client.ts'
 import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
 import type { NodeStatus } from '../../../node/node.ts'
+import { badCounterText } from '../../../node/plumbing/bad-counter.ts'
 import type { InstanceView, StreamView } from '../../../node/plumbing/plumbing.ts'
 import type { PlumbingRequest } from '../../../node/plumbing/requests.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -72,9 +73,9 @@ export const plumb: CommandRun = async invocation => {
   }
   if (!args.flag('force')) await refuseToCutOff(request, client)
   const before = action === 'pop' || action === 'remove' ? await client.failedModules() : []
-  const { stream, answer, answers } = await client.change(request)
+  const { stream, answer, answers, warnings = [] } = await client.change(request)
   if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))
-  for (const text of valueWarnings(stream, request)) out.warn(text)
+  for (const text of [...warnings, ...valueWarnings(stream, request)]) out.warn(text)
   const changed = driverLine(stream, request)
   const isHere = (one: FailedModule): boolean => one.stream === stream.name && isOnLink(one)
   const failures = (await client.failedModules()).filter(isHere)
@@ -105,6 +106,11 @@ function policyOf(
   if (!isPush) throw new UsageError('--on-fault goes with push and insert')
   return { onFault }
 }
+
+const counterWarnings = ({ instances }: StreamView): string[] =>
+  instances.flatMap(({ module, counters }) =>
+    Object.keys(counters).flatMap(name => (counters[name] === null ? badCounterText(module, name) : [])),
+  )
 
 function valueWarnings({ instances }: StreamView, request: PlumbingRequest): string[] {
   if (!('options' in request)) return []
@@ -296,6 +302,7 @@ export function reportPlumbing({ args, out }: Invocation, view: NodePlumbing, wa
     modules: view.modules,
     ...withFailures(failures),
   }
+  for (const text of new Set(shown.flatMap(counterWarnings))) out.warn(text)
   out.report(document, () => {
     const reported = new Set<string>()
     const lines = shown.flatMap(stream => {
@@ -363,7 +370,10 @@ function instanceText(out: Output, instance: InstanceView): string {
   const { counters, settings, read, write, kind, onlyOn, isStopper } = instance
   const counted = Object.entries(counters)
     .filter(([, value]) => out.verbose || value !== 0)
-    .map(([name, value]) => `${name} ${value}`)
+    // JSON has made null of NaN.
+    .map(([name, value]) =>
+      value === null ? out.style('red', `${name} is not a number`) : `${name} ${value}`,
+    )
   const waits = [
     read.bytes > 0 ? `${read.bytes} B queued up` : '',
     write.bytes > 0 ? `${write.bytes} B queued down` : '',
