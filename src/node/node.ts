@@ -186,6 +186,8 @@ export class Node {
     if (machine.still !== undefined || expectsNameServers(config)) await this.resolver.load()
     if (config.links.some(needsLoading)) await loadDrivers(config.links)
     const links = await this.own.setUp(config, directory)
+    if (config.replace !== undefined)
+      (await import('./modules/check-replacements.ts')).checkReplacements(runtime)
     if (config.tcp.congestion !== undefined) this.network.configure?.({ ...config, tcp: {} }, config)
     const count = processorCount(config, machine)
     if (follows === undefined && count > 1) await this.startProcessors(count)
@@ -194,7 +196,9 @@ export class Node {
     if (follows !== undefined)
       return this.services.start(config.services, this.directory, signal, this.own.signed)
     // Check for `abstractListen`, which an outdated shim binary in build/ lacks.
-    if (shim?.abstractListen !== undefined && this.network.mirrorTo !== undefined && !adopts) {
+    // The guard mirrors the table of the built-in TCP.
+    const canMirror = this.network.mirrorTo !== undefined && config.replace?.tcp === undefined
+    if (shim?.abstractListen !== undefined && canMirror && !adopts) {
       this.guard = new (await import('./guard/node-guard.ts')).NodeGuard(this, shim)
       await this.guard.claimAhead(links)
     }

@@ -7,6 +7,7 @@ import { markDefaultMtus } from './link-mtu.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
 import { checkOwnLinks, upperOf } from './own-link.ts'
 import { checkProcessors } from './processors.ts'
+import { checkReplaced } from './replace.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
 import { configured, type ServiceName, servicePlaces } from './services.ts'
 
@@ -55,6 +56,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   checkOwnLinks(config, reportError)
   checkNetwork(config, reportError)
   checkProcessors(config, reportError)
+  checkReplaced(config, reportError)
   for (const plugin of nodePlugins()) plugin.check?.(config, reportError)
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }

@@ -53,7 +53,7 @@ export class InetNetwork implements Network {
     this.runtime = runtime
     // The node chooses the congestion control after it has loaded its files.
     const { congestion: _, ...tcp } = config.tcp
-    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp })
+    this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp, replace: config.replace })
     this.stack.setForwarding(config.forwarding)
     this.ports = Switch === undefined ? null : new Switch(runtime)
     const { ttl, icmpErrorsPerSecond: perSecond } = config.limits
@@ -70,7 +70,7 @@ export class InetNetwork implements Network {
     const changed = (Object.keys({ ...before.tcp, ...tcp }) as (keyof TcpSettings)[])
       .filter(name => tcp[name] !== before.tcp[name])
       .map(name => [name, tcp[name] ?? TCP_SETTINGS[name]])
-    stack.setTcp(Object.fromEntries(changed))
+    if (changed.length > 0) stack.setTcp(Object.fromEntries(changed))
   }
 
   attach(stream: Stream, options: AttachOptions): void {

@@ -8,10 +8,18 @@ import { formatMac } from '../base/address/mac.ts'
 import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/wire.ts'
+import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
 import { congestionControlsOf } from '../transport/congestion/controls.ts'
-import { type InstalledProtocol, type OwingConnections, protocolHosts } from '../transport/custom.ts'
+import {
+  type InstalledProtocol,
+  type OwingConnections,
+  protocolHosts,
+  type Replaceable,
+  type Replacements,
+  requireBuiltIn,
+} from '../transport/custom.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
 import type { TcpSettings } from '../transport/settings.ts'
@@ -76,6 +84,8 @@ export interface LinkOptions {
 export interface InetStackOptions {
   readonly ip?: IpOptions
   readonly tcp?: Partial<TcpSettings>
+  /** Leaves out built-in protocols, for the users' protocols of these names. @internal */
+  readonly replace?: Replacements | undefined
 }
 
 /** Every counter, by part and name. */
@@ -119,8 +129,9 @@ export class InetStack {
   readonly runtime: Runtime
   private readonly ip: Ip
   private readonly ipControl: Stream
-  private readonly tcpControl: Stream
-  private readonly udpControl: Stream
+  /** Control streams of the built-in protocols that are not replaced. */
+  private readonly controls: { tcp?: Stream; udp?: Stream } = {}
+  private readonly replace: Replacements
   private readonly icmpControl: Stream
   /** Control streams of the transports. They close while the links still work, so that peers get their resets. */
   private readonly above: readonly Stream[]
@@ -145,8 +156,6 @@ export class InetStack {
     this.ip = ip
     this.ipControl = control
     runtime.registry.register(makeEtherModule(ip))
-    runtime.registry.register(tcpDriver(tcp))
-    runtime.registry.register(udpDriver())
     runtime.registry.register(makeIcmpDriver(runtime))
     const below = (name: string, ...protocols: number[]): Stream =>
       Stream.open(runtime, 'ip', { name, options: { protocols } })
@@ -157,8 +166,6 @@ export class InetStack {
       withZone: (address: IpAddress) => withZone(ip, address),
     }
     const links = (): LinkAddresses[] => linkAddresses(ip)
-    this.tcpControl = Stream.open(runtime, 'tcp', { name: 'tcp' })
-    const ipForTcp = below('ip-tcp', IPPROTO_TCP)
     const paths = {
       ...sources,
       hasRoute: (remote: IpAddress) => hasRoute(ip, remote),
@@ -169,17 +176,33 @@ export class InetStack {
         lowerPathMtu(ip, family, w0, w1, w2, w3, mtu),
       doubtPath: (w0: number, w1: number, w2: number, w3: number) => doubtPath(ip, w0, w1, w2, w3),
     }
-    protocolHosts.set(runtime, { ...paths, installed: this.custom, withPorts: new Set() })
-    this.tcpControl.link(ipForTcp, { paths, straight: new StraightPath(ip, IPPROTO_TCP) })
-    this.udpControl = Stream.open(runtime, 'udp', { name: 'udp-control' })
-    const ipForUdp = below('ip-udp', IPPROTO_UDP)
-    const straight = new StraightPath(ip, IPPROTO_UDP)
-    this.udpControl.link(ipForUdp, { sources: { ...sources, links }, groups: groupsOf(ip), straight })
+    const { replace = {} } = options
+    this.replace = replace
+    protocolHosts.set(runtime, { ...paths, replace, installed: this.custom, withPorts: new Set() })
+    const ipStreams: Stream[] = []
+    const plumb = (driver: AnyDriver, name: string, protocol: number, parts: object): Stream => {
+      runtime.registry.register(driver)
+      const upper = Stream.open(runtime, driver.name, { name })
+      ipStreams.push(below(`ip-${driver.name}`, protocol))
+      upper.link(ipStreams.at(-1)!, { ...parts, straight: new StraightPath(ip, protocol) })
+      return upper
+    }
+    if (replace.tcp === undefined) this.controls.tcp = plumb(tcpDriver(tcp), 'tcp', IPPROTO_TCP, { paths })
+    if (replace.udp === undefined) {
+      const parts = { sources: { ...sources, links }, groups: groupsOf(ip) }
+      this.controls.udp = plumb(udpDriver(), 'udp-control', IPPROTO_UDP, parts)
+    }
     this.icmpControl = Stream.open(runtime, 'icmp', { name: 'icmp-control', options: { control: true } })
     const ipForIcmp = below('ip-icmp', IPPROTO_ICMP, IPPROTO_ICMPV6)
     this.icmpControl.link(ipForIcmp)
-    this.above = [this.tcpControl, this.udpControl, this.icmpControl]
-    this.below = [ipForTcp, ipForUdp, ipForIcmp, control, loopback]
+    this.above = [...Object.values(this.controls), this.icmpControl]
+    this.below = [...ipStreams, ipForIcmp, control, loopback]
+  }
+
+  /** @param what - the feature that needs it @throws StackError `ERR_NOT_SUPPORTED` if it is replaced */
+  private builtIn(protocol: Replaceable, what: string): Stream {
+    requireBuiltIn(this.runtime, protocol, what)
+    return this.controls[protocol]!
   }
 
   /**
@@ -292,11 +315,11 @@ export class InetStack {
   /** Makes this the stack of one of a node's processors. Call it before it has links or sockets. @kept */
   async share(memory: MailMemory, index: number): Promise<StackShare> {
     const { StackShare } = await import('./share/share.ts')
-    const { tcp } = (this.tcpControl.bottom.state as TcpControl).transport
+    const { tcp } = (this.builtIn('tcp', 'a processor').bottom.state as TcpControl).transport
     this.shared = new StackShare(
       this.ip,
       tcp,
-      (this.udpControl.bottom.state as UdpControl).udp,
+      (this.builtIn('udp', 'a processor').bottom.state as UdpControl).udp,
       memory,
       index,
     )
@@ -305,8 +328,16 @@ export class InetStack {
 
   /** The protocols' state, for `foreign.ts` and simulated hosts. @internal */
   get cores(): { ip: Ip; transport: TcpControl['transport']; udp: UdpControl['udp'] } {
-    const { transport } = this.tcpControl.bottom.state as TcpControl
-    return { ip: this.ip, transport, udp: (this.udpControl.bottom.state as UdpControl).udp }
+    const of = (protocol: Replaceable) => this.builtIn(protocol, 'a gateway').bottom.state
+    return {
+      ip: this.ip,
+      get transport() {
+        return (of('tcp') as TcpControl).transport
+      },
+      get udp() {
+        return (of('udp') as UdpControl).udp
+      },
+    }
   }
 
   /** Sets the default TTL and hop limit, 1 to 255. */
@@ -333,13 +364,14 @@ export class InetStack {
 
   /** Sets the ephemeral port range. */
   async setPortRange(first: number, last: number): Promise<void> {
-    await this.udpControl.ioctl('udp.ports', { first, last })
+    this.builtIn('tcp', 'a port range')
+    await this.builtIn('udp', 'a port range').ioctl('udp.ports', { first, last })
     this.setTcp({ portFirst: first, portLast: last })
   }
 
   /** Changes TCP settings atomically. @throws StackError `ERR_BAD_CONFIG` */
   setTcp(settings: Partial<TcpSettings>): void {
-    const { bottom } = this.tcpControl
+    const { bottom } = this.builtIn('tcp', 'a setting of TCP')
     bottom.info.configure!(bottom, settings)
   }
 
@@ -369,13 +401,13 @@ export class InetStack {
    * @kept
    */
   get unfinished(): number {
-    const { state } = this.tcpControl.bottom
+    const state = this.controls.tcp?.bottom.state
     return this.owedByCustom('shut') + (state instanceof TcpControl ? unfinished(state.transport.tcp) : 0)
   }
 
   /** Bytes written by programs and not yet acknowledged, including on open connections. @kept */
   get unacknowledged(): number {
-    const { state } = this.tcpControl.bottom
+    const state = this.controls.tcp?.bottom.state
     return this.owedByCustom('all') + (state instanceof TcpControl ? unacknowledged(state.transport.tcp) : 0)
   }
 
@@ -392,7 +424,7 @@ export class InetStack {
    */
   mirrorTo(mirror: ConnectionMirror, onChange: () => void): () => StackView {
     const { ip } = this
-    const { connections } = (this.tcpControl.bottom.state as TcpControl).transport.tcp
+    const { connections } = (this.builtIn('tcp', 'the guard').bottom.state as TcpControl).transport.tcp
     connections.each(tcb => mirror.add(tcb))
     connections.mirror = mirror
     ip.destinations.watchers.push(onChange)
@@ -411,19 +443,26 @@ export class InetStack {
 
   /** Describes interfaces, addresses, routes, path MTUs, connections and endpoints as a JSON value, for display. */
   describe(): Record<string, unknown> {
-    const of = ({ bottom }: Stream): unknown => bottom.info.describe?.(bottom.state)
-    return { ...describeIp(this.ip), tcp: of(this.tcpControl), udp: of(this.udpControl) }
+    const of = (protocol: Replaceable): unknown => {
+      const bottom = this.controls[protocol]?.bottom
+      return bottom ? bottom.info.describe?.(bottom.state) : { replacedBy: this.replace[protocol] }
+    }
+    return { ...describeIp(this.ip), tcp: of('tcp'), udp: of('udp') }
   }
 
   /** Returns the counters of each protocol. */
   counters(): StackCounters {
     const of = ({ bottom }: Stream): Readonly<Counters> => bottom.info.counters!(bottom.state)
+    const ofEither = (protocol: Replaceable): Readonly<Counters> =>
+      this.controls[protocol]
+        ? of(this.controls[protocol])
+        : (this.custom.get(this.replace[protocol]!)?.counters ?? {})
     const { reassembly } = this.ip
     return {
       ip: of(this.ipControl),
       reassembly: reassembly.counters,
-      tcp: of(this.tcpControl),
-      udp: of(this.udpControl),
+      tcp: ofEither('tcp'),
+      udp: ofEither('udp'),
       icmp: of(this.icmpControl),
       ...(this.packetFilter === null ? {} : { filter: this.packetFilter.counters }),
       ...(this.balancer === null ? {} : { balancer: this.balancer.counters }),

@@ -17,7 +17,8 @@ interface ProtocolFormat {
 }
 
 export interface InstalledProtocol {
-  /** The driver of its sockets, if it has connections. */
+  readonly counters?: Readonly<Record<string, number>>
+  /** The driver of its sockets. That of a replacement has the name `tcp` or `udp`. */
   readonly driver?: AnyDriver
   readonly definition: ProtocolFormat
   /** Bytes that connections have yet to deliver. */
@@ -27,7 +28,25 @@ export interface InstalledProtocol {
   stop(): void
 }
 
+/** The built-in protocols whose number a node can give to a user's protocol. */
+export type Replaceable = 'tcp' | 'udp'
+/** A node's key `replace`: the names of the users' protocols. */
+export type Replacements = { readonly [Name in Replaceable]?: string | undefined }
+
+export const needsBuiltIn = (what: string, protocol: Replaceable, replace: Replacements): StackError =>
+  new StackError(
+    'ERR_NOT_SUPPORTED',
+    `${what} needs the built-in ${protocol.toUpperCase()}, but the key "replace" puts ${replace[protocol]} in its place`,
+  )
+
+/** @throws StackError `ERR_NOT_SUPPORTED` if a user's protocol has replaced the built-in one */
+export function requireBuiltIn(runtime: Runtime, protocol: Replaceable, what: string): void {
+  const replace = protocolHosts.get(runtime)?.replace
+  if (replace?.[protocol] !== undefined) throw needsBuiltIn(what, protocol, replace)
+}
+
 export interface ProtocolHost {
+  readonly replace: Replacements
   readonly installed: Map<string, InstalledProtocol>
   /** IP protocols whose packets begin with two ports, by which the filter tells their connections apart. */
   readonly withPorts: Set<number>

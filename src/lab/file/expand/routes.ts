@@ -42,7 +42,9 @@ export function expandRoutes(
         'routes do not see a link between switches: set the cost on the link of a router',
       )
   }
-  const routes = lab.nodes.flatMap(({ name: node, kind, tcp }) => {
+  const routes = lab.nodes.flatMap(({ name: node, kind, tcp, replace }) => {
+    if (replace !== undefined && kind !== 'stack')
+      complain(['nodes', node, 'replace'], 'replace is for nodes of kind stack')
     if (tcp !== undefined && kind !== 'stack')
       complain(['nodes', node, 'tcp'], 'tcp is for nodes of kind stack; a kernel host has sysctls')
     const { routes: written = [], wireguard } = input.nodes[node] ?? {}

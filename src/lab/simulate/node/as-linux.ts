@@ -20,19 +20,24 @@ const LINUX_TCP: Partial<TcpSettings> = {
 const RECEIVE_BYTES = 212_992
 const RECEIVE_BYTES_MAX = 4 * MIB
 
+const adapted = new WeakSet<Node>()
+
 const coresOf = (node: Node) => (node.network as { stack?: InetStack }).stack?.cores
 
 /** The settings of the host's `node` take precedence. */
 export function behaveAsLinux(node: Node): void {
   const cores = coresOf(node)
-  if (!cores || cores.udp.isAsLinux) return
+  if (!cores || adapted.has(node)) return
+  adapted.add(node)
+  // A user's protocol keeps its own rules.
+  if (node.config.replace?.udp === undefined) cores.udp.isAsLinux = true
+  if (node.config.replace?.tcp !== undefined) return
   const { tcp } = cores.transport
   const { congestion: _, ...own } = node.config.tcp
   const settings = Object.assign(tcp.settings, LINUX_TCP, own)
   settings.sendBytesMax = Math.max(settings.sendBytesMax, settings.sendBytes)
   tcp.isAsLinux = true
   tcp.clientPorts = clientPortsOf(tcp)
-  cores.udp.isAsLinux = true
 }
 
 /** Linux caps the size that a program asks for, and then doubles it. */

@@ -15,6 +15,7 @@ import { fields, integer } from '../../transport/arguments.ts'
 import { checkInstall, type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
 import { DatagramProtocol } from './datagrams.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
+import { placeOf } from './replacement.ts'
 import type { ProtocolDefinition, TransportDefinition } from './types.ts'
 
 const HEADER_BYTES_MAX = 124
@@ -116,10 +117,11 @@ function install(
   claim: (runtime: Runtime) => InstalledProtocol,
 ): void {
   const { name, over } = definition
-  const installed = protocolHosts.get(runtime)?.installed
-  if (installed === undefined)
-    throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
+  const host = protocolHosts.get(runtime)
+  if (host === undefined) throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
+  const { installed } = host
   checkInstall(runtime, definition)
+  const replaced = placeOf(host, kind, definition)
   const former = installed.get(name)
   if (former !== undefined) {
     former.use(definition)
@@ -129,6 +131,7 @@ function install(
   try {
     protocol = claim(runtime)
     protocol.use(definition)
+    if (replaced !== null) runtime.registry.register(protocol.driver!)
     installed.set(name, protocol)
   } catch (cause) {
     protocol?.stop()

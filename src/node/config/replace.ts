@@ -1,0 +1,39 @@
+/** The key `replace` of a node file, and the list of what needs the built-in TCP or UDP. */
+import * as v from 'valibot'
+import { needsBuiltIn, type Replaceable, type Replacements } from '../../stack/transport/custom.ts'
+
+const replacement = (text: string) =>
+  v.optional(v.pipe(v.string('must be the name in its definition'), v.description(text)))
+
+export const replaceSchema = v.pipe(
+  v.strictObject({
+    tcp: replacement('Name of a transport with over: { ip: 6 }'),
+    udp: replacement('Name of a protocol with over: { ip: 17 }'),
+  }),
+  v.description(
+    "Protocols from `modules` that carry the node's sockets in place of the built-in ones. A change needs a restart",
+  ),
+)
+
+interface ReplacingConfig {
+  readonly replace?: Replacements | undefined
+  readonly kind: string
+  readonly processors?: number | 'auto' | undefined
+  readonly guard?: number | false | undefined
+  readonly tcp: object
+}
+
+/** Reports the keys that need a built-in protocol which the file replaces. */
+export function checkReplaced(
+  config: ReplacingConfig,
+  reportError: (path: (string | number)[], message: string) => void,
+): void {
+  const { replace = {} } = config
+  const needs = (protocol: Replaceable, ...path: string[]): void => {
+    if (replace[protocol] !== undefined) reportError(path, needsBuiltIn('this', protocol, replace).message)
+  }
+  if (config.kind === 'switch' && config.replace) reportError(['replace'], 'a switch has no TCP or UDP')
+  if ((config.processors ?? 1) !== 1) for (const one of ['tcp', 'udp'] as const) needs(one, 'processors')
+  for (const setting of Object.keys(config.tcp)) needs('tcp', 'tcp', setting)
+  if (typeof config.guard === 'number') needs('tcp', 'guard')
+}
