@@ -3,7 +3,7 @@
  * compared. Between the end of `putnext` and the module's next call or return, only the module can have changed them.
  */
 import { StackError } from '../base/errors.ts'
-import { sharedTable } from '../base/shared-table.ts'
+import { sharedValue } from '../base/shared-table.ts'
 import type { BlockKeeper, Mblk } from '../streams/mblk/mblk.ts'
 
 const FIELDS = ['rptr', 'wptr', 'cont', 'type'] as const
@@ -47,9 +47,8 @@ class LastPassed {
   }
 }
 
-/** A module's `putnext` writes the record and the node's keeper clears it, and the two may be of different copies. */
-const shared = sharedTable<object, LastPassed>('lastPassed')
-
-/** One record serves all stacks of a thread, since it is empty whenever no module is running. */
-export const lastPassed: LastPassed = shared.get(globalThis) ?? new LastPassed()
-shared.set(globalThis, lastPassed)
+/**
+ * One record serves all stacks of a thread, since it is empty whenever no module is running. A module's `putnext` writes
+ * it and the node's keeper clears it, and the two may be of different copies of Putnext.
+ */
+export const lastPassed: LastPassed = sharedValue('lastPassed', () => new LastPassed())
