@@ -9,6 +9,7 @@ import { textOf } from '../../stack/base/user-code.ts'
 import { recordFailure, reportCloseFault, traceOf } from '../../stack/checks/code-failure.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { errorLocators, placeOfError } from '../../stack/checks/open-error.ts'
+import { hostTunnels } from '../../stack/inet/tunnel/tunnels.ts'
 import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../stack/streams/link-info.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { AnyDriver, AnyQueue, DriverLinkSettings } from '../../stack/streams/module.ts'
@@ -209,8 +210,9 @@ export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSu
   const own = new OwnLink(config, info, lower, stream)
   hostedDrivers.set(stream, own)
   try {
-    // In a dry run, only a multiplexor opens: any other driver would open its device.
-    if (!machine.isDryRun || lower.length > 0) {
+    hostTunnels(runtime)
+    // In a dry run, only a multiplexor or a tunnel opens: any other driver would open its device.
+    if (!machine.isDryRun || lower.length > 0 || info.isTunnel) {
       own.start(info)
       checkAnswer(stream, config)
     }

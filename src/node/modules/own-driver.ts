@@ -27,6 +27,8 @@ export function checkDriverFits(
   }
   if (!isDriver(info)) return refuse('is a module, not a driver: list it under "modules" of a link')
   if (!isOwnDriver(info)) refuse('is no driver for links')
+  if (info.isTunnel && lower.length > 0)
+    refuse('is a tunnel, whose packets follow the routes: remove "lower"')
   if (info.lower === undefined && lower.length > 0)
     refuse('is no multiplexor, so it has no lower links: remove "lower"')
   if (info.lower !== undefined && lower.length === 0)

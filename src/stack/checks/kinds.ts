@@ -133,6 +133,7 @@ const ROWS = {
     code: 'ERR_BAD_CONFIG',
     hooks: {
       settings: warns,
+      tunnel: fails,
       open: required(fails, 'open: () => null'),
       send: required(warns, 'send(mp, state, link) {…}'),
       receive: warns,

@@ -178,7 +178,7 @@ export class InetStack {
     }
     const { replace = {} } = options
     this.replace = replace
-    protocolHosts.set(runtime, { ...paths, replace, installed: this.custom, withPorts: new Set() })
+    protocolHosts.set(runtime, { ...paths, replace, ip, installed: this.custom, withPorts: new Set() })
     const ipStreams: Stream[] = []
     const plumb = (driver: AnyDriver, name: string, protocol: number, parts: object): Stream => {
       runtime.registry.register(driver)

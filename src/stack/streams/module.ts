@@ -100,6 +100,8 @@ export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   open(q: Queue<S>, options?: unknown, former?: unknown, link?: DriverLinkSettings): S
   /** Refuses a link's options as `open` would, but opens nothing. Dry runs and reloads call it. */
   checkOptions?(options: unknown): void
+  /** True if it sends through its node's IP, and has neither a device nor lower links. @internal */
+  readonly isTunnel?: boolean
   /** Declares the kind of a stream. Default: `link`. @internal */
   streamKind?(state: S): StreamKind
   /** The name of a stream that was opened without one; called on demand. */

@@ -46,6 +46,8 @@ export function requireBuiltIn(runtime: Runtime, protocol: Replaceable, what: st
 }
 
 export interface ProtocolHost {
+  /** The stack's `Ip`, for the code in `inet`. */
+  readonly ip: object
   readonly replace: Replacements
   readonly installed: Map<string, InstalledProtocol>
   /** IP protocols whose packets begin with two ports, by which the filter tells their connections apart. */

@@ -50,6 +50,7 @@ export const IP_COUNTERS = [
   'offload-fragment',
   // Delivery
   'protocol-unknown',
+  'tunnel-unclaimed',
   'upper-full',
   'link-full',
   'no-buffers',

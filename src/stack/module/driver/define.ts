@@ -9,6 +9,7 @@ import { getq, putnext, putq, qreply } from '../../checks/calls/queues.ts'
 import { madeFrom } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
+import { refusePromise } from '../../checks/runner.ts'
 import { readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -16,9 +17,12 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import { M_DATA, M_ERROR, M_FLUSH, M_HANGUP, M_IOCTL } from '../../streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, DriverInfo, DriverLinkSettings, LowerInfo } from '../../streams/module.ts'
 import { canput, canputnext, type Queue } from '../../streams/queue.ts'
+import type { OuterSettings } from '../../transport/tunnels.ts'
 import type { DriverDefinition } from './definition.ts'
 import { finishOffloads } from './finish-offloads.ts'
 import { DriverInstance, type LowerEnd } from './instance.ts'
+import { type LowerCalls, TunnelEnd } from './tunnel.ts'
+import { readTunnel } from './tunnel-settings.ts'
 
 type Definition = DriverDefinition<unknown, unknown>
 
@@ -34,6 +38,7 @@ function checkSettings(definition: Definition): void {
   if (!Number.isInteger(mtu) || mtu < MTU_MIN || mtu > MTU_MAX)
     refuse(`"mtu" must be ${MTU_MIN} to ${MTU_MAX}`)
   if (!Number.isInteger(overhead) || overhead < 0) refuse('"overhead" must be a number of bytes')
+  if (receive === undefined && definition.tunnel !== undefined) refuse('a tunnel needs "receive"')
   if (receive === undefined && (overhead > 0 || changed !== undefined))
     refuse('"overhead" and "changed" are for a multiplexor, which has "receive"')
 }
@@ -45,6 +50,14 @@ function settingsOf(definition: Definition, given: unknown): unknown {
   return settings
 }
 
+const tunnelOf = (definition: Definition, settings: unknown): OuterSettings =>
+  readTunnel(definition.name, refusePromise('driver', definition, 'tunnel', definition.tunnel!(settings)))
+
+const lowerCalls = (definition: Definition): LowerCalls => ({
+  receive: (lower, mp) => receive(definition, lower, mp),
+  set: (lower, up, mtu) => setLower(definition, lower, up, mtu),
+})
+
 function open(
   definition: Definition,
   q: AnyQueue,
@@ -55,6 +68,10 @@ function open(
   try {
     const { runner } = instance
     const settings = runner.check('settings', settingsOf(definition, options))
+    if (definition.tunnel !== undefined)
+      instance.setTunnel(
+        new TunnelEnd(instance, q, tunnelOf(definition, settings), lowerCalls(definition), link.mtu),
+      )
     instance.state = runner.check('open', definition.open(instance, settings))
   } catch (error) {
     instance.end()
@@ -73,7 +90,9 @@ function transmit(definition: Definition, link: DriverInstance, mp: Mblk): void 
   if (size === 0 || size > link.bytesMax) return link.discard(mp, 'dropped-size')
   link.counters['tx-packets']!++
   link.counters['tx-bytes']! += size
+  link.tunnel?.noteInner(mp)
   link.runner.check('send', definition.send(mp, link.state, link))
+  link.tunnel?.noteInner(null)
 }
 
 function writePut(definition: Definition, q: Queue<DriverInstance>, mp: Mblk): void {
@@ -149,18 +168,19 @@ function receiveFinished(definition: Definition, lower: LowerEnd, mp: Mblk): voi
   if (!isWhole) link.count('dropped-offload')
 }
 
+function receive(definition: Definition, lower: LowerEnd, mp: Mblk): void {
+  const link = lower.owner
+  const wasReceiving = link.isReceiving
+  link.isReceiving = true
+  if (mp.offload === 0) link.runner.check('receive', definition.receive!(mp, lower, link.state, link))
+  else receiveFinished(definition, lower, mp)
+  link.isReceiving = wasReceiving
+}
+
 function lowerPut(definition: Definition, q: Queue<LowerEnd>, mp: Mblk): void {
   const lower = q.state
   const { type } = mp
-  if (type === M_DATA) {
-    const link = lower.owner
-    const wasReceiving = link.isReceiving
-    link.isReceiving = true
-    if (mp.offload === 0) link.runner.check('receive', definition.receive!(mp, lower, link.state, link))
-    else receiveFinished(definition, lower, mp)
-    link.isReceiving = wasReceiving
-    return
-  }
+  if (type === M_DATA) return receive(definition, lower, mp)
   if (type === M_FLUSH) return headFlush(q, mp)
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
   freemsg(mp)
@@ -219,6 +239,7 @@ export function defineDriver<State, Settings = undefined>(
       const settings = settingsOf(definition, options)
       // `open` reads the settings again, and reports this.
       if (isPromise(settings)) settings.then(undefined, () => {})
+      else if (definition.tunnel !== undefined) tunnelOf(definition, settings)
     },
     open: (q, options, _former, link = PLAIN_LINK) => open(definition, q, options, link),
     close({ state: link }) {
@@ -228,12 +249,13 @@ export function defineDriver<State, Settings = undefined>(
     read: { put: putnext, service: q => void passQueued(q) },
     write: { put: (q, mp) => writePut(definition, q, mp), service: q => writeService(definition, q) },
     counters: ({ counters }) => counters,
-    describe: ({ state, runner, mtu, up }) => ({
+    describe: ({ state, runner, mtu, up, tunnel }) => ({
       ...runner.check('describe', definition.describe?.(state)),
+      ...(tunnel !== null && { tunnel: tunnel.describe() }),
       mtu,
       up,
     }),
-    ...(definition.receive && { lower: lowerSide(definition) }),
+    ...(definition.tunnel ? { isTunnel: true } : definition.receive && { lower: lowerSide(definition) }),
   }
   return madeFrom('driver', definition, driver)
 }

@@ -18,6 +18,20 @@ export interface LowerLink {
   send(packet: Mblk | Uint8Array): void
 }
 
+/** The outer packets of a tunnel. The tunnels of a node may share a port or a protocol number. */
+export interface DriverTunnel {
+  /** The UDP port at both ends, or the IP protocol number. */
+  readonly over: { readonly udp: number } | { readonly ip: number }
+  /** The IP address of the other end. The tunnel receives only packets from there. */
+  readonly remote: string
+  /** The source address. Default: the one that the route to `remote` gives. */
+  readonly local?: string | undefined
+  /** The tunnel receives only packets with this number: 1 to 4 bytes in network order, at an offset in the payload. */
+  readonly key?: { readonly at: number; readonly bytes: number; readonly value: number } | undefined
+  /** The UDP ports from which a hash of the inner flow chooses the source port. Default: 49152 to 65535. */
+  readonly sourcePorts?: readonly [first: number, last: number] | undefined
+}
+
 /** The link of one instance of a driver. */
 export interface DriverLink {
   readonly name: string
@@ -56,6 +70,8 @@ export interface DriverDefinition<State, Settings = undefined> {
   readonly overhead?: number
   /** Reads the options, also in a dry run. Options that it does not read are refused. */
   settings?(options: PacketModuleOptions): Settings
+  /** Makes the driver a tunnel: its one lower link is this path through the node's own IP. It must open nothing. */
+  tunnel?(settings: Settings): DriverTunnel
   open(link: DriverLink, settings: Settings): State
   /** Transmits a packet. @param mp - consumed */
   send(mp: Mblk, state: State, link: DriverLink): void

@@ -68,12 +68,22 @@ export class LowerEnd implements LowerLink {
   }
 }
 
+/** What an instance needs of `tunnel.ts`. */
+export interface TunnelSide extends LowerEnd {
+  noteInner(mp: Mblk | null): void
+  withOuterEcn(mp: Mblk): Mblk | null
+  describe(): object
+  close(): void
+}
+
 export class DriverInstance implements DriverLink {
   readonly name: string
   readonly runtime: Runtime
   readonly runner: HookRunner
   readonly hasFrames: boolean
-  readonly lower: readonly LowerEnd[]
+  lower: readonly LowerEnd[]
+  /** The only lower link of a tunnel. */
+  tunnel: TunnelSide | null = null
   readonly counters: Record<string, number> = {
     'rx-packets': 0,
     'rx-bytes': 0,
@@ -98,7 +108,7 @@ export class DriverInstance implements DriverLink {
 
   constructor(
     read: AnyQueue,
-    definition: Pick<DriverDefinition<unknown>, 'name' | 'mtu' | 'overhead'>,
+    definition: Pick<DriverDefinition<unknown>, 'name' | 'mtu' | 'overhead' | 'tunnel'>,
     link: DriverLinkSettings,
   ) {
     this.read = read
@@ -107,7 +117,7 @@ export class DriverInstance implements DriverLink {
     this.runtime = read.stream.runtime
     this.hasFrames = link.hasFrames
     this.lower = link.lower.map((one, index) => new LowerEnd(this, one, index))
-    this.up = this.lower.length === 0
+    this.up = this.lower.length === 0 && definition.tunnel === undefined
     this.wantedMtu = link.mtu ?? definition.mtu ?? (this.up ? MTU_DEFAULT : MTU_MAX)
     this.mtu = this.wantedMtu
     this.overhead = definition.overhead ?? 0
@@ -120,6 +130,12 @@ export class DriverInstance implements DriverLink {
   /** Size of the largest message, in bytes. */
   get bytesMax(): number {
     return this.hasFrames ? this.mtu + FRAME_BYTES : this.mtu
+  }
+
+  setTunnel(tunnel: TunnelSide): void {
+    this.tunnel = tunnel
+    this.lower = [tunnel]
+    this.update()
   }
 
   /** Recomputes carrier and MTU, and reports a change upstream. */
@@ -150,14 +166,20 @@ export class DriverInstance implements DriverLink {
     const { length } = packet
     const fits = length > 0 && length <= MTU_MAX
     const mp = fits ? messageFrom(this.runtime.arena, packet, 0, length, 'edge') : null
-    if (mp === null) this.count(fits ? 'dropped-no-buffers' : 'dropped-size')
-    if (mp === null && fits) this.runtime.drops.count(NO_MEMORY, this.name)
+    if (!fits) this.count('dropped-size')
+    else if (mp === null) this.countNoBuffers()
     return mp
+  }
+
+  countNoBuffers(): void {
+    this.count('dropped-no-buffers')
+    this.runtime.drops.count(NO_MEMORY, this.name)
   }
 
   deliver(packet: Mblk | Uint8Array): void {
     const { read, counters } = this
-    const mp = this.messageOf(this.deliver, packet)
+    let mp = this.messageOf(this.deliver, packet)
+    if (mp !== null && this.tunnel !== null) mp = this.tunnel.withOuterEcn(mp)
     if (mp === null) return
     const size = checkHeld(this.deliver, mp)
     const goesOn = this.isReceiving && read.first === null && canputnext(read)
@@ -268,6 +290,7 @@ export class DriverInstance implements DriverLink {
   }
 
   end(): void {
+    if (!this.isClosed) this.tunnel?.close()
     this.isClosed = true
     for (const timer of this.timers) this.runtime.timers.cancel(timer)
   }

@@ -62,16 +62,19 @@ export function tcpPortsOf(mp: BorrowedMblk): number {
 
 export const isEcnCapable = (mp: BorrowedMblk): boolean => readIp(mp) && (packet.trafficClass & ECN_CE) !== 0
 
+/** Sets Congestion Experienced (RFC 3168 §5), as {@link setEcn} does. */
+export const markCongestion = (mp: Mblk): Mblk | null => setEcn(mp, ECN_CE)
+
 /**
- * Sets Congestion Experienced (RFC 3168 §5). Not with `Packet`, whose setters every node would then load.
+ * Sets the two bits of ECN. Not with `Packet`, whose setters every node would then load.
  * @param mp - consumed; {@link isEcnCapable}
  * @returns null when no block is left (`mp` is freed)
  */
-export function markCongestion(mp: Mblk): Mblk | null {
+export function setEcn(mp: Mblk, ecn: number): Mblk | null {
   readIp(mp)
   const { family, networkAt } = packet
   const before = packet.u16(networkAt)
-  const after = before | (family === 4 ? ECN_CE : ECN_CE << 4)
+  const after = family === 4 ? (before & ~ECN_CE) | ecn : (before & ~(ECN_CE << 4)) | (ecn << 4)
   const sum = updateChecksum(packet.u16(networkAt + IPV4_CHECKSUM), before, after)
   const joined = pullupmsg(mp, networkAt + IPV4_HEADER_SIZE)
   const own = joined === null ? null : unshare(joined)

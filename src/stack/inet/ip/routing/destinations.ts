@@ -115,6 +115,8 @@ export class Destinations {
   unrouted: number = KIND_UNREACHABLE
   /** Called when addresses, routes or links may have changed. */
   readonly watchers: (() => void)[] = []
+  /** Called when a path MTU has been learnt. */
+  onLowerMtu: (() => void) | null = null
 
   constructor(tables: RoutingTables) {
     this.tables = tables
@@ -230,6 +232,7 @@ export class Destinations {
       table[at + MTU_EXPIRES] = expiresAt
       this.edits++
     }
+    this.onLowerMtu?.()
   }
 
   private slot(w0: number, w1: number, w2: number, w3: number, scope: number): number {

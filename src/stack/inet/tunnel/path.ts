@@ -1,0 +1,196 @@
+/**
+ * The way from a tunnel to its remote address. It sends on its own stream of IP, also for UDP: in UDP's queue, the outer
+ * packets would wait behind the datagrams that wait for this very tunnel.
+ */
+import { formatAddress } from '../../base/address/address.ts'
+import { after, seconds } from '../../base/time.ts'
+import { Timer } from '../../base/timers.ts'
+import {
+  IPV4_HEADER_SIZE,
+  IPV6_HEADER_SIZE,
+  PACKET_BYTES_MAX,
+  UDP_CSUM_OFFSET,
+  UDP_HEADER_SIZE,
+} from '../../base/wire.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
+import { linkb, messageBytes, prepend } from '../../streams/mblk/message.ts'
+import { putnext } from '../../streams/putnext.ts'
+import { canputnext, getq } from '../../streams/queue.ts'
+import { Stream } from '../../streams/stream.ts'
+import type { OuterPath, OuterSettings, OuterUser } from '../../transport/tunnels.ts'
+import * as unit from '../../transport/unitdata.ts'
+import type { IpInterface } from '../ip/addresses/interfaces.ts'
+import { isOwnAddress, sourceFor } from '../ip/control.ts'
+import type { Ip } from '../ip/ip.ts'
+import { DEST_INTERFACE, DEST_MTU, MTU_EXPIRES } from '../ip/routing/destinations.ts'
+import { PATH_MTU_MIN4 } from '../ip/routing/path-mtu.ts'
+import { emitUdp } from '../wire/udp.ts'
+import { claimText } from './claims.ts'
+
+/** Bytes that may wait for the outer link before the driver is stopped. The link's own queue is the long one. */
+const WAITING_BYTES = 64 * 1024
+
+export interface PathOwner {
+  readonly ip: Ip
+  /** Says which routes lead a path into its own link; null if none do. */
+  loopOf(path: TunnelPath): string | null
+  remove(path: TunnelPath): void
+}
+
+export class TunnelPath implements OuterPath {
+  readonly settings: OuterSettings
+  readonly user: OuterUser
+  private readonly owner: PathOwner
+  private readonly stream: Stream
+  /** Looks at the route from the top of a turn, because a report of the link changes the routes again. */
+  private readonly timer = new Timer(() => this.follow())
+  /** The version of the routes for which {@link loop} holds. */
+  private version = 0
+  private loop: string | null = null
+  private out: IpInterface | null = null
+  private mtu = 0
+  private hasWorked = false
+  private problem: string | null = null
+
+  constructor(owner: PathOwner, settings: OuterSettings, user: OuterUser) {
+    this.owner = owner
+    this.settings = settings
+    this.user = user
+    const stream = Stream.open(owner.ip.runtime, 'ip', { name: `${user.stream.name}-outer` })
+    this.stream = stream
+    stream.bottom.other.hiwat = WAITING_BYTES
+    stream.bottom.other.lowat = WAITING_BYTES / 4
+    stream.onWritable = () => user.writable()
+    // IP returns the requests that it refuses, and has counted them.
+    stream.onReadable = () => {
+      for (let mp = getq(stream.top); mp !== null; mp = getq(stream.top)) freemsg(mp)
+    }
+    this.lookSoon()
+  }
+
+  lookSoon(): void {
+    const { timers, clock } = this.owner.ip.runtime
+    timers.arm(this.timer, clock.now())
+  }
+
+  private findLoop(): string | null {
+    const { version } = this.owner.ip.destinations
+    if (version !== this.version) this.loop = this.owner.loopOf(this)
+    this.version = version
+    return this.loop
+  }
+
+  private follow(): void {
+    const { ip } = this.owner
+    const { remote, local, port } = this.settings
+    const loop = this.findLoop()
+    // The carrier stays as it is. Without it the route would be unusable, the loop gone, and the carrier back.
+    if (loop !== null) return this.report('tunnel.loop', loop)
+    const hasSource = local === null ? sourceFor(ip, remote) !== null : isOwnAddress(ip, local)
+    const { table } = ip.destinations
+    const at = ip.destinations.find(...remote.words, 0)
+    const [out, expires] = [ip.interfaces[table[at + DEST_INTERFACE]!] ?? null, table[at + MTU_EXPIRES]!]
+    this.out = out
+    this.mtu = Math.min(table[at + DEST_MTU]!, PACKET_BYTES_MAX)
+    if (expires !== 0) ip.runtime.timers.arm(this.timer, after(ip.now(), seconds(expires - ip.nowSeconds())))
+    const to = formatAddress(remote)
+    if (out === null) this.report('tunnel.no-route', `no route leads to its remote address ${to}`)
+    else if (!hasSource) {
+      const source =
+        local === null ? `no address to send to ${to} from` : `no address ${formatAddress(local)}`
+      this.report('tunnel.no-route', `this node has ${source}`)
+    } else if (expires !== 0 && this.mtu <= PATH_MTU_MIN4)
+      this.report(
+        'tunnel.loop',
+        `the path MTU to ${to} over ${out.name} has fallen to ${this.mtu}, as it does when packets loop ` +
+          `between tunnels: check that no other node routes ${to} into a tunnel that leads back here`,
+      )
+    else this.problem = null
+    this.hasWorked ||= out !== null && hasSource
+    const headers = (remote.family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE) + (port && UDP_HEADER_SIZE)
+    this.user.changed(out !== null && hasSource, out === null ? 0 : Math.max(1, this.mtu - headers))
+  }
+
+  private report(event: string, problem: string): void {
+    // The links of a node that starts come up one by one.
+    const level = event === 'tunnel.no-route' && !this.hasWorked ? 'info' : 'warn'
+    if (problem !== this.problem)
+      this.owner.ip.runtime.event(level, event, `${this.user.stream.name}: ${problem}`)
+    this.problem = problem
+  }
+
+  get room(): OuterPath['room'] {
+    const { top, bottom } = this.stream
+    if (canputnext(top.other)) return 'free'
+    return bottom.other.bytes < 4 * WAITING_BYTES ? 'full' : 'overrun'
+  }
+
+  send(mp: Mblk, flow: number, ecn: number): string | null {
+    if (this.findLoop() !== null) {
+      freemsg(mp)
+      return 'dropped-loop'
+    }
+    const { arena, words } = this.owner.ip
+    const { remote, local, port, protocol } = this.settings
+    mp.offload = mp.gsoSize = 0
+    const data = port === 0 ? mp : this.withUdpHeader(mp, flow)
+    const request = data === null ? null : unit.allocUnitdata(arena, unit.UNITDATA_REQ)
+    if (request === null || data === null) {
+      if (data !== null) freemsg(data)
+      this.owner.ip.counters['no-buffers']++
+      return 'dropped-no-buffers'
+    }
+    const at = unit.unitdataAt(request)
+    words[at + unit.FAMILY] = remote.family
+    words[at + unit.PROTOCOL] = protocol
+    words[at + unit.TRAFFIC_CLASS] = ecn
+    // The link's MTU follows the path only if routers report it. And packets that loop grow until they are dropped.
+    words[at + unit.FLAGS] = unit.UD_DONT_FRAGMENT
+    for (let i = 0; i < 4; i++) {
+      words[at + unit.REMOTE + i] = remote.words[i]!
+      if (local !== null) words[at + unit.LOCAL + i] = local.words[i]!
+    }
+    if (port !== 0) {
+      words[at + unit.REMOTE_PORT] = port
+      words[at + unit.LOCAL_PORT] = this.sourcePort(flow)
+    }
+    linkb(request, data)
+    putnext(this.stream.top.other, request)
+    return null
+  }
+
+  private sourcePort(flow: number): number {
+    const { sourcePorts } = this.settings
+    return sourcePorts[0] + ((flow >>> 2) % (sourcePorts[1] - sourcePorts[0] + 1))
+  }
+
+  /** @param mp - consumed */
+  private withUdpHeader(mp: Mblk, flow: number): Mblk | null {
+    const length = UDP_HEADER_SIZE + messageBytes(mp)
+    const data = prepend(mp, UDP_HEADER_SIZE)
+    if (data === null) return null
+    emitUdp(data.dblk.bytes, data.rptr, this.sourcePort(flow), this.settings.port, length, 0)
+    data.offload = OFFLOAD_CSUM_NEEDED
+    data.csumStart = 0
+    data.csumOffset = UDP_CSUM_OFFSET
+    return data
+  }
+
+  describe(): object {
+    const { settings, out, mtu, problem } = this
+    return {
+      over: claimText(settings),
+      remote: formatAddress(settings.remote),
+      ...(settings.key.bytes > 0 && { key: settings.key.value }),
+      ...(out !== null && { link: out.name, pathMtu: mtu }),
+      ...(problem !== null && { problem }),
+    }
+  }
+
+  close(): void {
+    this.owner.ip.runtime.timers.cancel(this.timer)
+    this.stream.close()
+    this.owner.remove(this)
+  }
+}
