@@ -19,10 +19,12 @@ import { HostMachine } from '../stack/machine/host.ts'
 import { type Machine, turnOf } from '../stack/machine/machine.ts'
 import type { Hosts } from '../stack/socket/host.ts'
 import { Arena } from '../stack/streams/mblk/arena.ts'
+import type { AnyModule } from '../stack/streams/module.ts'
 import type { Keepalive, Runtime } from '../stack/streams/runtime.ts'
 import { transportNames } from '../stack/transport/custom.ts'
 import { EventLog } from './base/event-log.ts'
 import type { FailedModule, FailureChoice } from './base/failed-module.ts'
+import { type ModuleState, runningProtocol, runningStates } from './base/find-running.ts'
 import { checkedConfig } from './config/checked.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
 import { startFilter } from './config/filter.ts'
@@ -417,6 +419,24 @@ export class Node {
     for (const one of dismissed)
       this.events.add('info', 'plumbing.changed', `dismiss on ${one.stream}: ${one.module}`)
     return dismissed
+  }
+
+  /**
+   * Returns the object that `start` of a running protocol has returned. A reload makes a new one, so do not keep it.
+   * @param protocol - the result of `defineProtocol`, in any version
+   * @throws StackError `ERR_NOT_FOUND`
+   */
+  protocol<Handlers>(protocol: AnyModule & { definition: { start(...all: never[]): Handlers } }): Handlers {
+    return runningProtocol(this.runtime, protocol) as Handlers
+  }
+
+  /**
+   * Returns the state of each running instance of a module or driver, which is what its `open` has returned.
+   * @param link - the name of the only link to look at
+   * @throws StackError `ERR_NOT_FOUND` if none runs, `ERR_NOT_SUPPORTED` with several processors
+   */
+  instances<Module extends AnyModule>(module: Module, link?: string): ModuleState<Module>[] {
+    return runningStates(this.runtime, module, link) as ModuleState<Module>[]
   }
 
   /** Names of the modules that can be pushed. */

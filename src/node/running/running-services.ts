@@ -12,6 +12,7 @@ import { auditOf } from '../../stack/transport/audit.ts'
 import type { ServiceCalls } from '../../stack/transport/call-tally.ts'
 import { gateOf } from '../../stack/transport/gate.ts'
 import type { CodeGate } from '../base/code-source.ts'
+import { runningProtocol, runningStates } from '../base/find-running.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
 import { currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
@@ -245,6 +246,8 @@ export class RunningServices {
         uses.add(other)
         return this.find(other)
       },
+      protocol: protocol => runningProtocol(node.runtime, protocol) as never,
+      instances: (module, link) => runningStates(node.runtime, module, link) as never,
       forService: hosted => this.contextOf(hosted, uses, startSignal),
       warn: (event, text) => node.runtime.event('warn', event, text),
       path: relative => resolve(directory, relative),

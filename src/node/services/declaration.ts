@@ -8,9 +8,11 @@ import type * as v from 'valibot'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { StreamNetwork } from '../../stack/socket/stream-listener.ts'
+import type { AnyModule } from '../../stack/streams/module.ts'
 import type { Audit } from '../../stack/transport/audit.ts'
 import type { AddressLink } from '../base/address-link.ts'
 import type { CodeGate } from '../base/code-source.ts'
+import type { ModuleState } from '../base/find-running.ts'
 import type { LimitReporter } from './service-limit.ts'
 
 export interface ServicePort {
@@ -103,6 +105,16 @@ export interface ServiceContext {
   find<Options, Running extends RunningService>(
     service: ServiceInfo<Options, Running>,
   ): { readonly options: Options; readonly running: Running } | null
+  /**
+   * Returns the object that `start` of a running protocol has returned. A reload makes a new one, so do not keep it.
+   * @throws StackError `ERR_NOT_FOUND`
+   */
+  protocol<Handlers>(protocol: AnyModule & { definition: { start(...all: never[]): Handlers } }): Handlers
+  /**
+   * Returns the state of each running instance of a module or driver, on one link or on all.
+   * @throws StackError `ERR_NOT_FOUND` if none runs, `ERR_NOT_SUPPORTED` with several processors
+   */
+  instances<Module extends AnyModule>(module: Module, link?: string): ModuleState<Module>[]
   /** The kernel's sockets, for the calls of a service with `kernel: true`. They end with the node. */
   machineSockets(): Promise<SocketHost>
   /** Loads a file or package that the node file names. @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */

@@ -182,7 +182,10 @@ export function reportHandlers(
     const callers = Object.keys(kind.hooks).map(hook => codeOf(memberAt(definition, hook)))
     // Handlers are often the object that holds a connection's state, with methods that other code calls.
     const unused = unusedMembers(handlers, kind.handlers!, [], true, callers.join('\n')).filter(
-      ({ value, isMistake }) => typeof value === 'function' && (isMistake || handlers.constructor === Object),
+      ({ value, isMistake, near }) =>
+        typeof value === 'function' &&
+        // Services call a protocol's other functions, which may well be named `send`.
+        (kind.hooks['start'] ? near !== null : isMistake || handlers.constructor === Object),
     )
     handlerFindings.set(definition, [
       ...findingsIn(kind, definition),

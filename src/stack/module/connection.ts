@@ -58,7 +58,7 @@ export type {
  */
 export function defineConnectionModule<S>(
   module: ConnectionModuleDefinition<S>,
-): ModuleInfo<ConnectionInstance<S>> {
+): ModuleInfo<ConnectionInstance<S>> & { readonly '~state'?: S } {
   checkDefinition(KINDS.connection, module)
   const definition = boundMembers(KINDS.connection, noteSite(module, defineConnectionModule))
   const info: ModuleInfo<ConnectionInstance<S>> = builtIn({

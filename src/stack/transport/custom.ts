@@ -21,6 +21,8 @@ export interface InstalledProtocol {
   /** The driver of its sockets. That of a replacement has the name `tcp` or `udp`. */
   readonly driver?: AnyDriver
   readonly definition: ProtocolFormat
+  /** What the running version's `start` has returned, if it has no connections. */
+  readonly handlers?: object | undefined
   /** Bytes that connections have yet to deliver. */
   owed?(by: OwingConnections): number
   /** Starts a version of the definition. @throws StackError, and the former one continues */

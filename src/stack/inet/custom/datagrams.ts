@@ -108,6 +108,10 @@ export class DatagramProtocol implements InstalledProtocol {
     return this.paths[at]!
   }
 
+  get handlers(): object | undefined {
+    return this.running?.handlers
+  }
+
   private stopVersion(): void {
     const { running } = this
     running?.timers.close()

@@ -16,7 +16,7 @@ import { checkInstall, type InstalledProtocol, protocolHosts } from '../../trans
 import { DatagramProtocol } from './datagrams.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
 import { placeOf } from './replacement.ts'
-import type { ProtocolDefinition, TransportDefinition } from './types.ts'
+import type { ProtocolDefinition, ProtocolHandlers, TransportDefinition } from './types.ts'
 
 const HEADER_BYTES_MAX = 124
 const EXTENSION_HEADERS = [NH_ROUTING, NH_FRAGMENT, NH_NONE, NH_DESTINATION]
@@ -32,7 +32,10 @@ export interface Installable<Kind, D> extends DriverInfo {
 }
 
 /** A user-defined protocol that can be installed on a node. */
-export type CustomProtocol = Installable<'protocol', ProtocolDefinition>
+export type CustomProtocol<Handlers extends ProtocolHandlers = ProtocolHandlers> = Installable<
+  'protocol',
+  ProtocolDefinition<Handlers>
+>
 /** A user-defined transport with connections that can be installed on a node. */
 export type CustomTransport = Installable<'transport', TransportDefinition>
 
@@ -61,7 +64,9 @@ export type CustomTransport = Installable<'transport', TransportDefinition>
  * 5 bytes from ::1
  * ```
  */
-export function defineProtocol(definition: ProtocolDefinition): CustomProtocol {
+export function defineProtocol<Handlers extends ProtocolHandlers = ProtocolHandlers>(
+  definition: ProtocolDefinition<Handlers>,
+): CustomProtocol<Handlers> {
   check(KINDS.protocol, definition)
   noteSite(definition, defineProtocol)
   return installable('protocol', definition, runtime => new DatagramProtocol(runtime, definition))

@@ -48,10 +48,11 @@ export interface ProtocolHandlers {
 }
 
 /** Describes a user-defined protocol that sends and receives single packets. */
-export interface ProtocolDefinition {
+export interface ProtocolDefinition<Handlers extends ProtocolHandlers = ProtocolHandlers> {
   readonly name: string
   readonly over: ProtocolClaim
-  start(port: ProtocolPort): ProtocolHandlers
+  /** The result may have further members, for services that find it with `protocol()`. */
+  start(port: ProtocolPort): Handlers
 }
 
 /** The stack's half of a connection. Every call borrows its message, so a protocol cannot leak one. @sealed */

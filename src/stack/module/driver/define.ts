@@ -226,7 +226,7 @@ function lowerSide(definition: Definition): LowerInfo<LowerEnd> {
  */
 export function defineDriver<State, Settings = undefined>(
   given: DriverDefinition<State, Settings>,
-): AnyDriver {
+): AnyDriver & { readonly '~state'?: State } {
   const definition = given as Definition
   checkDefinition(KINDS.driver, definition)
   checkSettings(definition)
