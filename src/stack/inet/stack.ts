@@ -245,8 +245,8 @@ export class InetStack {
    * Takes over an address that other stacks may have used, until {@link releaseAddress}. @throws StackError as
    * `holdAddress` does
    */
-  holdAddress(address: string): void {
-    holdAddress(this.ip, address)
+  holdAddress(address: string, link?: string): void {
+    holdAddress(this.ip, address, link)
   }
 
   /** Gives up an address that {@link holdAddress} took over. */

@@ -4,6 +4,7 @@ import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import type { AddressHolder } from './held-addresses.ts'
 
 /** `shut`: those whose program has ended its data, which includes the `closed` ones. */
 export type OwingConnections = 'all' | 'shut' | 'closed'
@@ -26,7 +27,7 @@ export interface InstalledProtocol {
   /** Bytes that connections have yet to deliver. */
   owed?(by: OwingConnections): number
   /** Starts a version of the definition. @throws StackError, and the former one continues */
-  use(definition: object): void
+  use(definition: object, options?: unknown): void
   stop(): void
 }
 
@@ -48,6 +49,9 @@ export function requireBuiltIn(runtime: Runtime, protocol: Replaceable, what: st
 }
 
 export interface ProtocolHost {
+  /** The state of IP, whose type belongs to a higher layer. */
+  readonly ip: object
+  readonly addresses: AddressHolder
   /** The stack's `Ip`, for the code in `inet`. */
   readonly ip: object
   readonly replace: Replacements

@@ -23,7 +23,7 @@ import { nameText, type SocketName, socketNameOf } from '../../transport/names.t
 import { errorMeaning } from '../../transport/path-errors.ts'
 import * as unit from '../../transport/unitdata.ts'
 import { freeLent } from './checks.ts'
-import type { ProtocolClaim, ProtocolPath } from './types.ts'
+import type { ProtocolClaim } from './types.ts'
 
 const { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } = unit
 /** Bytes of input that may wait for the protocol. */
@@ -40,7 +40,7 @@ export const COUNTERS = [
   'bytes-out',
 ] as const
 
-export class WordPath implements ProtocolPath {
+export class WordPath {
   /** The first words of a control block. */
   readonly words = new Int32Array(unit.TRAFFIC_CLASS + 1)
 
@@ -81,10 +81,12 @@ export class WordPath implements ProtocolPath {
 }
 
 export interface CarrierUser {
+  /** Whether paths have the link, hop limit and traffic class of their packet. Such a path is unfit for sending. */
+  readonly readsHeader?: boolean
   /** @param path - overwritten by the next packet @param data - lent */
   input(path: WordPath, data: Mblk, isUnicast: boolean): void
-  /** @param code - see `path-errors.ts` */
-  error(path: WordPath, code: number): void
+  /** @param code - see `path-errors.ts` @param quote - lent; null unless ICMP reports the error */
+  error(path: WordPath, code: number, quote: Mblk | null): void
 }
 
 export class ProtocolCarrier {
@@ -94,7 +96,7 @@ export class ProtocolCarrier {
   /** The local UDP port; 0 directly over IP. */
   readonly port: number = 0
   private readonly protocol: number
-  private readonly stream: Stream
+  readonly stream: Stream
   private readonly from = new WordPath()
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
@@ -123,18 +125,19 @@ export class ProtocolCarrier {
   private read(user: CarrierUser): void {
     const { from, counters } = this
     const { words } = this.runtime.arena
+    const fieldsEnd = user.readsHeader ? from.words.length : unit.INTERFACE
     for (let mp = getq(this.stream.top); mp !== null; mp = getq(this.stream.top)) {
       const at = unit.unitdataAt(mp)
       const kind = unit.isUnitdata(mp) ? words[at + unit.KIND] : 0
-      for (let i = FAMILY; i < unit.INTERFACE; i++) from.words[i] = words[at + i]!
+      for (let i = FAMILY; i < fieldsEnd; i++) from.words[i] = words[at + i]!
       if (kind === unit.ERROR_IND) {
         counters['errors-in']++
-        user.error(from, words[at + unit.ERROR_CODE]!)
+        user.error(from, words[at + unit.ERROR_CODE]!, mp.cont && lend(mp.cont))
+        if (mp.cont !== null) freeLent(mp.cont)
+        mp.cont = null
       } else if (kind === unit.UNITDATA_IND && mp.cont !== null) {
         counters['packets-in']++
         const isUnicast = (words[at + unit.FLAGS]! & unit.UD_NOT_UNICAST) === 0
-        // A group's address is no source for the answer.
-        if (!isUnicast) from.words.fill(0, LOCAL, LOCAL + 4)
         user.input(from, lend(mp.cont), isUnicast)
         freeLent(mp.cont)
         mp.cont = null
@@ -144,7 +147,7 @@ export class ProtocolCarrier {
   }
 
   /** @param data - consumed; null if there was no block for it @returns false if it was dropped here */
-  send({ words: path }: WordPath, data: Mblk | null): boolean {
+  send({ words: path }: WordPath, data: Mblk | null, flags = 0): boolean {
     const { arena } = this.runtime
     const down = this.stream.top.other
     const hasRoom = data !== null && !this.stream.isClosed && canputnext(down)
@@ -157,6 +160,7 @@ export class ProtocolCarrier {
     const at = unit.unitdataAt(request)
     for (let i = FAMILY; i < path.length; i++) arena.words[at + i] = path[i]!
     arena.words[at + unit.PROTOCOL] = this.protocol
+    arena.words[at + unit.FLAGS] = flags
     data.offload = data.gsoSize = 0
     linkb(request, data)
     this.counters['packets-out']++
@@ -175,8 +179,10 @@ export class ProtocolCarrier {
     return path
   }
 
-  payloadMax({ words: w }: WordPath): number {
-    const mtu = this.host.pathMtu(w[FAMILY]!, w[REMOTE]!, w[REMOTE + 1]!, w[REMOTE + 2]!, w[REMOTE + 3]!)
+  /** @param linkMtu - of a path that is bound to a link */
+  payloadMax({ words: w }: WordPath, linkMtu = 0): number {
+    const mtu =
+      linkMtu || this.host.pathMtu(w[FAMILY]!, w[REMOTE]!, w[REMOTE + 1]!, w[REMOTE + 2]!, w[REMOTE + 3]!)
     const headers = (w[FAMILY] === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE) + (this.port && UDP_HEADER_SIZE)
     return Math.min(mtu || IPV6_MTU_MIN, PACKET_BYTES_MAX) - headers
   }

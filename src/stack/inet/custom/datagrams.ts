@@ -1,111 +1,97 @@
-/** A running protocol without connections. */
-import { isBytes } from '../../base/user-code.ts'
-import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+/** A running protocol without connections. It keeps its number or port while one version follows another. */
 import { reportHandlers } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
-import { dupmsg } from '../../streams/mblk/alloc.ts'
-import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
-import { messageFrom } from '../../streams/mblk/pullup.ts'
+import { builtIn } from '../../streams/built-in.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
+import type { AnyQueue, ModuleInfo } from '../../streams/module.ts'
+import { putnext } from '../../streams/putnext.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { addressArgument, integer } from '../../transport/arguments.ts'
 import type { InstalledProtocol } from '../../transport/custom.ts'
+import { splitAboveIp } from '../../transport/split-unitdata.ts'
+import { linkAddresses } from '../ip/control.ts'
+import type { Ip } from '../ip/ip.ts'
+import { finishChecksum } from '../ip/output/checksum-offload.ts'
+import type { UdpState } from '../udp/endpoint.ts'
 import { ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
-import { checkCallback, checkPayload, checkSize, isMessage } from './checks.ts'
-import { checkHandlers, type ProtocolRunner, protocolFault, protocolRunner, TimerGroup } from './guards.ts'
-import type { ProtocolDefinition, ProtocolHandlers, ProtocolPath, ProtocolPort } from './types.ts'
-
-/** Number of paths that are reused for later datagrams; a power of two. */
-const PATHS_MAX = 1_024
-
-function checkPath(call: Call, path: ProtocolPath): asserts path is WordPath {
-  if (!ArrayBuffer.isView((path as WordPath | null)?.words))
-    throw misuse(
-      call,
-      null,
-      `the first argument must be a path, from input or pathTo(address), not ${shown(path)}`,
-    )
-}
+import { DatagramVersion } from './datagram-version.ts'
+import { checkHandlers, protocolFault, TimerGroup } from './guards.ts'
+import { DatagramPaths } from './paths.ts'
+import type { ProtocolDefinition } from './types.ts'
 
 export class DatagramProtocol implements InstalledProtocol {
-  readonly definition: ProtocolDefinition
+  definition: ProtocolDefinition
+  readonly readsHeader = true
   private readonly carrier: ProtocolCarrier
-  /** The paths that handlers have got, by hash. They never change, so a protocol may keep them. */
-  private readonly paths = new Array<WordPath | undefined>(PATHS_MAX)
-  private running: { handlers: ProtocolHandlers; timers: TimerGroup; runner: ProtocolRunner } | null = null
+  private readonly ip: Ip
+  private readonly paths: DatagramPaths
+  private readonly endpoint: UdpState | null
+  private readonly timers: TimerGroup
+  private readonly watcher: () => void
+  /** The links as the protocol knows them, as JSON. */
+  private links = ''
+  private running: DatagramVersion | null = null
 
   constructor(runtime: Runtime, definition: ProtocolDefinition) {
     this.definition = definition
     this.carrier = new ProtocolCarrier(runtime, definition.name, definition.over, this)
+    const { host, port, stream } = this.carrier
+    this.ip = host.ip as Ip
+    this.paths = new DatagramPaths(this.ip, port)
+    this.endpoint = port === 0 ? null : (stream.driverState as UdpState)
+    if (this.endpoint !== null) this.endpoint.broadcast = true
+    stream.push(this.module())
+    this.timers = new TimerGroup(runtime)
+    // IP is in the middle of a change when it tells of one.
+    const later = this.timers.add(() => this.followLinks())
+    this.watcher = () => void (later.armed || later.set(0))
+    this.ip.destinations.watchers.push(this.watcher)
   }
 
-  use(definition: ProtocolDefinition): void {
+  use(definition: ProtocolDefinition, options?: unknown): void {
     const { runtime } = this.carrier
-    const timers = new TimerGroup(runtime)
-    const runner = protocolRunner(runtime, 'protocol', definition)
+    const version = new DatagramVersion(this.carrier, this.paths, definition)
+    const former = this.running
+    version.addresses.succeed(former?.addresses)
     try {
-      const handlers = definition.start(this.makePort(timers, runner))
-      checkHandlers(runner, 'start', handlers, '{ input }')
+      const handlers = definition.start(version.port, options as undefined)
+      checkHandlers(version.runner, 'start', handlers, '{ input }')
       reportHandlers(runtime, KINDS.protocol, definition, handlers)
-      this.stopVersion()
-      this.running = { handlers, timers, runner }
+      version.handlers = handlers
     } catch (error) {
-      timers.close()
-      throw protocolFault(runtime, runner, error, false)
+      version.addresses.giveBack()
+      version.close()
+      throw protocolFault(runtime, version.runner, error, false)
     }
+    this.stopVersion()
+    this.running = version
+    this.definition = definition
+    if (this.endpoint !== null) this.endpoint.groups = version.memberships.all
+    this.links = ''
+    this.watcher()
   }
 
-  private makePort(timers: TimerGroup, runner: ProtocolRunner): ProtocolPort {
-    const { carrier } = this
-    const { runtime } = carrier
-    const port: ProtocolPort = {
-      runtime,
-      pathTo: (address, udpPort = carrier.port) =>
-        carrier.pathTo(addressArgument('pathTo', address), integer('pathTo', 'port', udpPort, 0, 65_535)),
-      send: (path, data) => this.send(port.send, path, data),
-      payloadMax(path) {
-        checkPath(port.payloadMax, path)
-        return carrier.payloadMax(path)
-      },
-      timer(callback, ...more: unknown[]) {
-        checkCallback(port.timer, callback, more)
-        return timers.add(() => runner.run('timer', callback))
-      },
-    }
-    return port
-  }
-
-  private send(call: Call, path: ProtocolPath, data: BorrowedMblk | Uint8Array): boolean {
-    const { carrier } = this
-    checkPath(call, path)
-    if (isMessage(data)) {
-      checkSize(call, checkPayload(call, data), carrier.fragmentedMax(path))
-      return carrier.send(path, dupmsg(data))
-    }
-    if (!isBytes(data))
-      throw misuse(
-        call,
-        null,
-        `the data must be a message or bytes, such as Buffer.from(text), not ${shown(data)}`,
-      )
-    checkSize(call, data.length, carrier.fragmentedMax(path))
-    return carrier.send(path, messageFrom(carrier.runtime.arena, data, 0, data.length, 'edge'))
-  }
-
-  input(path: WordPath, data: Mblk): void {
-    this.running?.runner.call(this.running.handlers, 'input', this.lasting(path), data)
-  }
-
-  error(path: WordPath, code: number): void {
+  input(from: WordPath, data: Mblk, isUnicast: boolean): void {
     const { running } = this
-    if (running?.handlers.pathError)
-      running.runner.call(running.handlers, 'pathError', this.lasting(path), pathError(code))
+    if (running === null) return
+    if (!isUnicast && running.memberships.isElsewhere(from.words)) return running.port.count('not-joined')
+    running.runner.call(running.handlers, 'input', this.paths.arrived(from, isUnicast), data)
   }
 
-  /** The carrier overwrites its path with each datagram, so an answer on a kept path would go to another peer. */
-  private lasting(path: WordPath): WordPath {
-    const at = path.hash() & (PATHS_MAX - 1)
-    if (!this.paths[at]?.equals(path)) this.paths[at] = path.copy()
-    return this.paths[at]!
+  error(from: WordPath, code: number, quote: Mblk | null): void {
+    const handlers = this.running?.handlers
+    if (!handlers?.pathError) return
+    const path = this.paths.arrived(from, true)
+    this.running!.runner.run('pathError', () => handlers.pathError!(path, pathError(code), quote))
+  }
+
+  stop(): void {
+    const { watchers } = this.ip.destinations
+    this.stopVersion()
+    this.timers.close()
+    if (watchers.includes(this.watcher)) watchers.splice(watchers.indexOf(this.watcher), 1)
+    this.carrier.close()
   }
 
   get handlers(): object | undefined {
@@ -114,12 +100,60 @@ export class DatagramProtocol implements InstalledProtocol {
 
   private stopVersion(): void {
     const { running } = this
+    this.running = null
     running?.timers.close()
     if (running?.handlers.stop) running.runner.call(running.handlers, 'stop')
+    running?.close()
   }
 
-  stop(): void {
-    this.stopVersion()
-    this.carrier.close()
+  private followLinks(): void {
+    const { running, links } = this
+    if (running === null) return
+    running.runner.run('join', running.memberships.followLinks, running.memberships)
+    if (!running.handlers.linksChanged) return
+    this.links = JSON.stringify(linkAddresses(this.ip))
+    if (this.links !== links) running.runner.call(running.handlers, 'linksChanged')
+  }
+
+  /** Stands for the protocol on its stream, where `plumb` shows it. */
+  private module(): ModuleInfo<null> {
+    return builtIn({
+      name: 'protocol',
+      hiwat: 1,
+      lowat: 1,
+      open: () => null,
+      close: () => {},
+      read: { put: (q, mp) => this.putFinished(q, mp) },
+      write: { put: putnext },
+      counters: () => this.carrier.counters,
+      describe: () => this.describe(),
+    })
+  }
+
+  /** A device may leave packets of UDP and TCP unfinished. A protocol with their number gets them as on a wire. */
+  private putFinished(q: AnyQueue, mp: Mblk): void {
+    if (mp.cont === null || mp.cont.offload === 0) return putnext(q, mp)
+    for (let one = splitAboveIp(mp); one !== null; ) {
+      const { next, cont } = one
+      one.next = null
+      if ((cont!.offload & OFFLOAD_CSUM_NEEDED) !== 0) one.cont = finishChecksum(cont!, messageBytes(cont!))
+      if (one.cont !== null) putnext(q, one)
+      else {
+        this.ip.counters['no-buffers']++
+        freemsg(one)
+      }
+      one = next
+    }
+  }
+
+  private describe(): object {
+    const { running } = this
+    const groups = running?.memberships.all.map(({ text, link }) => (link === 0 ? `${text} (no link)` : text))
+    const held = running?.addresses.all
+    return {
+      ...running?.runner.check('describe', running.handlers.describe?.()),
+      ...(groups?.length ? { groups } : {}),
+      ...(held?.length ? { held } : {}),
+    }
   }
 }

@@ -64,9 +64,10 @@ export type CustomTransport = Installable<'transport', TransportDefinition>
  * 5 bytes from ::1
  * ```
  */
-export function defineProtocol<Handlers extends ProtocolHandlers = ProtocolHandlers>(
-  definition: ProtocolDefinition<Handlers>,
+export function defineProtocol<Handlers extends ProtocolHandlers = ProtocolHandlers, Options = void>(
+  given: ProtocolDefinition<Handlers, Options>,
 ): CustomProtocol<Handlers> {
+  const definition = given as ProtocolDefinition<Handlers>
   check(KINDS.protocol, definition)
   noteSite(definition, defineProtocol)
   return installable('protocol', definition, runtime => new DatagramProtocol(runtime, definition))

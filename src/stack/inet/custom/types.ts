@@ -1,8 +1,10 @@
 /** The interface between the stack and a user's protocol. docs/reference/transports.md describes each member. */
 import type { StackError } from '../../base/errors.ts'
+import type { PacketModuleOptions } from '../../base/module-options.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CloseReason } from '../../transport/close-reason.ts'
+import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { SocketName } from '../../transport/names.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 
@@ -18,19 +20,54 @@ export interface ProtocolTimer {
 
 /** The two ends of a datagram. A path never changes, so a protocol may keep it. @sealed */
 export interface ProtocolPath {
+  /** This node's end. For a datagram that has arrived it is the destination, which may be a group or a broadcast. */
   readonly local: SocketName
   readonly remote: SocketName
+  /** The name of the link by which the datagram came, or leaves; null if it is unknown. */
+  readonly link: string | null
+  /** The TTL or hop limit. From `pathTo`, 0 stands for the node's default. */
+  readonly hopLimit: number
+  /** The type of service or traffic class, with the bits of ECN. */
+  readonly trafficClass: number
+  /** False for a multicast or a broadcast. */
+  readonly isUnicast: boolean
   copy(): ProtocolPath
 }
+
+/** How the datagrams of a path are sent. */
+export interface ProtocolPathOptions {
+  /** Over UDP: the peer's port, by default the claimed one. */
+  readonly port?: number | undefined
+  /** The name of the link to leave by. By default the routes choose. */
+  readonly link?: string | undefined
+  /** One of the node's addresses. By default the routes choose. */
+  readonly source?: string | undefined
+  /** From 1 to 255. The default is 1 for a multicast, and otherwise the node's. */
+  readonly hopLimit?: number | undefined
+  /** From 0, the default, to 255. */
+  readonly trafficClass?: number | undefined
+  /** If true, a datagram that exceeds the path MTU causes a path error, and is not fragmented. */
+  readonly dontFragment?: boolean | undefined
+  /** If true, this node also receives its own multicast or broadcast. */
+  readonly loopback?: boolean | undefined
+}
+
+/** The ICMP errors that a protocol can send. */
+export type ProtocolRejection =
+  | 'port-unreachable'
+  | 'protocol-unreachable'
+  | 'host-unreachable'
+  | 'network-unreachable'
+  | 'prohibited'
 
 /** The stack's half of a protocol without connections. @sealed */
 export interface ProtocolPort {
   readonly runtime: Runtime
   /**
-   * Returns a path on which the protocol can send to an address.
-   * @param port - over UDP: the peer's port, by default the claimed one
+   * Returns a path on which the protocol can send to an address, a multicast group or a broadcast address.
+   * @param port - over UDP: the peer's port, by default the claimed one. Or all options of the path
    */
-  pathTo(address: string, port?: number): ProtocolPath
+  pathTo(address: string, port?: number | ProtocolPathOptions): ProtocolPath
   /**
    * Sends one datagram on a path.
    * @returns false if the datagram was dropped for lack of room
@@ -38,21 +75,57 @@ export interface ProtocolPort {
   send(path: ProtocolPath, data: BorrowedMblk | Uint8Array): boolean
   payloadMax(path: ProtocolPath): number
   timer(callback: () => void): ProtocolTimer
+  /**
+   * Returns the Internet checksum of a datagram that is to be sent. Its checksum field must hold 0.
+   * @param path - gives the pseudo-header; null for a checksum without one
+   * @param coveredBytes - how much of `data` is summed; by default all
+   */
+  checksum(path: ProtocolPath | null, data: BorrowedMblk | Uint8Array, coveredBytes?: number): number
+  /** Returns true if the checksum in a datagram that has arrived is right. The arguments are those of {@link checksum}. */
+  verifyChecksum(path: ProtocolPath | null, data: BorrowedMblk | Uint8Array, coveredBytes?: number): boolean
+  /**
+   * Answers a datagram with an ICMP error that quotes it, within the node's rate limit. A multicast or broadcast gets none.
+   * @param reason - by default `port-unreachable`
+   */
+  reject(path: ProtocolPath, data: BorrowedMblk, reason?: ProtocolRejection): void
+  /** Joins a multicast group on the link of that name, now or whenever the node has such a link. */
+  join(group: string, link: string): void
+  /** Undoes {@link join}. */
+  leave(group: string, link: string): void
+  /** Lists the links that are up. */
+  links(): readonly LinkAddresses[]
+  /**
+   * Adds an address to a link and announces it, unless the protocol holds it already. It goes when the protocol stops or throws.
+   * @param address - may have a prefix length, which adds a route to its subnet
+   * @param link - by default the link that leads to the address
+   */
+  holdAddress(address: string, link?: string): void
+  /** Removes an address that the protocol holds. */
+  releaseAddress(address: string): void
+  /** Adds 1 to a counter, which `putnext plumb` shows. */
+  count(name: string): void
 }
 
 /** The callbacks through which a user-defined protocol receives packets and errors. */
 export interface ProtocolHandlers {
   input(path: ProtocolPath, data: BorrowedMblk): void
-  pathError?(path: ProtocolPath, error: StackError): void
+  /** @param quote - the start of the datagram, as ICMP has quoted it; null if this node has refused to send it */
+  pathError?(path: ProtocolPath, error: StackError, quote?: BorrowedMblk | null): void
+  /** Called after the start, and whenever the result of `port.links()` has changed. */
+  linksChanged?(): void
+  /** Returns the protocol's state, which `putnext plumb` shows. */
+  describe?(): object
   stop?(): void
 }
 
 /** Describes a user-defined protocol that sends and receives single packets. */
-export interface ProtocolDefinition<Handlers extends ProtocolHandlers = ProtocolHandlers> {
+export interface ProtocolDefinition<Handlers extends ProtocolHandlers = ProtocolHandlers, Options = void> {
   readonly name: string
   readonly over: ProtocolClaim
+  /** Reads the protocol's entry under `protocols` in the node file. `start` gets the result. */
+  options?(options: PacketModuleOptions): Options
   /** The result may have further members, for services that find it with `protocol()`. */
-  start(port: ProtocolPort): Handlers
+  start(port: ProtocolPort, options: Options): Handlers
 }
 
 /** The stack's half of a connection. Every call borrows its message, so a protocol cannot leak one. @sealed */

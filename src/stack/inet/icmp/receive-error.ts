@@ -22,6 +22,7 @@ import {
 } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { adjmsg } from '../../streams/mblk/message.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext } from '../../streams/queue.ts'
 import { ERROR_TOO_BIG } from '../../transport/path-errors.ts'
@@ -116,8 +117,32 @@ export function errorInput(
     if (quote.protocol !== IPPROTO_TCP)
       lowerPathMtu(ip, quote.family, quote.remote0, quote.remote1, quote.remote2, quote.remote3, mtu)
   }
-  freemsg(front)
-  if (quote.hasSender) reportToTransport(ip, from, error, mtu)
+  const control = quote.hasSender ? errorIndication(ip, from, error, mtu) : null
+  const { protocol } = quote
+  if (
+    control === null ||
+    protocol === IPPROTO_TCP ||
+    protocol === IPPROTO_ICMP ||
+    protocol === IPPROTO_ICMPV6
+  )
+    freemsg(front)
+  else control.cont = quotedPayload(front, family, headerBytes, size)
+  if (control !== null) putnext(ip.bound[protocol]!, control)
+}
+
+/** Cuts an error down to what follows the quoted IP header. */
+function quotedPayload(mp: Mblk, family: number, headerBytes: number, size: number): Mblk {
+  // RFC 4884: padding and extensions may follow the quote, whose length is then given.
+  const units = mp.bytes[mp.rptr + headerBytes + (family === 4 ? 5 : 4)]! * (family === 4 ? 4 : 8)
+  const have = size - headerBytes - ICMP_HEADER_SIZE
+  const quoted = Math.max(
+    Math.min(have, units || have, quote.size),
+    quote.headerBytes + QUOTED_TRANSPORT_BYTES,
+  )
+  if (quoted < have) adjmsg(mp, quoted - have)
+  mp.rptr += headerBytes + ICMP_HEADER_SIZE + quote.headerBytes
+  mp.offload = 0
+  return mp
 }
 
 /** Whether the quoted packet is one that we sent, on a path where the reporter could have seen it. */
@@ -228,21 +253,21 @@ function mtuFault(ip: Ip, claimed: number): IpCounter | null {
   return ip.destinations.wasSentTo(remote0, remote1, remote2, remote3) ? null : 'icmp-mtu-unsolicited'
 }
 
-/** Notifies the transport that sent the quoted packet. */
-function reportToTransport(ip: Ip, from: IpInterface, error: number, mtu: number): void {
+/** Makes the control block for the transport that sent the quoted packet. @returns null if it cannot get one */
+function errorIndication(ip: Ip, from: IpInterface, error: number, mtu: number): Mblk | null {
   const upper = ip.bound[quote.protocol]!
   if (upper === null) {
     ip.counters['icmp-quote-no-transport']++
-    return
+    return null
   }
   if (!canputnext(upper)) {
     ip.counters['upper-full']++
-    return
+    return null
   }
   const control = allocUnitdata(ip.arena, ERROR_IND)
   if (control === null) {
     ip.counters['no-buffers']++
-    return
+    return null
   }
   const { words } = ip
   const at = control.rptr >> 2
@@ -262,5 +287,5 @@ function reportToTransport(ip: Ip, from: IpInterface, error: number, mtu: number
   words[at + ERROR_CODE] = error
   words[at + ERROR_MTU] = mtu
   words[at + QUOTED_SEQ] = quote.sequence
-  putnext(upper, control)
+  return control
 }

@@ -172,7 +172,8 @@ export function errorIn(udp: Udp, mp: Mblk): void {
   if (e === null) return drop(udp, mp, 'errors-unmatched')
   if (own) e.counters['send-refused']++
   else e.counters['errors-indicated']++
-  if (mp.cont !== null) {
+  if (mp.cont !== null && e.wantsErrors) adjmsg(mp.cont, UDP_HEADER_SIZE)
+  else if (mp.cont !== null) {
     freemsg(mp.cont)
     mp.cont = null
   }

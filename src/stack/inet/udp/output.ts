@@ -254,7 +254,7 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   const toGroup = isToGroup(words, at)
   if (words[at + HOP_LIMIT] === 0) words[at + HOP_LIMIT] = toGroup ? e.multicastTtl : e.ttl
   if (words[at + TRAFFIC_CLASS] === 0) words[at + TRAFFIC_CLASS] = e.trafficClass
-  let flags = words[at + FLAGS]! & UD_DONT_FRAGMENT
+  let flags = words[at + FLAGS]! & (UD_DONT_FRAGMENT | UD_GROUP_NO_LOOP)
   if (e.broadcast) flags |= UD_BROADCAST
   if (e.dontFragment) flags |= UD_DONT_FRAGMENT
   if (toGroup) flags |= groupFlags(e, words, at)

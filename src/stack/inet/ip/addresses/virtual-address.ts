@@ -45,15 +45,16 @@ export function linkOf({ addresses, interfaces, routes }: Ip, text: string): Lin
 
 /**
  * Answers for an address from now on, and announces it to neighbours at once.
+ * @param text - may have a prefix length
  * @throws StackError `ERR_ADDR_IN_USE` if it is one of this stack's own addresses, `ERR_NETWORK_UNREACHABLE` without a
  * link
  */
-export function holdAddress(ip: Ip, text: string): void {
-  const { family } = read(text)
-  const link = linkOf(ip, text)
-  if (link === null)
+export function holdAddress(ip: Ip, text: string, link?: string): void {
+  const [address = '', length = read(address).family === 4 ? 32 : 128] = text.split('/')
+  link ??= linkOf(ip, address)?.name
+  if (link === undefined)
     throw new StackError('ERR_NETWORK_UNREACHABLE', `${text}: there is no link that could have it`)
-  addAddress(ip, link.name, `${text}/${family === 4 ? 32 : 128}`, 'virtual')
+  addAddress(ip, link, `${address}/${length}`, 'virtual')
 }
 
 /** Stops answering for an address. Harmless if this stack does not hold it. */

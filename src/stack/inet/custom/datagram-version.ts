@@ -1,0 +1,182 @@
+/** One running version of a protocol without connections: its port, and all that must end with it. */
+import { fold, sumBytes } from '../../base/checksum.ts'
+import { StackError } from '../../base/errors.ts'
+import { isBytes, placeIn, withPlace } from '../../base/user-code.ts'
+import { IPPROTO_UDP } from '../../base/wire.ts'
+import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
+import { dupmsg } from '../../streams/mblk/alloc.ts'
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
+import { messageFrom } from '../../streams/mblk/pullup.ts'
+import { sumMessage } from '../../streams/mblk/sum.ts'
+import { HeldAddresses } from '../../transport/held-addresses.ts'
+import { linkAddresses } from '../ip/control.ts'
+import type { Ip } from '../ip/ip.ts'
+import type { ProtocolCarrier } from './carrier.ts'
+import { checkCallback, checkPayload, checkSize, isMessage } from './checks.ts'
+import { type ProtocolRunner, protocolRunner, TimerGroup } from './guards.ts'
+import { Memberships } from './memberships.ts'
+import type { DatagramPath, DatagramPaths } from './paths.ts'
+import { pseudoSum, REJECTIONS, rejectDatagram } from './pseudo-header.ts'
+import type { ProtocolDefinition, ProtocolHandlers, ProtocolPath, ProtocolPort } from './types.ts'
+
+/** Most counters of one protocol. Names that come from packets would otherwise fill the memory. */
+const COUNTERS_MAX = 64
+/** A node opens its links after its protocols. A link that takes longer than this is probably misspelt. */
+const LINK_WAIT_MS = 10_000
+
+type Payload = BorrowedMblk | Uint8Array
+
+function checkPath(call: Call, path: ProtocolPath): asserts path is DatagramPath {
+  if (!ArrayBuffer.isView((path as DatagramPath | null)?.words))
+    throw misuse(
+      call,
+      null,
+      `the first argument must be a path, from input or pathTo(address), not ${shown(path)}`,
+    )
+}
+
+function sizeOf(call: Call, data: Payload): number {
+  if (isMessage(data)) return checkPayload(call, data)
+  if (isBytes(data)) return data.length
+  throw misuse(
+    call,
+    null,
+    `the data must be a message or bytes, such as Buffer.from(text), not ${shown(data)}`,
+  )
+}
+
+export class DatagramVersion {
+  handlers: ProtocolHandlers = { input() {} }
+  readonly runner: ProtocolRunner
+  readonly memberships: Memberships
+  readonly addresses: HeldAddresses
+  readonly timers: TimerGroup
+  readonly port: ProtocolPort
+  private readonly carrier: ProtocolCarrier
+  private readonly paths: DatagramPaths
+  private readonly ip: Ip
+  /** The IP protocol number; 0 over UDP. */
+  private readonly protocol: number
+  private isClosed = false
+
+  constructor(carrier: ProtocolCarrier, paths: DatagramPaths, definition: ProtocolDefinition) {
+    const { runtime, host } = carrier
+    this.carrier = carrier
+    this.paths = paths
+    this.ip = host.ip as Ip
+    this.protocol = 'ip' in definition.over ? definition.over.ip : 0
+    this.timers = new TimerGroup(runtime)
+    this.memberships = new Memberships(this.ip)
+    this.addresses = new HeldAddresses(host.addresses, `the protocol ${definition.name}`)
+    // After an exception, the protocol may no longer tell its peers that it has an address.
+    this.runner = protocolRunner(runtime, 'protocol', definition, () => this.addresses.releaseAll())
+    this.port = this.makePort()
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.timers.close()
+    this.memberships.leaveAll()
+    this.addresses.releaseAll()
+  }
+
+  private makePort(): ProtocolPort {
+    const { carrier, paths, runner, ip } = this
+    let linkWait: ReturnType<TimerGroup['add']> | undefined
+    const port: ProtocolPort = {
+      runtime: carrier.runtime,
+      pathTo: (address, how = {}) => paths.to(address, typeof how === 'object' ? how : { port: how }),
+      send: (path, data) => this.send(port.send, path, data),
+      payloadMax(path) {
+        checkPath(port.payloadMax, path)
+        return carrier.payloadMax(path.out, paths.mtuOnLink(path))
+      },
+      timer: (callback, ...more: unknown[]) => {
+        checkCallback(port.timer, callback, more)
+        return this.timers.add(() => runner.run('timer', callback))
+      },
+      checksum: (path, data, covered) => ~this.sum(port.checksum, path, true, data, covered) & 0xffff,
+      verifyChecksum: (path, data, covered) =>
+        this.sum(port.verifyChecksum, path, false, data, covered) === 0xffff,
+      reject: (path, data, reason = 'port-unreachable') => {
+        checkPath(port.reject, path)
+        if (!Object.hasOwn(REJECTIONS, reason))
+          throw misuse(port.reject, null, `the reason must be one of: ${Object.keys(REJECTIONS).join(', ')}`)
+        rejectDatagram(
+          ip,
+          path.words,
+          this.protocol,
+          data,
+          checkPayload(port.reject, data),
+          REJECTIONS[reason],
+        )
+      },
+      join: (group, link) => {
+        this.mustRun('join').memberships.join(group, link)
+        linkWait ??= this.timers.add(() => this.warnOfLinks())
+        if (!linkWait.armed && this.memberships.all.some(({ link }) => link === 0)) linkWait.set(LINK_WAIT_MS)
+      },
+      leave: (group, link) => this.memberships.leave(group, link),
+      links: () => linkAddresses(ip),
+      holdAddress: (address, link) => this.mustRun('holdAddress').addresses.hold(address, link),
+      releaseAddress: address => this.addresses.release(address),
+      count: name => this.count(port.count, name),
+    }
+    return port
+  }
+
+  private mustRun(call: string): this {
+    if (!this.isClosed) return this
+    throw new StackError(
+      'ERR_STREAM_CLOSED',
+      `${call}: this version of ${this.runner.definition.name} has stopped`,
+    )
+  }
+
+  private send(call: Call, path: ProtocolPath, data: Payload): boolean {
+    const { carrier } = this
+    checkPath(call, path)
+    const size = sizeOf(call, data)
+    checkSize(call, size, carrier.fragmentedMax(path))
+    if (!this.paths.refresh(path)) return carrier.send(path.out, null)
+    const mp = isMessage(data) ? dupmsg(data) : messageFrom(carrier.runtime.arena, data, 0, size, 'edge')
+    return carrier.send(path.out, mp, path.flags)
+  }
+
+  /** @returns the folded sum of the pseudo-header, unless `path` is null, and of the covered bytes */
+  private sum(
+    call: Call,
+    path: ProtocolPath | null,
+    isOut: boolean,
+    data: Payload,
+    covered?: number,
+  ): number {
+    if (path !== null) checkPath(call, path)
+    const size = sizeOf(call, data)
+    const length = covered ?? size
+    if (!Number.isInteger(length) || length < 0 || length > size)
+      throw misuse(call, null, `a checksum can cover 0 to ${size} bytes of this data, not ${shown(covered)}`)
+    if (path !== null && isOut) this.paths.refresh(path)
+    const pseudo =
+      path === null ? 0 : pseudoSum((isOut ? path.out : path).words, this.protocol || IPPROTO_UDP, size)
+    return fold(isMessage(data) ? sumMessage(data, 0, length, pseudo) : sumBytes(data, 0, length, pseudo))
+  }
+
+  private count(call: Call, name: string): void {
+    const counters: Record<string, number> = this.carrier.counters
+    if (typeof name !== 'string') throw misuse(call, null, `the name must be text, not ${shown(name)}`)
+    if (Object.hasOwn(counters, name)) counters[name]!++
+    else if (Object.keys(counters).length < COUNTERS_MAX) counters[name] = 1
+    else counters['other'] = (counters['other'] ?? 0) + 1
+  }
+
+  private warnOfLinks(): void {
+    const { definition } = this.runner
+    const links = this.ip.interfaces.flatMap(link => link?.name ?? []).join(', ')
+    for (const { link, text } of this.memberships.all) {
+      if (link !== 0) continue
+      const problem = `${definition.name} waits to join ${text}, but the links are: ${links}`
+      this.carrier.runtime.event('warn', 'protocol.no-link', withPlace(problem, placeIn(definition, null)))
+    }
+  }
+}
