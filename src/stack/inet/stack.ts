@@ -158,7 +158,7 @@ export class InetStack {
     runtime.registry.register(makeEtherModule(ip))
     runtime.registry.register(makeIcmpDriver(runtime))
     const below = (name: string, ...protocols: number[]): Stream =>
-      Stream.open(runtime, 'ip', { name, options: { protocols } })
+      Stream.open(runtime, 'ip', { name, options: { protocols, quotes: protocols[0] === IPPROTO_UDP } })
     const sources = {
       isLocal: (address: IpAddress) => isOwnAddress(ip, address),
       isBroadcast: (address: IpAddress) => isBroadcast(ip, address),
@@ -178,7 +178,14 @@ export class InetStack {
     }
     const { replace = {} } = options
     this.replace = replace
-    protocolHosts.set(runtime, { ...paths, replace, ip, installed: this.custom, withPorts: new Set() })
+    protocolHosts.set(runtime, {
+      ...paths,
+      replace,
+      ip,
+      addresses: this,
+      installed: this.custom,
+      withPorts: new Set(),
+    })
     const ipStreams: Stream[] = []
     const plumb = (driver: AnyDriver, name: string, protocol: number, parts: object): Stream => {
       runtime.registry.register(driver)

@@ -49,8 +49,6 @@ export function requireBuiltIn(runtime: Runtime, protocol: Replaceable, what: st
 }
 
 export interface ProtocolHost {
-  /** The state of IP, whose type belongs to a higher layer. */
-  readonly ip: object
   readonly addresses: AddressHolder
   /** The stack's `Ip`, for the code in `inet`. */
   readonly ip: object

@@ -111,7 +111,8 @@ export class ProtocolCarrier {
     this.host = protocolHosts.get(runtime)!
     this.counters = counters
     this.protocol = 'ip' in over ? over.ip : 0
-    if ('ip' in over) this.stream = Stream.open(runtime, 'ip', { name, options: { protocols: [over.ip] } })
+    if ('ip' in over)
+      this.stream = Stream.open(runtime, 'ip', { name, options: { protocols: [over.ip], quotes: true } })
     else {
       this.stream = Stream.open(runtime, 'udp', { name, options: { bind: { port: over.udp } } })
       const endpoint = this.stream.driverState as { port: number; wantsErrors: boolean }

@@ -9,16 +9,22 @@ import type { AnyQueue, ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { InstalledProtocol } from '../../transport/custom.ts'
+import type { GroupMember } from '../../transport/groups.ts'
 import { splitAboveIp } from '../../transport/split-unitdata.ts'
 import { linkAddresses } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { finishChecksum } from '../ip/output/checksum-offload.ts'
-import type { UdpState } from '../udp/endpoint.ts'
 import { ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
 import { DatagramVersion } from './datagram-version.ts'
 import { checkHandlers, protocolFault, TimerGroup } from './guards.ts'
 import { DatagramPaths } from './paths.ts'
 import type { ProtocolDefinition } from './types.ts'
+
+/** The members of UDP's endpoint that are set here. */
+interface Endpoint {
+  broadcast: boolean
+  groups: readonly GroupMember[]
+}
 
 export class DatagramProtocol implements InstalledProtocol {
   definition: ProtocolDefinition
@@ -26,7 +32,7 @@ export class DatagramProtocol implements InstalledProtocol {
   private readonly carrier: ProtocolCarrier
   private readonly ip: Ip
   private readonly paths: DatagramPaths
-  private readonly endpoint: UdpState | null
+  private readonly endpoint: Endpoint | null
   private readonly timers: TimerGroup
   private readonly watcher: () => void
   /** The links as the protocol knows them, as JSON. */
@@ -39,7 +45,7 @@ export class DatagramProtocol implements InstalledProtocol {
     const { host, port, stream } = this.carrier
     this.ip = host.ip as Ip
     this.paths = new DatagramPaths(this.ip, port)
-    this.endpoint = port === 0 ? null : (stream.driverState as UdpState)
+    this.endpoint = port === 0 ? null : (stream.driverState as Endpoint)
     if (this.endpoint !== null) this.endpoint.broadcast = true
     stream.push(this.module())
     this.timers = new TimerGroup(runtime)

@@ -8,7 +8,9 @@ import { INTERFACE, LOCAL } from '../../transport/unitdata.ts'
 import { groupsOf } from '../ip/addresses/group-choice.ts'
 import { isSame } from '../ip/addresses/groups.ts'
 import type { Ip } from '../ip/ip.ts'
-import { MEMBERSHIPS_MAX } from '../udp/groups.ts'
+
+/** Most groups of one protocol. A group counts once for each link. */
+const MEMBERSHIPS_MAX = 64
 
 /** Its `link` is 0 while no link has the name. */
 interface Membership extends GroupMember {

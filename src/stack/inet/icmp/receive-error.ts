@@ -118,16 +118,12 @@ export function errorInput(
       lowerPathMtu(ip, quote.family, quote.remote0, quote.remote1, quote.remote2, quote.remote3, mtu)
   }
   const control = quote.hasSender ? errorIndication(ip, from, error, mtu) : null
-  const { protocol } = quote
-  if (
-    control === null ||
-    protocol === IPPROTO_TCP ||
-    protocol === IPPROTO_ICMP ||
-    protocol === IPPROTO_ICMPV6
-  )
-    freemsg(front)
-  else control.cont = quotedPayload(front, family, headerBytes, size)
-  if (control !== null) putnext(ip.bound[protocol]!, control)
+  if (control === null) return freemsg(front)
+  const upper = ip.bound[quote.protocol]!
+  if ((upper.state as { quotes: boolean }).quotes)
+    control.cont = quotedPayload(front, family, headerBytes, size)
+  else freemsg(front)
+  putnext(upper, control)
 }
 
 /** Cuts an error down to what follows the quoted IP header. */

@@ -39,6 +39,8 @@ import { output } from './output/output.ts'
 /** One stream above IP. @internal */
 interface Upper {
   readonly protocols: readonly number[]
+  /** Whether its ERROR_INDs have the quoted payload. */
+  readonly quotes: boolean
 }
 
 /** The driver of one stack's IP. Register it with the stack's runtime. */
@@ -74,7 +76,7 @@ function open(ip: Ip, q: Queue<Upper>, options: unknown): Upper {
       ip.armReassembly()
     })
   }
-  return { protocols }
+  return { protocols, quotes: (options as Partial<Upper> | undefined)?.quotes === true }
 }
 
 function checkProtocols(options: unknown): readonly number[] {
