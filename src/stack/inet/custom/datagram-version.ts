@@ -6,6 +6,7 @@ import { IPPROTO_UDP } from '../../base/wire.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import { dupmsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
+import { INSPECT } from '../../streams/mblk/print.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import { HeldAddresses } from '../../transport/held-addresses.ts'
@@ -122,7 +123,7 @@ export class DatagramVersion {
       releaseAddress: address => this.addresses.release(address),
       count: name => this.count(port.count, name),
     }
-    return port
+    return Object.defineProperty(port, INSPECT, { value: () => `ProtocolPort { ${runner.definition.name} }` })
   }
 
   private mustRun(call: string): this {
