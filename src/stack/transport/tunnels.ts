@@ -43,6 +43,8 @@ export interface OuterPath {
 }
 
 export interface TunnelPaths {
+  /** A driver sets `sender` to its link while it transmits. IP then drops what would lead back into that link. */
+  readonly guard: { sender: Stream | null }
   /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_NOT_SUPPORTED` */
   open(settings: OuterSettings, user: OuterUser): OuterPath
 }

@@ -35,6 +35,7 @@ export const TUNNEL_COUNTERS = [
   'rx-errors',
   'tx-bad-packet',
   'tx-no-peer',
+  'tx-loop',
   'tx-no-endpoint',
   'tx-staged-dropped',
   'tx-full',

@@ -1,4 +1,6 @@
 /** The way out: from the driver's write queue through the outbox to the socket. */
+
+import { formatAddress } from '../../base/address/address.ts'
 import { IPV4_DESTINATION, IPV4_HEADER_SIZE, IPV6_DESTINATION, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
@@ -7,6 +9,8 @@ import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { getq } from '../../streams/queue.ts'
 import type { Carrier, TunnelOutlet } from './carrier.ts'
+import { endpointAddress } from './endpoint.ts'
+import { isOwnDatagram } from './loop.ts'
 import { DATA_OVERHEAD_BYTES } from './messages.ts'
 import type { TunnelOutbox } from './outbox.ts'
 import type { TunnelPeer, TunnelSession } from './peer.ts'
@@ -109,6 +113,7 @@ export class TunnelSender {
       return this.drop(mp, 'tx-bad-packet')
     const peer = tunnel.allowed.find(isV4, mp.bytes, mp.rptr + (isV4 ? IPV4_DESTINATION : IPV6_DESTINATION))
     if (peer === null) return this.drop(mp, 'tx-no-peer')
+    if (isOwnDatagram(mp, size, isV4, peer)) return this.dropLooped(mp, peer)
     const session = tunnel.sessionTo(peer)
     if (session === null) {
       tunnel.stage(peer, mp)
@@ -123,10 +128,23 @@ export class TunnelSender {
     return null
   }
 
-  private drop(mp: Mblk | null, reason: 'tx-full' | 'tx-bad-packet' | 'tx-no-peer'): null {
+  private drop(mp: Mblk | null, reason: 'tx-full' | 'tx-bad-packet' | 'tx-no-peer' | 'tx-loop'): null {
     this.tunnel.counters[reason]++
     if (mp !== null) freemsg(mp)
     return null
+  }
+
+  private dropLooped(mp: Mblk, peer: TunnelPeer): null {
+    const { runtime, name } = this.q.stream
+    const to = formatAddress(endpointAddress(peer.endpoint))
+    if (this.tunnel.counters['tx-loop'] === 0)
+      runtime.event(
+        'warn',
+        'tunnel.loop',
+        `${name}: its own packets enter it again, and are dropped: the machine routes the endpoint ${to} to this ` +
+          `node, and the node routes it into ${name}. Give the machine a route to ${to} over another link`,
+      )
+    return this.drop(mp, 'tx-loop')
   }
 
   private addWhole(session: TunnelSession, mp: Mblk, size: number): boolean {

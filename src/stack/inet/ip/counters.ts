@@ -51,6 +51,7 @@ export const IP_COUNTERS = [
   // Delivery
   'protocol-unknown',
   'tunnel-unclaimed',
+  'tunnel-loop',
   'upper-full',
   'link-full',
   'no-buffers',

@@ -49,6 +49,12 @@ export interface SegmentTaker {
   takeSegment(ip: Ip, q: AnyQueue, mp: Mblk, length: number): boolean
 }
 
+/** Stands between IP and its links; see `tunnel/loops.ts`. @internal */
+export interface OutputGuard {
+  /** @param mp - consumed */
+  send(out: IpInterface, mp: Mblk): void
+}
+
 /**
  * The state of one stack's IP layer: its addresses, routes, interfaces, limits and counters. Most programs configure IP
  * through `InetStack` instead.
@@ -89,6 +95,8 @@ export class Ip implements RoutingTables {
   frontEnd: FrontEnd | null = null
   /** Null unless this node filters packets. @internal */
   filter: FilterHooks | null = null
+  /** Null unless this node has a link with a user's driver. @internal */
+  guard: OutputGuard | null = null
   /** Null unless this node has several processors. @internal */
   sharing: Sharing | null = null
   /** Null unless this node is a gateway. Consumes an echo request if it returns true. @internal */

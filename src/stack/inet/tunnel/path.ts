@@ -16,7 +16,7 @@ import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import { linkb, messageBytes, prepend } from '../../streams/mblk/message.ts'
 import { putnext } from '../../streams/putnext.ts'
-import { canputnext, getq } from '../../streams/queue.ts'
+import { canputnext, getq, qenable } from '../../streams/queue.ts'
 import { Stream } from '../../streams/stream.ts'
 import type { OuterPath, OuterSettings, OuterUser } from '../../transport/tunnels.ts'
 import * as unit from '../../transport/unitdata.ts'
@@ -84,6 +84,8 @@ export class TunnelPath implements OuterPath {
   private follow(): void {
     const { ip } = this.owner
     const { remote, local, port } = this.settings
+    // Requests may wait for a link that the route has left, and that waits for them.
+    if (this.stream.bottom.other.first !== null) qenable(this.stream.bottom.other)
     const loop = this.findLoop()
     // The carrier stays as it is. Without it the route would be unusable, the loop gone, and the carrier back.
     if (loop !== null) return this.report('tunnel.loop', loop)
@@ -128,6 +130,7 @@ export class TunnelPath implements OuterPath {
 
   send(mp: Mblk, flow: number, ecn: number): string | null {
     if (this.findLoop() !== null) {
+      this.owner.ip.counters['tunnel-loop']++
       freemsg(mp)
       return 'dropped-loop'
     }

@@ -1,34 +1,30 @@
 /** The tunnels of one stack: their shared ports and protocols, and the routes that would lead one into itself. */
-import { formatAddress, formatPrefix, type IpAddress, prefixContains } from '../../base/address/address.ts'
+
 import { StackError } from '../../base/errors.ts'
+import { hostedDrivers } from '../../checks/hosted-driver.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import type { Stream } from '../../streams/stream.ts'
 import { protocolHosts } from '../../transport/custom.ts'
 import { type OuterSettings, type OuterUser, type TunnelPaths, tunnelPaths } from '../../transport/tunnels.ts'
-import { isOwnAddress, withZone } from '../ip/control.ts'
+import { withZone } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
-import type { IpRoute } from '../ip/routing/routes.ts'
 import { claimText, SharedClaim } from './claims.ts'
+import { LoopGuard, type OuterHop, routedLoop, routeTo } from './loops.ts'
 import { type PathOwner, TunnelPath } from './path.ts'
-
-/** A link's stream, and those of its lower links at any depth. */
-const withLower = (stream: Stream): Stream[] => [stream, ...[...stream.linked.values()].flatMap(withLower)]
-
-const routeText = ({ prefix, gateway, interface: out }: IpRoute): string =>
-  `the route to ${formatPrefix(prefix)}${gateway === null ? '' : ` via ${formatAddress(gateway)}`}` +
-  ` leads into ${out.name}`
 
 class Tunnels implements TunnelPaths, PathOwner {
   readonly ip: Ip
+  readonly guard: LoopGuard
   private readonly claims = new Map<string, SharedClaim>()
   private readonly paths = new Set<TunnelPath>()
 
   constructor(ip: Ip) {
     this.ip = ip
+    this.guard = new LoopGuard(ip)
+    ip.guard = this.guard
     const lookSoon = (): void => {
       for (const path of this.paths) path.lookSoon()
     }
-    ip.destinations.watchers.push(lookSoon)
+    ip.destinations.watchers.push(lookSoon, () => this.guard.forget())
     ip.destinations.onLowerMtu = lookSoon
   }
 
@@ -55,35 +51,15 @@ class Tunnels implements TunnelPaths, PathOwner {
     this.claims.delete(claimText(settings))
   }
 
-  /** The route in use, or else the one that would be if its link were up. A tunnel that waits for itself never is. */
-  private routeTo(remote: IpAddress): IpRoute | undefined {
-    const { routes } = this.ip
-    if (isOwnAddress(this.ip, remote)) return undefined
-    return (
-      routes.find(remote.family, remote.words, null) ??
-      routes.all.find(({ prefix }) => prefixContains(prefix, remote))
-    )
-  }
-
   loopOf(start: TunnelPath): string | null {
-    const seen = new Set<TunnelPath>()
-    const follow = (path: TunnelPath): string[] | null => {
-      const route = seen.has(path) ? undefined : this.routeTo(path.settings.remote)
-      seen.add(path)
-      if (route === undefined) return null
-      const step = `for ${formatAddress(path.settings.remote)}, ${routeText(route)}`
-      const entered = withLower(route.interface.out.stream)
-      if (entered.includes(start.user.stream)) return [step]
-      for (const next of this.paths) {
-        const rest = entered.includes(next.user.stream) ? follow(next) : null
-        if (rest !== null) return [step, ...rest]
-      }
-      return null
+    const hopsOf = ({ user, settings }: TunnelPath): OuterHop[] => {
+      const route = routeTo(this.ip, settings.remote)
+      return route === undefined ? [] : [{ from: user.stream, to: settings.remote, out: route.interface }]
     }
-    const steps = follow(start)
-    if (steps === null) return null
-    const remedy = `Add a route to ${formatAddress(start.settings.remote)} over another link`
-    return `its packets would enter it again, and are dropped: ${steps.join('; ')}. ${remedy}`
+    const [first] = hopsOf(start)
+    // Most tunnels leave by a link of a built-in driver, and a node may have hundreds of them.
+    if (first === undefined || !hostedDrivers.has(first.out.out.stream)) return null
+    return routedLoop(this.ip, first, [...this.paths].flatMap(hopsOf))
   }
 }
 

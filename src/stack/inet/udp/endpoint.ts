@@ -39,6 +39,8 @@ export class UdpState implements DatagramEnd {
 
   /** Whether ICMP errors are delivered although the endpoint is not connected, as with IP_RECVERR. */
   wantsErrors = false
+  /** True for the port of tunnels. Its bytes are packets, and count as payload only once they are unwrapped. */
+  isForTunnels = false
 
   /** Local port. 0 if not bound. */
   port = 0

@@ -69,7 +69,7 @@ export function datagramIn(udp: Udp, mp: Mblk): void {
   if ((words[at + FLAGS]! & UD_NOT_UNICAST) !== 0) return toMany(udp, mp, length)
   const e = udp.demux.find(words, at)
   if (e === null) return refuse(udp, mp)
-  udp.counters['bytes-in'] += length - UDP_HEADER_SIZE
+  if (!e.isForTunnels) udp.counters['bytes-in'] += length - UDP_HEADER_SIZE
   const segmentBytes = stripHeader(mp, length - UDP_HEADER_SIZE)
   if (segmentBytes === 0) return deliver(udp, e, mp, 1)
   udp.counters['super-datagrams-in']++

@@ -90,9 +90,17 @@ function transmit(definition: Definition, link: DriverInstance, mp: Mblk): void 
   if (size === 0 || size > link.bytesMax) return link.discard(mp, 'dropped-size')
   link.counters['tx-packets']!++
   link.counters['tx-bytes']! += size
-  link.tunnel?.noteInner(mp)
-  link.runner.check('send', definition.send(mp, link.state, link))
-  link.tunnel?.noteInner(null)
+  const { guard, tunnel } = link
+  if (guard === null) return link.runner.check('send', definition.send(mp, link.state, link))
+  const outer = guard.sender
+  guard.sender = link.stream
+  tunnel?.noteInner(mp)
+  try {
+    link.runner.check('send', definition.send(mp, link.state, link))
+  } finally {
+    guard.sender = outer
+    tunnel?.noteInner(null)
+  }
 }
 
 function writePut(definition: Definition, q: Queue<DriverInstance>, mp: Mblk): void {

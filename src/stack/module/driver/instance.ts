@@ -21,6 +21,8 @@ import type { AnyQueue, DriverLinkSettings } from '../../streams/module.ts'
 import { fault } from '../../streams/putnext.ts'
 import { canput, canputnext, qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import type { Stream } from '../../streams/stream.ts'
+import { type TunnelPaths, tunnelPaths } from '../../transport/tunnels.ts'
 import type { DriverDefinition, DriverLink, LowerLink } from './definition.ts'
 import { linkHeaderBytes } from './finish-offloads.ts'
 
@@ -80,6 +82,9 @@ export class DriverInstance implements DriverLink {
   readonly name: string
   readonly runtime: Runtime
   readonly runner: HookRunner
+  readonly stream: Stream
+  /** Null for a multiplexor, whose lower links may answer at once, and on a node without IP. */
+  readonly guard: TunnelPaths['guard'] | null
   readonly hasFrames: boolean
   lower: readonly LowerEnd[]
   /** The only lower link of a tunnel. */
@@ -115,6 +120,8 @@ export class DriverInstance implements DriverLink {
     this.runner = new HookRunner('driver', definition, read.stream.runtime, error => this.failLate(error))
     this.name = read.stream.name
     this.runtime = read.stream.runtime
+    this.stream = read.stream
+    this.guard = link.lower.length === 0 ? (tunnelPaths.get(this.runtime)?.guard ?? null) : null
     this.hasFrames = link.hasFrames
     this.lower = link.lower.map((one, index) => new LowerEnd(this, one, index))
     this.up = this.lower.length === 0 && definition.tunnel === undefined

@@ -85,7 +85,8 @@ function sendOut(ip: Ip, out: IpInterface, mp: Mblk): void {
   ip.counters['packets-out'] += count
   out.packetsOut += count
   ip.runtime.watcher?.packet(out.name, mp, true)
-  putnext(out.out, mp)
+  if (ip.guard === null) putnext(out.out, mp)
+  else ip.guard.send(out, mp)
 }
 
 /** As {@link transmitUnfiltered}, for a caller that has found room on the link. */
