@@ -348,7 +348,7 @@ describe('a node file', () => {
     [[own()], 'there is no link named w'],
     [[own(), wire('w')], 'list the link w before up'],
     [[own({ lower: ['up'] })], 'cannot be its own lower link'],
-    [[wire('w'), own(), own({ name: 'two' })], 'w is a lower link of up already'],
+    [[wire('w'), own({ lower: ['w', 'w'] })], 'w is a lower link of up already'],
     [[wire('w', { addresses: ['10.0.0.1/24'] }), own()], 'move "addresses" to up'],
     [[wire('w'), own({ dhcp: true })], 'needs a link with {ethernet: true}'],
     [[wire('w'), own()], 'route over up', { routes: [{ to: 'default', link: 'w' }] }],
@@ -418,9 +418,12 @@ describe('a node file', () => {
     expect(capture.at).toBe('up')
   })
 
-  it('is refused at the start if a lower link has "ether", or the MTU does not fit', async () => {
+  it('is refused at the start if a lower link has "ether" or two bonds, or the MTU does not fit', async () => {
     const framed = [wire('w', { ethernet: true, modules: ['ether'] }), own({ ethernet: true })]
     await expect(open(framed)).rejects.toThrow('remove "ether" from its modules')
+    await expect(open([wire('w'), own(), own({ name: 'two' })])).rejects.toThrow(
+      'w is a lower link of up already',
+    )
     await expect(open([wire('w'), own({ mtu: 9_000 })])).rejects.toThrow('MTU of 1500, not 9000')
   })
 

@@ -170,6 +170,12 @@ export const stagesAt = ({ size, seed }, files, later = files) => [
     from: 'release',
   },
   {
+    name: 'protocols-vm',
+    title: "the manual's protocols against Linux's own, in QEMU",
+    command: ['scripts/protocols-in-vm', 'build/peers/kernel'],
+    from: 'release',
+  },
+  {
     name: 'count',
     title: 'no count of instructions or system calls has grown by 3 % since the last release',
     command: ['scripts/count'],

@@ -9,7 +9,7 @@ import { portName } from '../file/pieces.ts'
 import type { JournalSummary } from '../state/journal.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { endsHere, farDevice, isFarPair, isHere } from '../topology/placement.ts'
-import { cablesOf, hasCable, withStackedCuts } from '../topology/stacked-links.ts'
+import { cablesOf, hasCable, sharesCable, withStackedCuts } from '../topology/stacked-links.ts'
 import { FABRIC, type LabLink, type LabNode } from '../topology/topology.ts'
 import { bridgeName } from './bridge-name.ts'
 import { eachPossible, isOfKernel, setEnd } from './kernel-routes.ts'
@@ -81,6 +81,10 @@ export function setLink(lab: RunningLab, name: string, state: 'up' | 'down', fro
   const us = hostNowUs()
   const sender = state === 'down' ? from : undefined
   if (state === 'down') refuseUncut(lab, link, sender !== undefined)
+  if (state === 'down' && sharesCable(lab.topology, link))
+    throw new StackError('ERR_NOT_SUPPORTED', `${name} shares its lower link, so it cannot be cut alone`, {
+      hint: 'impair it with loss=100%, or cut its lower link',
+    })
   if (sender !== undefined) refuseChangedMac(lab, link)
   // A kernel may refuse this, and then the journal must not have it.
   if (link.kind === 'pair' && hasCable(link)) setOneWay(lab, link, sender)

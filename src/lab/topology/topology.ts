@@ -131,7 +131,7 @@ export interface LabLink extends LinkValues {
   readonly impair: ImpairInput | null
   /** Present if the stacks at its ends run a user's driver. The lab then makes no cable for it. */
   readonly driver?: LinkDriver
-  /** Present for a lower link: the name of the link whose driver uses it. It then has no addresses. */
+  /** Present for a lower link: the name of the first link whose driver uses it. It then has no addresses. */
   readonly upper?: string
   /** By sender: the whole impairment of a direction that does not have the link's. */
   readonly impairFrom?: Readonly<Record<string, ImpairInput | null>>

@@ -49,7 +49,7 @@ interface StackedLink {
   readonly lower?: readonly string[]
 }
 
-/** The name of the link whose driver uses this one. Such a link is not below IP. */
+/** The name of the first link whose driver uses this one. Such a link is not below IP. */
 export const upperOf = (link: object): string | undefined => (link as { upper?: string }).upper
 
 /** Marks each lower link, because it opens without IP and before the link that uses it. */
@@ -83,7 +83,7 @@ export function checkOwnLinks(
       if (at < 0) refuse(`there is no link named ${other}`)
       else if (at === i) refuse('a link cannot be its own lower link')
       else if (at > i) refuse(`list the link ${other} before ${name}, which uses it`)
-      else if (used.has(other)) refuse(`${other} is a lower link of ${used.get(other)} already`)
+      else if (lower.indexOf(other) < j) refuse(`${other} is a lower link of ${name} already`)
       used.set(other, name)
     }
   }

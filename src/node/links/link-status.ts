@@ -7,7 +7,7 @@ import { driverName } from '../config/network.ts'
 import { upperOf } from '../config/own-link.ts'
 import { type InterfacesView, liveAddresses } from '../network/live-addresses.ts'
 import { dhcpOf } from './lease-file.ts'
-import { isWireguard, type NodeLink } from './link.ts'
+import { isWireguard, linksAbove, type NodeLink } from './link.ts'
 
 /** The state of one link in the status of a node. */
 export interface LinkStatus {
@@ -18,8 +18,10 @@ export interface LinkStatus {
   readonly modules: readonly string[]
   /** `up`, or the reason the link went down. */
   readonly state: string
-  /** Present for a lower link: the name of the link that uses it. */
+  /** Present for a lower link: the name of the link that uses it, or of the first if there are several. */
   readonly upper?: string
+  /** Present for a lower link that several links share: their names. */
+  readonly uppers?: readonly string[]
   /** MTU in bytes, for a link that follows an interface of the kernel or has a user's driver. */
   readonly mtu?: number
   /** Present for a WireGuard link: whether any peer has completed a handshake since the link was opened. */
@@ -72,9 +74,14 @@ function learnedOf({ config, stream }: NodeLink, { interfaces }: InterfacesView)
   return { ...(mtu4 && { mtu4 }), ...(mtu6 && { mtu6 }), ...(dhcp && { dhcp }) }
 }
 
-export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus {
+export function linkStatus(
+  link: NodeLink,
+  network: InterfacesView,
+  links: ReadonlyMap<string, NodeLink>,
+): LinkStatus {
   const { config, stream, isJoined } = link
-  const upper = upperOf(config)
+  const uppers = linksAbove(config.name, links).map(above => above.config.name)
+  const upper = uppers[0] ?? upperOf(config)
   const seen = stream.bottom.state instanceof Tun ? stream.bottom.state.seen : null
   const state = linkState(link)
   const mtu = seen?.mtu ?? ownMtu(link, network)
@@ -90,5 +97,6 @@ export function linkStatus(link: NodeLink, network: InterfacesView): LinkStatus 
     ...(isWireguard(config) && { hasHandshake: hasHandshake(link) }),
     ...(lacksCarrier(link, network) && { state: 'no carrier' }),
     ...(upper !== undefined && { upper }),
+    ...(uppers.length > 1 && { uppers }),
   }
 }

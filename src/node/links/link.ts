@@ -43,6 +43,10 @@ export interface LinkSurroundings {
 
 export const isWireguard = (link: LinkConfig): link is WireguardLinkConfig => link.driver === 'wireguard'
 
+/** The open links whose drivers use this lower link. */
+export const linksAbove = (name: string, links: LinkSurroundings['links']): NodeLink[] =>
+  [...(links?.values() ?? [])].filter(({ config }) => config.driver === 'own' && config.lower.includes(name))
+
 /** Pushes "ether" right above the driver, so that all other modules see IP packets. */
 export function pushEther(
   stream: Stream,

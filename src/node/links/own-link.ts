@@ -17,9 +17,12 @@ import { putnext } from '../../stack/streams/putnext.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import { hasFrames } from '../config/network.ts'
 import type { OwnLinkConfig } from '../config/schema.ts'
-import { checkDriverFits, findDriver } from '../modules/own-driver.ts'
-import { always, ETHER, type LinkSurroundings, type NodeLink, pushEther } from './link.ts'
+import { checkDriverFits, findDriver, lowerKey } from '../modules/own-driver.ts'
+import { always, ETHER, type LinkSurroundings, linksAbove, type NodeLink, pushEther } from './link.ts'
 import { stoppedDriver } from './stopped-driver.ts'
+import { linksOnTrunk, type TrunkClaim, TrunkPort } from './trunk.ts'
+
+const streamOf = (held: Stream | TrunkPort): Stream => (held instanceof TrunkPort ? held.stream : held)
 
 class OwnLink implements HostedDriver {
   info: AnyDriver
@@ -29,6 +32,9 @@ class OwnLink implements HostedDriver {
   private readonly settings: DriverLinkSettings
   /** The open lower links by name. */
   private readonly lower = new Map<string, Stream>()
+  /** The driver's hold on each of them: the link's own stream, or a port if the driver shares its lower links. */
+  private readonly held = new Map<string, Stream | TrunkPort>()
+  private claim: TrunkClaim | null = null
 
   constructor(config: OwnLinkConfig, info: AnyDriver, lower: readonly NodeLink[], stream: Stream) {
     this.config = config
@@ -89,10 +95,13 @@ class OwnLink implements HostedDriver {
     const { stream, config } = this
     const former = this.info
     // The old instance closes first, because a device may allow only one user.
-    this.stop(null)
-    this.unlinkAll()
+    this.closeDriver(null)
     this.info = info
     try {
+      const key = lowerKey(config, info)
+      const claim = key === null ? null : { link: config.name, driver: info.name, key }
+      for (const [name, lower] of this.lower) this.hold(name, lower, claim)
+      this.claim = claim
       stream.setDriver(info, config.options, this.settings, (q, error) => this.onFault(q, error))
       this.linkAll()
     } catch (cause) {
@@ -108,11 +117,41 @@ class OwnLink implements HostedDriver {
   }
 
   /** @param reason - null unless the driver has failed */
-  private stop(reason: string | null): void {
+  private closeDriver(reason: string | null): void {
     this.hasFailed = reason !== null
     this.unlinkAll()
     this.stream.setDriver(stoppedDriver(this.info, this.config.ethernet, reason))
+  }
+
+  private stop(reason: string): void {
+    this.closeDriver(reason)
     this.linkAll()
+  }
+
+  /** A port outlasts the driver's instances, so a failed driver keeps its key. @param claim - null for the whole link */
+  private hold(name: string, lower: Stream, claim: TrunkClaim | null): void {
+    const held = this.held.get(name)
+    if (claim !== null && held instanceof TrunkPort) return held.change(claim)
+    const sharers = linksOnTrunk(lower).filter(link => link !== this.config.name)
+    const owner = [...lower.runtime.streams].find(
+      one => hostedDrivers.has(one) && [...one.linked.values()].includes(lower),
+    )
+    const rival = owner?.name ?? (claim === null ? sharers[0] : undefined)
+    if (rival !== undefined)
+      throw new StackError(
+        'ERR_BAD_CONFIG',
+        `${name} is a lower link of ${rival} already; links can share it only if their drivers have "key" and "keyOf"`,
+      )
+    if (lower.lowerInfo !== null && linksOnTrunk(lower).length === 0)
+      throw new StackError('ERR_BUSY', `${name} was not opened as a lower link, and is in use`)
+    this.release(name)
+    this.held.set(name, claim === null ? lower : new TrunkPort(lower, claim))
+  }
+
+  private release(name: string): void {
+    const held = this.held.get(name)
+    this.held.delete(name)
+    if (held instanceof TrunkPort) held.close()
   }
 
   private onFault(q: AnyQueue, error: unknown): void {
@@ -139,8 +178,9 @@ class OwnLink implements HostedDriver {
 
   /** A driver that fails meanwhile has all of them linked below its stand-in. */
   private linkAll(): void {
-    for (const [name, lower] of this.lower)
-      if (![...this.stream.linked.values()].includes(lower)) this.stream.link(lower, { name })
+    for (const [name, held] of this.held)
+      if (![...this.stream.linked.values()].includes(streamOf(held)))
+        this.stream.link(streamOf(held), { name })
   }
 
   private unlinkAll(only?: Stream): void {
@@ -155,11 +195,14 @@ class OwnLink implements HostedDriver {
 
   /** @param lower - null for a link that is about to close */
   setLower(name: string, lower: Stream | null): void {
-    if (this.lower.has(name)) this.unlinkAll(this.lower.get(name))
+    if (this.held.has(name)) this.unlinkAll(streamOf(this.held.get(name)!))
+    this.release(name)
     if (lower === null) this.lower.delete(name)
     else this.lower.set(name, lower)
     try {
-      if (!this.stream.isClosed) this.linkAll()
+      if (this.stream.isClosed) return
+      if (lower !== null) this.hold(name, lower, this.claim)
+      this.linkAll()
     } catch (error) {
       this.onFault(this.stream.bottom, error)
     }
@@ -167,6 +210,7 @@ class OwnLink implements HostedDriver {
 
   close(): void {
     this.unlinkAll()
+    for (const name of this.lower.keys()) this.release(name)
     this.lower.clear()
     this.stream.close()
   }
@@ -227,7 +271,7 @@ export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSu
   return { config, stream, isJoined: always, close: () => own.close() }
 }
 
-/** Makes an open link follow the link that uses it. Either may close and open again while the other stays. */
+/** Makes an open link follow the links that use it. Each may close and open again while the others stay. */
 export function asLowerLink(link: NodeLink, upper: string, { links }: LinkSurroundings): NodeLink {
   const { stream, config, imported } = link
   const refuse = (text: string): never => {
@@ -236,19 +280,18 @@ export function asLowerLink(link: NodeLink, upper: string, { links }: LinkSurrou
   if (stream.modules.includes(ETHER)) refuse(`remove "${ETHER}" from its modules`)
   if (imported !== undefined && imported.addresses.length + imported.routes.length > 0)
     refuse('remove "Address" from its file, and set "Table = off" there')
-  const user = (): OwnLink | undefined => {
-    const above = links?.get(upper)
-    const isUsed = above?.config.driver === 'own' && above.config.lower.includes(config.name)
-    return isUsed ? (hostedDrivers.get(above.stream) as OwnLink) : undefined
+  const offer = (lower: Stream | null): void => {
+    for (const above of linksAbove(config.name, links))
+      (hostedDrivers.get(above.stream) as OwnLink).setLower(config.name, lower)
   }
   if (hasFrames(config)) framedStreams.add(stream)
   // While no driver is above, packets would wait at the head, and be stale when one comes.
   stream.onReadable = () => {
     while (stream.poll().readable) freemsg(stream.getmsg()!)
   }
-  user()?.setLower(config.name, stream)
+  offer(stream)
   const close = (): void => {
-    user()?.setLower(config.name, null)
+    offer(null)
     link.close()
   }
   return { ...link, close }

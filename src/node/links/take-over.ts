@@ -21,6 +21,8 @@ export interface ChangingNode {
   addRoute(route: RouteConfig): void
 }
 
+const isLower = (link: LinkConfig): boolean => upperOf(link) !== undefined
+
 /**
  * Atomic for packets: nothing else runs meanwhile, so they see either the old routes or the new ones. May be called
  * again after it threw.
@@ -36,7 +38,7 @@ export function takeOver(node: ChangingNode, config: NodeConfig, reopen: readonl
   const stay = new Set(links.map(({ name }) => name).filter(name => !reopen.includes(name)))
   // A link opens in another way, once it has become a lower link or has ceased to be one.
   for (const link of links)
-    if (upperOf(link) !== upperOf(node.links.get(link.name)?.config ?? link)) stay.delete(link.name)
+    if (isLower(link) !== isLower(node.links.get(link.name)?.config ?? link)) stay.delete(link.name)
   for (const name of [...node.links.keys()]) if (!stay.has(name)) node.removeLink(name)
   for (const link of links) if (!node.links.has(link.name)) node.addLink(link)
   for (const route of routes) unless('ERR_ALREADY', () => node.addRoute(route))

@@ -2,6 +2,7 @@
 import { StackError } from '../../stack/base/errors.ts'
 import { isPromise } from '../../stack/base/is-promise.ts'
 import { suggestion } from '../../stack/base/text/did-you-mean.ts'
+import { shown } from '../../stack/checks/calls/misuse.ts'
 import { checkResult } from '../../stack/checks/code-failure.ts'
 import { type AnyDriver, type AnyModule, isDriver } from '../../stack/streams/module.ts'
 import type { Registry } from '../../stack/streams/registry.ts'
@@ -37,6 +38,17 @@ export function checkDriverFits(
   if (runtime !== null) checkResult(runtime, info, 'checkOptions', result)
   // A dry run has no log. The node calls the hook again, and reports this.
   else if (isPromise(result)) result.then(undefined, () => {})
+  lowerKey({ options }, info)
+}
+
+/** @returns the key by which the link shares its lower links, or null if its driver shares none */
+export function lowerKey({ options }: Pick<DriverUse, 'options'>, { name, lower }: AnyDriver): number | null {
+  if (lower?.key === undefined && lower?.keyOf === undefined) return null
+  if (lower.key === undefined || lower.keyOf === undefined)
+    throw new StackError('ERR_BAD_CONFIG', `${name} needs both "lower.key" and "lower.keyOf"`)
+  const key = lower.key(options)
+  if (Number.isSafeInteger(key)) return key
+  throw new StackError('ERR_BAD_CONFIG', `${name}: "key" must return a whole number, not ${shown(key)}`)
 }
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */

@@ -100,7 +100,7 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
     pid: process.pid,
     ...(nodesInProcess && { nodesInProcess: nodesInProcess() }),
     uptimeSeconds: node.uptimeSeconds,
-    links: [...links.values()].map(link => linkStatus(link, stacks.network as InterfacesView)),
+    links: [...links.values()].map(link => linkStatus(link, stacks.network as InterfacesView, links)),
     hosts: config.hosts,
     dns: nameServersOf(config, links.values()),
     services: withoutSecrets(config.services, ['services']),

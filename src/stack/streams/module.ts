@@ -3,7 +3,7 @@
  */
 import type { Counters } from '../base/counters.ts'
 import type { OwnTraffic } from '../base/own-traffic.ts'
-import type { Mblk } from './mblk/mblk.ts'
+import type { BorrowedMblk, Mblk } from './mblk/mblk.ts'
 import type { Queue } from './queue.ts'
 import type { StreamKind } from './stream-kinds.ts'
 
@@ -137,6 +137,10 @@ export interface LowerInfo<L> {
    * here.
    */
   changed?(q: Queue<L>): void
+  /** With `keyOf`, lets a node's links share lower links. Returns the key of the link with these options. */
+  key?(options: unknown): number
+  /** Returns the key of the link to which a packet from a shared lower link belongs, or null for none. */
+  keyOf?(mp: BorrowedMblk): number | null
 }
 
 // The plumbing handles modules of every kind of state; only a module itself knows its own.

@@ -39,7 +39,6 @@ function lowerProblem(
   if (name === link.name) return 'a link cannot be its own lower link'
   if (!all.includes(name)) return `there is no link ${name}; ${didYouMean(name, all)}`
   if (lower === undefined) return `list the link ${name} before ${link.name}, which uses it`
-  if (lower.upper !== undefined) return `${name} is a lower link of ${lower.upper} already`
   if (lower.kind !== 'pair' || nodesOf(lower) !== nodesOf(link))
     return `${name} must be a link between ${nodesOf(link)}, as ${link.name} is`
   if (lower.cost !== undefined || lower.ends.some(({ mac }) => mac !== undefined))
@@ -49,7 +48,7 @@ function lowerProblem(
 
 const asLower = (link: LabLink, upper: string): LabLink => ({
   ...link,
-  upper,
+  upper: link.upper ?? upper,
   subnets: [],
   ends: link.ends.map(end => ({ ...end, addresses: [] })),
 })
@@ -78,7 +77,10 @@ export function withDrivers(
     if (problem !== null) complain([...path, 'driver'], problem)
     else if (lacking.length > 0) complain(path, `the end at ${lacking[0]![0]} needs a "driver"`)
     for (const [i, name] of lower.entries()) {
-      const problem = lowerProblem(link, name, done, names)
+      const problem =
+        lower.indexOf(name) < i
+          ? `${name} is a lower link of ${link.name} already`
+          : lowerProblem(link, name, done, names)
       if (problem === null) done.set(name, asLower(done.get(name)!, link.name))
       else complain([...path, 'lower', i], problem)
     }

@@ -41,6 +41,9 @@ function checkSettings(definition: Definition): void {
   if (receive === undefined && definition.tunnel !== undefined) refuse('a tunnel needs "receive"')
   if (receive === undefined && (overhead > 0 || changed !== undefined))
     refuse('"overhead" and "changed" are for a multiplexor, which has "receive"')
+  const { key, keyOf } = definition
+  if ((key ?? keyOf) !== undefined && !(key && keyOf && receive))
+    refuse('to share lower links, a driver needs all of "key", "keyOf" and "receive"')
 }
 
 function settingsOf(definition: Definition, given: unknown): unknown {
@@ -225,6 +228,10 @@ function lowerSide(definition: Definition): LowerInfo<LowerEnd> {
       if (!keeper?.hasFailed) setLower(definition, state, false)
     },
     changed: askLower,
+    ...(definition.keyOf && {
+      key: options => definition.key!(settingsOf(definition, options)),
+      keyOf: mp => definition.keyOf!(mp),
+    }),
   }
 }
 

@@ -1,6 +1,6 @@
 /** The types with which a user writes a driver. See docs/reference/drivers.md. */
 import type { PacketModuleOptions } from '../../base/module-options.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 
 /** One of the links below a multiplexor. */
@@ -80,6 +80,13 @@ export interface DriverDefinition<State, Settings = undefined> {
    * @param mp - consumed
    */
   receive?(mp: Mblk, from: LowerLink, state: State, link: DriverLink): void
+  /** With `keyOf`, lets several links share their lower links. Returns this link's key, such as its VLAN's ID. */
+  key?(settings: Settings): number
+  /**
+   * Returns the key of the link to which a packet from a lower link belongs, or null for none.
+   * @param mp - borrowed; it may have any length and content
+   */
+  keyOf?(mp: BorrowedMblk): number | null
   /** Called when a lower link has gone up or down, or has another MTU. */
   changed?(state: State, link: DriverLink): void
   close?(state: State): void

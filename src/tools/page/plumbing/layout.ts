@@ -99,6 +99,10 @@ function columnsOf(streams: readonly KeyedStream[], most: number, chosen: string
   return [...streams.filter(one => kept.has(one)).map(one => [one]), streams.filter(one => !kept.has(one))]
 }
 
+/** The middle of one of `count` columns below a box. */
+const spread = ({ x, width }: PlumbingBox, index: number, count: number): number =>
+  x + (index - (count - 1) / 2) * ((width + COLUMN - BOX.width) / count)
+
 /** Draws from left to right. Each multiplexor lies below its upper streams. */
 class Sheet {
   readonly boxes: PlumbingBox[] = []
@@ -145,10 +149,10 @@ class Sheet {
       LOWER_MAX,
       this.chosen,
     )
-    const { x, width } = this.addMultiplexor(name, 0, links.length)
-    const [step, bottom] = [(width + COLUMN - BOX.width) / links.length, (rowsOf(links) + 1) * ROW]
+    const box = this.addMultiplexor(name, 0, links.length)
+    const bottom = (rowsOf(links) + 1) * ROW
     for (const [i, column] of links.entries()) {
-      const at = x + (i - (links.length - 1) / 2) * step
+      const at = spread(box, i, links.length)
       this.addColumn(column, at, 0, bottom)
       this.addEnd(column, -1, at, bottom)
     }
@@ -164,17 +168,26 @@ class Sheet {
       .flatMap(key => uppers.find(one => one.key === key) ?? [])
       .slice(0, 1)
     this.take(stream => stream === control[0] && stream.instances.length === 2)
-    const middles = this.take(
-      stream => isAbove(stream) && this.undrawnMultiplexors.delete(stream.under ?? ''),
-    )
+    const middles = this.take(stream => isAbove(stream) && this.undrawnMultiplexors.has(stream.under ?? ''))
+    const above = new Set(middles.map(({ under }) => under!))
+    for (const one of above) this.undrawnMultiplexors.delete(one)
     const heads = columnsOf(
       this.take(stream => isAbove(stream) && stream.under === null),
       UPPER_MAX,
       this.chosen,
     )
     const top = y - (rowsOf([...middles.map(one => [one]), ...heads]) + 1) * ROW
-    for (const stream of middles)
-      this.addColumn([stream], this.addMultiplexor(stream.under!, top, 1).x, top, y)
+    for (const one of above) {
+      // Several streams lead to one multiplexor where links share a lower link.
+      const columns = columnsOf(
+        middles.filter(({ under }) => under === one),
+        LOWER_MAX,
+        this.chosen,
+      )
+      const box = this.addMultiplexor(one, top, columns.length)
+      for (const [i, column] of columns.entries())
+        this.addColumn(column, spread(box, i, columns.length), top, y)
+    }
     for (const column of heads) {
       const x = this.takeColumn()
       this.addColumn(column, x, top, y)
