@@ -85,7 +85,7 @@ describe('two VLANs on one trunk', () => {
     async () => {
       const { a, answering } = await start(VLANS)
       const file = join(folder, 'trunk.pcapng')
-      const capture = await new Captures(a).start({ file, at: 'eth0' })
+      const capture = await new Captures(a).start({ file, stream: 'eth0' })
       expect(await answering('vlan10', 'vlan20')).toEqual(['vlan10', 'vlan20'])
       capture.end()
       await capture.done
@@ -109,7 +109,8 @@ describe('two VLANs on one trunk', () => {
     const before = seen()
     expect(await answering('vlan10')).toEqual(['vlan10'])
     const [own, other, copied] = seen().map((count, i) => count - before[i]!)
-    expect([own! >= 1_514, other! < 1_000, copied! < 1_000]).toEqual([true, true, true])
+    // The wire copies the frame once, into the node's arena.
+    expect([own! >= 1_514, other! < 1_000, copied! < 1_518 + 1_000]).toEqual([true, true, true])
     expect(await answering('vlan30')).toEqual([])
     expect(countersOf(b, 'eth0:trunk')['dropped-unclaimed']).toBe(countersOf(a, 'vlan30')['tx-packets'])
     expect(linkOf(a, 'eth0')).toMatchObject({ upper: 'vlan10', uppers: ['vlan10', 'vlan20', 'vlan30'] })
@@ -134,7 +135,7 @@ describe('two VLANs on one trunk', () => {
 
   it("follow the trunk's MTU and carrier, and come and go while the other stays", async () => {
     const { a, answering } = await start([cable('trunk', { mtu: 1_400 }), vlan(10), vlan(20)])
-    const { config } = a
+    const config = { ...a.config, links: [...a.links.values()].map(link => link.config) }
     const states = () => ['vlan10', 'vlan20'].map(name => `${linkOf(a, name).state} ${linkOf(a, name).mtu}`)
     const [trunk, kept] = ['eth0', 'vlan20'].map(name => a.links.get(name))
     takeOver(a, { ...config, links: config.links.filter(({ name }) => name !== 'vlan10'), routes: [] }, [])
@@ -202,21 +203,28 @@ describe('two VLANs on one trunk', () => {
 
 describe('a driver on a shared link', () => {
   it.each([
-    ['throws in receive', { receive: 'receive: () => null.oops,' }, 4, /oops/],
-    ['throws in keyOf', { keyOf: 'keyOf: () => null.oops,' }, 3, /oops/],
-    ['frees the packet in keyOf', { keyOf: 'keyOf: mp => freemsg(mp),' }, 3, /only lent/],
-    ['returns no key', { keyOf: 'keyOf: () => true,' }, 1, /must return a number or null, not true/],
+    ['throws in receive', { receive: 'receive: () => null.oops,' }, ':4', /oops/],
+    ['throws in keyOf', { keyOf: 'keyOf: () => null.oops,' }, ':3', /oops/],
+    ['frees the packet in keyOf', { keyOf: 'keyOf: mp => freemsg(mp),' }, ':3', /only lent/],
+    ['returns no key', { keyOf: 'keyOf: () => true,' }, '', /must return a number or null, not true/],
   ])('that %s fails alone, until a reload', async (what, mistake, line, reason) => {
     const file = untagged(what, mistake)
     const at = { b: { driver: untagged('sound') } }
     const { a, answering } = await start([cable(), upper('plain', file, { at }), vlan(10)])
     expect(await answering('plain', 'vlan10')).toEqual(['vlan10'])
     expect(a.failedModules()).toMatchObject([
-      { stream: 'plain', place: `${file}:${line}`, reason: expect.stringMatching(reason) },
+      { stream: 'plain', place: file + line, reason: expect.stringMatching(reason) },
     ])
     await a.reloadModules(untagged(what))
     await answering('plain')
     expect(await answering('plain', 'vlan10')).toEqual(['plain', 'vlan10'])
+  })
+
+  it('is refused on a running node if its key is taken', async () => {
+    const { a, answering } = await start(VLANS)
+    const again = { ...a.links.get('vlan10')!.config, name: 'again', addresses: [] }
+    expect(() => a.addLink(again)).toThrow('link again: the key 10 on eth0 is taken by the link vlan10')
+    expect(await answering('vlan10')).toEqual(['vlan10'])
   })
 
   it('is not reloaded in a version that wants the link for itself', async () => {
@@ -228,12 +236,12 @@ describe('a driver on a shared link', () => {
 
   it.each([
     [
-      'link again: the key 10 on eth0 is taken by the link vlan10',
+      'link again: the key 10 on trunk is taken by the link vlan10',
       [vlan(10), upper('again', { [VLAN]: { id: 10 } })],
     ],
-    ['link bond0: eth0 is a lower link of vlan10 already', [vlan(10), upper('bond0', BOND)]],
-    ['link vlan10: eth0 is a lower link of bond0 already', [upper('bond0', BOND), vlan(10)]],
-    ['link two: eth0 is a lower link of one already', [upper('one', BOND), upper('two', BOND)]],
+    ['link bond0: trunk is a lower link of vlan10 already', [vlan(10), upper('bond0', BOND)]],
+    ['link vlan10: trunk is a lower link of bond0 already', [upper('bond0', BOND), vlan(10)]],
+    ['link two: trunk is a lower link of one already', [upper('one', BOND), upper('two', BOND)]],
     ['"key" must return a whole number', [upper('x', untagged('text', { key: "key: () => '1'," }))]],
     ['needs all of "key", "keyOf" and "receive"', [upper('x', untagged('half', { key: '' }))]],
   ])('is refused before a lab starts: %s', async (text, links) => {

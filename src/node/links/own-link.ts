@@ -17,10 +17,10 @@ import { putnext } from '../../stack/streams/putnext.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import { hasFrames } from '../config/network.ts'
 import type { OwnLinkConfig } from '../config/schema.ts'
-import { checkDriverFits, findDriver, lowerKey } from '../modules/own-driver.ts'
+import { checkClaim, checkDriverFits, claimOf, findDriver, type LowerClaim } from '../modules/own-driver.ts'
 import { always, ETHER, type LinkSurroundings, linksAbove, type NodeLink, pushEther } from './link.ts'
 import { stoppedDriver } from './stopped-driver.ts'
-import { linksOnTrunk, type TrunkClaim, TrunkPort } from './trunk.ts'
+import { isTrunk, TrunkPort } from './trunk.ts'
 
 const streamOf = (held: Stream | TrunkPort): Stream => (held instanceof TrunkPort ? held.stream : held)
 
@@ -34,7 +34,7 @@ class OwnLink implements HostedDriver {
   private readonly lower = new Map<string, Stream>()
   /** The driver's hold on each of them: the link's own stream, or a port if the driver shares its lower links. */
   private readonly held = new Map<string, Stream | TrunkPort>()
-  private claim: TrunkClaim | null = null
+  private claim: LowerClaim | null = null
 
   constructor(config: OwnLinkConfig, info: AnyDriver, lower: readonly NodeLink[], stream: Stream) {
     this.config = config
@@ -98,8 +98,7 @@ class OwnLink implements HostedDriver {
     this.closeDriver(null)
     this.info = info
     try {
-      const key = lowerKey(config, info)
-      const claim = key === null ? null : { link: config.name, driver: info.name, key }
+      const claim = claimOf(config.name, config, info)
       for (const [name, lower] of this.lower) this.hold(name, lower, claim)
       this.claim = claim
       stream.setDriver(info, config.options, this.settings, (q, error) => this.onFault(q, error))
@@ -128,24 +127,19 @@ class OwnLink implements HostedDriver {
     this.linkAll()
   }
 
-  /** A port outlasts the driver's instances, so a failed driver keeps its key. @param claim - null for the whole link */
-  private hold(name: string, lower: Stream, claim: TrunkClaim | null): void {
+  /** A port outlasts the driver's instances, so a failed driver keeps its key. */
+  private hold(name: string, lower: Stream, claim: LowerClaim): void {
+    const others = [...lower.runtime.streams].flatMap(stream => {
+      const other = hostedDrivers.get(stream)
+      return other instanceof OwnLink && other !== this && other.held.has(name) ? other.claim! : []
+    })
+    checkClaim(name, claim, others)
     const held = this.held.get(name)
-    if (claim !== null && held instanceof TrunkPort) return held.change(claim)
-    const sharers = linksOnTrunk(lower).filter(link => link !== this.config.name)
-    const owner = [...lower.runtime.streams].find(
-      one => hostedDrivers.has(one) && [...one.linked.values()].includes(lower),
-    )
-    const rival = owner?.name ?? (claim === null ? sharers[0] : undefined)
-    if (rival !== undefined)
-      throw new StackError(
-        'ERR_BAD_CONFIG',
-        `${name} is a lower link of ${rival} already; links can share it only if their drivers have "key" and "keyOf"`,
-      )
-    if (lower.lowerInfo !== null && linksOnTrunk(lower).length === 0)
+    if (claim.key !== null && held instanceof TrunkPort) return held.change(claim)
+    if (lower.lowerInfo !== null && !isTrunk(lower))
       throw new StackError('ERR_BUSY', `${name} was not opened as a lower link, and is in use`)
     this.release(name)
-    this.held.set(name, claim === null ? lower : new TrunkPort(lower, claim))
+    this.held.set(name, claim.key === null ? lower : new TrunkPort(lower, claim))
   }
 
   private release(name: string): void {
@@ -201,7 +195,7 @@ class OwnLink implements HostedDriver {
     else this.lower.set(name, lower)
     try {
       if (this.stream.isClosed) return
-      if (lower !== null) this.hold(name, lower, this.claim)
+      if (lower !== null) this.hold(name, lower, this.claim!)
       this.linkAll()
     } catch (error) {
       this.onFault(this.stream.bottom, error)

@@ -3,7 +3,6 @@
  * trunk, which is linked below the link's driver in place of the lower link. So a driver works the same alone or not.
  */
 import { makeCounters } from '../../stack/base/counters.ts'
-import { StackError } from '../../stack/base/errors.ts'
 import { resultError } from '../../stack/base/user-code.ts'
 import { shown } from '../../stack/checks/calls/misuse.ts'
 import { endLoan, lend } from '../../stack/checks/lend.ts'
@@ -26,18 +25,10 @@ import type { AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
 import { fault, putnext } from '../../stack/streams/putnext.ts'
 import { canput, canputnext, getq, putq, type Queue } from '../../stack/streams/queue.ts'
 import { Stream } from '../../stack/streams/stream.ts'
+import type { LowerClaim } from '../modules/own-driver.ts'
 
 /** Each port's own backlog, in bytes, so that a busy link cannot crowd out the others. */
 const MARKS = { hiwat: 64 * 1024, lowat: 16 * 1024 }
-
-/** The packets of a shared lower link that belong to one link. */
-export interface TrunkClaim {
-  /** Name of the link. */
-  readonly link: string
-  /** Name of its driver. Each driver has its own keys. */
-  readonly driver: string
-  readonly key: number
-}
 
 /** The ports of the links with one driver. */
 interface PortGroup {
@@ -76,7 +67,7 @@ class Trunk {
   update(): void {
     this.groups = [...new Set(this.ports.map(({ claim }) => claim.driver))].map(driver => {
       const ports = this.ports.filter(({ claim }) => claim.driver === driver)
-      return { ports, byKey: new Map(ports.map(port => [port.claim.key, port])) }
+      return { ports, byKey: new Map(ports.map(port => [port.claim.key!, port])) }
     })
     if (this.ports.length > 0) return
     trunks.delete(this.lower)
@@ -132,12 +123,10 @@ export class TrunkPort {
   readonly counters = makeCounters(['rx-packets', 'dropped-full', 'dropped-no-carrier'] as const)
   readonly trunk: Trunk
   readonly stream: Stream
-  claim: TrunkClaim
+  claim: LowerClaim
 
-  /** @throws StackError `ERR_BAD_CONFIG` if the key is taken */
-  constructor(lower: Stream, claim: TrunkClaim) {
+  constructor(lower: Stream, claim: LowerClaim) {
     this.trunk = trunks.get(lower) ?? new Trunk(lower)
-    this.refuseTaken(claim)
     this.claim = claim
     this.stream = Stream.open(lower.runtime, trunkDriver, {
       name: `${claim.link}@${lower.name}`,
@@ -147,19 +136,10 @@ export class TrunkPort {
     this.trunk.update()
   }
 
-  /** Takes the key of another version of the driver. @throws as the constructor */
-  change(claim: TrunkClaim): void {
-    this.refuseTaken(claim)
+  /** Takes the key of another version of the driver. */
+  change(claim: LowerClaim): void {
     this.claim = claim
     this.trunk.update()
-  }
-
-  private refuseTaken({ driver, key }: TrunkClaim): void {
-    const { ports, lower } = this.trunk
-    const rival = ports.find(one => one !== this && one.claim.driver === driver && one.claim.key === key)
-    if (rival === undefined) return
-    const text = `the key ${key} on ${lower.name} is taken by the link ${rival.claim.link}: give each link its own`
-    throw new StackError('ERR_BAD_CONFIG', text)
   }
 
   close(): void {
@@ -170,9 +150,7 @@ export class TrunkPort {
   }
 }
 
-/** The names of the links that share a lower link. */
-export const linksOnTrunk = (lower: Stream): string[] =>
-  trunks.get(lower)?.ports.map(({ claim }) => claim.link) ?? []
+export const isTrunk = (lower: Stream): boolean => trunks.has(lower)
 
 /** Asks the first of these ports' drivers that has not failed. If its `keyOf` throws, that one fails. */
 function keyOf(ports: readonly TrunkPort[], mp: Mblk): number | null {
@@ -246,7 +224,7 @@ const trunkDriver: DriverInfo<Trunk | TrunkPort> = builtIn({
   write: { put: writePut },
   counters: ({ counters }) => counters,
   describe: state =>
-    state instanceof Trunk ? { links: linksOnTrunk(state.lower) } : { key: state.claim.key },
+    state instanceof Trunk ? { links: state.ports.map(({ claim }) => claim.link) } : { key: state.claim.key },
   lower: {
     ...MARKS,
     read: { put: lowerPut },

@@ -22,7 +22,7 @@ import type { Contradiction } from '../config/meaning.ts'
 import { registerBuiltinModules } from './builtin-modules.ts'
 import { loadModuleFile, trialCode } from './module-loader.ts'
 import { nameModules, nameOfModule } from './module-names.ts'
-import { type DriverUse, findDriver } from './own-driver.ts'
+import { checkClaim, claimOf, type DriverUse, findDriver, type LowerClaim } from './own-driver.ts'
 
 /** Modules that the stack and the loop of a running node register. */
 const OF_RUNNING_NODE = ['ether', 'bypass']
@@ -57,9 +57,16 @@ export async function checkModules(
     return modules.map(({ name }) => name)
   }
   for (const file of files) await load(file)
+  const claims = new Map<string, LowerClaim[]>()
   for (const [place, use] of Object.entries(drivers)) {
     try {
-      findDriver(registry, { ...use, module: await nameOfModule(use.module, { registry, directory, load }) })
+      const module = await nameOfModule(use.module, { registry, directory, load })
+      const claim = claimOf(place.replace(/^link /, ''), use, findDriver(registry, { ...use, module }))
+      for (const lower of use.lower) {
+        const others = claims.get(lower) ?? []
+        checkClaim(lower, claim, others)
+        claims.set(lower, [...others, claim])
+      }
     } catch (error) {
       const known = error instanceof StackError ? error : undefined
       const more = { cause: error, ...(known?.hint && { hint: known.hint }) }

@@ -38,17 +38,44 @@ export function checkDriverFits(
   if (runtime !== null) checkResult(runtime, info, 'checkOptions', result)
   // A dry run has no log. The node calls the hook again, and reports this.
   else if (isPromise(result)) result.then(undefined, () => {})
-  lowerKey({ options }, info)
 }
 
-/** @returns the key by which the link shares its lower links, or null if its driver shares none */
-export function lowerKey({ options }: Pick<DriverUse, 'options'>, { name, lower }: AnyDriver): number | null {
-  if (lower?.key === undefined && lower?.keyOf === undefined) return null
+/** A link's use of its lower links. */
+export interface LowerClaim {
+  /** Name of the link. */
+  readonly link: string
+  /** Name of its driver. Each driver has its own keys. */
+  readonly driver: string
+  /** Null if the driver needs the lower links for itself. */
+  readonly key: number | null
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` */
+export function claimOf(
+  link: string,
+  { options }: DriverUse,
+  { name: driver, lower }: AnyDriver,
+): LowerClaim {
+  if (lower?.key === undefined && lower?.keyOf === undefined) return { link, driver, key: null }
   if (lower.key === undefined || lower.keyOf === undefined)
-    throw new StackError('ERR_BAD_CONFIG', `${name} needs both "lower.key" and "lower.keyOf"`)
+    throw new StackError('ERR_BAD_CONFIG', `${driver} needs both "lower.key" and "lower.keyOf"`)
   const key = lower.key(options)
-  if (Number.isSafeInteger(key)) return key
-  throw new StackError('ERR_BAD_CONFIG', `${name}: "key" must return a whole number, not ${shown(key)}`)
+  if (Number.isSafeInteger(key)) return { link, driver, key }
+  throw new StackError('ERR_BAD_CONFIG', `${driver}: "key" must return a whole number, not ${shown(key)}`)
+}
+
+/** @param others - the claims of the other links on that lower link @throws StackError `ERR_BAD_CONFIG` */
+export function checkClaim(lower: string, { driver, key }: LowerClaim, others: readonly LowerClaim[]): void {
+  const rival = others.find(
+    one => key === null || one.key === null || (one.driver === driver && one.key === key),
+  )
+  if (rival === undefined) return
+  throw new StackError(
+    'ERR_BAD_CONFIG',
+    key === null || rival.key === null
+      ? `${lower} is a lower link of ${rival.link} already; links share one only if their drivers have "key" and "keyOf"`
+      : `the key ${key} on ${lower} is taken by the link ${rival.link}: give each link its own`,
+  )
 }
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG` */

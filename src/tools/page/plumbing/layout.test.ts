@@ -38,6 +38,20 @@ const rowsOf = ({ boxes }: PlumbingLayout): string[] =>
     )
 
 describe('the layout of the plumbing', () => {
+  it('draws the ports of a trunk between it and the driver of their links', () => {
+    const vlans = ['red', 'blue'].flatMap(name => [
+      { ...stream(name, 'ip', ['vlan']), over: null },
+      { ...stream(`${name}@eth1`, 'vlan', ['trunk']), over: 'trunk' },
+    ])
+    const { boxes, joints } = layOutPlumbing([...STACK, stream('eth1', 'trunk', ['tun']), ...vlans])
+    const [vlan, trunk] = ['vlan', 'trunk'].map(name => boxes.find(({ id }) => id === `multiplexor ${name}`)!)
+    const ports = joints.filter(one => one.stream?.name.includes('@'))
+    const between = [vlan!.y + vlan!.height / 2, trunk!.y - trunk!.height / 2]
+    expect(ports.map(({ top, bottom }) => [top, bottom])).toEqual([between, between])
+    expect(ports.map(({ x }) => Math.abs(x - vlan!.x) < vlan!.width / 2)).toEqual([true, true])
+    expect(ports[0]!.x).not.toBe(ports[1]!.x)
+  })
+
   it('has heads on top and drivers at the bottom, and each joint ends at two boxes', () => {
     const layout = layOutPlumbing([
       ...STACK,
