@@ -111,8 +111,14 @@ describe('two VLANs on one trunk', () => {
     const [own, other, copied] = seen().map((count, i) => count - before[i]!)
     // The wire copies the frame once, into the node's arena.
     expect([own! >= 1_514, other! < 1_000, copied! < 1_518 + 1_000]).toEqual([true, true, true])
+    const strays = () => [
+      countersOf(a, 'vlan30')['tx-packets']!,
+      countersOf(b, 'eth0:trunk')['dropped-unclaimed']!,
+    ]
+    const earlier = strays()
     expect(await answering('vlan30')).toEqual([])
-    expect(countersOf(b, 'eth0:trunk')['dropped-unclaimed']).toBe(countersOf(a, 'vlan30')['tx-packets'])
+    const [sent, unclaimed] = strays().map((count, i) => count - earlier[i]!)
+    expect([sent! > 0, unclaimed]).toEqual([true, sent])
     expect(linkOf(a, 'eth0')).toMatchObject({ upper: 'vlan10', uppers: ['vlan10', 'vlan20', 'vlan30'] })
     expect(['eth0', 'vlan20@eth0'].map(name => streamOf(a, name)!.under)).toEqual(['trunk', 'vlan'])
   })
