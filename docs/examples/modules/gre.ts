@@ -36,3 +36,5 @@ export default defineDriver({
     link.deliver(unprepend(mp, HEADER_BYTES))
   },
 })
+
+export const compliance = { open: { key: 42, remote: '192.0.2.2' }, foreign: [{ key: 43 }] }

@@ -38,3 +38,5 @@ export default defineDriver({
     link.deliver(unprepend(mp, HEADER_BYTES))
   },
 })
+
+export const compliance = { ethernet: true, open: { vni: 42, remote: '192.0.2.2' }, foreign: [{ vni: 43 }] }

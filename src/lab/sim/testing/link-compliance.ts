@@ -1,7 +1,9 @@
 /** The rules for a user's driver as a node's link. A multiplexor gets wires as its lower links. */
+
+import { addressesOfEnd, optionsOfEnds } from '../../../node/links/trial-link.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { type Duration, milliseconds } from '../../../stack/base/time.ts'
+import { milliseconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import { ETHERNET_HEADER_SIZE, IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import { placeOfError } from '../../../stack/checks/open-error.ts'
@@ -14,6 +16,7 @@ import { numberedPacket } from '../../../stack/checks/testing/packets.ts'
 import { type Probe, pushProbe } from '../../../stack/checks/testing/probe.ts'
 import { makeTestRuntime, type TestRuntime } from '../../../stack/checks/testing/runtime.ts'
 import { makeWire, type WireEnd } from '../../../stack/driver/wire.ts'
+import { hostTunnels } from '../../../stack/inet/tunnel/tunnels.ts'
 import { DriverInstance } from '../../../stack/module/driver/instance.ts'
 import {
   CTL_LINK_INFO,
@@ -28,21 +31,16 @@ import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/module.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
+import { TrialNode } from './node-pair.ts'
+import type { TunnelTrial } from './tunnel-bench.ts'
+import { tunnelCases } from './tunnel-compliance.ts'
 
 /** Options of {@link linkCompliance}. */
-export interface LinkComplianceOptions {
-  /** The driver's options in every rule. */
-  readonly open?: unknown
+export interface LinkComplianceOptions extends TunnelTrial {
   /** Options that it must refuse with `ERR_BAD_CONFIG`. */
   readonly bad?: readonly unknown[]
-  /** Longest time for which it holds a packet, in µs. */
-  readonly patience?: Duration
-  /** False for a multiplexor that changes, reorders, repeats or drops packets on purpose. */
-  readonly transparent?: boolean
   /** Number of a multiplexor's lower links. Default: 2. */
   readonly lower?: number
-  /** True if the link and its lower links carry Ethernet frames. */
-  readonly ethernet?: boolean
 }
 
 const PACKETS = 50
@@ -128,7 +126,42 @@ class LinkBench {
       far = this.wire(stream)
       test.settle()
     }
-    return { info: this.opening, drain, opened }
+    const node = this.info.lower === undefined ? this.nodeOn(test) : null
+    return { info: this.opening, drain, opened, dispose: () => node?.close() }
+  }
+
+  /** Gives the driver the IP and the sockets of a node, whose own link loses all packets. */
+  private nodeOn({ runtime }: TestRuntime): TrialNode {
+    const node = new TrialNode(
+      runtime,
+      addressesOfEnd(['198.18.0.1', '2001:2::1'], this.options.open, null),
+      freemsg,
+    )
+    hostTunnels(runtime)
+    for (const protocol of this.options.protocols ?? []) protocol.install(runtime)
+    return node
+  }
+
+  /** Whether the driver sends through its node's IP. One that does not declare that is opened once, to see. */
+  isTunnel(): boolean {
+    const { info, options } = this
+    if (info.lower !== undefined) return false
+    if (info.isTunnel || options.ends !== undefined || options.protocols?.length) return true
+    const test = makeTestRuntime({ arenaOptions: { sizeBytes: 1024 * 1024 } })
+    const { streams } = test.runtime
+    const node = this.nodeOn(test)
+    const before = streams.size
+    try {
+      const stream = Stream.open(test.runtime, this.opening, { options: options.open })
+      const hasOpenedMore = streams.size > before + 1
+      stream.close()
+      return hasOpenedMore
+    } catch {
+      // The other rules report this.
+      return false
+    } finally {
+      node.close()
+    }
   }
 
   /** Runs a rule with one instance, and the far ends of its lower links. */
@@ -263,8 +296,9 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
   },
 }
 
-/** The rules of `putnext module check` for a driver or multiplexor that a link names. */
-export function linkCompliance(info: AnyDriver, options: LinkComplianceOptions = {}): ComplianceCase[] {
+/** The rules of `putnext module check` for a driver, multiplexor or tunnel that a link names. */
+export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {}): ComplianceCase[] {
+  const options = { ...given, open: optionsOfEnds(given)[0] }
   const { lower = 2 } = options
   if (!Number.isInteger(lower) || lower < 1)
     throw new StackError('ERR_BAD_CONFIG', '"lower" of "compliance" must be a number of links')
@@ -280,7 +314,7 @@ export function linkCompliance(info: AnyDriver, options: LinkComplianceOptions =
     })),
   ]
   // The driver's own exception explains more than the symptoms that follow it.
-  return rules.map(({ name, run }) => ({
+  const alone = rules.map(({ name, run }) => ({
     name,
     run() {
       bench.mistake = null
@@ -292,4 +326,5 @@ export function linkCompliance(info: AnyDriver, options: LinkComplianceOptions =
       if (bench.mistake !== null) throw bench.mistake
     },
   }))
+  return bench.isTunnel() ? [...alone, ...tunnelCases(info, given)] : alone
 }

@@ -27,6 +27,11 @@ export interface ComplianceCase {
   run(): void
   /** Set by `run` if the rule holds but has proved little, or if the module has a flaw that breaks no rule. */
   note?: string
+  /**
+   * Set by `run` if it could not exercise the rule, which is then neither kept nor broken. It says why. Under vitest
+   * and `node:test`, `it(name, run)` reports such a case as skipped.
+   */
+  skipped?: string
 }
 
 /**

@@ -12,6 +12,8 @@ export interface CaseResult {
   readonly hint: string
   /** Present if the rule holds but has proved little, or if the module has a flaw that breaks no rule. */
   readonly note?: string
+  /** Present if the rule could not be exercised, and says why. `ok` then means only that nothing broke. */
+  readonly skipped?: string
   /** Present if the suite has found the mistake in the module's code. `place` is its file and line. */
   readonly cause?: { readonly text: string; readonly place: string | null }
 }
@@ -43,8 +45,9 @@ export function printResults(out: Output, results: readonly CaseResult[]): void 
     out.line(`  ${mark} ${lines.join('\n       ')}`)
   const broken = results.filter(({ ok }) => !ok)
   if (broken.length === 0)
-    for (const { rule, note } of results)
-      print(out.style('green', 'ok  '), note ? [rule, `note: ${note}`] : [rule])
+    for (const { rule, note, skipped } of results)
+      if (skipped !== undefined) print(out.style('yellow', 'skip'), [rule, `not checked: ${skipped}`])
+      else print(out.style('green', 'ok  '), note ? [rule, `note: ${note}`] : [rule])
   const causesFirst = broken.toSorted((a, b) => Number(!a.cause) - Number(!b.cause))
   for (const reason of new Set(causesFirst.map(reasonOf)))
     print(out.style('red', 'FAIL'), failureLines(broken.filter(one => reasonOf(one) === reason)))

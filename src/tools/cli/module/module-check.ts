@@ -14,14 +14,14 @@ import { withOptions } from '../../../stack/base/named-options.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
-import { findingsOf, kindOf } from '../../../stack/checks/declaration.ts'
+import { exportsOf, findingsOf, kindOf } from '../../../stack/checks/declaration.ts'
 import type { KindName } from '../../../stack/checks/kinds.ts'
 import { type ComplianceCase, moduleCompliance } from '../../../stack/checks/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
 import { connectionRules } from '../../../stack/checks/testing/compliance-connection.ts'
 import { packetRules } from '../../../stack/checks/testing/compliance-packets.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
-import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
+import type { CustomProtocol, CustomTransport } from '../../../stack/inet/custom/define.ts'
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import type { AnyDriver, AnyModule } from '../../../stack/streams/module.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
@@ -45,6 +45,10 @@ const KNOWN: readonly string[] = [
   'source',
   'lower',
   'ethernet',
+  'ends',
+  'foreign',
+  'ignored',
+  'protocols',
 ] satisfies (keyof (ComplianceOptions & LinkComplianceOptions))[]
 
 /** Allowances that a module may lack. A rule that holds with one of them gets its hint; the narrower one comes first. */
@@ -139,6 +143,8 @@ export function checkExports(
 ): CaseResult[] {
   const { args, out } = invocation
   const options = { source, ...complianceOptions(exported['compliance'], args.string('options')) }
+  const protocols = exportsOf<CustomProtocol>('protocol', exported)
+  if (protocols.length > 0) Object.assign(options, { protocols })
   options.addresses = args.strings('address').concat(options.addresses ?? [])
   options.ports = args
     .strings('port')
@@ -183,9 +189,15 @@ export const moduleCheck: CommandRun = async invocation => {
     )
   const results = checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8'))
   const broken = results.filter(({ ok }) => !ok).length
-  const verdict =
-    broken === 0 ? `all ${results.length} rules kept` : `${broken} of ${results.length} rules broken`
-  out.report({ file, results, broken }, verdict)
+  const skipped = results.filter(one => one.skipped !== undefined).length
+  const kept =
+    skipped === 0
+      ? `all ${results.length} rules kept`
+      : `${results.length - skipped} rules kept, ${skipped} not checked`
+  out.report(
+    { file, results, broken, skipped },
+    broken === 0 ? kept : `${broken} of ${results.length} rules broken`,
+  )
   return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }
 
@@ -227,6 +239,7 @@ function checkRules(
       ok: outcome === 'kept',
       ...failure,
       ...(one.note && { note: one.note }),
+      ...(outcome === 'kept' && one.skipped && { skipped: one.skipped }),
     })
     // Stop after a timeout: the module was interrupted mid-execution, and would probably loop again.
     if (outcome === 'endless') break

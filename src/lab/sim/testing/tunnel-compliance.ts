@@ -1,0 +1,246 @@
+/** The rules for a driver that sends through its node's own IP, between two nodes. */
+import { assert } from '../../../stack/base/assert.ts'
+import { milliseconds } from '../../../stack/base/time.ts'
+import { textOf } from '../../../stack/base/user-code.ts'
+import * as wire from '../../../stack/base/wire.ts'
+import { hostedDrivers } from '../../../stack/checks/hosted-driver.ts'
+import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
+import { ModuleMistake } from '../../../stack/checks/testing/mistake.ts'
+import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
+import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
+import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
+import { allocb } from '../../../stack/streams/mblk/alloc.ts'
+import type { AnyDriver } from '../../../stack/streams/module.ts'
+import { OUTER_MTU, type PairRules, pairCases, Unchecked } from './node-pair.ts'
+import { errorsAbout, type PacketEnvelope, randomBytes, unwrap, wrap } from './raw-packets.ts'
+import { BenchProgram } from './transport-bench.ts'
+import { TunnelBench, type TunnelTrial } from './tunnel-bench.ts'
+
+const TCP_BYTES = 100_000
+const TCP_STEPS_MAX = 2_000
+const RANDOM_PACKETS = 200
+
+const payloadMax = ({ sides }: TunnelBench, family: 4 | 6): number =>
+  sides[0].mtu - wire.UDP_HEADER_SIZE - (family === 4 ? wire.IPV4_HEADER_SIZE : wire.IPV6_HEADER_SIZE)
+
+function everySize(bench: TunnelBench, family: 4 | 6): void {
+  const { mtu } = bench.sides[0]
+  if (family === 6 && mtu < wire.IPV6_MTU_MIN) throw new Unchecked(`the MTU, ${mtu}, is too small for IPv6`)
+  const max = payloadMax(bench, family)
+  for (let size = 0; size <= max; size++) bench.carry(bench.sides[size % 2]!, family, size)
+  bench.carry(bench.sides[1 - (max % 2)]!, family, max)
+}
+
+interface Sample {
+  readonly inner: Buffer
+  readonly outer: Buffer
+  readonly envelope: PacketEnvelope
+  readonly payload: Buffer
+  /** -1 if the inner packet cannot be seen in the outer one. */
+  readonly headerBytes: number
+}
+
+/** Carries a packet from the first end to the second, and returns it in both forms. */
+function sample(bench: TunnelBench, payloadBytes = 40): Sample {
+  // The first packet may have to wait for ARP.
+  for (let i = 0; i < 2; i++) bench.carry(bench.sides[0], 4, payloadBytes)
+  const [inner, outer] = [bench.sides[0].taken.at(-1)!, bench.pair.sent[0].at(-1)!]
+  const { envelope, payload } = unwrap(outer)
+  if (envelope.protocol === wire.IPPROTO_TCP)
+    throw new Unchecked('the tunnel runs over TCP, so it gets no single packets')
+  return { inner, outer, envelope, payload, headerBytes: payload.indexOf(inner) }
+}
+
+/** Gives the second end an outer packet. @returns whether its driver passed anything up */
+function delivers(bench: TunnelBench, { envelope }: Sample, payload: Buffer, what: string): boolean {
+  bench.forget()
+  bench.pair.doing = `it got ${what}`
+  bench.pair.isCut = true
+  bench.pair.feed(bench.pair.nodes[1], wrap(envelope, payload))
+  bench.wait()
+  bench.pair.isCut = false
+  return bench.sides[1].delivered.length > 0
+}
+
+function stillWorks(bench: TunnelBench): void {
+  const { doing } = bench.pair
+  for (const side of bench.sides) bench.carry(side, 4, 100)
+  bench.pair.doing = doing
+}
+
+function tcp(bench: TunnelBench, family: 4 | 6): void {
+  const { pair, sides } = bench
+  const [near, far] = pair.time.runtimes
+  const target = { address: sides[1].inner[family], port: 40_000 + family }
+  pair.doing = `it carried TCP over IPv${family}`
+  const listener = TcpListener.open(far!, target)
+  const client = new BenchProgram('the client', TcpConnection.connect(near!, target), near!.random)
+  for (let i = 0; i < 10; i++) bench.wait()
+  const accepted = listener.accept()
+  assert(accepted !== null, `no connection over IPv${family} came about`)
+  const server = new BenchProgram('the server', accepted, far!.random)
+  const programs = [client, server]
+  for (const [i, program] of programs.entries()) {
+    program.peer = programs[1 - i]!
+    program.end(TCP_BYTES)
+  }
+  for (let step = 0; !programs.every(({ socket }) => socket.ended); step++) {
+    assert(step < TCP_STEPS_MAX, `TCP over IPv${family} is stuck: ${programs.join('; ')}`)
+    for (const program of programs) program.work()
+    pair.advance(milliseconds(10))
+  }
+  for (const one of [client.socket, accepted, listener]) one.close()
+}
+
+const RULES: PairRules<TunnelBench> = {
+  'IPv4 packets of every size up to the MTU arrive unchanged': bench => everySize(bench, 4),
+  'IPv6 packets of every size up to the MTU arrive unchanged': bench => everySize(bench, 6),
+
+  'outer packets are valid, and fit the outer MTU': bench => {
+    for (const side of bench.sides) bench.carry(side, 4, payloadMax(bench, 4))
+    const spare = OUTER_MTU - bench.largestBytes
+    if (spare > 0 && bench.info.isTunnel)
+      return `the largest outer packet leaves ${spare} bytes of the outer MTU unused: is "overhead" too large?`
+    return ''
+  },
+
+  'TCP passes in both directions': bench => {
+    stillWorks(bench)
+    tcp(bench, 4)
+    if (bench.sides[0].mtu >= wire.IPV6_MTU_MIN) tcp(bench, 6)
+  },
+
+  'short outer packets do no harm, and are not delivered': bench => {
+    const one = sample(bench)
+    for (let size = 0; size < one.payload.length; size++) {
+      const what = `an outer packet with only ${size} bytes of payload`
+      if (delivers(bench, one, one.payload.subarray(0, size), what) && size < one.headerBytes)
+        throw new ModuleMistake(
+          `${what} was delivered, but the header has ${one.headerBytes}: check the length first`,
+        )
+      assert(bench.sides[1].datagrams.length === 0, `${what} reached a socket`)
+    }
+    stillWorks(bench)
+    bench.pair.doing = 'it got short outer packets'
+  },
+
+  'random outer packets do no harm, and reach no socket': bench => {
+    const one = sample(bench)
+    const { random } = bench.pair.nodes[1].runtime
+    const what = 'outer packets with random bytes'
+    for (let i = 0; i < RANDOM_PACKETS; i++) {
+      const payload = randomBytes(random, 1 + ((i * 37) % 1_400))
+      // A part of the true header leads past the first checks.
+      one.payload.copy(payload, 0, 0, i % (Math.max(one.headerBytes, 8) + 1))
+      delivers(bench, one, payload, what)
+      assert(bench.sides[1].datagrams.length === 0, 'a random packet reached a socket')
+    }
+    for (let at = 0; at < one.headerBytes; at++)
+      for (const mask of [0x01, 0x80, 0xff])
+        delivers(bench, one, Buffer.from(one.payload.map((byte, i) => (i === at ? byte ^ mask : byte))), what)
+    bench.pair.doing = `it got ${what}`
+  },
+
+  'packets of a foreign network are not delivered': bench => {
+    const { pair, sides, options } = bench
+    const { inner } = sample(bench)
+    if (!options.foreign?.length)
+      throw new Unchecked(
+        'if the header names a network, add the options of another to "compliance", as in foreign: [{ vni: 43 }]',
+      )
+    for (const foreign of options.foreign) {
+      const sender = `a sender with ${JSON.stringify(foreign)}`
+      sides[0].close()
+      bench.forget()
+      pair.doing = `it got packets from ${sender}`
+      bench.open(sides[0], { ...(pair.options[0] as object), ...foreign })
+      bench.wait()
+      sides[0].transmit(sides[0].node.messageOf(inner)!)
+      bench.wait()
+      if (pair.sent[0].length === 0) throw new Unchecked(`${sender} sends nothing`)
+      if (sides[1].delivered.length > 0)
+        throw new ModuleMistake(
+          `a packet from ${sender} was delivered: compare the header with the link's own settings, or give the tunnel a "key"`,
+        )
+    }
+  },
+
+  'packets whose header lacks its flags or type are not delivered': bench => {
+    const { foreign, ignored = [] } = bench.options
+    // A byte that differs between these is a length, a sum or a sequence number.
+    const [other, one] = [sample(bench, 333), sample(bench)]
+    if (one.headerBytes < 0)
+      throw new Unchecked('the inner packet cannot be seen in the outer one, so the header is unknown')
+    const fixed = [...one.payload.subarray(0, one.headerBytes).keys()].filter(
+      at => one.payload[at] !== 0 && one.payload[at] === other.payload[at] && !ignored.includes(at),
+    )
+    if (fixed.length === 0) throw new Unchecked('the header has no fixed byte but zeros')
+    for (const at of fixed) {
+      const what = `a packet with 0 in place of 0x${one.payload[at]!.toString(16).padStart(2, '0')} at offset ${at} of its header`
+      if (!delivers(bench, one, Buffer.from(one.payload).fill(0, at, at + 1), what)) continue
+      if (foreign === undefined)
+        throw new Unchecked(`${what} was delivered, which breaks this rule once "compliance" has "foreign"`)
+      throw new ModuleMistake(
+        `${what} was delivered: check that field. If a receiver may ignore it, add ignored: [${at}] to "compliance"`,
+      )
+    }
+  },
+
+  'ICMP errors about outer packets do no harm': bench => {
+    const { envelope, payload } = sample(bench)
+    const { pair } = bench
+    // The same packet, as the second end would have sent it.
+    const own = wrap({ ...envelope, source: envelope.destination, destination: envelope.source }, payload)
+    pair.doing = 'it got ICMP errors'
+    for (const error of errorsAbout(own, envelope.source)) pair.feed(pair.nodes[1], error)
+    stillWorks(bench)
+  },
+
+  'lack of memory costs packets, not the tunnel': bench => {
+    const { inner, outer } = sample(bench)
+    const [near, far] = bench.sides
+    for (const spare of [0, 1, 2]) {
+      // Without room in front, the header needs a block of its own.
+      const tight = allocb(near.node.runtime.arena, inner.length)!
+      tight.dblk.bytes.set(inner, tight.wptr)
+      tight.wptr += inner.length
+      const roomy = near.node.messageOf(inner)!
+      bench.pair.starve(near.node, spare, () => [tight, roomy].forEach(near.transmit, near))
+      const arriving = far.node.messageOf(outer)
+      bench.pair.starve(far.node, spare, () => far.node.receive(arriving))
+    }
+    stillWorks(bench)
+    bench.pair.doing = 'memory was short'
+  },
+
+  'a reload keeps the link working': bench => {
+    stillWorks(bench)
+    for (const { link, node } of bench.sides)
+      bench.pair.open(node, () => hostedDrivers.get(link!.stream)!.restart(bench.info))
+    bench.waitForAddresses()
+    stillWorks(bench)
+  },
+
+  'closing frees the port, and the link opens again': bench => {
+    const one = sample(bench)
+    const { pair, sides } = bench
+    const port = one.envelope.ports?.[1]
+    sides[1].close()
+    delivers(bench, one, one.payload, 'a packet after its close')
+    try {
+      if (port !== undefined && !bench.options.protocols?.length)
+        UdpEndpoint.open(pair.nodes[1].runtime, { bind: { port } }).close()
+    } catch (error) {
+      throw new ModuleMistake(
+        `UDP port ${port} is still taken after the close (${textOf(error)}): close the endpoint in "close"`,
+      )
+    }
+    bench.open(sides[1], pair.options[1])
+    bench.waitForAddresses()
+    stillWorks(bench)
+  },
+}
+
+/** Each rule also checks that no block and no timer is left. */
+export const tunnelCases = (info: AnyDriver, options: TunnelTrial): ComplianceCase[] =>
+  pairCases(RULES, () => new TunnelBench(info, options))

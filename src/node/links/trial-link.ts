@@ -1,0 +1,57 @@
+/** Opens a user's tunnel as a node does, for checks and benchmarks, which have a stack but no node file. */
+import { parseAddress } from '../../stack/base/address/address.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { AnyDriver } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { OwnLinkConfig } from '../config/schema.ts'
+import type { LinkSurroundings, NodeLink } from './link.ts'
+import { openOwnLink } from './own-link.ts'
+
+/** The options of the code on two nodes. */
+export interface TrialEnds {
+  /** The options at both ends. */
+  readonly open?: unknown
+  /** Further options of each end. The ends have 192.0.2.1 and 192.0.2.2, and 2001:db8::1 and 2001:db8::2. */
+  readonly ends?: readonly [object, object]
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` */
+export function optionsOfEnds({ open, ends }: TrialEnds): [unknown, unknown] {
+  if (ends === undefined) return [open, open]
+  if (!Array.isArray(ends) || ends.length !== 2 || ends.some(end => typeof end !== 'object' || end === null))
+    throw new StackError('ERR_BAD_CONFIG', '"ends" of "compliance" must be a list of two objects', {
+      hint: "write ends: [{ remote: '192.0.2.2' }, { remote: '192.0.2.1' }]",
+    })
+  return ends.map(end => ({ ...(open as object), ...end })) as [object, object]
+}
+
+/** The value of an option, if that is an IP address. */
+export function addressOption(options: unknown, key: 'local' | 'remote'): string | null {
+  const value = (options as Record<string, unknown> | undefined)?.[key]
+  return typeof value === 'string' && parseAddress(value) !== null ? value : null
+}
+
+/** An end's IPv4 and IPv6 address. One that its `local` or its peer's `remote` names replaces the usual one. */
+export function addressesOfEnd(
+  usual: readonly [string, string],
+  own: unknown,
+  peer: unknown,
+): [string, string] {
+  const named = addressOption(own, 'local') ?? addressOption(peer, 'remote')
+  return named === null ? [...usual] : named.includes(':') ? [usual[0], named] : [named, usual[1]]
+}
+
+export interface TrialLink {
+  readonly name: string
+  readonly options: unknown
+  readonly ethernet: boolean
+  readonly addresses: readonly string[]
+}
+
+/** The caller attaches the link to IP. @throws StackError */
+export function openTrialLink(runtime: Runtime, info: AnyDriver, link: TrialLink): NodeLink {
+  if (!runtime.registry.has(info.name)) runtime.registry.register(info)
+  const config = { ...link, driver: 'own', module: info.name, lower: [], modules: [] }
+  const surroundings = { loop: { runtime, machine: {} }, node: { kind: 'host', name: 'trial' } }
+  return openOwnLink(config as unknown as OwnLinkConfig, surroundings as LinkSurroundings)
+}
