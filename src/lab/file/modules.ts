@@ -113,9 +113,12 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
   const ofAll = placeAll(['autopush'], input.autopush ?? {})
   const verify = input.verify ? { verify: input.verify } : null
   const hasLinkModules = topology.links.some(link => link.modules || link.modulesAt || link.modulesFrom)
+  // All nodes load all files, so those that keep the built-in protocols must say so.
+  const choiceOf = ({ replace = {} }: Pick<LabNode, 'replace'>): Pick<LabNode, 'replace'> =>
+    topology.nodes.some(node => node.replace !== undefined) ? { replace } : {}
   const withModules = (node: LabNode): LabNode => {
     const path = ['nodes', node.name]
-    const code = { ...(load.length === 0 ? {} : { load }), ...signingOf(node), ...verify }
+    const code = { ...(load.length === 0 ? {} : { load }), ...signingOf(node), ...verify, ...choiceOf(node) }
     if (node.kind === 'linux' && topology.mode === 'netns') return node
     // In one process, the stack that stands for a kernel host runs the modules and queues of its links.
     if (node.kind === 'linux') return { ...node, ...(hasLinkModules || load.length > 0 ? code : verify) }
@@ -141,7 +144,7 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
   )
   const code =
     topology.mode === 'netns' && (input.modules || verify)
-      ? { load, ...verify, ...signingOf({ name: FABRIC }) }
+      ? { load, ...verify, ...signingOf({ name: FABRIC }), ...choiceOf({}) }
       : undefined
   return { nodes, code, complaints }
 }

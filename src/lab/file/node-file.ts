@@ -37,12 +37,11 @@ export interface NodeSockets {
 
 /** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of plug-ins. */
 export function inheritedConfig(node: LabNode): NodeKeys {
-  const { autopush, dns, filter, replace, tcp } = node
+  const { autopush, dns, filter, tcp } = node
   return {
     ...pluginKeysOf(node),
     ...(filter === undefined ? {} : { filter }),
     ...(tcp === undefined ? {} : { tcp }),
-    ...(replace === undefined ? {} : { replace }),
     ...(dns === undefined ? {} : { dns }),
     ...modulesConfig(node),
     ...(node.verify && { verify: true }),
@@ -50,9 +49,14 @@ export function inheritedConfig(node: LabNode): NodeKeys {
   }
 }
 
-export function modulesConfig({ load, signing }: Pick<LabNode, 'load' | 'signing'>): NodeKeys {
-  if (signing === undefined) return load === undefined ? {} : { modules: [...load] }
-  return { modules: { ...signing, trusted: [...signing.trusted], files: [...(load ?? [])] } }
+export function modulesConfig({
+  load,
+  signing,
+  replace,
+}: Pick<LabNode, 'load' | 'signing' | 'replace'>): NodeKeys {
+  const choice = replace === undefined ? {} : { replace }
+  if (signing === undefined) return load === undefined ? choice : { ...choice, modules: [...load] }
+  return { ...choice, modules: { ...signing, trusted: [...signing.trusted], files: [...(load ?? [])] } }
 }
 
 /** The node's WireGuard link, if it has one. */

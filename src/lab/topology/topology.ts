@@ -253,7 +253,7 @@ export interface Topology {
   /** Set only on a copy from which the current routes are computed. */
   readonly outage?: LabOutage
   /** The file's `modules`, for the cable process; absent for none. */
-  readonly code?: Pick<LabNode, 'load' | 'signing' | 'verify'>
+  readonly code?: Pick<LabNode, 'load' | 'signing' | 'verify' | 'replace'>
   /** The kinds of deviation that the file asks for; absent for none. */
   readonly expect?: readonly DeviationKind[]
   /** The node whose namespace leads out of the lab; absent for none. */

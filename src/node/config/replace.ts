@@ -32,7 +32,8 @@ export function checkReplaced(
   const needs = (protocol: Replaceable, ...path: string[]): void => {
     if (replace[protocol] !== undefined) reportError(path, needsBuiltIn('this', protocol, replace).message)
   }
-  if (config.kind === 'switch' && config.replace) reportError(['replace'], 'a switch has no TCP or UDP')
+  if (config.kind === 'switch' && Object.keys(replace).length > 0)
+    reportError(['replace'], 'a switch has no TCP or UDP')
   if ((config.processors ?? 1) !== 1) for (const one of ['tcp', 'udp'] as const) needs(one, 'processors')
   for (const setting of Object.keys(config.tcp)) needs('tcp', 'tcp', setting)
   if (typeof config.guard === 'number') needs('tcp', 'guard')

@@ -24,6 +24,7 @@ import { type Queue, WR } from '../../stack/streams/queue.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { callModule } from '../../stack/streams/supervisor.ts'
+import { requireBuiltIn } from '../../stack/transport/custom.ts'
 import { LAZY_MODULES } from '../modules/builtin-modules.ts'
 import { isOwnDriver } from '../modules/is-own-driver.ts'
 import { badCounterText } from './bad-counter.ts'
@@ -181,6 +182,7 @@ export function describePlumbing(runtime: Runtime, unnamed = UNNAMED_SHOWN_MAX):
  * @throws StackError `ERR_NOT_FOUND`, listing the existing streams
  */
 export function findStream(runtime: Runtime, name: string): Stream {
+  if (name === 'tcp' || name === 'ip-tcp') requireBuiltIn(runtime, 'tcp', `the stream ${name}`)
   const streams = [...runtime.streams]
   const found = streams.find(stream => stream.name === name)
   if (found !== undefined) return found

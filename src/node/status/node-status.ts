@@ -33,6 +33,8 @@ export interface ProcessorStatus {
 export interface NodeStatus {
   /** The user's transport that carries the node's RPC; left out for TCP. */
   readonly transport?: string
+  /** The users' protocols in place of the built-in TCP or UDP; left out if there is none. */
+  readonly replace?: NodeConfig['replace']
   readonly name: string
   readonly version: string
   readonly pid: number
@@ -101,6 +103,7 @@ export function nodeStatus(node: DescribedNode, version: string): NodeStatus {
     ...(nodesInProcess && { nodesInProcess: nodesInProcess() }),
     uptimeSeconds: node.uptimeSeconds,
     links: [...links.values()].map(link => linkStatus(link, stacks.network as InterfacesView, links)),
+    ...(Object.keys(config.replace ?? {}).length > 0 && { replace: config.replace }),
     hosts: config.hosts,
     dns: nameServersOf(config, links.values()),
     services: withoutSecrets(config.services, ['services']),

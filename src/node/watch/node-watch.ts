@@ -1,7 +1,8 @@
 /** Watches one node for the timeline: its packets, marks, log, counts, connections, queues and plumbing. */
 
+import { needsBuiltIn, protocolHosts } from '../../stack/transport/custom.ts'
 import { pushableModules } from '../plumbing/plumbing.ts'
-import type { CountsEntry, EntrySink, TimelineEntry } from './entries.ts'
+import type { CountsEntry, EntrySink, FindingEntry, TimelineEntry } from './entries.ts'
 import type { EventTap, TapOptions } from './event-tap.ts'
 import type { LinkCounts } from './link-meter.ts'
 import type { PlumbingLook } from './plumbing-look.ts'
@@ -25,6 +26,9 @@ const MARKED_EVENTS: ReadonlySet<string> = new Set([
   'authority.revoked',
 ])
 const LOG_CHARACTERS_MAX = 300
+
+/** Key of the finding that a node's connections cannot be sampled. */
+export const unsampledKey = (node: string): string => `unsampled ${node}`
 
 /** The probes of a node's further processors. Each method adds their results to that of the first, and never rejects. */
 export interface OtherProbes {
@@ -67,6 +71,7 @@ export class NodeWatch {
   private readonly others: OtherProbes | null
   private isWaitingForOthers = false
   private isClosed = false
+  private hasWarned = false
 
   /** @throws StackError `ERR_BUSY` if the node has too many watches */
   constructor(node: WatchedNode, options: NodeWatchOptions) {
@@ -116,6 +121,7 @@ export class NodeWatch {
   /** Lets the next reports have the counts and connections that have not changed too, for a new reader. */
   repeat(): void {
     this.reported = new Map()
+    this.hasWarned = false
     this.tap.reports.repeat()
   }
 
@@ -135,7 +141,18 @@ export class NodeWatch {
     this.reported = counts
     this.reportedUs = us
     const entries: TimelineEntry[] = [...events, ...changed, ...this.queues.take(this.node.name, us, queues)]
+    if (!this.hasWarned) entries.push(...this.unsampled(us))
+    this.hasWarned = true
     if (entries.length > 0) this.options.sink(entries)
+  }
+
+  /** Without this warning, a node with a user's TCP would seem to have no connections. */
+  private unsampled(us: number): FindingEntry[] {
+    const { name, runtime } = this.node
+    const replace = protocolHosts.get(runtime)?.replace
+    if (replace?.tcp === undefined) return []
+    const text = needsBuiltIn(`sampling the connections of ${name}`, 'tcp', replace).message
+    return [{ type: 'finding', us, text, isProblem: true, isWarning: true, key: unsampledKey(name) }]
   }
 
   private passPlumbing(look: PlumbingLook): void {

@@ -203,6 +203,7 @@ const ROWS = {
     code: 'ERR_BAD_ARGUMENT',
     hooks: {
       opens: required(fails, 'opens: header => header.getUint8(4) === OPEN'),
+      optionBytes: fails,
       refuse: required(fails, 'refuse: () => false'),
       connection: required(fails, 'connection: connection => ({ input, ready, probe, reset })'),
     },
@@ -213,7 +214,7 @@ const ROWS = {
       reset: required(warns, 'reset() {}'),
       pathError: warns,
     },
-    settings: ['over', 'headerBytes', 'checksumAt', 'settings'],
+    settings: ['over', 'headerBytes', 'checksumAt', 'pseudoHeader', 'settings'],
     later: USE_TIMER,
     failure: 'resets-connection',
   },

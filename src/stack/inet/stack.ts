@@ -181,6 +181,7 @@ export class InetStack {
     protocolHosts.set(runtime, {
       ...paths,
       replace,
+      hasChosen: options.replace !== undefined,
       ip,
       addresses: this,
       installed: this.custom,

@@ -15,6 +15,8 @@ interface ProtocolFormat {
   readonly over: object
   readonly headerBytes?: number
   readonly checksumAt?: number
+  readonly pseudoHeader?: boolean
+  readonly optionBytes?: unknown
 }
 
 export interface InstalledProtocol {
@@ -53,6 +55,8 @@ export interface ProtocolHost {
   /** The stack's `Ip`, for the code in `inet`. */
   readonly ip: object
   readonly replace: Replacements
+  /** Whether the node has the key `replace`, even an empty one. It may then load candidates that it does not use. */
+  readonly hasChosen: boolean
   readonly installed: Map<string, InstalledProtocol>
   /** IP protocols whose packets begin with two ports, by which the filter tells their connections apart. */
   readonly withPorts: Set<number>
@@ -79,8 +83,8 @@ export const isProtocol = (
 export const needsOneProcessor = (name: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${name}: a protocol of your own needs "processors: 1"`)
 
-const formatOf = ({ over, headerBytes, checksumAt }: ProtocolFormat): string =>
-  JSON.stringify([over, headerBytes, checksumAt])
+const formatOf = ({ over, headerBytes, checksumAt, pseudoHeader, optionBytes }: ProtocolFormat): string =>
+  JSON.stringify([over, headerBytes, checksumAt, !pseudoHeader, !optionBytes])
 
 /** @throws StackError if the stack cannot run this version of a protocol */
 export function checkInstall(runtime: Runtime, definition: ProtocolFormat): void {
@@ -90,6 +94,6 @@ export function checkInstall(runtime: Runtime, definition: ProtocolFormat): void
   if (former !== undefined && formatOf(former.definition) !== formatOf(definition))
     throw new StackError(
       'ERR_BAD_CONFIG',
-      `${name}: restart the node to change over, headerBytes or checksumAt`,
+      `${name}: restart the node to change over, headerBytes or checksumAt, or to add or remove pseudoHeader or optionBytes`,
     )
 }

@@ -9,6 +9,7 @@ import {
   needsEcn,
   optionsProblem,
 } from '../../../stack/transport/congestion/controls.ts'
+import { needsBuiltIn } from '../../../stack/transport/custom.ts'
 import type { LabNode } from '../../topology/topology.ts'
 
 export interface ControlEnd {
@@ -42,6 +43,9 @@ function ecnProblem(sender: ControlEnd, receiver: ControlEnd, asked: string | un
   if (control === undefined || !needsEcn(control)) return null
   const refusing = [sender, receiver].find(({ node }) => refusesEcn(node.tcp))
   const needs = `the congestion control ${control.name} needs`
+  const { name, replace } = receiver.node
+  if (replace?.tcp !== undefined)
+    return needsBuiltIn(`ECN for ${control.name} on ${name}`, 'tcp', replace).message
   if (refusing !== undefined) return `${needs} ECN; remove "ecn: 0" from ${refusing.node.name}`
   if (!control.exactEcn || receiver.own === 'unknown' || controlAt(receiver, asked)?.exactEcn) return null
   const remedy =

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { loadModuleFile, trialCode } from '../../../node/modules/module-loader.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
 import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
-import { isProtocol } from '../../../stack/transport/custom.ts'
+import { isProtocol, needsBuiltIn } from '../../../stack/transport/custom.ts'
 import { type LabEvent, type LabNode, nodeOf, type Topology } from '../../topology/topology.ts'
 import { type ControlEnd, controlProblem } from './workload-controls.ts'
 import { nodesIn, pairsOf } from './workload-pairs.ts'
@@ -44,6 +44,11 @@ async function unknownName(event: LabEvent, topology: Topology): Promise<string 
   const { congestion, transport = 'tcp', udp } = options
   const senders = nodesIn(targets[0]!)
   const receivers = nodesIn(targets[1]!)
+  const replacing = senders
+    .map(name => nodeOf(topology, name))
+    .find(({ replace }) => replace?.tcp !== undefined)
+  if (replacing !== undefined && congestion !== undefined && transport === 'tcp')
+    return `${action}: ${needsBuiltIn(`congestion= on ${replacing.name}`, 'tcp', replacing.replace!).message}`
   const isPlain = (node: LabNode): boolean =>
     congestionNamed(congestion ?? node.tcp?.congestion ?? node.congestion ?? 'cubic') !== undefined
   if (udp === 'yes' || (transport === 'tcp' && senders.every(name => isPlain(nodeOf(topology, name)))))

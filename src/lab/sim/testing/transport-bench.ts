@@ -6,6 +6,7 @@ import { seconds } from '../../../stack/base/time.ts'
 import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { makeWire } from '../../../stack/driver/wire.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
+import { replacementBy } from '../../../stack/inet/custom/replacement.ts'
 import { InetStack } from '../../../stack/inet/stack.ts'
 import { impairModule } from '../../../stack/module/impair/impair.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
@@ -124,7 +125,10 @@ export class TransportBench {
         ({ level, name, text }) =>
           (level === 'error' || name === this.forbiddenWarning) && this.faults.push(text),
       )
-      const stack = new InetStack(runtime)
+      const stack = new InetStack(
+        runtime,
+        transport === 'tcp' ? {} : { replace: replacementBy(transport.definition) },
+      )
       const link = Stream.open(runtime, driver)
       link.push(impairModule, { delay: '5ms', ...impair, direction: 'out' })
       link.push(counting, this)

@@ -10,6 +10,7 @@ import {
   optionsProblem,
   readCongestion,
 } from '../../../stack/transport/congestion/controls.ts'
+import { protocolHosts, requireBuiltIn } from '../../../stack/transport/custom.ts'
 import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
 import type { ConnectionSettings } from '../../../stack/transport/settings.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
@@ -117,14 +118,18 @@ class TcpBulk implements BulkConnection {
 
   congestion(): string {
     this.figures()
-    return this.control ?? this.connection.settings.congestion
+    const { driver, runtime } = this.connection.stream
+    // A user's TCP has a control of its own, whatever the socket's default is.
+    const own = driver.name === 'tcp' ? protocolHosts.get(runtime)?.replace.tcp : undefined
+    return own ?? this.control ?? this.connection.settings.congestion
   }
 
   pending(): PendingBytes | null {
     const { connection } = this
     const info = connection.info()
-    if (info === null) return null
-    return { unsent: info.notSentBytes + connection.stream.bottomNow.other.count, unacked: info.unackedBytes }
+    const held = info ?? (connection.stream.driverState as ConnectionEnd).held?.()
+    if (!held) return null
+    return { unsent: held.notSentBytes + connection.stream.bottomNow.other.count, unacked: held.unackedBytes }
   }
 
   outOfOrderBytes(): number {
@@ -168,6 +173,8 @@ export class TcpNetwork implements BulkNetwork {
   }
 
   connect(address: string, port: number, settings: BulkSettings): BulkConnection {
+    if (settings.congestion !== undefined && this.transport === 'tcp')
+      requireBuiltIn(this.runtime, 'tcp', `the congestion control ${settings.congestion}`)
     this.shared()
     return new TcpBulk(
       this,
@@ -218,7 +225,8 @@ export class TcpNetwork implements BulkNetwork {
   /** As in iperf3, a server that lacks the congestion control keeps its own, and names it in its results. */
   private serverSettings(settings: BulkSettings): Partial<ConnectionSettings> {
     const controls = congestionControlsOf(this.runtime)
-    const isRefused = optionsProblem(settings.congestion ?? '', controls) !== null
+    const isReplaced = protocolHosts.get(this.runtime)?.replace.tcp !== undefined
+    const isRefused = isReplaced || optionsProblem(settings.congestion ?? '', controls) !== null
     const congestion = isRefused ? undefined : readCongestion(settings.congestion, controls)
     return settingsOf({ ...settings, congestion })
   }

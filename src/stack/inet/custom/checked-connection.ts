@@ -73,8 +73,15 @@ export class CheckedConnection implements TransportConnection {
     return this.#core.writeEnded
   }
 
-  readonly send = (data: BorrowedMblk | null = null): boolean =>
-    (data === null || this.#accepts(this.send, data)) && this.#core.send(data)
+  readonly send = (data: BorrowedMblk | null = null): boolean => {
+    if (data !== null && !this.#accepts(this.send, data)) return false
+    try {
+      return this.#core.send(data)
+    } catch (error) {
+      this.#core.runner.refuse(error)
+      return false
+    }
+  }
 
   readonly take = (maxBytes: number): BorrowedMblk | null => {
     if (typeof maxBytes === 'number' && !Number.isNaN(maxBytes)) return this.#core.take(maxBytes)

@@ -98,7 +98,7 @@ export class CustomConnection implements ConnectionEnd {
     this.path = path
     this.local = { ...path.local, port: from }
     this.remote = { ...path.remote, port: to }
-    this.header = new DataView(new ArrayBuffer(owner.definition.headerBytes))
+    this.header = new DataView(new ArrayBuffer(owner.framing.headerRoom))
     this.runner = protocolRunner(this.runtime, 'transport', owner.definition, error => this.failed(error))
     this.timers = new TimerGroup(this.runtime)
     this.deadline = this.timer(() => this.expired())
@@ -204,7 +204,7 @@ export class CustomConnection implements ConnectionEnd {
     if (this.isGone) return false
     const isSent = this.carrier.send(
       this.path,
-      this.owner.framing.write(this.local.port, this.remote.port, this.header, data),
+      this.owner.framing.write(this.path, this.local.port, this.remote.port, this.header, data),
     )
     if (isSent) this.counters['packets-out']++
     else this.counters['send-dropped']++
@@ -408,6 +408,13 @@ export class CustomConnection implements ConnectionEnd {
 
   info(): null {
     return null
+  }
+
+  held(): { notSentBytes: number; unackedBytes: number } | null {
+    const { unsentBytes, pendingBytes } = this.buffers
+    return this.reason === null
+      ? { notSentBytes: unsentBytes, unackedBytes: pendingBytes - unsentBytes }
+      : null
   }
 
   retryLater(q: AnyQueue): void {

@@ -14,11 +14,11 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { fields, integer } from '../../transport/arguments.ts'
 import { checkInstall, type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
 import { DatagramProtocol } from './datagrams.ts'
+import { HEADER_BYTES_MAX } from './framing.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
 import { placeOf } from './replacement.ts'
 import type { ProtocolDefinition, ProtocolHandlers, TransportDefinition } from './types.ts'
 
-const HEADER_BYTES_MAX = 124
 const EXTENSION_HEADERS = [NH_ROUTING, NH_FRAGMENT, NH_NONE, NH_DESTINATION]
 
 type Definition = ProtocolDefinition | TransportDefinition
@@ -80,6 +80,16 @@ export function defineTransport(definition: TransportDefinition): CustomTranspor
   integer(name, 'headerBytes', headerBytes, 4, HEADER_BYTES_MAX)
   if (integer(name, 'checksumAt', checksumAt ?? 0, 0, headerBytes - 2) % 2 !== 0)
     throw new StackError('ERR_BAD_ARGUMENT', `${name}: checksumAt is an even offset`)
+  const { pseudoHeader = false } = definition
+  if (
+    pseudoHeader !== false &&
+    (pseudoHeader !== true || checksumAt === undefined || 'udp' in definition.over)
+  )
+    throw refusal(
+      KINDS.transport,
+      name,
+      'pseudoHeader is true or false, and needs checksumAt and over: { ip: NUMBER }',
+    )
   if (!Array.isArray(definition.settings ?? []))
     throw new StackError('ERR_BAD_ARGUMENT', `${name}: settings is a list of names, such as ['cork']`)
   noteSite(definition, defineTransport)
@@ -128,6 +138,8 @@ function install(
   const { installed } = host
   checkInstall(runtime, definition)
   const replaced = placeOf(host, kind, definition)
+  if (replaced === 'unused')
+    return runtime.event('info', 'module.unused', `${name} does not run: the key "replace" does not name it`)
   const former = installed.get(name)
   if (former !== undefined) {
     former.use(definition)

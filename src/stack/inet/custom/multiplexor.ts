@@ -5,6 +5,7 @@
 import { formatAddress, fromWords, type IpAddress, isUnspecified } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { messageBytes } from '../../streams/mblk/message.ts'
 import type { AnyDriver, AnyQueue } from '../../streams/module.ts'
 import { qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -20,6 +21,7 @@ import { ProtocolCarrier, type WordPath } from './carrier.ts'
 import { CustomConnection, type CustomConnectionOwner, RETRY_MS } from './connection.ts'
 import { TransportFraming } from './framing.ts'
 import { type ProtocolRunner, protocolRunner, TimerGroup } from './guards.ts'
+import type { LentHeader } from './lent-header.ts'
 import { CustomListening } from './listening.ts'
 import type { ProtocolTimer, TransportDefinition } from './types.ts'
 
@@ -75,15 +77,15 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   private readonly retry: ProtocolTimer
 
   constructor(runtime: Runtime, definition: TransportDefinition) {
-    const { name, over, headerBytes } = definition
+    const { name, over } = definition
     this.runtime = runtime
     this.definition = definition
     this.carrier = new ProtocolCarrier(runtime, name, over, this)
     this.counters = this.carrier.counters
-    this.driver = socketDriver(name, this)
+    this.driver = socketDriver(this.carrier.host.replace.tcp === name ? 'tcp' : name, this)
     this.framing = new TransportFraming(runtime.arena, definition)
     this.table = new PathTable(REC_OWN, runtime.identity.int32())
-    this.reply = new DataView(new ArrayBuffer(headerBytes))
+    this.reply = new DataView(new ArrayBuffer(this.framing.headerRoom))
     this.retry = new TimerGroup(runtime).add(() => {
       for (const q of this.starved) if (!q.removed) qenable(q)
       this.starved.clear()
@@ -93,7 +95,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
 
   /** Open connections keep the code that they began with. */
   use(definition: TransportDefinition): void {
-    this.definition = definition
+    this.definition = this.framing.definition = definition
     this.runner = protocolRunner(this.runtime, 'transport', definition)
   }
 
@@ -112,7 +114,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
 
   input(path: WordPath, data: Mblk, isUnicast: boolean): void {
     const { definition } = this
-    const header = isUnicast ? this.framing.read(data) : null
+    const header = isUnicast ? this.read(path, data) : null
     if (header === null) return void this.counters.malformed++
     const from = header.packet.getUint16(0)
     const to = header.packet.getUint16(2)
@@ -129,7 +131,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
       if (this.carrier.port !== 0 && path.words[LOCAL_PORT] !== this.carrier.port) return
       known?.abort()
       const listener = opens ? this.listenerAt(path, to) : undefined
-      if (listener === undefined) this.refuse(path, from, to, header)
+      if (listener === undefined) this.refuse(path, from, to, header, messageBytes(data))
       else this.admit(listener, path, from, header, data)
     } catch (error) {
       this.runner.fail(error)
@@ -143,11 +145,20 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     if (connection?.reason === null) connection.pathFailed(code)
   }
 
-  private refuse(path: WordPath, from: number, to: number, header: DataView): void {
+  private read(path: WordPath, data: Mblk): LentHeader | null {
+    try {
+      return this.framing.read(path, data)
+    } catch (error) {
+      this.runner.fail(error)
+      return null
+    }
+  }
+
+  private refuse(path: WordPath, from: number, to: number, header: DataView, payloadBytes: number): void {
     const { definition, framing, reply } = this
     for (let i = 0; i < reply.byteLength; i++) reply.setUint8(i, 0)
-    if (this.runner.check('refuse', definition.refuse(header, reply)))
-      this.carrier.send(path, framing.write(to, from, reply, null))
+    if (this.runner.check('refuse', definition.refuse(header, reply, payloadBytes)))
+      this.carrier.send(path, framing.write(path, to, from, reply, null))
   }
 
   private admit(listener: CustomListening, path: WordPath, from: number, header: DataView, data: Mblk): void {

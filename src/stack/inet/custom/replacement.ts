@@ -2,23 +2,40 @@
 import { StackError } from '../../base/errors.ts'
 import { IPPROTO_TCP, IPPROTO_UDP } from '../../base/wire.ts'
 import type { KindName } from '../../checks/kinds.ts'
-import type { ProtocolHost, Replaceable } from '../../transport/custom.ts'
-import type { ProtocolClaim } from './types.ts'
+import type { ProtocolHost, Replaceable, Replacements } from '../../transport/custom.ts'
+import type { TransportDefinition } from './types.ts'
 
 const PLACES = [
   { place: 'tcp', ip: IPPROTO_TCP, kind: 'transport', call: 'defineTransport' },
   { place: 'udp', ip: IPPROTO_UDP, kind: 'protocol', call: 'defineProtocol' },
 ] as const
 
+/** Devices, filters and peers all read protocol 6 as TCP. */
+function checkTcpHeader({
+  name,
+  headerBytes,
+  optionBytes,
+  checksumAt,
+  pseudoHeader,
+}: Partial<TransportDefinition>): void {
+  if (headerBytes === 16 && optionBytes !== undefined && checksumAt === 12 && pseudoHeader === true) return
+  throw new StackError(
+    'ERR_BAD_CONFIG',
+    `${name}: protocol 6 needs TCP's header, so give it headerBytes: 16, optionBytes, checksumAt: 12 and pseudoHeader: true`,
+  )
+}
+
 /**
- * @returns the built-in protocol that the definition replaces on this stack, or null
+ * @returns the built-in protocol that the definition replaces on this stack, or null; `unused` if the node has
+ * chosen another for the number
  * @throws StackError if the definition and the key `replace` disagree
  */
 export function placeOf(
-  { replace }: Pick<ProtocolHost, 'replace'>,
+  { replace, hasChosen }: ProtocolHost,
   given: KindName,
-  { name, over }: { readonly name: string; readonly over: ProtocolClaim },
-): Replaceable | null {
+  definition: Pick<TransportDefinition, 'name' | 'over'> & Partial<TransportDefinition>,
+): Replaceable | 'unused' | null {
+  const { name, over } = definition
   for (const { place, ip, kind, call } of PLACES) {
     const isClaimed = 'ip' in over && over.ip === ip
     const isNamed = replace[place] === name
@@ -28,12 +45,22 @@ export function placeOf(
         'ERR_BAD_CONFIG',
         `${name}: only a definition from ${call} with over: { ip: ${ip} } can replace ${place.toUpperCase()}`,
       )
+    if (isNamed && place === 'tcp') checkTcpHeader(definition)
     if (isNamed) return place
-    const owner = replace[place] ?? `the built-in ${place.toUpperCase()}`
+    if (hasChosen) return 'unused'
     throw new StackError(
       'ERR_ADDR_IN_USE',
-      `${name}: IP protocol ${ip} is taken by ${owner}; to take its place, give the node "replace: {${place}: ${name}}"`,
+      `${name}: IP protocol ${ip} is taken by the built-in ${place.toUpperCase()}; to take its place, give the node "replace: {${place}: ${name}}"`,
     )
   }
   return null
+}
+
+/** The key `replace` that a node needs in order to run this definition; undefined if it needs none. */
+export function replacementBy({
+  name,
+  over,
+}: Pick<TransportDefinition, 'name' | 'over'>): Replacements | undefined {
+  const found = PLACES.find(({ ip }) => 'ip' in over && over.ip === ip)
+  return found && { [found.place]: name }
 }

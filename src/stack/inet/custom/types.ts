@@ -176,14 +176,22 @@ export interface TransportHandlers {
 export interface TransportDefinition {
   readonly name: string
   readonly over: ProtocolClaim
+  /** Bytes of the header after the two ports, without options. */
   readonly headerBytes: number
+  /**
+   * For a header of variable length: returns how many bytes follow the first `headerBytes`. The stack asks it about each
+   * packet that it receives or sends.
+   */
+  optionBytes?(header: DataView): number
   /** Even offset in the header of an Internet checksum, which the stack writes and verifies. */
   readonly checksumAt?: number
+  /** Whether the checksum also covers IP's pseudo-header, as TCP's does. */
+  readonly pseudoHeader?: boolean
   /** Further settings that the protocol honours. */
   readonly settings?: readonly (keyof ConnectionSettings)[]
   /** Whether a packet asks for a new connection. */
   opens(header: DataView): boolean
   /** Answers a packet that has no connection and no listener. @returns whether to send `reply` */
-  refuse(header: DataView, reply: DataView): boolean
+  refuse(header: DataView, reply: DataView, payloadBytes: number): boolean
   connection(connection: TransportConnection): TransportHandlers
 }

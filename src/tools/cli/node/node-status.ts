@@ -60,6 +60,9 @@ async function statusLines({ args, host }: Invocation, status: NodeStatus): Prom
     ...(dns.servers.length === 0 ? [] : [`  dns: ${dnsText(dns)}`]),
     `  services: ${servicesText(services, status.transport, Object.keys(status.unhealthyServices ?? {}))}`,
     ...(status.transport === undefined ? [] : [`  transport of RPC: ${status.transport}`]),
+    ...Object.entries(status.replace ?? {}).map(
+      ([place, own]) => `  in place of ${place.toUpperCase()}: ${own}`,
+    ),
     ...lines,
     ...Object.entries(status.gateway ?? {}).flatMap(([part, counters]) => {
       const counts = Object.entries(nonZero(counters)).map(pair => pair.join(' '))

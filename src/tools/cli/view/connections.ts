@@ -2,6 +2,7 @@
 
 import { TUN_DEVICE } from '../../../lab/topology/topology.ts'
 import type { ConnectionEntry, TimelineEntry } from '../../../node/watch/entries.ts'
+import { unsampledKey } from '../../../node/watch/node-watch.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { bytesText } from '../../../stack/base/text/size.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
@@ -82,6 +83,7 @@ async function collect(
   const isStack =
     feed.outline.mode === 'netns' && feed.outline.nodes.some(one => one.name === node && one.kind !== 'linux')
   let hasAnswered = false
+  let refusal: string | undefined
   // A busy machine samples less often, and a rate needs two samples.
   const finish = (extraMs: number): void => {
     const isEarly = endsAt(node, kept).some(({ own, peer }) => lacksSamples(own, peer))
@@ -89,6 +91,10 @@ async function collect(
     else done.abort()
   }
   const take = (entry: TimelineEntry): void => {
+    if (entry.type === 'finding' && entry.key === unsampledKey(node)) {
+      refusal = entry.text
+      return done.abort()
+    }
     if (entry.type === 'finding' && entry.isProblem && entry.deviation === undefined) out.warn(entry.text)
     if (KEPT.includes(entry.type) && kept.push(entry) >= SAMPLES_MAX) done.abort()
     if (
@@ -107,6 +113,8 @@ async function collect(
   await feed
     .run(entries => entries.forEach(take), AbortSignal.any([signal, done.signal]))
     .finally(() => clearTimeout(timer))
+  if (refusal !== undefined)
+    throw new StackError('ERR_NOT_SUPPORTED', refusal, { hint: 'list them with: putnext plumb NODE --all' })
   if (hasAnswered || signal.aborted) return kept
   throw new StackError('ERR_TIMED_OUT', `${node} does not answer`, {
     hint: 'see whether it is stopped or paused: putnext lab status',

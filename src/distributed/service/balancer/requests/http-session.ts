@@ -9,6 +9,7 @@ import type { TcpConnection } from '../../../../stack/socket/tcp/connection.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../../stack/streams/mblk/pullup.ts'
+import type { ConnectionEnd } from '../../../../stack/transport/ends.ts'
 import { HttpRequest } from './http-request.ts'
 import { responseTo } from './http-response.ts'
 import { Inlet } from './inlet.ts'
@@ -399,8 +400,9 @@ export class HttpSession implements UpstreamUser {
 
   /** Bytes that TCP still holds for the client. */
   private get undelivered(): number {
-    const info = this.client.info()
-    return info === null ? 0 : info.notSentBytes + info.unackedBytes
+    const { client } = this
+    const info = client.info() ?? (client.stream.driverState as ConnectionEnd | null)?.held?.()
+    return info ? info.notSentBytes + info.unackedBytes : 0
   }
 
   /**
