@@ -45,7 +45,9 @@ function startEnd(world: World, host: number, impair: object, keys: object): Pro
 function echoOf({ runtime }: Node, address: string, data: Uint8Array): Promise<Buffer> {
   const socket = TcpConnection.connect(runtime, { address, port: 7 })
   const back = Buffer.alloc(data.length + 1)
-  const isRead = () => socket.fill(back, socket.bytesRead, back.length - socket.bytesRead) <= 0
+  socket.onReadable = () => {
+    while (socket.fill(back, socket.bytesRead, back.length - socket.bytesRead) > 0);
+  }
   socket.onConnect = socket.onWritable = () => {
     while (socket.bytesWritten < data.length)
       if (socket.write(data.subarray(socket.bytesWritten)) <= 0) return
@@ -53,17 +55,14 @@ function echoOf({ runtime }: Node, address: string, data: Uint8Array): Promise<B
   }
   return new Promise((resolve, reject) => {
     socket.onClosed = (_reason, error) => error && reject(error)
-    socket.onReadable = () => {
-      while (!isRead());
-      if (socket.ended) resolve(back.subarray(0, socket.bytesRead))
-    }
+    socket.onEnd = () => resolve(back.subarray(0, socket.bytesRead))
   })
 }
 
 describe('the minimal TCP', () => {
   for (const { name, run } of transportCompliance(miniTcp)) it(name, run)
 
-  it.each(seedsOf(4))(
+  it.each(seedsOf(12))(
     'echoes with the built-in TCP over a bad link, as client and server (seed %i)',
     async seed => {
       const world = makeWorld(seed)

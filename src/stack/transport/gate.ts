@@ -6,6 +6,7 @@ import type { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { Stream } from '../streams/stream.ts'
+import { protocolHosts } from './custom.ts'
 import type { PeerIdentity } from './trust.ts'
 
 export interface GateOptions {
@@ -57,7 +58,8 @@ export interface Gate {
 }
 
 /** The port by which the gate finds a listener's service. Services declare TCP's ports, not those of a user's transport. */
-export const gatedPort = (port: number, transport = 'tcp'): number => (transport === 'tcp' ? port : -1)
+export const gatedPort = (runtime: Runtime, port: number, transport = 'tcp'): number =>
+  transport === 'tcp' || transport === protocolHosts.get(runtime)?.replace.tcp ? port : -1
 
 /** The names of the rules that apply to each sealed listener, for reports. */
 export const sealedListeners = sharedTable<Stream, readonly string[]>('sealedListeners')

@@ -55,7 +55,7 @@ export class ServerAccess {
   private rulesAt(port: number): readonly string[] {
     let rules = this.ports.get(port)
     if (rules === undefined) {
-      const at = gatedPort(port, this.transport)
+      const at = gatedPort(this.runtime, port, this.transport)
       const services = this.service === null ? (gateOf(this.runtime)?.servicesAt(at) ?? []) : [this.service]
       rules = services.length > 0 ? services : UNNAMED
       this.ports.set(port, rules)

@@ -36,24 +36,26 @@ export function placeOf(
   definition: Pick<TransportDefinition, 'name' | 'over'> & Partial<TransportDefinition>,
 ): Replaceable | 'unused' | null {
   const { name, over } = definition
-  for (const { place, ip, kind, call } of PLACES) {
-    const isClaimed = 'ip' in over && over.ip === ip
-    const isNamed = replace[place] === name
-    if (!isClaimed && !isNamed) continue
-    if (!isClaimed || given !== kind)
-      throw new StackError(
-        'ERR_BAD_CONFIG',
-        `${name}: only a definition from ${call} with over: { ip: ${ip} } can replace ${place.toUpperCase()}`,
-      )
-    if (isNamed && place === 'tcp') checkTcpHeader(definition)
-    if (isNamed) return place
-    if (hasChosen) return 'unused'
+  const claimed = PLACES.find(({ ip }) => 'ip' in over && over.ip === ip)
+  const named = PLACES.find(({ place }) => replace[place] === name)
+  const wanted = named ?? claimed
+  if (wanted === undefined) return null
+  const { place, ip, kind, call } = wanted
+  const builtIn = `the built-in ${place.toUpperCase()}`
+  const onlyFitting = `only a definition from ${call} with over: { ip: ${ip} } can replace ${builtIn}`
+  if (named === undefined) {
+    if (hasChosen && given === kind) return 'unused'
+    const remedy = `to take its place, give the node "replace: {${place}: ${name}}"`
     throw new StackError(
       'ERR_ADDR_IN_USE',
-      `${name}: IP protocol ${ip} is taken by the built-in ${place.toUpperCase()}; to take its place, give the node "replace: {${place}: ${name}}"`,
+      given === kind
+        ? `${name}: IP protocol ${ip} is taken by ${builtIn}; ${remedy}`
+        : `${name}: IP protocol ${ip} is taken; with the key "replace", ${onlyFitting}`,
     )
   }
-  return null
+  if (named !== claimed || given !== kind) throw new StackError('ERR_BAD_CONFIG', `${name}: ${onlyFitting}`)
+  if (place === 'tcp') checkTcpHeader(definition)
+  return place
 }
 
 /** The key `replace` that a node needs in order to run this definition; undefined if it needs none. */

@@ -65,7 +65,7 @@ export class TcpListener {
     const listener = openAs(runtime, service, () => TcpListener.openPort(runtime, options))
     const gate = service === null ? null : gateOf(runtime)
     listener.sealed =
-      gate?.backlogFor(service ?? undefined, gatedPort(options.port, options.transport), {
+      gate?.backlogFor(service ?? undefined, gatedPort(runtime, options.port, options.transport), {
         accept: () => listener.acceptStream(),
         onReady: () => listener.reportWaiting(),
       }) ?? null

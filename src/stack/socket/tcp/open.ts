@@ -16,12 +16,6 @@ export function openTcp(runtime: Runtime, call: 'connect' | 'listen', given: Tcp
     return Stream.open(runtime, 'tcp', { options: { [call]: given } })
   const { transport = 'tcp', ...rest } = given
   const host = protocolHosts.get(runtime)
-  // Under its own name, a replacement would get around the rules of `trust` for TCP's ports.
-  if (transport === host?.replace.tcp)
-    throw new StackError(
-      'ERR_BAD_ARGUMENT',
-      `${call}: ${transport} is this node's TCP, so leave out "transport"`,
-    )
   const driver = transport === 'tcp' ? transport : host?.installed.get(transport)?.driver
   checkPort(runtime, transport, call === 'listen' ? 'served' : 'called', rest.port)
   if (driver !== undefined) return Stream.open(runtime, driver, { options: { [call]: rest } })
