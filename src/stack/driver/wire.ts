@@ -241,6 +241,8 @@ function send(end: WireEnd, far: Queue<WireEnd>, mp: Mblk): void {
     freemsg(mp)
     mp = copy
   } else turnUp(mp)
+  // A mark is no part of the packet, so no link carries it.
+  for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.markBits = 0
   end.counters['messages-out']++
   putq(far, mp)
 }

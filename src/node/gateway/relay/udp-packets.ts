@@ -47,7 +47,7 @@ export function withRequest(data: Mblk, tuple: Int32Array, protocol: number): Mb
   for (let i = unit.FAMILY; i < TUPLE_WORDS; i++) arena.words[(mp.rptr >> 2) + i] = tuple[i]!
   arena.words[(mp.rptr >> 2) + unit.PROTOCOL] = protocol
   data.offload = OFFLOAD_CSUM_NEEDED
-  data.csumStart = 0
+  data.csumStart = data.markBits = 0
   data.csumOffset = protocol === wire.IPPROTO_UDP ? wire.UDP_CSUM_OFFSET : ICMP_CHECKSUM
   mp.cont = data
   return mp

@@ -61,6 +61,7 @@ export class Openings {
   private readonly bytes = new Uint8Array(HELD_MAX * SLOT_BYTES)
   /** For each held segment, the number of backends that refused it. */
   private readonly refusals = new Uint8Array(HELD_MAX)
+  private readonly marks = new Int32Array(HELD_MAX)
   /** The slot that is being resent; -1 if none. */
   private sending = -1
   /** Index of the oldest segment, and one past the newest. Both only increase. */
@@ -93,6 +94,7 @@ export class Openings {
     words[at + OFFLOAD] = mp.offload
     words[at + CSUM_START] = mp.csumStart
     words[at + CSUM_OFFSET] = mp.csumOffset
+    this.marks[slot] = mp.mark
     words[at + AT] = this.now
     words[at + NEWS] = 0
     this.refusals[slot] = this.sending < 0 ? 0 : this.refusals[this.sending]!
@@ -205,6 +207,7 @@ export class Openings {
     mp.offload = words[at + OFFLOAD]!
     mp.csumStart = words[at + CSUM_START]!
     mp.csumOffset = words[at + CSUM_OFFSET]!
+    mp.markBits = this.marks[slot]!
     this.sending = slot
     if (mp.bytes[mp.rptr]! >> 4 === 4) input4(ip, from, mp)
     else input6(ip, from, mp)

@@ -162,7 +162,7 @@ export class ProtocolCarrier {
     for (let i = FAMILY; i < path.length; i++) arena.words[at + i] = path[i]!
     arena.words[at + unit.PROTOCOL] = this.protocol
     arena.words[at + unit.FLAGS] = flags
-    data.offload = data.gsoSize = 0
+    data.offload = data.gsoSize = data.markBits = 0
     linkb(request, data)
     this.counters['packets-out']++
     putnext(down, request)

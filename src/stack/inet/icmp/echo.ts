@@ -57,7 +57,7 @@ export function answerEcho(
     ip.counters['no-buffers']++
     return
   }
-  writable.offload = 0
+  writable.offload = writable.markBits = 0
   setType(writable, headerBytes, family === 4 ? ICMP4_ECHO_REPLY : ICMP6_ECHO_REPLY)
   if (family === 4) answer4(ip, writable, headerBytes, size)
   else answer6(ip, from, writable, headerBytes, size)

@@ -171,7 +171,7 @@ function request(icmp: IcmpState, identifier: number, mp: Mblk): void {
   if (icmp.lower === null) return drop(icmp, mp, 'not-linked')
   mp.cont = null
   payload.type = M_DATA
-  payload.offload = 0
+  payload.offload = payload.markBits = 0
   const message = prepend(payload, ICMP_HEADER_SIZE)
   if (message === null) return drop(icmp, mp, 'no-buffers')
   const isV4 = words[at + FAMILY] === 4

@@ -193,7 +193,7 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
   const size = messageBytes(mp)
   const quoted = Math.min(size, limit - headerBytes - ICMP_HEADER_SIZE)
   if (quoted < size) adjmsg(mp, quoted - size)
-  mp.offload = 0
+  mp.offload = mp.markBits = 0
   head.cont = mp
   const bytes = head.dblk.bytes
   const length = ICMP_HEADER_SIZE + quoted

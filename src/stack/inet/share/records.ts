@@ -30,6 +30,7 @@ const CSUM_START = 5
 const CSUM_OFFSET = 6
 const GSO_SIZE = 7
 const NEXT_HOP = 8
+const MARK = 14
 /** Words of a {@link DATAGRAM}: how many processors it has passed, and the arguments of `Sharing.passesOn`. */
 export const HOPS = 9
 export const PROTOCOL = 10
@@ -53,6 +54,7 @@ export function writePacket({ words, bytes }: RecordRing, at: number, mp: Borrow
   words[at + CSUM_OFFSET] = mp.csumOffset
   words[at + GSO_SIZE] = mp.gsoSize
   words[at + NEXT_HOP] = mp.nextHop
+  words[at + MARK] = (mp as Mblk).markBits
   readMessage(mp, 0, bytes, packetAt(at), words[at + LENGTH]!, 'stack')
 }
 
@@ -65,6 +67,7 @@ export function readPacket({ words, bytes }: RecordRing, at: number, arena: Aren
   mp.csumOffset = words[at + CSUM_OFFSET]!
   mp.gsoSize = words[at + GSO_SIZE]!
   mp.nextHop = words[at + NEXT_HOP]!
+  mp.markBits = words[at + MARK]!
   return mp
 }
 

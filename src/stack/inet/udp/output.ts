@@ -115,6 +115,8 @@ function writeHeader(udp: Udp, e: UdpState, data: Mblk, port: number, size: numb
   data.csumStart = 0
   data.csumOffset = UDP_CSUM_OFFSET
   data.gsoSize = segment
+  // The program may answer in the block that it has received.
+  data.markBits = 0
   const count = segment === 0 ? 1 : partsOf(size, segment)
   udp.counters['datagrams-out'] += count
   udp.counters['bytes-out'] += size

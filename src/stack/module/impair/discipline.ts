@@ -16,6 +16,8 @@ export interface QueuedPacket {
   readonly trafficClass: number
   /** The message, only for reading. */
   readonly mp: BorrowedMblk
+  /** The message's mark, which modules set and read too. It has nothing to do with ECN. */
+  mark: number
   /** A number that the discipline may use freely. It is initially 0. */
   tag: number
   /** The packet behind this one in a {@link PacketFifo}. */

@@ -1,7 +1,7 @@
 /** The objects that a queue's discipline gets in place of messages. */
 import { ECN_CE } from '../../base/wire.ts'
 import { lend } from '../../checks/lend.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { type Mblk, markBitsOf } from '../../streams/mblk/mblk.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
 import type { QueuedPacket } from './discipline.ts'
 import { flowHash, trafficClassOf } from './flow-fields.ts'
@@ -45,6 +45,14 @@ export class PacketHandle implements QueuedPacket {
   get trafficClass(): number {
     const bits = trafficClassOf(this.held())
     return this.isMarked ? bits | ECN_CE : bits
+  }
+
+  get mark(): number {
+    return this.held().mark
+  }
+
+  set mark(mark: number) {
+    this.held().markBits = markBitsOf(mark)
   }
 
   [INSPECT](): string {

@@ -73,6 +73,13 @@ export class PacketAccess {
     this.isElsewhere = mp !== this.cursor.message
   }
 
+  /** The mark of the message whose fields the cursor shows; 0 for plain bytes, or after a drop. */
+  get shownMark(): number {
+    const { message, dropped } = this.cursor
+    const mp = this.isElsewhere ? this.borrowed : (message ?? (dropped === null ? this.borrowed : null))
+    return mp?.mark ?? 0
+  }
+
   /** Gives the open message to the caller. If the caller has passed it on already, its next use is refused. */
   giveUp(): Mblk {
     const mp = this.cursor.take()!

@@ -9,6 +9,7 @@ const SETTABLE =
   `source destination hopLimit trafficClass sourcePort destinationPort sequence acknowledgment tcpFlags
   window mss icmpIdentifier vlan`.split(/\s+/)
 const REMEDIES: Readonly<Record<string, string>> = {
+  mark: 'set it on the message, or on a Packet that has the message open',
   dropped: 'call packet.drop(reason)',
   payloadBytes: 'call packet.setPayload(bytes)',
   size: 'call packet.setPayload(bytes)',

@@ -1,7 +1,7 @@
 /** The packet that users get: each member checks its arguments and the message, and then calls an unchecked cursor. */
 import type { MacAddress } from '../../base/address/mac.ts'
 import { type Call, misuse } from '../../checks/calls/misuse.ts'
-import type { Mblk } from '../../streams/mblk/mblk.ts'
+import { type Mblk, markBitsOf } from '../../streams/mblk/mblk.ts'
 import type { PacketFault } from '../layout.ts'
 import { replacePayload } from '../payload.ts'
 import { makeRejection, makeReply, makeReturning } from '../reply.ts'
@@ -35,6 +35,17 @@ export class Packet extends PacketReader {
   set message(mp: Mblk | null) {
     this.use('message').take()
     if (mp !== null) this.open(mp, this.etherType >= 0)
+  }
+
+  /** A number from 0 to 2³² - 1 that stays with the packet within this node, as Linux's `skb->mark`. Assign to set it. */
+  override get mark(): number {
+    return super.mark
+  }
+
+  override set mark(mark: number) {
+    this.access.mustBeOpen(MARK)
+    const mp = this.access.cursor.message
+    if (mp !== null) mp.markBits = markBitsOf(mark)
   }
 
   /** Why the message was dropped, until the next one is opened. */
@@ -286,3 +297,6 @@ export class Packet extends PacketReader {
     refuseAssignments(Packet.prototype)
   }
 }
+
+/** The setter, as the place where the stack trace of its error begins. */
+const MARK = Object.getOwnPropertyDescriptor(Packet.prototype, 'mark')!.set as Call

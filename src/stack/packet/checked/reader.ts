@@ -68,6 +68,12 @@ export class PacketReader {
     return this.use('fault').fault
   }
 
+  /** The message's mark, which is no part of its bytes; 0 if there is no message. */
+  get mark(): number {
+    this.use('mark')
+    return this.access.shownMark
+  }
+
   /** Bytes present, with link header and padding. */
   get size(): number {
     return this.use('size').size

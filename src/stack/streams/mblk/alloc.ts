@@ -68,6 +68,7 @@ export function copyHead(to: Mblk, from: BorrowedMblk): void {
   to.csumOffset = from.csumOffset
   to.gsoSize = from.gsoSize
   to.nextHop = from.nextHop
+  to.markBits = (from as Mblk).markBits
 }
 
 /**

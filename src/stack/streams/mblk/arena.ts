@@ -560,6 +560,7 @@ export class Arena {
     mp.csumOffset = 0
     mp.gsoSize = 0
     mp.nextHop = 0
+    mp.markBits = 0
     mp.at = null
     mp.keeper = this.running
     mp.queued = false

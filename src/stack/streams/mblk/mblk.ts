@@ -5,6 +5,7 @@
  */
 import { AssertionError } from '../../base/assert.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
+import { StackError } from '../../base/errors.ts'
 import type { Arena, SizeClass } from './arena.ts'
 import { blocksText, INSPECT } from './print.ts'
 import type { SplitBlock } from './split-block.ts'
@@ -26,6 +27,7 @@ export interface BorrowedMblk {
   readonly csumOffset: number
   readonly gsoSize: number
   readonly nextHop: number
+  readonly mark: number
 }
 
 /** A block with no other reference: its bytes may be written, through `bytes()`. @sealed */
@@ -94,6 +96,8 @@ export class Mblk implements BorrowedMblk {
    * gateway's number.
    */
   nextHop = 0
+  /** {@link mark} as a signed integer, which V8 stores without an allocation. @internal */
+  markBits = 0
 
   // Private to queues and the arena
 
@@ -128,9 +132,33 @@ export class Mblk implements BorrowedMblk {
     this.bytes = bytes
   }
 
+  /**
+   * The mark of the packet that this block heads, as Linux's `skb->mark`: a number from 0 to 2³² - 1 that one module
+   * leaves for another. It is 0 in a new packet, lasts through copies and splits, and never leaves the node.
+   */
+  get mark(): number {
+    return this.markBits >>> 0
+  }
+
+  set mark(mark: number) {
+    // The block may belong to another packet by now.
+    if (!this.live || this.keeper === 'passed')
+      throw new StackError('ERR_MODULE_FAULT', 'set the mark before the message is passed on or freed')
+    this.markBits = markBitsOf(mark)
+  }
+
   [INSPECT](): string {
     return blocksText(this)
   }
+}
+
+/** Checks a user's mark. @internal */
+export function markBitsOf(mark: number): number {
+  if (typeof mark === 'number' && mark >>> 0 === mark) return mark | 0
+  throw new StackError(
+    'ERR_BAD_ARGUMENT',
+    `a mark is a whole number from 0 to 0xffffffff, not ${String(mark)}`,
+  )
 }
 
 /** Notes that a program has got a message, so that it may free the message or give it to a module. @returns `mp` */

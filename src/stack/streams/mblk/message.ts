@@ -28,7 +28,10 @@ export function linkb(mp: Mblk, tail: Mblk): void {
 export function unlinkb(mp: Mblk): Mblk | null {
   const rest = mp.cont
   mp.cont = null
-  if (rest !== null) rest.at = mp.at
+  if (rest === null) return null
+  rest.at = mp.at
+  // A packet's later blocks may have older marks. Behind a control block, the packet only begins.
+  if (mp.type === M_DATA) rest.markBits = mp.markBits
   return rest
 }
 
@@ -46,6 +49,7 @@ export function rmvb(mp: Mblk, block: Mblk): Mblk | null {
     if (bp.cont !== block) continue
     bp.cont = block.cont
     block.cont = null
+    if (mp.type === M_DATA) block.markBits = mp.markBits
     return mp
   }
   throw new Error('rmvb: the block is not part of the message')

@@ -167,6 +167,7 @@ function stripHeader(tcp: Tcp, seg: Segment, data: Mblk, headerBytes: number, to
   data.csumStart = 0
   data.csumOffset = 0
   data.gsoSize = 0
+  data.markBits = 0
   if (data.rptr === data.wptr) data = dropEmptyHead(data)
   data.at = null
   seg.data = data
