@@ -5,6 +5,18 @@ forwarding: false
 modules: [../../docs/examples/modules/vlan.ts]
 links:
   - { name: tap0, driver: ethernet, device: tap0 }
-  - { name: vlan10, driver: { vlan: { id: 10 } }, lower: [tap0], ethernet: true, addresses: [10.72.10.2/24, "fd72:10::2/64"] }
-  - { name: vlan20, driver: { vlan: { id: 20 } }, lower: [tap0], ethernet: true, addresses: [10.72.20.2/24, "fd72:20::2/64"] }
+  - {
+      name: vlan10,
+      driver: { vlan: { id: 10 } },
+      lower: [tap0],
+      ethernet: true,
+      addresses: [10.72.10.2/24, "fd72:10::2/64"],
+    }
+  - {
+      name: vlan20,
+      driver: { vlan: { id: 20 } },
+      lower: [tap0],
+      ethernet: true,
+      addresses: [10.72.20.2/24, "fd72:20::2/64"],
+    }
 services: [echo]
