@@ -110,7 +110,9 @@ describe('a node that replaces TCP', () => {
     [{ processors: 2 }, 'processors'],
     [{ guard: '1m' }, 'guard'],
   ])('refuses %j', (keys, place) => {
-    expect(() => configOf({ ...OWN, ...keys })).toThrow(`${place}: this ${NEEDS}`)
+    expect(() => configOf({ ...OWN, ...keys })).toThrow(
+      `${place}: the key "${Object.keys(keys)[0]}" ${NEEDS}`,
+    )
   })
 
   it.each([

@@ -30,7 +30,8 @@ export function checkReplaced(
 ): void {
   const { replace = {} } = config
   const needs = (protocol: Replaceable, ...path: string[]): void => {
-    if (replace[protocol] !== undefined) reportError(path, needsBuiltIn('this', protocol, replace).message)
+    if (replace[protocol] !== undefined)
+      reportError(path, needsBuiltIn(`the key "${path[0]}"`, protocol, replace).message)
   }
   if (config.kind === 'switch' && Object.keys(replace).length > 0)
     reportError(['replace'], 'a switch has no TCP or UDP')

@@ -36,7 +36,7 @@ export interface ConnectionEnd extends AbortableEnd {
   /** Returns a snapshot; null once the connection has ended, or if it must be requested with `tcp.info`. */
   info(): TcpInfo | null
   /** The part of {@link info} that the stack knows of a user's transport too. @internal */
-  held?(): Pick<TcpInfo, 'notSentBytes' | 'unackedBytes'> | null
+  undelivered?(): Pick<TcpInfo, 'notSentBytes' | 'unackedBytes'> | null
   /** Size of the largest message that roughly fits within the send buffer's limit, in bytes. */
   readonly messageRoom: number
   /** Enables a queue again when there may be blocks of memory. */

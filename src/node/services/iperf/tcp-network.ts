@@ -127,7 +127,7 @@ class TcpBulk implements BulkConnection {
   pending(): PendingBytes | null {
     const { connection } = this
     const info = connection.info()
-    const held = info ?? (connection.stream.driverState as ConnectionEnd).held?.()
+    const held = info ?? (connection.stream.driverState as ConnectionEnd).undelivered?.()
     if (!held) return null
     return { unsent: held.notSentBytes + connection.stream.bottomNow.other.count, unacked: held.unackedBytes }
   }

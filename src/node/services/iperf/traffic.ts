@@ -254,7 +254,7 @@ export class Traffic {
       const figures = flow.sending ? flow.connection.figures() : null
       this.countRetransmits(flow)
       const { number, sending, intervalBytes: bytes } = flow
-      const retransmits = sending ? flow.intervalRetransmits : null
+      const retransmits = figures === null ? null : flow.intervalRetransmits
       flow.intervalBytes = 0
       flow.intervalRetransmits = 0
       return { number, sending, bytes, retransmits, figures, datagrams: intervalDatagrams(flow) }

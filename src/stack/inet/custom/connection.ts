@@ -410,7 +410,7 @@ export class CustomConnection implements ConnectionEnd {
     return null
   }
 
-  held(): { notSentBytes: number; unackedBytes: number } | null {
+  undelivered(): { notSentBytes: number; unackedBytes: number } | null {
     const { unsentBytes, pendingBytes } = this.buffers
     return this.reason === null
       ? { notSentBytes: unsentBytes, unackedBytes: pendingBytes - unsentBytes }

@@ -401,7 +401,7 @@ export class HttpSession implements UpstreamUser {
   /** Bytes that TCP still holds for the client. */
   private get undelivered(): number {
     const { client } = this
-    const info = client.info() ?? (client.stream.driverState as ConnectionEnd | null)?.held?.()
+    const info = client.info() ?? (client.stream.driverState as ConnectionEnd | null)?.undelivered?.()
     return info ? info.notSentBytes + info.unackedBytes : 0
   }
 
