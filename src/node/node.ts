@@ -34,7 +34,15 @@ import { DnsResolver } from './dns/resolver.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { givenAddresses, waitsForAddresses } from './links/given-addresses.ts'
 import type { NodeLink } from './links/link.ts'
-import { attachLink, loadDrivers, needsLoading, openLink, servesOthers, withContext } from './links/links.ts'
+import {
+  attachLink,
+  loadDrivers,
+  needsLoading,
+  openLink,
+  servesOthers,
+  settleTunnels,
+  withContext,
+} from './links/links.ts'
 import { expectsNameServers, nameServersOf } from './links/name-servers.ts'
 import { Wires } from './links/wires.ts'
 import { NodeLoop } from './loop/loop.ts'
@@ -208,6 +216,7 @@ export class Node {
     adopts?.onLinked(this)
     if (waitsForAddresses(config, machine)) await givenAddresses(runtime, config.links, this.network)
     for (const route of config.routes) this.addRoute(route)
+    settleTunnels(runtime)
     if (this.threads !== null) await this.threads.ready()
     // A router or switch serves other nodes, so keep running even if no local program is waiting.
     if (servesOthers(config)) this.loop.hold()

@@ -6,6 +6,7 @@ import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { MTU_MAX } from '../../stack/base/wire.ts'
 import { pushable } from '../../stack/module/outbound.ts'
 import type { DriverInfo } from '../../stack/streams/module.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 import type { LinkConfig, NodeConfig, WireLinkConfig } from '../config/config.ts'
 import { hasFrames } from '../config/network.ts'
@@ -27,6 +28,9 @@ export async function loadDrivers(links: readonly LinkConfig[]): Promise<void> {
   if (links.some(isWireguard)) wireguard = await import('./wireguard-link.ts')
   if (links.some(({ driver }) => driver === 'own')) ownLinks = await import('./own-link.ts')
 }
+
+/** Brings up the tunnels that have a route, so that a service can use them as it starts. */
+export const settleTunnels = (runtime: Runtime): void => ownLinks?.settleTunnels(runtime)
 
 function loadedOwnLinks(): NonNullable<typeof ownLinks> {
   if (ownLinks !== null) return ownLinks

@@ -14,7 +14,9 @@ import { LINK_FRAMES, type LinkInfo, makeLinkQuery, readLinkInfo } from '../../s
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { AnyDriver, AnyQueue, DriverLinkSettings } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
 import { Stream } from '../../stack/streams/stream.ts'
+import { tunnelPaths } from '../../stack/transport/tunnels.ts'
 import { hasFrames } from '../config/network.ts'
 import type { OwnLinkConfig } from '../config/schema.ts'
 import { checkClaim, checkDriverFits, claimOf, findDriver, type LowerClaim } from '../modules/own-driver.ts'
@@ -234,6 +236,8 @@ function checkAnswer(stream: Stream, { mtu, ethernet, module }: OwnLinkConfig): 
   if (mtu !== undefined && (answer.mtu > mtu || (answer.mtu < mtu && stream.modules.length === 0)))
     refuse(`has an MTU of ${answer.mtu}, not ${mtu}: change or remove "mtu"`)
 }
+
+export const settleTunnels = (runtime: Runtime): void => tunnelPaths.get(runtime)?.settle()
 
 export function openOwnLink(config: OwnLinkConfig, { loop, node, links }: LinkSurroundings): NodeLink {
   const { runtime, machine } = loop

@@ -47,6 +47,8 @@ export interface TunnelPaths {
   readonly guard: { sender: Stream | null }
   /** @throws StackError `ERR_ADDR_IN_USE`, `ERR_NOT_SUPPORTED` */
   open(settings: OuterSettings, user: OuterUser): OuterPath
+  /** Brings all carriers and MTUs up to date, which otherwise happens in the next turn. */
+  settle(): void
 }
 
 export const tunnelPaths = sharedTable<Runtime, TunnelPaths>('tunnelPaths')

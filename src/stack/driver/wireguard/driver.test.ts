@@ -100,6 +100,22 @@ describe.each(CIPHERS)('wireguard/driver, with the $way cipher', ({ cipher }) =>
     expect(a.counters).toMatchObject({ 'tx-bad-packet': 2, 'tx-no-peer': 1, handshakes: 1 })
   })
 
+  it('drops its own datagram that is routed back into it, but not that of another host', () => {
+    const a = net.add(1, peerSection(2, AT_B, 'AllowedIPs = 192.0.2.2'))
+    net.add(2, peerSection(1))
+    a.send(innerPacket(1, 2))
+    const own = net.from(1, DATA)[0]!
+    for (const { bytes } of [own, own, flipped(own, 4)]) {
+      const packet = innerPacket(1, 2, 28 + bytes.length)
+      packet.set([17, 0, 0, 192, 0, 2, 1, 192, 0, 2, 2, 0xca, 0x6c, 0xca, 0x6c, 0, 0, 0, 0, ...bytes], 9)
+      a.send(packet)
+    }
+    expect(a.counters).toMatchObject({ 'tx-loop': 2, 'tx-packets': 2 })
+    expect(net.events.filter(({ name }) => name === 'tunnel.loop')).toMatchObject([
+      { text: expect.stringContaining('the machine routes the endpoint 192.0.2.2 to this node') },
+    ])
+  })
+
   it('§5.2: needs the same preshared key at both ends, and names the peer that does not answer', () => {
     const a = net.add(1, peerSection(2, AT_B, `PresharedKey = ${privateKeyOf(7)}`))
     const b = net.add(2, peerSection(1, `PresharedKey = ${privateKeyOf(8)}`))

@@ -24,12 +24,13 @@ import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { isOwnAddress, sourceFor } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { DEST_INTERFACE, DEST_MTU, MTU_EXPIRES } from '../ip/routing/destinations.ts'
-import { PATH_MTU_MIN4 } from '../ip/routing/path-mtu.ts'
 import { emitUdp } from '../wire/udp.ts'
 import { claimText } from './claims.ts'
 
 /** Bytes that may wait for the outer link before the driver is stopped. The link's own queue is the long one. */
 const WAITING_BYTES = 64 * 1024
+/** Few paths narrow twice. In a loop, each tunnel lowers the MTU of the other, and IPv6 stops after two steps. */
+const FALLS_MAX = 2
 
 export interface PathOwner {
   readonly ip: Ip
@@ -50,6 +51,8 @@ export class TunnelPath implements OuterPath {
   private loop: string | null = null
   private out: IpInterface | null = null
   private mtu = 0
+  /** Number of times that routers have lowered the path MTU since it was the link's. */
+  private falls = 0
   private hasWorked = false
   private problem: string | null = null
 
@@ -74,6 +77,15 @@ export class TunnelPath implements OuterPath {
     timers.arm(this.timer, clock.now())
   }
 
+  /** Looks at once, if a look is due. @returns whether it was */
+  lookNow(): boolean {
+    const { timers, clock } = this.owner.ip.runtime
+    if (!this.timer.armed || this.timer.at > clock.now()) return false
+    timers.cancel(this.timer)
+    this.follow()
+    return true
+  }
+
   private findLoop(): string | null {
     const { version } = this.owner.ip.destinations
     if (version !== this.version) this.loop = this.owner.loopOf(this)
@@ -94,7 +106,9 @@ export class TunnelPath implements OuterPath {
     const at = ip.destinations.find(...remote.words, 0)
     const [out, expires] = [ip.interfaces[table[at + DEST_INTERFACE]!] ?? null, table[at + MTU_EXPIRES]!]
     this.out = out
-    this.mtu = Math.min(table[at + DEST_MTU]!, PACKET_BYTES_MAX)
+    const mtu = Math.min(table[at + DEST_MTU]!, PACKET_BYTES_MAX)
+    this.falls = expires === 0 ? 0 : this.falls + (mtu < this.mtu ? 1 : 0)
+    this.mtu = mtu
     if (expires !== 0) ip.runtime.timers.arm(this.timer, after(ip.now(), seconds(expires - ip.nowSeconds())))
     const to = formatAddress(remote)
     if (out === null) this.report('tunnel.no-route', `no route leads to its remote address ${to}`)
@@ -102,11 +116,11 @@ export class TunnelPath implements OuterPath {
       const source =
         local === null ? `no address to send to ${to} from` : `no address ${formatAddress(local)}`
       this.report('tunnel.no-route', `this node has ${source}`)
-    } else if (expires !== 0 && this.mtu <= PATH_MTU_MIN4)
+    } else if (this.falls >= FALLS_MAX)
       this.report(
         'tunnel.loop',
-        `the path MTU to ${to} over ${out.name} has fallen to ${this.mtu}, as it does when packets loop ` +
-          `between tunnels: check that no other node routes ${to} into a tunnel that leads back here`,
+        `the path MTU to ${to} over ${out.name} has fallen repeatedly, as it does when packets loop: ` +
+          `check that no other node routes ${to} into a tunnel that leads back here`,
       )
     else this.problem = null
     this.hasWorked ||= out !== null && hasSource

@@ -41,6 +41,12 @@ class Tunnels implements TunnelPaths, PathOwner {
     return path
   }
 
+  settle(): void {
+    // A tunnel that comes up may be the way of another.
+    for (let round = 0; round <= this.paths.size; round++)
+      if ([...this.paths].filter(path => path.lookNow()).length === 0) return
+  }
+
   remove(path: TunnelPath): void {
     const { settings } = path
     const claim = this.claims.get(claimText(settings))!

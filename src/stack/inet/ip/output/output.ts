@@ -266,7 +266,8 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const size = IPV4_HEADER_SIZE + request.payloadBytes
   // RFC 1191: set DF on a packet that fits the path. Any other packet may be fragmented again on its way, and gets an
   // unpredictable identification (RFC 7739).
-  const fits = request.largestBytes <= request.mtu && request.mtu > PATH_MTU_MIN4
+  const mayBeNarrower = request.mtu <= PATH_MTU_MIN4 && (request.flags & UD_DONT_FRAGMENT) === 0
+  const fits = request.largestBytes <= request.mtu && !mayBeNarrower
   const fragment = fits ? IPV4_DF : 0
   const id = fits ? request.id : ip.random.int32() & 0xffff
   const { local3, remote3, protocol } = request
