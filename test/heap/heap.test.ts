@@ -51,6 +51,12 @@ describe('heap', () => {
     expect(kept).toBeLessThan(512 * 1024)
   })
 
+  it("a user's tunnel allocates nothing", async () => {
+    const { bytesPerRun, collections } = await run<Allocation>('tunnel')
+    expect(bytesPerRun).toBeLessThan(2)
+    expect(collections).toBe(0)
+  })
+
   it('the example NAT allocates nothing, whatever the form of its packets', () => {
     const output = execFileSync(process.execPath, ['scripts/measure/time-nat.mjs', '--heap'], { cwd: ROOT })
     const { bytesPerRun, collections } = JSON.parse(output.toString()) as Allocation

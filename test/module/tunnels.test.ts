@@ -448,6 +448,19 @@ describe('a packet that re-enters its tunnel', () => {
     })
   })
 
+  it('is found through a multiplexor that stands on the tunnel', async () => {
+    const { start, ping } = site()
+    const vlan = { name: 'v', driver: { [`${EXAMPLES}vlan.ts`]: { id: 5 } }, lower: ['vx1'], ethernet: true }
+    const links = [wire('w', ['192.0.2.1/24']), vxlan(1, '192.0.2.2', '', { addresses: [] })]
+    const a = await start('a', [...links, { ...vlan, addresses: ['10.1.0.1/24'] }])
+    await start('b', [wire('w', ['192.0.2.2/24'])])
+    await ping(a, '10.1.0.2')
+    a.network.addRoute({ to: '192.0.2.2/32', via: '10.1.0.2' })
+    await ping(a, '10.1.0.2')
+    expect(ipCount(a, 'tunnel-loop')).toBeGreaterThan(0)
+    expect(warnings(a)).toEqual([expect.stringContaining('via 10.1.0.2 leads 192.0.2.2 into v.')])
+  })
+
   it('is named also if the tunnel has never had another route', async () => {
     const { start, ping } = site()
     const a = await start('a', [vxlan(1, '192.0.2.2', '10.1.0.1/24')], {

@@ -33,7 +33,7 @@ class OwnLink implements HostedDriver {
   private readonly config: OwnLinkConfig
   private readonly settings: DriverLinkSettings
   /** The open lower links by name. */
-  private readonly lower = new Map<string, Stream>()
+  readonly lower = new Map<string, Stream>()
   /** The driver's hold on each of them: the link's own stream, or a port if the driver shares its lower links. */
   private readonly held = new Map<string, Stream | TrunkPort>()
   private claim: LowerClaim | null = null

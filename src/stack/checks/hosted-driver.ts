@@ -8,6 +8,8 @@ export interface HostedDriver {
   /** The version that runs, or that has failed. */
   readonly info: AnyDriver
   readonly hasFailed: boolean
+  /** The open lower links by name, also those that it shares. */
+  readonly lower: ReadonlyMap<string, Stream>
   hasCarrier(): boolean
   /** The MTU in bytes, if the driver's description has one. */
   mtu(): number | undefined

@@ -31,7 +31,7 @@ it('the guide shows its examples whole', () => {
 
 testPage({
   path: GUIDE,
-  sections: ['Ping it from Linux', 'Make a mistake', 'Clean up'],
+  sections: ['Check it', 'Ping it from Linux', 'Make a mistake', 'Clean up'],
   lacks: () => reason,
   lab: [],
   data: [],

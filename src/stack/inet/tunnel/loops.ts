@@ -31,7 +31,10 @@ export interface OuterHop {
 }
 
 /** A link's stream, and those of its lower links at any depth. */
-const withLower = (stream: Stream): Stream[] => [stream, ...[...stream.linked.values()].flatMap(withLower)]
+const withLower = (stream: Stream): Stream[] => [
+  stream,
+  ...[...(hostedDrivers.get(stream)?.lower.values() ?? [])].flatMap(withLower),
+]
 
 /** The route in use, or else the one that would be if its link were up. A tunnel that waits for itself never is. */
 export function routeTo(ip: Ip, remote: IpAddress): IpRoute | undefined {

@@ -42,6 +42,8 @@ function checkSettings(definition: Definition): void {
   if (receive === undefined && (overhead > 0 || changed !== undefined))
     refuse('"overhead" and "changed" are for a multiplexor, which has "receive"')
   const { key, keyOf } = definition
+  if (key !== undefined && definition.tunnel !== undefined)
+    refuse('a tunnel shares its port by the "key" in the result of "tunnel": remove "key" and "keyOf"')
   if ((key ?? keyOf) !== undefined && !(key && keyOf && receive))
     refuse('to share lower links, a driver needs all of "key", "keyOf" and "receive"')
 }
