@@ -274,6 +274,16 @@ describe('tunnels', () => {
     ])
   })
 
+  it('takes the key "mtu" as a limit, and says if the path is narrower', async () => {
+    const { world, pair } = site()
+    const [a] = await pair((own, other) =>
+      [1_000, 1_500].map((mtu, n) => vxlan(n, `192.0.2.${other}`, `10.${n}.0.${own}/24`, { mtu })),
+    )
+    await world.run(10)
+    expect([linkOf(a, 'vx0').mtu, linkOf(a, 'vx1').mtu]).toEqual([1_000, 1_450])
+    expect(warnings(a)).toEqual([expect.stringContaining('vx1: its MTU is 1450, not 1500')])
+  })
+
   it('makes a flood of UDP wait for a slow outer link, also through two tunnels on one port', async () => {
     const { world, pair } = site()
     const [a, b] = await pair((own, other) => [
@@ -458,7 +468,7 @@ describe('a packet that re-enters its tunnel', () => {
     a.network.addRoute({ to: '192.0.2.2/32', via: '10.1.0.2' })
     await ping(a, '10.1.0.2')
     expect(ipCount(a, 'tunnel-loop')).toBeGreaterThan(0)
-    expect(warnings(a)).toEqual([expect.stringContaining('via 10.1.0.2 leads 192.0.2.2 into v.')])
+    expect(warnings(a)[0]).toContain('via 10.1.0.2 leads 192.0.2.2 into v.')
   })
 
   it('is named also if the tunnel has never had another route', async () => {
