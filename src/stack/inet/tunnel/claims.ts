@@ -9,7 +9,6 @@ import { Stream } from '../../streams/stream.ts'
 import type { OuterSettings, OuterUser } from '../../transport/tunnels.ts'
 import * as unit from '../../transport/unitdata.ts'
 import type { Ip } from '../ip/ip.ts'
-import type { UdpState } from '../udp/endpoint.ts'
 
 /** Bytes of input that may wait for the tunnels. */
 const INPUT_BYTES = 1024 * 1024
@@ -61,7 +60,7 @@ export class SharedClaim {
       const hint = 'only tunnels can share it: stop the service or protocol that has it, or choose another'
       throw new StackError('ERR_ADDR_IN_USE', `${this.text} is taken`, { cause, hint })
     }
-    if (port !== 0) (this.stream.driverState as UdpState).isForTunnels = true
+    if (port !== 0) (this.stream.driverState as { isForTunnels: boolean }).isForTunnels = true
     this.stream.setReadLimits(INPUT_BYTES, INPUT_BYTES)
     this.stream.onReadable = () => this.read()
   }

@@ -114,7 +114,7 @@ export class LoopGuard implements OutputGuard {
   /** A plain `DriverInfo` does not say that it transmits. */
   private runningDriver(): Stream | null {
     const queue = (this.ip.arena.running as ModuleKeeper | null)?.queue
-    if (queue === undefined || queue !== queue.stream.bottom || queue.info.lower !== undefined) return null
+    if (queue === undefined || queue !== queue.stream.bottom || queue.stream.linked.size > 0) return null
     return hostedDrivers.has(queue.stream) ? queue.stream : null
   }
 
