@@ -7,6 +7,7 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { checkModuleFiles } from '../../src/lab/file/module-files.ts'
 import { Simulation, simulateLab } from '../../src/lab/sim/lab.ts'
+import { linkCompliance } from '../../src/lab/sim/testing/link-compliance.ts'
 import { cutsHolding, sharesCable, withStackedCuts } from '../../src/lab/topology/stacked-links.ts'
 import { takeOver } from '../../src/node/links/take-over.ts'
 import type { Node } from '../../src/node/node.ts'
@@ -113,7 +114,7 @@ describe('two VLANs on one trunk', () => {
     expect([own! >= 1_514, other! < 1_000, copied! < 1_518 + 1_000]).toEqual([true, true, true])
     const strays = () => [
       countersOf(a, 'vlan30')['tx-packets']!,
-      countersOf(b, 'eth0:trunk')['dropped-unclaimed']!,
+      streamOf(b, 'eth0')!.instances[0]!.counters['dropped-unclaimed']!,
     ]
     const earlier = strays()
     expect(await answering('vlan30')).toEqual([])
@@ -208,6 +209,31 @@ describe('two VLANs on one trunk', () => {
 })
 
 describe('a driver on a shared link', () => {
+  it('is checked with its keyOf, which must cope with any bytes', () => {
+    const failuresOf = (keyOf: (mp: streams.BorrowedMblk) => number | null): string[] => {
+      const driver = defineDriver({
+        ...{ name: 'x', open() {}, key: () => 1, keyOf },
+        send: (mp, _, link) => link.lower[0]!.send(mp),
+        // Only `keyOf` keeps short packets away.
+        receive: (mp, _from, _, link) =>
+          streams.getUint16(mp, 12) < 0 ? link.drop(mp, 'x') : link.deliver(mp),
+      })
+      return linkCompliance(driver, { lower: 1 }).flatMap(({ name, run }) => {
+        try {
+          run()
+          return []
+        } catch {
+          return name
+        }
+      })
+    }
+    expect(failuresOf(mp => (streams.messageBytes(mp) < 14 ? null : 1))).toEqual([])
+    expect(failuresOf(mp => Math.sign(1 + streams.getUint16(mp, 12)))).toEqual([
+      'arbitrary bytes from a lower link do no harm',
+    ])
+    expect(failuresOf(() => 2)).toContain('two instances carry packets to each other')
+  })
+
   it.each([
     ['throws in receive', { receive: 'receive: () => null.oops,' }, ':4', /oops/],
     ['throws in keyOf', { keyOf: 'keyOf: () => null.oops,' }, ':3', /oops/],

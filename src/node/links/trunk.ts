@@ -5,6 +5,7 @@
 import { makeCounters } from '../../stack/base/counters.ts'
 import { resultError } from '../../stack/base/user-code.ts'
 import { shown } from '../../stack/checks/calls/misuse.ts'
+import { trunkCounters } from '../../stack/checks/hosted-driver.ts'
 import { endLoan, lend } from '../../stack/checks/lend.ts'
 import { driverControl } from '../../stack/driver/driver-control.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
@@ -57,6 +58,7 @@ class Trunk {
     this.control = Stream.open(lower.runtime, trunkDriver, { name: `${lower.name}:trunk`, options: this })
     this.control.link(lower)
     trunks.set(lower, this)
+    trunkCounters.set(lower, this.counters)
   }
 
   get write(): AnyQueue {
@@ -71,6 +73,7 @@ class Trunk {
     })
     if (this.ports.length > 0) return
     trunks.delete(this.lower)
+    trunkCounters.delete(this.lower)
     for (const id of [...this.control.linked.keys()]) this.control.unlink(id)
     this.control.close()
   }
@@ -222,7 +225,7 @@ const trunkDriver: DriverInfo<Trunk | TrunkPort> = builtIn({
   close() {},
   read: { put: putnext },
   write: { put: writePut },
-  counters: ({ counters }) => counters,
+  counters: state => (state instanceof Trunk ? {} : state.counters),
   describe: state =>
     state instanceof Trunk ? { links: state.ports.map(({ claim }) => claim.link) } : { key: state.claim.key },
   lower: {

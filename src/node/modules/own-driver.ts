@@ -53,7 +53,7 @@ export interface LowerClaim {
 /** @throws StackError `ERR_BAD_CONFIG` */
 export function claimOf(
   link: string,
-  { options }: DriverUse,
+  { options }: Pick<DriverUse, 'options'>,
   { name: driver, lower }: AnyDriver,
 ): LowerClaim {
   if (lower?.key === undefined && lower?.keyOf === undefined) return { link, driver, key: null }

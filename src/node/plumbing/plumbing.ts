@@ -11,7 +11,7 @@ import { resetConnection } from '../../stack/checks/drain.ts'
 import { isStopper } from '../../stack/checks/fallen.ts'
 import { isFirstWarning } from '../../stack/checks/first-warning.ts'
 import { watchLoss } from '../../stack/checks/held-data.ts'
-import { framedStreams, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
+import { framedStreams, hostedDrivers, trunkCounters } from '../../stack/checks/hosted-driver.ts'
 import { noteOptions } from '../../stack/checks/instance.ts'
 import { HookRunner } from '../../stack/checks/runner.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
@@ -92,7 +92,10 @@ function ask<T>(q: AnyQueue, hook: string, question: () => T): T | undefined {
 
 function instanceView(label: string, q: AnyQueue, kind: InstanceView['kind'], isBrief = false): InstanceView {
   const { info, state } = q
-  const counters = kind === 'head' ? {} : { ...ask(q, 'counters', () => info.counters?.(state)) }
+  const counters =
+    kind === 'head'
+      ? { ...trunkCounters.get(q.stream) }
+      : { ...ask(q, 'counters', () => info.counters?.(state)) }
   const { runtime } = q.stream
   for (const [name, value] of Object.entries(counters))
     if (

@@ -24,6 +24,9 @@ export const hostedDrivers = new WeakMap<Stream, HostedDriver>()
 /** Lower links that carry Ethernet frames up to their multiplexor. */
 export const framedStreams = new WeakSet<Stream>()
 
+/** The counters of the trunk above each shared lower link. They are shown at that link's head. */
+export const trunkCounters = new WeakMap<Stream, Readonly<Record<string, number>>>()
+
 /** False for a stream above IP or a transport, whose data are no packets. */
 export const isLinkStream = (stream: Stream): boolean =>
   stream.driver.lower === undefined || stream.driver.packets === 'ip' || hostedDrivers.has(stream)

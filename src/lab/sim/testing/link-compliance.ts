@@ -1,6 +1,8 @@
 /** The rules for a user's driver as a node's link. A multiplexor gets wires as its lower links. */
 
 import { addressesOfEnd, optionsOfEnds } from '../../../node/links/trial-link.ts'
+import { TrunkPort } from '../../../node/links/trunk.ts'
+import { claimOf } from '../../../node/modules/own-driver.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { milliseconds } from '../../../stack/base/time.ts'
@@ -105,13 +107,19 @@ class LinkBench {
     )
   }
 
+  /** As in a node, a driver with keys gets only the packets that its `keyOf` finds to be its own. */
+  link(stream: Stream, lower: Stream, name: string): void {
+    const claim = claimOf(stream.name, { options: this.options.open }, this.info)
+    stream.link(claim.key === null ? lower : new TrunkPort(lower, claim).stream, { name })
+  }
+
   /** Links a wire below the stream for each lower link. @returns their far ends */
   wire(stream: Stream): Stream[] {
     return this.settings.lower.map(({ name, hasFrames }) => {
       const [near, far] = makeWire({ capabilities: 0, frames: hasFrames }).map(end =>
         Stream.open(stream.runtime, end),
       )
-      stream.link(near!, { name })
+      this.link(stream, near!, name)
       return far!
     })
   }
@@ -174,7 +182,7 @@ class LinkBench {
     const probe = pushProbe(stream)
     settle()
     try {
-      check({ test, stream, probe, far, open, settle })
+      check({ test, stream, probe, far, open, link: this.link.bind(this), settle })
     } finally {
       for (const one of [...test.runtime.streams]) if (one.driver === this.opening) one.close()
     }
@@ -189,6 +197,7 @@ interface LinkRig {
   readonly far: readonly Stream[]
   /** Opens another instance. */
   open(): Stream
+  link(stream: Stream, lower: Stream, name: string): void
   settle(): void
 }
 
@@ -203,9 +212,9 @@ function askLink({ test, probe, settle }: LinkRig): LinkInfo | null {
 const isUp = (rig: LinkRig): boolean => askLink(rig)?.up === true
 
 /** Opens a second instance at the far ends of the wires. @returns a function that lists the packets that it delivered */
-function openPeer({ far, open, settle }: LinkRig): () => Uint8Array[] {
+function openPeer({ far, open, link, settle }: LinkRig): () => Uint8Array[] {
   const peer = open()
-  for (const [i, end] of far.entries()) peer.link(end, { name: `lower${i}` })
+  for (const [i, end] of far.entries()) link(peer, end, `lower${i}`)
   const probe = pushProbe(peer)
   settle()
   return () => probe.got.filter(({ type }) => type === M_DATA).map(mp => Uint8Array.from(flat(mp)))
@@ -254,7 +263,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
     }
     const warning = test.events.find(({ name }) => name === 'link.oversized')
     if (warning !== undefined) throw new ModuleMistake(warning.text.slice(`${stream.name}: `.length))
-    const wires = [...stream.linked.values()].map(({ bottom }) => bottom.state as WireEnd)
+    const wires = far.map(({ bottom }) => (bottom.state as WireEnd).peer!)
     assert(
       wires.every(({ counters }) => counters['dropped-too-long'] === 0),
       `packets of the MTU, ${mtu} bytes, are too long for the lower links: subtract the driver's overhead from it`,

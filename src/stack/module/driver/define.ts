@@ -46,6 +46,8 @@ function checkSettings(definition: Definition): void {
     refuse('a tunnel shares its port by the "key" in the result of "tunnel": remove "key" and "keyOf"')
   if ((key ?? keyOf) !== undefined && !(key && keyOf && receive))
     refuse('to share lower links, a driver needs all of "key", "keyOf" and "receive"')
+  if (key !== undefined && definition.tunnel !== undefined)
+    refuse('"key" and "keyOf" are for lower links; a tunnel has its key in the result of "tunnel"')
 }
 
 function settingsOf(definition: Definition, given: unknown): unknown {
