@@ -63,7 +63,7 @@ export {
 } from '../node/node.ts'
 export type { InstanceView, QueueView, StreamView } from '../node/plumbing/plumbing.ts'
 export type { RunningService, ServiceContext } from '../node/services/declaration.ts'
-export type { OwnService } from '../node/services/own/start.ts'
+export type { OwnService, OwnServiceContext } from '../node/services/own/start.ts'
 export type { Deviation, DeviationKind, LinkLateness, Verdict } from '../stack/base/verdict.ts'
 export { makeStateDirectory } from '../stack/host/socket-file.ts'
 

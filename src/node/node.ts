@@ -196,6 +196,8 @@ export class Node {
     if (machine.still !== undefined || expectsNameServers(config)) await this.resolver.load()
     if (config.links.some(needsLoading)) await loadDrivers(config.links)
     const links = await this.own.setUp(config, directory)
+    if (config.protocols !== undefined)
+      (await import('./modules/check-replacements.ts')).checkProtocolNames(runtime, config.protocols)
     if (config.replace !== undefined)
       (await import('./modules/check-replacements.ts')).checkReplacements(runtime)
     if (config.tcp.congestion !== undefined) this.network.configure?.({ ...config, tcp: {} }, config)

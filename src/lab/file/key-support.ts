@@ -70,7 +70,7 @@ export const KEY_SUPPORT = {
     ['kind depends_on'],
     ['machine', machines],
     ['addresses dns routes', noSwitch],
-    ['services modules filter tcp replace', stack],
+    ['services modules filter tcp protocols replace', stack],
     ['autopush', stack, usedDriver],
     ['silent forward', stack, frames],
     ['ipc wireguard', stack, realTime],

@@ -37,11 +37,12 @@ export interface NodeSockets {
 
 /** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of plug-ins. */
 export function inheritedConfig(node: LabNode): NodeKeys {
-  const { autopush, dns, filter, tcp } = node
+  const { autopush, dns, filter, protocols, tcp } = node
   return {
     ...pluginKeysOf(node),
     ...(filter === undefined ? {} : { filter }),
     ...(tcp === undefined ? {} : { tcp }),
+    ...(protocols === undefined ? {} : { protocols }),
     ...(dns === undefined ? {} : { dns }),
     ...modulesConfig(node),
     ...(node.verify && { verify: true }),

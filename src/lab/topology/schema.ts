@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { filterSchema } from '../../node/config/filter.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import { driverEntrySchema, lowerSchema } from '../../node/config/own-link.ts'
-import { replaceSchema } from '../../node/config/replace.ts'
+import { protocolsSchema, replaceSchema } from '../../node/config/replace.ts'
 import { dnsSchema, macSchema, processorsSchema, tcpSchema, withKeys } from '../../node/config/schema.ts'
 import type { KeySet } from '../../node/plugin.ts'
 import { byName } from '../../node/services/options.ts'
@@ -150,6 +150,7 @@ export const nodeEntries = {
   ),
   routes: routesSchema,
   tcp: v.optional(tcpSchema),
+  protocols: v.optional(protocolsSchema),
   replace: v.optional(replaceSchema),
   services: v.optional(services),
   modules: v.pipe(

@@ -70,6 +70,8 @@ export interface LabNode {
   readonly dns?: NonNullable<NodeConfigInput['dns']>
   /** Settings of the stack's TCP, as in a node file; absent for the defaults. */
   readonly tcp?: NonNullable<NodeConfigInput['tcp']>
+  /** Options of users' protocols, as in a node file. */
+  readonly protocols?: NonNullable<NodeConfigInput['protocols']>
   /** Users' protocols in place of the built-in TCP or UDP, as in a node file. */
   readonly replace?: NonNullable<NodeConfigInput['replace']>
   /** Rules and settings of the packet filter; absent for none. */

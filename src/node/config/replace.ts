@@ -1,9 +1,14 @@
-/** The key `replace` of a node file, and the list of what needs the built-in TCP or UDP. */
+/** The keys `protocols` and `replace` of a node file, and the list of what needs the built-in TCP or UDP. */
 import * as v from 'valibot'
 import { needsBuiltIn, type Replaceable, type Replacements } from '../../stack/transport/custom.ts'
 
 const replacement = (text: string) =>
   v.optional(v.pipe(v.string('must be the name in its definition'), v.description(text)))
+
+export const protocolsSchema = v.pipe(
+  v.record(v.string(), v.record(v.string(), v.unknown(), 'must be a map of options')),
+  v.description('Options of the protocols and transports from `modules`, by name. A change needs a restart'),
+)
 
 export const replaceSchema = v.pipe(
   v.strictObject({

@@ -17,7 +17,7 @@ import { moduleEntrySchema, pushSpecOf } from './module-entry.ts'
 import { modulesSchema, splitModules } from './modules.ts'
 import { driverEntrySchema, driverOf, lowerSchema, withUppers } from './own-link.ts'
 import { processorsSchema } from './processors.ts'
-import { replaceSchema } from './replace.ts'
+import { protocolsSchema, replaceSchema } from './replace.ts'
 import { servicesSchema } from './services.ts'
 import { tcpSchema } from './tcp.ts'
 
@@ -503,6 +503,7 @@ const keysAfterServices = {
   ),
   limits: v.pipe(v.optional(limits, {}), described('Limits of IP and ICMP')),
   tcp: v.optional(tcpSchema, {}),
+  protocols: v.optional(protocolsSchema),
   replace: v.optional(replaceSchema),
 }
 

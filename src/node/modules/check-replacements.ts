@@ -1,7 +1,17 @@
-/** Checks that the protocols which the key `replace` names are among the loaded files. */
+/** Checks that the protocols which the keys `protocols` and `replace` name are among the loaded files. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { protocolHosts } from '../../stack/transport/custom.ts'
+
+/** @throws StackError `ERR_BAD_CONFIG` */
+export function checkProtocolNames(runtime: Runtime, options: object): void {
+  const loaded = [...(protocolHosts.get(runtime)?.installed.keys() ?? [])]
+  for (const name of Object.keys(options))
+    if (!loaded.includes(name))
+      throw new StackError('ERR_BAD_CONFIG', `protocols.${name}: no protocol is named "${name}"`, {
+        hint: `list its file under "modules"; loaded: ${loaded.join(', ') || 'none'}`,
+      })
+}
 
 /** @throws StackError `ERR_BAD_CONFIG` */
 export function checkReplacements(runtime: Runtime): void {

@@ -45,6 +45,9 @@ export class OwnModules {
   private readonly disk: Disk
   private readonly early: AuditAction[] = []
   private readonly names = new Set<string>()
+  /** The file of each protocol, as it was named. */
+  private readonly files = new Map<string, string>()
+  private config: Pick<NodeConfig, 'modules' | 'protocols'> = { modules: [] }
 
   constructor(runtime: Runtime, disk: Disk) {
     this.runtime = runtime
@@ -95,7 +98,7 @@ export class OwnModules {
       ])
     const load = (): string[] => {
       answersFor(runtime, names, modules)
-      this.register(modules, controls, queues)
+      this.register(modules, controls, queues, file, false)
       useVersion(runtime, 'module', version)
       const loaded = [...modules, ...controls, ...queues].map(({ name }) => name)
       this.note({ action: 'code.loaded', detail: { file, modules: loaded } })
@@ -105,6 +108,8 @@ export class OwnModules {
       for (const { name } of modules)
         if (!this.names.has(name) && runtime.registry.has(name))
           throw new StackError('ERR_ADDR_IN_USE', `${name} is a built-in module: give yours another name`)
+      for (const info of modules)
+        if (isProtocol(info)) info.checkOptions?.(this.config.protocols?.[info.name])
       answersFor(runtime, names, modules)
     }
     const reload = (): Reloaded[] => {
@@ -114,7 +119,7 @@ export class OwnModules {
         ...controls.map(versions.reloadedControl),
         ...queues.map(versions.reloadedQueue),
       ]
-      this.register(modules, controls, queues)
+      this.register(modules, controls, queues, file, true)
       for (const info of modules) endReplaced(runtime, 'plain', info, isProtocol(info))
       this.note({
         action: 'code.replaced',
@@ -157,6 +162,7 @@ export class OwnModules {
   ): Promise<NodeConfig['links']> {
     const { registry } = this.runtime
     const load = (file: string): Promise<string[]> => this.load(file, directory)
+    this.config = config
     for (const file of config.modules) if (!before.modules.includes(file)) await load(file)
     const { links, autopush } = await nameModules(config, { registry, directory, load })
     for (const [driver, specs] of Object.entries(autopush))
@@ -184,6 +190,8 @@ export class OwnModules {
     modules: readonly AnyModule[],
     controls: readonly CongestionControl[],
     queues: readonly AnyDiscipline[],
+    file: string,
+    isReload: boolean,
   ): void {
     for (const queue of queues) registerQueue(this.runtime, queue)
     for (const control of controls) registerCongestionControl(this.runtime, control)
@@ -191,7 +199,15 @@ export class OwnModules {
     for (const info of modules) {
       const isNameFree = this.names.has(info.name) || !registry.has(info.name)
       // A lab also gives its files to switches, which have no IP.
-      if (isProtocol(info) && isNameFree && protocolHosts.has(this.runtime)) info.install(this.runtime)
+      if (isProtocol(info) && isNameFree && protocolHosts.has(this.runtime)) {
+        const former = this.files.get(info.name)
+        // Two listed files, or two exports of one, are no versions of each other.
+        const isVersion =
+          isReload || (former !== undefined && (former === file || !this.config.modules.includes(former)))
+        const replace = isVersion && modules.find(({ name }) => name === info.name) === info
+        info.install(this.runtime, { options: this.config.protocols?.[info.name], replace })
+        this.files.set(info.name, file)
+      }
       if (this.names.has(info.name)) registry.unregister(info.name)
       registry.register(info)
       this.names.add(info.name)

@@ -36,7 +36,7 @@ const CORE_EFFECTS: OptionEffects = {
     'services.own.*',
   ],
   secret: ['services.app.args'],
-  foreign: [...pushed('*'), 'links.*.driver', 'services.own.*'],
+  foreign: [...pushed('*'), 'links.*.driver', 'protocols.*', 'services.own.*'],
 }
 
 const effectTable = fromPlugins(() => {

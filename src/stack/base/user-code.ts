@@ -25,6 +25,18 @@ export function copySite<Copy extends object>(original: object, copy: Copy): Cop
 
 export const hasSite = (definition: object): boolean => sites.has(definition)
 
+const fileOf = (definition: object): string | undefined => fileFrames(sites.get(definition) ?? '')[0]?.file
+
+/** Whether an error has passed through the definition's file. */
+export const isInSiteFile = (definition: object, error: unknown): boolean =>
+  fileFrames(stackOf(error)).some(({ file }) => file === fileOf(definition))
+
+/** Whether two definitions come from two versions of one file. An edited file is imported with a query. */
+export function isReloadOf(former: object, definition: object): boolean {
+  const [before, now] = [former, definition].map(one => sites.get(one)?.match(/\?[^:]*/)?.[0])
+  return before !== now && fileOf(former) === fileOf(definition)
+}
+
 /** Ends a stack trace with the definition, since it may have no other line of the user's, as after `then(send)`. */
 export function withSite<Thrown extends Error>(definition: object, error: Thrown): Thrown {
   error.stack = `${error.stack}\n${sites.get(definition) ?? ''}`.trimEnd()

@@ -185,7 +185,7 @@ const ROWS = {
   protocol: {
     noun: 'protocol',
     code: 'ERR_BAD_ARGUMENT',
-    hooks: { start: required(fails, 'start: port => ({ input(path, data) {…} })') },
+    hooks: { options: fails, start: required(fails, 'start: port => ({ input(path, data) {…} })') },
     handlers: {
       input: required(warns, 'input(path, data) {…}'),
       pathError: warns,
@@ -202,6 +202,7 @@ const ROWS = {
     hasTemplate: true,
     code: 'ERR_BAD_ARGUMENT',
     hooks: {
+      options: fails,
       opens: required(fails, 'opens: header => header.getUint8(4) === OPEN'),
       optionBytes: fails,
       refuse: required(fails, 'refuse: () => false'),

@@ -19,6 +19,12 @@ interface ProtocolFormat {
   readonly optionBytes?: unknown
 }
 
+/** The result of a definition's `options`, and what may be shown of it. */
+export interface ProtocolOptions {
+  readonly value: unknown
+  readonly shown: object
+}
+
 export interface InstalledProtocol {
   readonly counters?: Readonly<Record<string, number>>
   /** The driver of its sockets. That of a replacement has the name `tcp` or `udp`. */
@@ -29,7 +35,7 @@ export interface InstalledProtocol {
   /** Bytes that connections have yet to deliver. */
   owed?(by: OwingConnections): number
   /** Starts a version of the definition. @throws StackError, and the former one continues */
-  use(definition: object, options?: unknown): void
+  use(definition: object, options: ProtocolOptions): void
   stop(): void
 }
 
@@ -77,8 +83,11 @@ export const transportNames = (runtime: Runtime): string[] => [
 /** Whether a file's export was made by `defineProtocol` or `defineTransport`. */
 export const isProtocol = (
   info: object,
-): info is { definition: ProtocolFormat; install(runtime: Runtime): void } =>
-  'driver' in info && 'definition' in info && 'install' in info
+): info is {
+  definition: ProtocolFormat
+  checkOptions?(given: unknown): void
+  install(runtime: Runtime, how?: object): void
+} => 'driver' in info && 'definition' in info && 'install' in info
 
 export const needsOneProcessor = (name: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${name}: a protocol of your own needs "processors: 1"`)

@@ -29,6 +29,7 @@ export class HeldAddresses {
   /** The former version of the owner, which still runs while this one starts. */
   private former: HeldAddresses | undefined
   private readonly inherited: string[] = []
+  private isClosed = false
 
   constructor(network: AddressHolder, name: string) {
     this.network = network
@@ -61,6 +62,7 @@ export class HeldAddresses {
 
   /** Harmless if the address is held already. @throws StackError */
   hold(text: string, link?: string): void {
+    if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', `holdAddress: ${this.name} has stopped`)
     const address = plain(text)
     const owner = this.owners.get(address) ?? this
     if (owner === this.former) {
@@ -83,6 +85,11 @@ export class HeldAddresses {
     if (!this.held.delete(address)) return
     this.owners.delete(address)
     this.network.releaseAddress(address)
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.releaseAll()
   }
 
   releaseAll(): void {

@@ -187,6 +187,7 @@ function expandNode(
     modules: node.modules ?? [],
     ...(node.autopush === undefined ? {} : { autopush: node.autopush }),
     ...(node.tcp === undefined ? {} : { tcp: node.tcp }),
+    ...(node.protocols === undefined ? {} : { protocols: node.protocols }),
     ...(node.replace === undefined ? {} : { replace: node.replace }),
     ...(node.silent === undefined ? {} : { silent: node.silent }),
     ...(node.forward === undefined ? {} : { forward: node.forward }),

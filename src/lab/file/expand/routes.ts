@@ -42,7 +42,9 @@ export function expandRoutes(
         'routes do not see a link between switches: set the cost on the link of a router',
       )
   }
-  const routes = lab.nodes.flatMap(({ name: node, kind, tcp, replace }) => {
+  const routes = lab.nodes.flatMap(({ name: node, kind, tcp, protocols, replace }) => {
+    if (protocols !== undefined && kind !== 'stack')
+      complain(['nodes', node, 'protocols'], 'protocols is for nodes of kind stack')
     if (replace !== undefined && kind !== 'stack')
       complain(['nodes', node, 'replace'], 'replace is for nodes of kind stack')
     if (tcp !== undefined && kind !== 'stack')

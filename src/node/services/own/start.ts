@@ -1,6 +1,8 @@
 /** Loads the declarations of a user's services, checks their options, and starts them. */
 
 import { StackError } from '../../../stack/base/errors.ts'
+import { protocolHosts } from '../../../stack/transport/custom.ts'
+import { HeldAddresses } from '../../../stack/transport/held-addresses.ts'
 import type { ImportedFile, RunningService, ServiceContext } from '../declaration.ts'
 import { waitForStart } from '../wait-for-start.ts'
 
@@ -22,6 +24,20 @@ interface Issue {
 
 type ProcessorCount = number | 'all'
 
+/** The context of a service under `services.own`. @sealed */
+export interface OwnServiceContext extends ServiceContext {
+  /**
+   * Adds an address to a link and announces it, unless the service holds it already. It goes when the service stops, or
+   * fails to start.
+   * @param address - may have a prefix length, which adds a route to its subnet
+   * @param link - by default the link that leads to the address
+   * @throws StackError `ERR_ADDR_IN_USE`, `ERR_NOT_FOUND`; `ERR_NOT_SUPPORTED` with several processors
+   */
+  holdAddress(address: string, link?: string): void
+  /** Removes an address that the service holds. */
+  releaseAddress(address: string): void
+}
+
 /** A custom service of a node, as the default export of its file. */
 export interface OwnService<Options = Record<string, unknown>> {
   /** Validates the keys other than `module`. Without it, `start` gets them unchecked. */
@@ -31,7 +47,7 @@ export interface OwnService<Options = Record<string, unknown>> {
   /** Starts the service. The node later stops it through the returned object. */
   start(
     options: Options,
-    context: ServiceContext,
+    context: OwnServiceContext,
   ): RunningService | undefined | Promise<RunningService | undefined>
 }
 
@@ -77,10 +93,14 @@ export async function startOwn(
   context: ServiceContext,
 ): Promise<RunningService & { readonly processors: ProcessorCount }> {
   const [name, given] = Object.entries(one)[0]!
+  const { releaseAll, ...calls } = addressCalls(name, context)
   const { service, processors } = await waitForStart(
-    () => startOne(name, given, context.forService(name)),
+    () => startOne(name, given, Object.assign(context.forService(name), calls)),
     context,
-  )
+  ).catch(error => {
+    releaseAll()
+    throw error
+  })
   const end = (how: 'close' | 'abandon' | 'release') => async (): Promise<void> => {
     try {
       const ending = service[how]?.()
@@ -88,6 +108,8 @@ export async function startOwn(
     } catch (error) {
       context.warn(`${name}.ended`, String(error))
     }
+    // Peers still receive what a closed service has written, which needs its addresses.
+    if (how !== 'close') releaseAll()
   }
   return {
     processors,
@@ -98,6 +120,23 @@ export async function startOwn(
     close: end('close'),
     abandon: end('abandon'),
     release: end('release'),
+  }
+}
+
+function addressCalls(name: string, { host: { runtime } }: ServiceContext) {
+  const network = runtime.siblings === null ? protocolHosts.get(runtime)?.addresses : undefined
+  const held = network && new HeldAddresses(network, `the service ${name}`)
+  return {
+    holdAddress(address: string, link?: string): void {
+      if (held === undefined)
+        throw new StackError(
+          'ERR_NOT_SUPPORTED',
+          `${name}: holdAddress needs a node with IP, and "processors: 1"`,
+        )
+      held.hold(address, link)
+    },
+    releaseAddress: (address: string) => held?.release(address),
+    releaseAll: () => held?.close(),
   }
 }
 
@@ -122,7 +161,10 @@ async function startOne(
   }
   try {
     const processors = processorsOf(service, options)
-    return { service: isDryRun ? {} : ((await service.start(options, context)) ?? {}), processors }
+    return {
+      service: isDryRun ? {} : ((await service.start(options, context as OwnServiceContext)) ?? {}),
+      processors,
+    }
   } catch (cause) {
     const text = `the service ${name} does not start: ${file.whereThrown(cause)}: ${cause instanceof Error ? cause.message : cause}`
     throw new StackError(cause instanceof StackError ? cause.code : 'ERR_BAD_CONFIG', text, { cause })

@@ -39,6 +39,8 @@ export const RETRY_MS = 10
 
 export interface CustomConnectionOwner {
   readonly definition: TransportDefinition
+  /** The result of the definition's `options`. */
+  readonly options: unknown
   readonly framing: TransportFraming
   /** Connections that give way to new ones in a full table, oldest first. */
   readonly expendable: Set<CustomConnection>
@@ -114,7 +116,7 @@ export class CustomConnection implements ConnectionEnd {
     this.deadline.set(PATIENCE_MS)
     this.runner.run('connection', () => {
       const { definition } = this.owner
-      const handlers = definition.connection(new CheckedConnection(this))
+      const handlers = definition.connection(new CheckedConnection(this), this.owner.options as undefined)
       checkHandlers(this.runner, 'connection', handlers, '{ input, ready, probe, reset }')
       reportHandlers(this.runtime, KINDS.transport, definition, handlers)
       this.handlers = handlers

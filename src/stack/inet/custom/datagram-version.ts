@@ -78,7 +78,7 @@ export class DatagramVersion {
     this.isClosed = true
     this.timers.close()
     this.memberships.leaveAll()
-    this.addresses.releaseAll()
+    this.addresses.close()
   }
 
   private makePort(): ProtocolPort {
@@ -113,25 +113,19 @@ export class DatagramVersion {
         )
       },
       join: (group, link) => {
-        this.mustRun('join').memberships.join(group, link)
+        if (this.isClosed)
+          throw new StackError('ERR_STREAM_CLOSED', `join: ${runner.definition.name} has stopped`)
+        this.memberships.join(group, link)
         linkWait ??= this.timers.add(() => this.warnOfLinks())
         if (!linkWait.armed && this.memberships.all.some(({ link }) => link === 0)) linkWait.set(LINK_WAIT_MS)
       },
       leave: (group, link) => this.memberships.leave(group, link),
       links: () => linkAddresses(ip),
-      holdAddress: (address, link) => this.mustRun('holdAddress').addresses.hold(address, link),
+      holdAddress: (address, link) => this.addresses.hold(address, link),
       releaseAddress: address => this.addresses.release(address),
       count: name => this.count(port.count, name),
     }
     return Object.defineProperty(port, INSPECT, { value: () => `ProtocolPort { ${runner.definition.name} }` })
-  }
-
-  private mustRun(call: string): this {
-    if (!this.isClosed) return this
-    throw new StackError(
-      'ERR_STREAM_CLOSED',
-      `${call}: this version of ${this.runner.definition.name} has stopped`,
-    )
   }
 
   private send(call: Call, path: ProtocolPath, data: Payload): boolean {

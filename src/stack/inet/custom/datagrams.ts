@@ -8,7 +8,7 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import type { AnyQueue, ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import type { InstalledProtocol } from '../../transport/custom.ts'
+import type { InstalledProtocol, ProtocolOptions } from '../../transport/custom.ts'
 import type { GroupMember } from '../../transport/groups.ts'
 import { splitAboveIp } from '../../transport/split-unitdata.ts'
 import { linkAddresses } from '../ip/control.ts'
@@ -37,6 +37,7 @@ export class DatagramProtocol implements InstalledProtocol {
   private readonly watcher: () => void
   /** The links as the protocol knows them, as JSON. */
   private links = ''
+  private shown: object = {}
   private running: DatagramVersion | null = null
 
   constructor(runtime: Runtime, definition: ProtocolDefinition) {
@@ -55,13 +56,13 @@ export class DatagramProtocol implements InstalledProtocol {
     this.ip.destinations.watchers.push(this.watcher)
   }
 
-  use(definition: ProtocolDefinition, options?: unknown): void {
+  use(definition: ProtocolDefinition, options: ProtocolOptions): void {
     const { runtime } = this.carrier
     const version = new DatagramVersion(this.carrier, this.paths, definition)
     const former = this.running
     version.addresses.succeed(former?.addresses)
     try {
-      const handlers = definition.start(version.port, options as undefined)
+      const handlers = definition.start(version.port, options.value as undefined)
       checkHandlers(version.runner, 'start', handlers, '{ input }')
       reportHandlers(runtime, KINDS.protocol, definition, handlers)
       version.handlers = handlers
@@ -74,6 +75,7 @@ export class DatagramProtocol implements InstalledProtocol {
     this.running = version
     this.definition = definition
     if (this.endpoint !== null) this.endpoint.groups = version.memberships.all
+    this.shown = options.shown
     this.links = ''
     this.watcher()
   }
@@ -157,6 +159,7 @@ export class DatagramProtocol implements InstalledProtocol {
     const groups = running?.memberships.all.map(({ text, link }) => (link === 0 ? `${text} (no link)` : text))
     const held = running?.addresses.all
     return {
+      ...this.shown,
       ...running?.runner.check('describe', running.handlers.describe?.()),
       ...(groups?.length ? { groups } : {}),
       ...(held?.length ? { held } : {}),

@@ -1,18 +1,25 @@
 /** Checks a user's definition, and makes it a value that the loader of modules finds and installs. */
 
 import { StackError } from '../../base/errors.ts'
-import { noteSite } from '../../base/user-code.ts'
+import { readOptions } from '../../base/module-options.ts'
+import { isInSiteFile, isReloadOf, noteSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
 import { NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { endReplaced } from '../../checks/code-failure.ts'
 import { madeFrom } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
 import { KINDS, type Kind, type KindName } from '../../checks/kinds.ts'
+import { refusePromise } from '../../checks/runner.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import type { DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { fields, integer } from '../../transport/arguments.ts'
-import { checkInstall, type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
+import { fields, flag, integer } from '../../transport/arguments.ts'
+import {
+  checkInstall,
+  type InstalledProtocol,
+  type ProtocolOptions,
+  protocolHosts,
+} from '../../transport/custom.ts'
 import { DatagramProtocol } from './datagrams.ts'
 import { HEADER_BYTES_MAX } from './framing.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
@@ -27,8 +34,13 @@ type Definition = ProtocolDefinition | TransportDefinition
 export interface Installable<Kind, D> extends DriverInfo {
   readonly kind: Kind
   readonly definition: D
-  /** Claims the number or port until the stack closes, or replaces an earlier version. @throws StackError */
-  install(runtime: Runtime): void
+  /**
+   * Claims the number or port until the stack closes.
+   * @param how - `options` are those that a node file has under `protocols`. With `replace`, this definition takes the
+   * place of one with the same name, as one from a reloaded file always does
+   * @throws StackError `ERR_ADDR_IN_USE` if the name, number or port is taken, `ERR_BAD_CONFIG` for a wrong option
+   */
+  install(runtime: Runtime, how?: { readonly options?: object | undefined; readonly replace?: boolean }): void
 }
 
 /** A user-defined protocol that can be installed on a node. */
@@ -74,7 +86,8 @@ export function defineProtocol<Handlers extends ProtocolHandlers = ProtocolHandl
 }
 
 /** A protocol that carries the connections of sockets. @throws StackError `ERR_BAD_ARGUMENT` */
-export function defineTransport(definition: TransportDefinition): CustomTransport {
+export function defineTransport<Options = void>(given: TransportDefinition<Options>): CustomTransport {
+  const definition = given as TransportDefinition
   check(KINDS.transport, definition)
   const { name, headerBytes, checksumAt } = definition
   integer(name, 'headerBytes', headerBytes, 4, HEADER_BYTES_MAX)
@@ -122,7 +135,33 @@ function installable<Name extends 'protocol' | 'transport', D extends Definition
     ...driver,
     kind,
     definition,
-    install: (runtime: Runtime) => install(runtime, kind, definition, claim),
+    checkOptions: (given: unknown) => void optionsOf(definition, given),
+    install: (runtime: Runtime, how = {}) => install(runtime, kind, definition, claim, how),
+  })
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` */
+function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
+  try {
+    return readOptions(`protocols.${definition.name}`, given, reader => ({
+      value: refusePromise('protocol', definition, 'options', definition.options?.(reader)),
+      shown: reader.shown,
+    }))
+  } catch (cause) {
+    const isRefusal = (cause as StackError | null)?.code === 'ERR_BAD_CONFIG'
+    const text = `${isRefusal ? '' : `protocols.${definition.name}: `}${textOf(cause)}`
+    const place = placeIn(definition, isInSiteFile(definition, cause) ? cause : null)
+    throw new StackError('ERR_BAD_CONFIG', withPlace(text, place), { cause })
+  }
+}
+
+/** A second definition would silently stop the first. */
+function refuseNamesake(former: object, definition: Definition): void {
+  if (former === definition || isReloadOf(former, definition)) return
+  const first = withPlace('one is running', placeIn(former, null))
+  const text = `${withPlace(`a second protocol is named "${definition.name}"`, placeIn(definition, null))}, and ${first}`
+  throw new StackError('ERR_ADDR_IN_USE', text, {
+    hint: 'define it once, or give each its own name. To replace it, reload its file, or pass { replace: true } to install',
   })
 }
 
@@ -131,33 +170,41 @@ function install(
   kind: KindName,
   definition: Definition,
   claim: (runtime: Runtime) => InstalledProtocol,
+  how: unknown,
 ): void {
   const { name, over } = definition
+  const asked = fields('install', how, ['options', 'replace'])
   const host = protocolHosts.get(runtime)
   if (host === undefined) throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
   const { installed } = host
+  const former = installed.get(name)
+  if (former !== undefined && !flag(asked, 'replace', false)) refuseNamesake(former.definition, definition)
   checkInstall(runtime, definition)
   const replaced = placeOf(host, kind, definition)
   if (replaced === 'unused')
     return runtime.event('info', 'module.unused', `${name} does not run: the key "replace" does not name it`)
-  const former = installed.get(name)
+  const options = optionsOf(definition, asked['options'])
   if (former !== undefined) {
-    former.use(definition)
+    former.use(definition, options)
     return endReplaced(runtime, kind, definition, true)
   }
   let protocol: InstalledProtocol | undefined
   try {
     protocol = claim(runtime)
-    protocol.use(definition)
+    protocol.use(definition, options)
     if (replaced !== null) runtime.registry.register(protocol.driver!)
     installed.set(name, protocol)
   } catch (cause) {
     protocol?.stop()
     if ((cause as StackError).code !== 'ERR_ADDR_IN_USE') throw cause
     const taken = 'ip' in over ? `IP protocol ${over.ip}` : `UDP port ${over.udp}`
-    throw new StackError('ERR_ADDR_IN_USE', `${name}: ${taken} is taken`, {
-      cause,
-      hint: 'change its "over"',
-    })
+    throw new StackError(
+      'ERR_ADDR_IN_USE',
+      withPlace(`${name}: ${taken} is taken`, placeIn(definition, null)),
+      {
+        cause,
+        hint: 'change its "over"',
+      },
+    )
   }
 }

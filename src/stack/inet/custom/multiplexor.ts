@@ -10,7 +10,7 @@ import type { AnyDriver, AnyQueue } from '../../streams/module.ts'
 import { qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { addressArgument } from '../../transport/arguments.ts'
-import type { InstalledProtocol, OwingConnections } from '../../transport/custom.ts'
+import type { InstalledProtocol, OwingConnections, ProtocolOptions } from '../../transport/custom.ts'
 import { chooseEphemeral, EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../../transport/ephemeral-ports.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { socketDriver } from '../../transport/socket-driver.ts'
@@ -61,6 +61,7 @@ class PathTable extends TupleTable {
 
 export class TransportMultiplexor implements InstalledProtocol, CustomConnectionOwner {
   definition: TransportDefinition
+  options: unknown
   /** For the hooks that belong to no connection. */
   private runner!: ProtocolRunner
   readonly driver: AnyDriver
@@ -94,7 +95,8 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   }
 
   /** Open connections keep the code that they began with. */
-  use(definition: TransportDefinition): void {
+  use(definition: TransportDefinition, options: ProtocolOptions): void {
+    this.options = options.value
     this.definition = this.framing.definition = definition
     this.runner = protocolRunner(this.runtime, 'transport', definition)
   }

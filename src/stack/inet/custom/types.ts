@@ -173,7 +173,7 @@ export interface TransportHandlers {
 }
 
 /** Describes a user-defined transport protocol that has connections. */
-export interface TransportDefinition {
+export interface TransportDefinition<Options = void> {
   readonly name: string
   readonly over: ProtocolClaim
   /** Bytes of the header after the two ports, without options. */
@@ -193,5 +193,7 @@ export interface TransportDefinition {
   opens(header: DataView): boolean
   /** Answers a packet that has no connection and no listener. @returns whether to send `reply` */
   refuse(header: DataView, reply: DataView, payloadBytes: number): boolean
-  connection(connection: TransportConnection): TransportHandlers
+  /** Reads the transport's entry under `protocols` in the node file. `connection` gets the result. */
+  options?(options: PacketModuleOptions): Options
+  connection(connection: TransportConnection, options: Options): TransportHandlers
 }
