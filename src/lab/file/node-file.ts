@@ -37,12 +37,11 @@ export interface NodeSockets {
 
 /** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of plug-ins. */
 export function inheritedConfig(node: LabNode): NodeKeys {
-  const { autopush, dns, filter, protocols, tcp } = node
+  const { autopush, dns, filter, tcp } = node
   return {
     ...pluginKeysOf(node),
     ...(filter === undefined ? {} : { filter }),
     ...(tcp === undefined ? {} : { tcp }),
-    ...(protocols === undefined ? {} : { protocols }),
     ...(dns === undefined ? {} : { dns }),
     ...modulesConfig(node),
     ...(node.verify && { verify: true }),
@@ -53,9 +52,10 @@ export function inheritedConfig(node: LabNode): NodeKeys {
 export function modulesConfig({
   load,
   signing,
+  protocols,
   replace,
-}: Pick<LabNode, 'load' | 'signing' | 'replace'>): NodeKeys {
-  const choice = replace === undefined ? {} : { replace }
+}: Pick<LabNode, 'load' | 'signing' | 'protocols' | 'replace'>): NodeKeys {
+  const choice = { ...(protocols && { protocols }), ...(replace && { replace }) }
   if (signing === undefined) return load === undefined ? choice : { ...choice, modules: [...load] }
   return { ...choice, modules: { ...signing, trusted: [...signing.trusted], files: [...(load ?? [])] } }
 }
