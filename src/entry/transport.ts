@@ -8,6 +8,12 @@ export {
   defineTransport,
 } from '../stack/inet/custom/define.ts'
 export type {
+  SocketDatagram,
+  SocketProtocolDefinition,
+  SocketProtocolHandlers,
+  SocketProtocolPort,
+} from '../stack/inet/custom/socket-types.ts'
+export type {
   ProtocolClaim,
   ProtocolDefinition,
   ProtocolHandlers,

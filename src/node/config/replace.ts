@@ -26,6 +26,7 @@ interface ReplacingConfig {
   readonly processors?: number | 'auto' | undefined
   readonly guard?: number | false | undefined
   readonly tcp: object
+  readonly links: readonly object[]
 }
 
 /** Reports the keys that need a built-in protocol which the file replaces. */
@@ -34,13 +35,19 @@ export function checkReplaced(
   reportError: (path: (string | number)[], message: string) => void,
 ): void {
   const { replace = {} } = config
-  const needs = (protocol: Replaceable, ...path: string[]): void => {
+  const needs = (protocol: Replaceable, ...path: (string | number)[]): void => {
     if (replace[protocol] !== undefined)
-      reportError(path, needsBuiltIn(`the key "${path[0]}"`, protocol, replace).message)
+      reportError(
+        path,
+        needsBuiltIn(`the key "${path[0] === 'links' ? path.at(-1) : path[0]}"`, protocol, replace).message,
+      )
   }
   if (config.kind === 'switch' && Object.keys(replace).length > 0)
     reportError(['replace'], 'a switch has no TCP or UDP')
   if ((config.processors ?? 1) !== 1) for (const one of ['tcp', 'udp'] as const) needs(one, 'processors')
   for (const setting of Object.keys(config.tcp)) needs('tcp', 'tcp', setting)
+  // A DHCP client has no address yet, so it writes its packets itself.
+  for (const [i, link] of config.links.entries())
+    if ('dhcp' in link && link.dhcp) needs('udp', 'links', i, 'dhcp')
   if (typeof config.guard === 'number') needs('tcp', 'guard')
 }

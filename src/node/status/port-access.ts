@@ -13,7 +13,7 @@ export interface PortAccess {
   readonly service: string
   readonly protocol: 'tcp' | 'udp'
   readonly port: number
-  /** The user's transport that takes the place of TCP; left out for none. */
+  /** The user's transport that takes the place of TCP or UDP; left out for none. */
   readonly transport?: string
   /** The kernel's address, for a service with `kernel: true`; otherwise null. */
   readonly kernel: string | null
@@ -28,6 +28,9 @@ export const ANYONE = ['anyone']
 /** The callers of a sealed port are left empty: the rules of the node's configuration name them. */
 export const listeningPorts = (runtime: Runtime): PortAccess[] => [...runtime.streams].flatMap(openPorts)
 
+const ownProtocol = ({ runtime, driver: { name } }: Stream): { transport?: string } =>
+  protocolHosts.get(runtime)?.installed.has(name) ? { transport: name } : {}
+
 /** The port of a listener or of a bound UDP endpoint; none for any other stream. */
 function openPorts(stream: Stream): PortAccess[] {
   const end = datagramEndOf(stream)
@@ -35,13 +38,13 @@ function openPorts(stream: Stream): PortAccess[] {
   if (end !== null) {
     const isKernels = stream.driver.name === 'kernel-udp'
     const { local, remote } = end.names
+    const own = ownProtocol(stream)
     return local === null || remote !== null
       ? []
-      : [{ ...open, protocol: 'udp', port: local.port, kernel: isKernels ? local.address : null }]
+      : [{ ...open, protocol: 'udp', port: local.port, ...own, kernel: isKernels ? local.address : null }]
   }
   if (kindOfStream(stream) !== 'listener') return []
-  const { name } = stream.driver
-  const own = protocolHosts.get(stream.runtime)?.installed.has(name) ? { transport: name } : {}
+  const own = ownProtocol(stream)
   const place = { protocol: 'tcp', port: (stream.driverState as ListeningEnd).local.port, ...own } as const
   const sealed = sealedListeners
     .get(stream)

@@ -193,7 +193,7 @@ const ROWS = {
       describe: warns,
       stop: warns,
     },
-    settings: ['over'],
+    settings: ['over', 'sockets'],
     later: USE_TIMER,
     failure: 'loses-packet',
   },

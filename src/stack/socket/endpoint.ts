@@ -10,7 +10,7 @@ import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
 import { canputnext, qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
-import { Stream } from '../streams/stream.ts'
+import type { Stream } from '../streams/stream.ts'
 import { takeQueued } from '../streams/stream-head.ts'
 import { type DatagramEnd, datagramEndOf, type EndpointNames } from '../transport/datagram-end.ts'
 import { checkDatagramPort, type GateOptions } from '../transport/gate.ts'
@@ -35,6 +35,7 @@ import {
   UNITDATA_REQ,
 } from '../transport/unitdata.ts'
 import { listenDriver } from './listen-driver.ts'
+import { openDatagrams } from './open-datagrams.ts'
 
 /** Maximum messages delivered to the program before other streams get their turn. */
 const TURN_MESSAGES = 256
@@ -167,13 +168,13 @@ export class UdpEndpoint {
   static open(runtime: Runtime, given: EndpointOptions & GateOptions = {}, name = 'udp'): UdpEndpoint {
     const { service, ...options } = given
     checkDatagramPort(runtime, service, options.bind?.port)
-    const other = listenDriver(runtime, 'udp', options.bind)
+    const other = (options.protocol ?? 'udp') === 'udp' ? listenDriver(runtime, 'udp', options.bind) : null
     const there = other && {
       family: other.address.includes(':') ? 6 : 4,
       bind: { ...options.bind, address: other.address },
     }
     const stream = openAs(runtime, service, () =>
-      Stream.open(runtime, other?.driver ?? 'udp', { name, options: { ...options, ...there } }),
+      openDatagrams(runtime, name, { ...options, ...there } as EndpointOptions, other?.driver),
     )
     const end = datagramEndOf(stream)
     if (end !== null) return new UdpEndpoint(stream, end)

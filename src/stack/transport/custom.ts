@@ -2,6 +2,7 @@
 import type { IpAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
+import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { AddressHolder } from './held-addresses.ts'
@@ -17,6 +18,7 @@ interface ProtocolFormat {
   readonly checksumAt?: number
   readonly pseudoHeader?: boolean
   readonly optionBytes?: unknown
+  readonly sockets?: object
 }
 
 /** The result of a definition's `options`, and what may be shown of it. */
@@ -27,8 +29,12 @@ export interface ProtocolOptions {
 
 export interface InstalledProtocol {
   readonly counters?: Readonly<Record<string, number>>
-  /** The driver of its sockets. That of a replacement has the name `tcp` or `udp`. */
+  /** The driver of its connections. That of a replacement has the name `tcp`. */
   readonly driver?: AnyDriver
+  /** The driver of its datagram sockets. That of a replacement has the name `udp`. */
+  readonly datagramDriver?: AnyDriver
+  /** Writes the header of its datagrams into a borrowed request. The result is a path error, or 0. */
+  readonly format?: { addHeader(request: Mblk): number }
   readonly definition: ProtocolFormat
   /** What the running version's `start` has returned, if it has no connections. */
   readonly handlers?: object | undefined
@@ -92,8 +98,15 @@ export const isProtocol = (
 export const needsOneProcessor = (name: string): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${name}: a protocol of your own needs "processors: 1"`)
 
-const formatOf = ({ over, headerBytes, checksumAt, pseudoHeader, optionBytes }: ProtocolFormat): string =>
-  JSON.stringify([over, headerBytes, checksumAt, !pseudoHeader, !optionBytes])
+const formatOf = ({
+  over,
+  headerBytes,
+  checksumAt,
+  pseudoHeader,
+  optionBytes,
+  sockets,
+}: ProtocolFormat): string =>
+  JSON.stringify([over, headerBytes, checksumAt, !pseudoHeader, !optionBytes, sockets])
 
 /** @throws StackError if the stack cannot run this version of a protocol */
 export function checkInstall(runtime: Runtime, definition: ProtocolFormat): void {

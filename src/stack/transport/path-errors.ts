@@ -41,6 +41,8 @@ export const ERROR_NO_BUFFERS = 35
 export const ERROR_MALFORMED = 36
 /** The destination is a link-local address whose zone is not a link of this stack. */
 export const ERROR_ZONE = 37
+/** A user's protocol threw while it wrote the header. */
+export const ERROR_MODULE_FAULT = 38
 
 interface Meaning {
   readonly error: ErrorCode
@@ -85,6 +87,7 @@ const MEANINGS: Readonly<Record<number, Meaning>> = {
   },
   [ERROR_NO_BUFFERS]: { error: 'ERR_NO_BUFFERS', text: 'no block left', hard: false },
   [ERROR_MALFORMED]: { error: 'ERR_BAD_ARGUMENT', text: 'the request is invalid', hard: false },
+  [ERROR_MODULE_FAULT]: { error: 'ERR_MODULE_FAULT', text: 'the protocol has failed', hard: false },
   [ERROR_ZONE]: { error: 'ERR_BAD_ADDRESS', text: 'this stack has no link of that name', hard: false },
 }
 

@@ -28,6 +28,8 @@ export interface EndpointSettings {
 export interface EndpointOptions extends EndpointSettings {
   /** Address family. Default: 6, which covers both families unless `ipv6Only`. */
   readonly family?: 4 | 6
+  /** The name of a user-defined protocol with `sockets`, which carries the datagrams in place of UDP. */
+  readonly protocol?: string
   readonly reuseAddress?: boolean
   /** Lets endpoints that all set it have one address and port. A hash of the sender's address and port picks one. */
   readonly reusePort?: boolean

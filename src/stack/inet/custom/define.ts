@@ -3,7 +3,7 @@
 import { StackError } from '../../base/errors.ts'
 import { readOptions } from '../../base/module-options.ts'
 import { isInSiteFile, isReloadOf, noteSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
-import { NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
+import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { endReplaced } from '../../checks/code-failure.ts'
 import { madeFrom } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
@@ -24,11 +24,13 @@ import { DatagramProtocol } from './datagrams.ts'
 import { HEADER_BYTES_MAX } from './framing.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
 import { placeOf } from './replacement.ts'
+import type { SocketProtocolDefinition, SocketProtocolHandlers } from './socket-types.ts'
+import { SocketProtocol } from './sockets.ts'
 import type { ProtocolDefinition, ProtocolHandlers, TransportDefinition } from './types.ts'
 
 const EXTENSION_HEADERS = [NH_ROUTING, NH_FRAGMENT, NH_NONE, NH_DESTINATION]
 
-type Definition = ProtocolDefinition | TransportDefinition
+type Definition = ProtocolDefinition | SocketProtocolDefinition | TransportDefinition
 
 /** @sealed */
 export interface Installable<Kind, D> extends DriverInfo {
@@ -51,6 +53,10 @@ export type CustomProtocol<Handlers extends ProtocolHandlers = ProtocolHandlers>
 /** A user-defined transport with connections that can be installed on a node. */
 export type CustomTransport = Installable<'transport', TransportDefinition>
 
+/** A protocol that carries the datagrams of sockets, as UDP does. @throws StackError `ERR_BAD_ARGUMENT` */
+export function defineProtocol<Handlers extends SocketProtocolHandlers, Options = void>(
+  definition: SocketProtocolDefinition<Handlers, Options>,
+): Installable<'protocol', SocketProtocolDefinition<Handlers>>
 /**
  * A protocol without connections.
  * @throws StackError `ERR_BAD_ARGUMENT`
@@ -77,11 +83,17 @@ export type CustomTransport = Installable<'transport', TransportDefinition>
  * ```
  */
 export function defineProtocol<Handlers extends ProtocolHandlers = ProtocolHandlers, Options = void>(
-  given: ProtocolDefinition<Handlers, Options>,
-): CustomProtocol<Handlers> {
-  const definition = given as ProtocolDefinition<Handlers>
+  definition: ProtocolDefinition<Handlers, Options>,
+): CustomProtocol<Handlers>
+export function defineProtocol(
+  definition: ProtocolDefinition | SocketProtocolDefinition,
+): Installable<'protocol', object> {
   check(KINDS.protocol, definition)
   noteSite(definition, defineProtocol)
+  if (hasSockets(definition)) {
+    checkSockets(definition)
+    return installable('protocol', definition, runtime => new SocketProtocol(runtime, definition))
+  }
   return installable('protocol', definition, runtime => new DatagramProtocol(runtime, definition))
 }
 
@@ -118,6 +130,20 @@ function check(kind: Kind, definition: Definition): void {
   if ('udp' in over) integer(name, 'over.udp', over['udp'], 1, 65_535)
   else if (EXTENSION_HEADERS.includes(integer(name, 'over.ip', over['ip'], 1, 254)))
     throw refusal(kind, name, `${over['ip']} is an extension header of IPv6; 253 and 254 are for experiments`)
+}
+
+const hasSockets = (definition: Definition): definition is SocketProtocolDefinition =>
+  (definition as SocketProtocolDefinition).sockets !== undefined
+
+function checkSockets({ name, over, sockets }: SocketProtocolDefinition): void {
+  const refuse = (text: string): StackError => refusal(KINDS.protocol, name, text)
+  const given = fields(`${name}: sockets`, sockets, ['headerBytes'])['headerBytes']
+  const headerBytes = integer(name, 'sockets.headerBytes', given, 4, HEADER_BYTES_MAX)
+  if (name === 'udp') throw refuse('it needs a name of its own')
+  if (!('ip' in over)) throw refuse('sockets need over: { ip: NUMBER }; over UDP, push a module on a socket')
+  if (headerBytes % 2 !== 0) throw refuse('sockets.headerBytes must be even')
+  if (over.ip === IPPROTO_UDP && headerBytes !== 4)
+    throw refuse("protocol 17 has UDP's header, so sockets.headerBytes is 4; the two ports do not count")
 }
 
 function installable<Name extends 'protocol' | 'transport', D extends Definition>(
@@ -192,7 +218,7 @@ function install(
   try {
     protocol = claim(runtime)
     protocol.use(definition, options)
-    if (replaced !== null) runtime.registry.register(protocol.driver!)
+    if (replaced !== null) runtime.registry.register((protocol.driver ?? protocol.datagramDriver)!)
     installed.set(name, protocol)
   } catch (cause) {
     protocol?.stop()

@@ -31,7 +31,7 @@ function checkTcpHeader({
  * @throws StackError if the definition and the key `replace` disagree
  */
 export function placeOf(
-  { replace, hasChosen }: ProtocolHost,
+  { replace, hasChosen, installed }: ProtocolHost,
   given: KindName,
   definition: Pick<TransportDefinition, 'name' | 'over'> & Partial<TransportDefinition>,
 ): Replaceable | 'unused' | null {
@@ -39,7 +39,12 @@ export function placeOf(
   const claimed = PLACES.find(({ ip }) => 'ip' in over && over.ip === ip)
   const named = PLACES.find(({ place }) => replace[place] === name)
   const wanted = named ?? claimed
-  if (wanted === undefined) return null
+  if (wanted === undefined) {
+    if (!('udp' in over) || replace.udp === undefined || installed.has(replace.udp)) return null
+    const text = `${name} runs over UDP, which the key "replace" gives to ${replace.udp}`
+    const hint = `list the file of ${replace.udp} before that of ${name} under "modules"`
+    throw new StackError('ERR_BAD_CONFIG', text, { hint })
+  }
   const { place, ip, kind, call } = wanted
   const builtIn = `the built-in ${place.toUpperCase()}`
   const onlyFitting = `only a definition from ${call} with over: { ip: ${ip} } can replace ${builtIn}`
@@ -55,6 +60,8 @@ export function placeOf(
   }
   if (named !== claimed || given !== kind) throw new StackError('ERR_BAD_CONFIG', `${name}: ${onlyFitting}`)
   if (place === 'tcp') checkTcpHeader(definition)
+  else if (!('sockets' in definition))
+    throw new StackError('ERR_BAD_CONFIG', `${name}: to replace UDP, it needs "sockets: { headerBytes: 4 }"`)
   return place
 }
 

@@ -18,6 +18,8 @@ import { linkb, messageBytes, prepend } from '../../streams/mblk/message.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext, getq, qenable } from '../../streams/queue.ts'
 import { Stream } from '../../streams/stream.ts'
+import { type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
+import { ERROR_NO_BUFFERS } from '../../transport/path-errors.ts'
 import type { OuterPath, OuterSettings, OuterUser } from '../../transport/tunnels.ts'
 import * as unit from '../../transport/unitdata.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
@@ -44,6 +46,8 @@ export class TunnelPath implements OuterPath {
   readonly user: OuterUser
   private readonly owner: PathOwner
   private readonly stream: Stream
+  /** The user's protocol that writes the UDP header, on a node that has replaced the built-in one. */
+  private readonly ownUdp: InstalledProtocol['format']
   /** Looks at the route from the top of a turn, because a report of the link changes the routes again. */
   private readonly timer = new Timer(() => this.follow())
   /** The version of the routes for which {@link loop} holds. */
@@ -60,6 +64,8 @@ export class TunnelPath implements OuterPath {
     this.owner = owner
     this.settings = settings
     this.user = user
+    const { installed, replace } = protocolHosts.get(owner.ip.runtime)!
+    this.ownUdp = settings.port === 0 ? undefined : installed.get(replace.udp ?? '')?.format
     const stream = Stream.open(owner.ip.runtime, 'ip', { name: `${user.stream.name}-outer` })
     this.stream = stream
     stream.bottom.other.hiwat = WAITING_BYTES
@@ -151,7 +157,7 @@ export class TunnelPath implements OuterPath {
     const { arena, words } = this.owner.ip
     const { remote, local, port, protocol } = this.settings
     mp.offload = mp.gsoSize = 0
-    const data = port === 0 ? mp : this.withUdpHeader(mp, flow)
+    const data = port === 0 || this.ownUdp !== undefined ? mp : this.withUdpHeader(mp, flow)
     const request = data === null ? null : unit.allocUnitdata(arena, unit.UNITDATA_REQ)
     if (request === null || data === null) {
       if (data !== null) freemsg(data)
@@ -173,6 +179,12 @@ export class TunnelPath implements OuterPath {
       words[at + unit.LOCAL_PORT] = this.sourcePort(flow)
     }
     linkb(request, data)
+    const error = this.ownUdp?.addHeader(request) ?? 0
+    if (error !== 0) {
+      freemsg(request)
+      if (error === ERROR_NO_BUFFERS) this.owner.ip.counters['no-buffers']++
+      return error === ERROR_NO_BUFFERS ? 'dropped-no-buffers' : 'dropped-udp-failed'
+    }
     putnext(this.stream.top.other, request)
     return null
   }

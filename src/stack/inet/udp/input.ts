@@ -99,7 +99,7 @@ function checksumDrop(words: Int32Array, at: number, data: Mblk, length: number)
  * @param payload - bytes after the header
  * @returns payload bytes per datagram for a super-datagram, otherwise 0
  */
-function stripHeader(mp: Mblk, payload: number): number {
+export function stripHeader(mp: Mblk, payload: number): number {
   let data = mp.cont!
   const segmentBytes = (data.offload & OFFLOAD_GSO) !== 0 && payload > data.gsoSize ? data.gsoSize : 0
   data.rptr += UDP_HEADER_SIZE
@@ -122,7 +122,7 @@ function stripHeader(mp: Mblk, payload: number): number {
  * Delivers a broadcast or multicast datagram to every matching endpoint. Splits a super-datagram for those that need
  * it.
  */
-function toMany(udp: Udp, mp: Mblk, length: number): void {
+export function toMany(udp: Udp, mp: Mblk, length: number): void {
   const { words } = mp.dblk.arena
   const at = mp.rptr >> 2
   const isAsLinux = udp.isAsLinux && isWantedByAny(udp.endpoints, words, at)
@@ -143,7 +143,7 @@ function toMany(udp: Udp, mp: Mblk, length: number): void {
 /**
  * RFC 1122 §4.1.3.1: report to the sender that the port has no listener. That includes port 0, which cannot have one.
  */
-function refuse(udp: Udp, mp: Mblk): void {
+export function refuse(udp: Udp, mp: Mblk): void {
   udp.counters['no-listener'] += datagramsIn(mp.cont!)
   const { lower } = udp
   if (lower === null || !canputnext(lower)) {

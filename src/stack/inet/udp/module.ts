@@ -59,16 +59,19 @@ export interface UdpLinkOptions {
 }
 
 /** The driver "udp" of one stack. */
-export function udpDriver(): DriverInfo<UdpStream> {
+export const udpDriver = (): DriverInfo<UdpStream> => datagramMultiplexor('udp')
+
+/** A driver with a table of ports of its own. */
+export function datagramMultiplexor(name: string): DriverInfo<UdpStream> {
   let udp: Udp | null = null
   let control: UdpControl | null = null
   const stateFor = (runtime: Runtime): Udp => {
-    udp ??= new Udp(runtime)
+    udp ??= new Udp(runtime, name)
     if (udp.runtime !== runtime) throw new StackError('ERR_PLUMBING', 'this udp belongs to another stack')
     return udp
   }
   return builtIn({
-    name: 'udp',
+    name,
     driver: true,
     streamKind: state => (state instanceof UdpState ? 'datagram' : 'control'),
     splitDatagrams: splitAboveUdp,
@@ -235,7 +238,7 @@ function unlinkIp(udp: Udp): void {
 function lowerPut(udp: Udp, q: AnyQueue, mp: Mblk): void {
   if (isUnitdata(mp)) {
     const kind = mp.dblk.arena.words[(mp.rptr >> 2) + KIND]
-    if (kind === UNITDATA_IND) return datagramIn(udp, mp)
+    if (kind === UNITDATA_IND) return udp.format === null ? datagramIn(udp, mp) : udp.format.input(mp)
     if (kind === ERROR_IND) return errorIn(udp, mp)
   }
   if (mp.type === M_FLUSH) return headFlush(q, mp)

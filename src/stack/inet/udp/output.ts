@@ -141,7 +141,10 @@ function requestOut(udp: Udp, e: UdpState, mp: Mblk): void {
   if (udp.lower === null) return refuse(udp, e, request, 'request-no-ip', ERROR_NET_UNREACHABLE)
   if (e.port === 0 && !bindEphemeral(udp, e))
     return refuse(udp, e, request, 'request-no-port', ERROR_NO_BUFFERS)
-  if (setAddresses(udp, e, request) && setSegments(udp, e, request)) emit(udp, e, request)
+  if (!setAddresses(udp, e, request) || !setSegments(udp, e, request)) return
+  applySettings(e, request)
+  if (udp.format === null) emit(udp, e, request)
+  else udp.format.output(e, request)
 }
 
 function isRequest(mp: Mblk): boolean {
@@ -252,6 +255,25 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   writeHeader(udp, e, data, words[at + REMOTE_PORT]!, size, segment)
   mp.cont = data
   words[at + PROTOCOL] = IPPROTO_UDP
+  if (segment !== 0) {
+    udp.counters['super-datagrams-out']++
+    e.counters['out-super-datagrams']++
+  }
+  sendDown(udp, e, mp)
+}
+
+/** @param mp - consumed: a complete request */
+export function sendDown(udp: Udp, e: UdpState, mp: Mblk): void {
+  const before = udp.sending
+  udp.sending = e
+  putnext(udp.lower!, mp)
+  udp.sending = before
+}
+
+/** Completes a request with the endpoint's settings. */
+function applySettings(e: UdpState, mp: Mblk): void {
+  const { words } = mp.dblk.arena
+  const at = mp.rptr >> 2
   words[at + HEADER_SIZE_FIELD] = 0
   const toGroup = isToGroup(words, at)
   if (words[at + HOP_LIMIT] === 0) words[at + HOP_LIMIT] = toGroup ? e.multicastTtl : e.ttl
@@ -261,14 +283,6 @@ function emit(udp: Udp, e: UdpState, mp: Mblk): void {
   if (e.dontFragment) flags |= UD_DONT_FRAGMENT
   if (toGroup) flags |= groupFlags(e, words, at)
   words[at + FLAGS] = flags
-  if (segment !== 0) {
-    udp.counters['super-datagrams-out']++
-    e.counters['out-super-datagrams']++
-  }
-  const before = udp.sending
-  udp.sending = e
-  putnext(udp.lower!, mp)
-  udp.sending = before
 }
 
 /** Completes a request to a group. @returns the `UD_GROUP*` bits */
@@ -290,7 +304,7 @@ function groupFlags(e: UdpState, words: Int32Array, at: number): number {
 }
 
 /** Sends a request back as an ERROR_IND. @param mp - consumed: a control block with or without data */
-function refuse(udp: Udp, e: UdpState, mp: Mblk, reason: UdpCounter, code: number): void {
+export function refuse(udp: Udp, e: UdpState, mp: Mblk, reason: UdpCounter, code: number): void {
   udp.counters[reason]++
   e.counters['send-refused']++
   if (mp.cont !== null) {

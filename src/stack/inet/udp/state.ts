@@ -1,6 +1,7 @@
 /** State shared by all endpoints of one stack. */
 
 import type { IpAddress } from '../../base/address/address.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { EPHEMERAL_FIRST, EPHEMERAL_LAST, type PortRange } from '../../transport/ephemeral-ports.ts'
@@ -29,6 +30,14 @@ export interface SourceChoice {
   links?(): readonly LinkAddresses[]
 }
 
+/** A user's header in place of UDP's (`own-format.ts`). */
+export interface DatagramFormat {
+  /** @param mp - consumed: an UNITDATA_IND from IP */
+  input(mp: Mblk): void
+  /** @param mp - consumed: a request that is complete but for its header */
+  output(e: UdpState, mp: Mblk): void
+}
+
 export class Udp {
   readonly runtime: Runtime
   readonly demux: Demux
@@ -42,6 +51,7 @@ export class Udp {
   /** Write queue of the lower side, `putnext(lower, mp)` goes to IP; null while nothing is linked. */
   lower: AnyQueue | null = null
   straight: StraightPath | null = null
+  format: DatagramFormat | null = null
   sources: SourceChoice | null = null
   groups: GroupChoice | null = null
   /** The endpoint whose request IP is currently processing. */
@@ -50,9 +60,9 @@ export class Udp {
   private firstWaiting: UdpState | null = null
   private lastWaiting: UdpState | null = null
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, name = 'udp') {
     this.runtime = runtime
-    runtime.drops.watch('udp', this.counters)
+    runtime.drops.watch(name, this.counters)
     this.demux = new Demux(runtime.identity.int32())
   }
 

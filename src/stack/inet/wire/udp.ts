@@ -73,8 +73,13 @@ export function emitUdp(
  * @param at - index of the control block's first word
  * @param length - bytes of header and data
  */
-export function pseudoHeaderSum(words: Int32Array, at: number, length: number): number {
-  let sum = IPPROTO_UDP + (length >>> 16) + (length & 0xffff)
+export function pseudoHeaderSum(
+  words: Int32Array,
+  at: number,
+  length: number,
+  protocol = IPPROTO_UDP,
+): number {
+  let sum = protocol + (length >>> 16) + (length & 0xffff)
   const first = words[at + FAMILY] === 4 ? 3 : 0
   for (let i = first; i < 4; i++) {
     const remote = words[at + REMOTE + i]!

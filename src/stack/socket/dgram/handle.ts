@@ -6,7 +6,7 @@
 
 import { type BlockList, isIP } from 'node:net'
 import { StackError } from '../../base/errors.ts'
-import { Stream } from '../../streams/stream.ts'
+import type { Stream } from '../../streams/stream.ts'
 import type { EndpointNames } from '../../transport/datagram-end.ts'
 import { checkDatagramPort } from '../../transport/gate.ts'
 import { openAs } from '../../transport/port-claims.ts'
@@ -17,6 +17,7 @@ import { finderOf } from '../lookup.ts'
 import { blockedError } from '../net/errors.ts'
 import { infoOf } from '../net/types.ts'
 import { ClosedHandle } from '../node-handle.ts'
+import { openDatagrams, protocolOf } from '../open-datagrams.ts'
 import { checkGroupInterface, groupRequest } from './groups.ts'
 import { type DatagramReceiver, DgramReceiver } from './receiver.ts'
 import { DgramSender, isCallbackDue } from './sender.ts'
@@ -92,16 +93,14 @@ export class UdpHandle extends ClosedHandle {
     this.sendBlockList = options.sendBlockList || undefined
     this.askedBytes = options.recvBufferSize || 0
     this.stream = openAs(host.runtime, host.service, () =>
-      Stream.open(host.runtime, 'udp', {
-        name: 'dgram',
-        options: {
-          family: this.family,
-          reuseAddress: options.reuseAddr === true,
-          // A node of an earlier version refuses the field.
-          ...(options.reusePort ? { reusePort: true } : {}),
-          ipv6Only: options.ipv6Only === true,
-          receiveBytes: this.receiveBytes,
-        },
+      openDatagrams(host.runtime, 'dgram', {
+        ...protocolOf(host, options.protocol),
+        family: this.family,
+        reuseAddress: options.reuseAddr === true,
+        // A node of an earlier version refuses the field.
+        ...(options.reusePort ? { reusePort: true } : {}),
+        ipv6Only: options.ipv6Only === true,
+        receiveBytes: this.receiveBytes,
       }),
     )
     this.sender = new DgramSender(this.stream, this.family)

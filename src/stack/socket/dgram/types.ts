@@ -17,6 +17,8 @@ export type SendCallback = (error: Error | null, bytes: number) => void
 /** Options of `createSocket`, as in `node:dgram`. */
 export interface SocketOptions {
   readonly type: SocketType
+  /** The name of a user-defined protocol with `sockets`, which carries this socket's datagrams in place of UDP. */
+  readonly protocol?: string
   readonly reuseAddr?: boolean
   readonly ipv6Only?: boolean
   /**

@@ -1,0 +1,212 @@
+import { resolve } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
+import { defineProtocol, type SocketProtocolHandlers, withTransport } from '../../src/entry/transport.ts'
+import { listeningPorts } from '../../src/node/status/port-access.ts'
+import { freemsg } from '../../src/stack/checks/index.ts'
+import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
+import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
+import { msgdsize } from '../../src/stack/streams/mblk/message.ts'
+import { B4, B6, EXAMPLE, startNetwork } from './network.ts'
+
+const LITE = resolve('docs/examples/modules/udp-lite.ts')
+const PLAIN = resolve('docs/examples/modules/plain-udp.ts')
+const REPLACED = { modules: [PLAIN, EXAMPLE], replace: { udp: 'plain-udp' } }
+
+/** A bound socket, with a list of what it receives. */
+async function open(node: Node, protocol: string, address: string, port = 0) {
+  const socket = createSocket(node, { type: address.includes(':') ? 'udp6' : 'udp4', protocol })
+  const seen: string[] = []
+  socket.on('message', data => seen.push(data.length > 99 ? `${data.length} bytes` : `${data}`))
+  socket.on('error', error => seen.push((error as NodeJS.ErrnoException).code!))
+  socket.bindSync({ port })
+  return { socket, seen }
+}
+
+async function withLite() {
+  const net = await startNetwork({}, { modules: [LITE] })
+  await net.a.loadModules(LITE)
+  return net
+}
+
+const countersOf = (node: Node, name: string) => {
+  const { bottom } = [...node.runtime.streams].find(stream => stream.name === `${name}-control`)!
+  return bottom.info.counters!(bottom.state)
+}
+
+/** A header of 12 bytes that has no checksum. */
+const mine = (handlers: Partial<SocketProtocolHandlers>, more: object = {}) =>
+  defineProtocol({
+    name: 'mine',
+    over: { ip: 254 },
+    sockets: { headerBytes: 12 },
+    start: () => ({ write() {}, read: () => true, ...handlers }),
+    ...more,
+  })
+
+describe('sockets over a protocol', () => {
+  it.each([B4, B6])('to %s have ports of their own, and get ICMP errors', async address => {
+    const { world, a, b } = await withLite()
+    const udp = await open(b, 'udp', address, 7)
+    const { socket, seen } = await open(a, 'udp-lite', address)
+    socket.connect(7, address)
+    const answerTo = async (data: string | Buffer): Promise<string> => {
+      await world.run(1)
+      socket.send(data)
+      await world.run(100)
+      return seen.splice(0).join()
+    }
+    expect(await answerTo('anybody?')).toBe('ECONNREFUSED')
+    const echo = (await open(b, 'udp-lite', address, 7)).socket
+    echo.on('message', (data, from) => echo.send(data, from.port, from.address))
+    await expect(open(b, 'udp-lite', address, 7)).rejects.toMatchObject({ code: 'EADDRINUSE' })
+    for (const text of ['', 'odd', 'longer than the coverage']) {
+      socket.send(text)
+      await world.run(100)
+      expect(seen.splice(0)).toEqual([text])
+    }
+    // The router's error lowers the path MTU.
+    expect(await answerTo(Buffer.alloc(1_400))).toBe('')
+    expect(await answerTo(Buffer.alloc(9_000))).toBe('9000 bytes')
+    expect(udp.seen).toEqual([])
+    expect(listeningPorts(b.runtime).map(one => one.transport)).toEqual([undefined, 'udp-lite'])
+  })
+
+  it('send to groups and broadcast addresses, and copy no more than UDP', async () => {
+    const { world, a, router } = await withLite()
+    await router.loadModules(LITE)
+    const copied: number[] = []
+    for (const protocol of ['udp', 'udp-lite']) {
+      const total = () => a.runtime.arena.copies.stack.bytes + router.runtime.arena.copies.stack.bytes
+      const before = total()
+      for (const to of ['239.1.1.1', 'ff02::77%w1', '10.0.1.255', '255.255.255.255']) {
+        const far = await open(router, protocol, to, 9)
+        const near = await open(a, protocol, to)
+        if (to.endsWith('255')) near.socket.setBroadcast(true)
+        else {
+          const own = to.includes(':') ? '::%w1' : undefined
+          far.socket.addMembership(to.split('%')[0]!, own ?? '10.0.1.1')
+          near.socket.setMulticastInterface(own ?? '10.0.1.2')
+        }
+        near.socket.send(Buffer.alloc(1_000), 9, to)
+        await world.run(100)
+        expect([protocol, to, far.seen, near.seen]).toEqual([protocol, to, ['1000 bytes'], []])
+        far.socket.close()
+      }
+      copied.push(total() - before)
+    }
+    expect(copied[1]).toBeLessThanOrEqual(copied[0]!)
+  })
+
+  it('RFC 3828 §3.1: damage counts only within the coverage', async () => {
+    const { world, a, b } = await startNetwork({}, { modules: [LITE] })
+    let [coverage, damage] = [0, 0]
+    const write: SocketProtocolHandlers['write'] = (header, datagram) => {
+      header.setUint16(0, coverage)
+      header.setUint16(2, datagram.checksum(Math.max(8, Math.min(coverage || 99, datagram.size))))
+      const { bytes, rptr } = datagram.payload
+      ;(bytes as Uint8Array)[rptr + damage]! ^= 0x20
+    }
+    mine({ write }, { over: { ip: 136 }, sockets: { headerBytes: 4 } }).install(a.runtime)
+    const [near, far] = [await open(a, 'mine', B4), await open(b, 'udp-lite', B4, 9)]
+    for (const one of [
+      [11, 3],
+      [11, 2],
+      [0, 4],
+      [7, 0],
+      [14, 0],
+      [8, 0],
+    ]) {
+      ;[coverage, damage] = one as [number, number]
+      near.socket.send('hello', 9, B4)
+      await world.run(100)
+    }
+    expect(far.seen).toEqual(['helLo', 'Hello'])
+    expect(countersOf(b, 'udp-lite')).toMatchObject({ 'checksum-wrong': 2, 'coverage-wrong': 2 })
+  })
+
+  it.each<[Partial<SocketProtocolHandlers>, string]>([
+    [{ read: () => false as never }, 'read must return true'],
+    [{ read: () => 'datagrams-in' }, 'read must return true'],
+    [{ read: (async () => true) as never }, 'read returned a Promise'],
+    [{ read: (_, datagram) => datagram.checksum(99) === 0 || 'bad' }, 'from 16 to 17, not 99'],
+    [{ write: async () => {} }, 'write returned a Promise'],
+    [{ write: (_, datagram) => datagram.trim(16) }, 'only a received datagram'],
+    [{ write: (_, datagram) => freemsg(datagram.payload as never) }, 'freemsg'],
+  ])('lose one datagram to a mistake, and work after a reload: %#', async (handlers, text) => {
+    const { world, a } = await startNetwork()
+    mine(handlers).install(a.runtime)
+    const { socket, seen } = await open(a, 'mine', B4, 9)
+    const results: unknown[] = []
+    socket.send('x', 9, '127.0.0.1', error => results.push(error !== null))
+    await world.run(10)
+    expect([results, seen]).toEqual([['write' in handlers], []])
+    expect(JSON.stringify(a.status())).toContain(text)
+    mine({}).install(a.runtime, { replace: true })
+    socket.send('y', 9, '127.0.0.1')
+    await world.run(10)
+    expect(seen).toEqual(['y'])
+  })
+
+  it('refuse what cannot work', async () => {
+    const { a } = await withLite()
+    expect(() => createSocket(a, { type: 'udp4', protocol: 'sr' })).toThrow(
+      'no protocol with sockets named "sr"',
+    )
+    expect(() => createSocket(withTransport(a, 'udp-lite'), 'udp4')).toThrow("{ protocol: 'udp-lite' }")
+    expect(() => mine({}, { over: { udp: 9 } })).toThrow('sockets need over: { ip')
+    expect(() => mine({}, { sockets: { headerBytes: 5 } })).toThrow('even')
+    expect(() => mine({}, { sockets: true })).toThrow('sockets')
+    expect(() => mine({}, { over: { ip: 17 } })).toThrow("UDP's header")
+    expect(() => mine({}, { over: { ip: 136 } }).install(a.runtime)).toThrow('IP protocol 136 is taken')
+    expect(() => mine({ read: undefined as never }).install(a.runtime)).toThrow('{ write, read }')
+    mine({}).install(a.runtime)
+    expect(() => mine({}, { sockets: { headerBytes: 4 } }).install(a.runtime, { replace: true })).toThrow(
+      'restart the node',
+    )
+  })
+})
+
+describe("a protocol in UDP's place", () => {
+  it.each([B4, B6])('carries the services of %s, and protocols over UDP', async address => {
+    const { world, a, b } = await startNetwork({}, { ...REPLACED, services: { echo: {} } })
+    const { socket, seen } = await open(a, 'udp', address)
+    socket.send('hello', 7, address)
+    socket.send('', 7, address)
+    await world.run(100)
+    expect(seen).toEqual(['hello', ''])
+    const sizes: number[] = []
+    for (const node of [b, a])
+      defineProtocol({
+        name: 'over-udp',
+        over: { udp: 1022 },
+        start(port) {
+          if (node === b) port.timer(() => port.send(port.pathTo('10.0.1.2'), new Uint8Array(3))).set(1)
+          return { input: (path, data) => sizes.push(msgdsize(data)) < 2 && port.send(path, data) }
+        },
+      }).install(node.runtime)
+    await world.run(100)
+    expect(sizes).toEqual([3, 3])
+    expect(b.counters()['udp']).toMatchObject({ 'datagrams-in': 3, 'datagrams-out': 3 })
+  })
+
+  it('cuts what a program sends as one GSO packet, and refuses parts beyond the MTU once', async () => {
+    const { world, a, b } = await startNetwork({}, REPLACED)
+    const { seen } = await open(a, 'udp', B4, 9)
+    const endpoint = UdpEndpoint.open(b.runtime)
+    endpoint.onMessage = freemsg
+    endpoint.onError = ({ error }) => seen.push(error.code)
+    for (const segmentBytes of [1_400, 1_200])
+      endpoint.sendOwned(new Uint8Array(3_000), destination('10.0.1.2', 9), () => {}, { segmentBytes })
+    await world.run(100)
+    expect(seen).toEqual(['ERR_FRAGMENT_NEEDED', '1200 bytes', '1200 bytes', '600 bytes'])
+  })
+
+  it('is loaded before the protocols over UDP', async () => {
+    const { world } = await startNetwork()
+    const config = checkNodeConfig({ version: 1, name: 'c', ...REPLACED, modules: [EXAMPLE, PLAIN] })
+    await expect(world.start(config)).rejects.toThrow(
+      'runs over UDP, which the key "replace" gives to plain-udp',
+    )
+  })
+})
