@@ -376,10 +376,11 @@ describe('tunnels', () => {
       directory: EXAMPLES,
     })
     const simulation = await Simulation.start(lab, { say: () => {}, isSilent: true })
-    const [n1, r] = [simulation.lab.node('n1'), simulation.lab.node('r')]
+    const [n1, n2] = [simulation.lab.node('n1'), simulation.lab.node('n2')]
     const ping = n1.network.ping({ address: '10.77.3.2', sequence: 1, bytes: 3_000, timeoutMs: 3_000 })
     expect((await simulation.world.until(ping)).kind).toBe('reply')
-    expect([ipCount(r, 'packets-forwarded') >= 6, warnings(n1)]).toEqual([true, []])
+    for (const node of [n1, n2]) expect(countersOf(node, 'vx0')['rx-bytes']).toBeGreaterThan(3_000)
+    expect(warnings(n1)).toEqual([])
     await simulation.end()
   })
 })

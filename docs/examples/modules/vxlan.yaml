@@ -5,16 +5,16 @@ name: vxlan
 ethernet: true
 
 nodes:
-  n1:
+  n1: { routes: [{ to: 10.77.3.2/32, link: overlay }] } # the address of n2
   r:
-  n2: { services: [echo] }
+  n2: { routes: [{ to: 10.77.1.2/32, link: overlay }], services: [echo] }
 
 links:
-  - n1 -- r # 10.77.1.0/24
-  - r -- n2 # 10.77.2.0/24
-  - name: overlay # 10.77.3.0/24
+  - n1 -- r # 10.76.0.1 and .2
+  - r -- n2 # 10.76.0.5 and .6
+  - name: overlay # 10.76.0.9 and .10
     endpoints: ["n1:vx0", "n2:vx0"]
     cost: 100
     at:
-      n1: { driver: { ./vxlan.ts: { vni: 42, remote: 10.77.2.2 } } }
-      n2: { driver: { ./vxlan.ts: { vni: 42, remote: 10.77.1.1 } } }
+      n1: { driver: { ./vxlan.ts: { vni: 42, remote: 10.76.0.6 } } }
+      n2: { driver: { ./vxlan.ts: { vni: 42, remote: 10.76.0.1 } } }
