@@ -66,6 +66,19 @@ describe('lab/flows: flows with a size', () => {
     expect(flows).toMatchObject([{ unfinished: 0, received: 90_000, retransmits: null }])
   })
 
+  it("run between a user's TCP and the built-in one, and have only the figures that exist", async () => {
+    const file = fileURLToPath(new URL('../../../docs/examples/modules/mini-tcp.ts', import.meta.url))
+    const nodes = `modules: [${file}]\nnodes: {a: {replace: {tcp: mini-tcp}}, b: }`
+    const events = ['at 0s: flows a b size=30KB', 'at 1s: flows b a size=30KB']
+    expect((await play('delay: 5ms', events, nodes)).flows).toMatchObject([
+      { sent: 30_000, received: 30_000, retransmits: null },
+      { sent: 30_000, received: 30_000, retransmits: 0 },
+    ])
+    await expect(play('delay: 5ms', [`${events[0]} congestion=cubic`], nodes)).rejects.toThrow(
+      'congestion= on a needs the built-in TCP',
+    )
+  })
+
   it('are unfinished if their sender dies', async () => {
     const events = ['at 0s: flows a b size=1000 count=4 every=1s', 'at 1.5s: kill a']
     const [report] = (await play('delay: 5ms', events)).flows

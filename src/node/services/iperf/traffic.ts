@@ -254,7 +254,8 @@ export class Traffic {
       const figures = flow.sending ? flow.connection.figures() : null
       this.countRetransmits(flow)
       const { number, sending, intervalBytes: bytes } = flow
-      const retransmits = figures === null ? null : flow.intervalRetransmits
+      const isKnown = figures !== null || (sending && this.options.parameters.protocol === 'udp')
+      const retransmits = isKnown ? flow.intervalRetransmits : null
       flow.intervalBytes = 0
       flow.intervalRetransmits = 0
       return { number, sending, bytes, retransmits, figures, datagrams: intervalDatagrams(flow) }
