@@ -19,6 +19,7 @@ const reason = [missing('shim', 'namespaces', 'ip', 'packet'), missingProgram('k
   .join(', ')
 const SHARED = [['10.7.0.100'], ['fe80::100', 'fd07::100']]
 const MAC = '02:00:00:00:07:02'
+const AT_NODE = new RegExp(`(0.100|7::100) dev eth0 lladdr ${MAC}`, 'g')
 
 const instance = (addresses: string[], at: number): string => `vrrp_instance v${at} {
   version 3
@@ -98,9 +99,14 @@ it.skipIf(reason !== '')(
       expect(node.failedModules()).toEqual([])
     }
 
+    // The kernel sends nothing to these addresses, so only the node's announcements can correct their entries.
+    await inside(
+      'for to in 10.7.0.100 fd07::100; do ip neighbour add $to dev eth0 lladdr 2:0:0:0:0:9 nud stale; done',
+    )
     const low = await start(50)
     onTestFinished(async () => void (await low.close()))
     await until(isAtNode(low), "the node's start")
+    await until(async () => (await inside('ip neighbour')).match(AT_NODE)?.length === 2, 'the announcements')
     const stopKeepalived = startKeepalived()
     await until(async () => held(low) === 0 && (await heldByKernel()) === 3, 'the takeover by keepalived')
     await stopKeepalived()
@@ -120,9 +126,7 @@ it.skipIf(reason !== '')(
           ),
         'pings',
       )
-      expect(
-        (await inside('ip neighbour')).match(new RegExp(`(0.100|7::100) dev eth0 lladdr ${MAC}`, 'g')),
-      ).toHaveLength(2)
+      expect((await inside('ip neighbour')).match(AT_NODE)).toHaveLength(2)
       expectNoFault(high)
     }
     await until(async () => (await heldByKernel()) === 3, 'the return to keepalived')

@@ -149,6 +149,25 @@ describe.each(OVER.flatMap(over => FAMILIES.map(family => ({ over, ...family }))
   },
 )
 
+it("gets a quote over a user's UDP too, and counts its bytes", async () => {
+  const { world, start } = lan()
+  const node = await start(1, {
+    modules: [resolve('docs/examples/modules/plain-udp.ts')],
+    replace: { udp: 'plain-udp' },
+  })
+  await start(2)
+  const quotes: string[] = []
+  const { port } = run(node, { udp: 1022 }, () => ({
+    pathError: (_path, _error, quote) => void quotes.push(String(quote && bytesOf(quote))),
+  }))
+  await world.run(3_000)
+  port.send(port.pathTo('10.0.0.2'), Buffer.from('hello'))
+  port.count('asked')
+  await world.run(10)
+  expect(quotes).toEqual(['hello'])
+  expect(shownFor(node, 'mine').counters).toMatchObject({ asked: 1, 'bytes-out': 5, 'errors-in': 1 })
+})
+
 it.each(OVER)('broadcasts over %o', async over => {
   const { world, start } = lan()
   const [a, b] = [run(await start(1), over), run(await start(2), over)]
@@ -253,6 +272,10 @@ export const one = defineProtocol({
     expect(shownFor(node, 'one').settings).toEqual({ size: 4, twice: 8 })
     await reload(source('size').replace('2 *', '3 *'), 2)
     expect(shownFor(node, 'one').settings).toEqual({ size: 4, twice: 12 })
+    // A driver that installs its protocol itself does so again after a reload.
+    const { one } = await import(`${file}?changed=3`)
+    one.install(node.runtime)
+    expect(shownFor(node, 'one').settings).toEqual({ size: 1, twice: 3 })
   })
 
   it('of a transport get their options in each connection', async () => {

@@ -35,7 +35,7 @@ export const COUNTERS = [
   'errors-in',
   'malformed',
   'not-admitted',
-  // The payload of connections, without retransmissions.
+  // The payload of datagrams, or that of connections without retransmissions.
   'bytes-in',
   'bytes-out',
 ] as const

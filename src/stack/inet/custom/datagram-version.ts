@@ -135,7 +135,9 @@ export class DatagramVersion {
     checkSize(call, size, carrier.fragmentedMax(path))
     if (!this.paths.refresh(path)) return carrier.send(path.out, null)
     const mp = isMessage(data) ? dupmsg(data) : messageFrom(carrier.runtime.arena, data, 0, size, 'edge')
-    return carrier.send(path.out, mp, path.flags)
+    if (!carrier.send(path.out, mp, path.flags)) return false
+    carrier.counters['bytes-out'] += size
+    return true
   }
 
   /** @returns the folded sum of the pseudo-header, unless `path` is null, and of the covered bytes */

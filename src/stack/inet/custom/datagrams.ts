@@ -2,18 +2,15 @@
 import { reportHandlers } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { builtIn } from '../../streams/built-in.ts'
-import { freemsg } from '../../streams/mblk/alloc.ts'
-import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
-import type { AnyQueue, ModuleInfo } from '../../streams/module.ts'
+import type { ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { InstalledProtocol, ProtocolOptions } from '../../transport/custom.ts'
 import type { GroupMember } from '../../transport/groups.ts'
-import { splitAboveIp } from '../../transport/split-unitdata.ts'
 import { linkAddresses } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
-import { finishChecksum } from '../ip/output/checksum-offload.ts'
 import { ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
 import { DatagramVersion } from './datagram-version.ts'
 import { checkHandlers, protocolFault, TimerGroup } from './guards.ts'
@@ -84,6 +81,7 @@ export class DatagramProtocol implements InstalledProtocol {
     const { running } = this
     if (running === null) return
     if (!isUnicast && running.memberships.isElsewhere(from.words)) return running.port.count('not-joined')
+    this.carrier.counters['bytes-in'] += messageBytes(data)
     running.runner.call(running.handlers, 'input', this.paths.arrived(from, isUnicast), data)
   }
 
@@ -131,27 +129,11 @@ export class DatagramProtocol implements InstalledProtocol {
       lowat: 1,
       open: () => null,
       close: () => {},
-      read: { put: (q, mp) => this.putFinished(q, mp) },
+      read: { put: putnext },
       write: { put: putnext },
       counters: () => this.carrier.counters,
       describe: () => this.describe(),
     })
-  }
-
-  /** A device may leave packets of UDP and TCP unfinished. A protocol with their number gets them as on a wire. */
-  private putFinished(q: AnyQueue, mp: Mblk): void {
-    if (mp.cont === null || mp.cont.offload === 0) return putnext(q, mp)
-    for (let one = splitAboveIp(mp); one !== null; ) {
-      const { next, cont } = one
-      one.next = null
-      if ((cont!.offload & OFFLOAD_CSUM_NEEDED) !== 0) one.cont = finishChecksum(cont!, messageBytes(cont!))
-      if (one.cont !== null) putnext(q, one)
-      else {
-        this.ip.counters['no-buffers']++
-        freemsg(one)
-      }
-      one = next
-    }
   }
 
   private describe(): object {

@@ -57,7 +57,10 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
     const name = host.replace.udp === definition.name ? 'udp' : definition.name
     this.runtime = runtime
     this.definition = definition
-    this.below = Stream.open(runtime, 'ip', { name: `ip-${name}`, options: { protocols: [over.ip] } })
+    this.below = Stream.open(runtime, 'ip', {
+      name: `ip-${name}`,
+      options: { protocols: [over.ip], quotes: name === 'udp' },
+    })
     this.datagramDriver = datagramMultiplexor(name)
     this.control = Stream.open(runtime, this.datagramDriver, { name: `${name}-control` })
     const { udp } = this.control.bottom.state as UdpControl
