@@ -112,6 +112,18 @@ const onEndpoint =
     return { mp, call: mp => call(endpoint, mp), fill: fill(endpoint.stream), close: () => endpoint.close() }
   }
 
+const inProtocol =
+  (call: (port: ProtocolPort, mp: s.Mblk) => void) =>
+  ({ runtime }: { runtime: s.Runtime }) => {
+    let port: ProtocolPort
+    const start = (given: ProtocolPort) => {
+      port = given
+      return { input() {} }
+    }
+    defineProtocol({ name: 'mine', over: { ip: 253 }, start }).install(runtime)
+    return { call: (mp: s.Mblk) => call(port, mp) }
+  }
+
 const TRIALS: Record<string, Prepare> = {
   ...Object.fromEntries([
     ...[s.putnext, s.qreply, s.put, s.putq, s.putbq].map(call => [
@@ -182,15 +194,10 @@ const TRIALS: Record<string, Prepare> = {
   'link.drop': inDriver((link, mp) => link.drop(mp, 'test')),
   'link.takeBytes': inDriver((link, mp) => link.takeBytes(mp)),
   'lower.send': inDriver((link, mp) => link.lower[0]!.send(mp)),
-  'port.send'({ runtime }) {
-    let port: ProtocolPort
-    const start = (given: ProtocolPort) => {
-      port = given
-      return { input() {} }
-    }
-    defineProtocol({ name: 'mine', over: { ip: 253 }, start }).install(runtime)
-    return { call: mp => expect(port.send(port.pathTo(HERE.address), mp)).toBe(true) }
-  },
+  'port.send': inProtocol((port, mp) => expect(port.send(port.pathTo(HERE.address), mp)).toBe(true)),
+  'port.reject': inProtocol((port, mp) => port.reject(port.pathTo(HERE.address), mp)),
+  'port.checksum': inProtocol((port, mp) => void port.checksum(null, mp)),
+  'port.verifyChecksum': inProtocol((port, mp) => void port.verifyChecksum(null, mp)),
   'c.send': inTransport((c, mp) => c.send(mp)),
   'c.deliver': inTransport((c, mp) => c.deliver(mp)),
   'c.keep': inTransport((c, mp) => c.keep(mp)),
