@@ -202,8 +202,38 @@ describe("a protocol in UDP's place", () => {
     expect(seen).toEqual(['ERR_FRAGMENT_NEEDED', '1200 bytes', '1200 bytes', '600 bytes'])
   })
 
-  it('is loaded before the protocols over UDP', async () => {
+  it('carries a tunnel', async () => {
     const { world } = await startNetwork()
+    const start = (host: number, keys: { modules: string[] }) => {
+      const wire = { name: 'w', driver: 'wire', wire: 'outer', addresses: [`10.7.0.${host}/24`] }
+      const driver = { vxlan: { vni: 1, remote: `10.7.0.${3 - host}` } }
+      const links = [wire, { name: 'vx', driver, ethernet: true, addresses: [`10.8.0.${host}/24`] }]
+      const modules = [...keys.modules, resolve('docs/examples/modules/vxlan.ts')]
+      return world.start(checkNodeConfig({ version: 1, name: `t${host}`, ...keys, modules, links }))
+    }
+    const [own, builtIn] = [await start(1, REPLACED), await start(2, { modules: [] })]
+    const [near, far] = [await open(own, 'udp', B4, 9), await open(builtIn, 'udp', B4, 9)]
+    await world.run(100)
+    near.socket.send('there', 9, '10.8.0.2')
+    await world.run(100)
+    far.socket.send('back', 9, '10.8.0.1')
+    await world.run(100)
+    expect([far.seen, near.seen]).toEqual([['there'], ['back']])
+    const ports: number[] = []
+    const write: SocketProtocolHandlers['write'] = (_, { remote }) => void ports.push(remote.port)
+    const spy = mine({ write }, { name: 'plain-udp', over: { ip: 17 }, sockets: { headerBytes: 4 } })
+    spy.install(own.runtime, { replace: true })
+    near.socket.send('there', 9, '10.8.0.2')
+    await world.run(100)
+    expect(ports).toEqual([9, 4789])
+  })
+
+  it('is loaded before the protocols over UDP, and has no DHCP client', async () => {
+    const { world } = await startNetwork()
+    const links = [{ name: 'eth0', driver: 'ethernet', dhcp: true }]
+    expect(() => checkNodeConfig({ version: 1, name: 'c', ...REPLACED, links })).toThrow(
+      '"dhcp" needs the built-in UDP',
+    )
     const config = checkNodeConfig({ version: 1, name: 'c', ...REPLACED, modules: [EXAMPLE, PLAIN] })
     await expect(world.start(config)).rejects.toThrow(
       'runs over UDP, which the key "replace" gives to plain-udp',

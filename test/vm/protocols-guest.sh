@@ -27,3 +27,15 @@ for wrong in eth0.20 eth0.30 eth0; do
   if arping -c 2 -w 2 -I "$wrong" -s 10.72.10.1 10.72.10.2; then exit 1; fi
 done
 echo 'ok: the address of VLAN 10 is not reached from another VLAN, or without a tag'
+
+head -c 3001 /tmp/sent >/tmp/datagram
+for peer in UDP4:10.72.10.2 'UDP6:[fd72:10::2]'; do
+  # The socket option 10 of protocol 136 is UDPLITE_SEND_CSCOV.
+  for coverage in 0 13; do
+    # shellcheck disable=SC2094 # both only read the file
+    socat -t 3 - "$peer:7,protocol=136,setsockopt-int=136:10:$coverage" </tmp/datagram | cmp - /tmp/datagram
+  done
+  socat -t 3 - "$peer:8,protocol=136" </tmp/datagram 2>&1 | grep -q 'Connection refused'
+done
+grep -q '^UdpLite: 2 ' /proc/net/snmp
+echo 'ok: UDP-Lite echoes with full and partial checksums, and refuses a closed port, over IPv4 and IPv6'

@@ -2,7 +2,8 @@
 version: 1
 name: protocols-in-vm
 forwarding: false
-modules: [../../docs/examples/modules/vlan.ts]
+modules: [../../docs/examples/modules/vlan.ts, ../../docs/examples/modules/udp-lite.ts]
+protocols: { udp-lite: { coverage: 20 } }
 links:
   - { name: tap0, driver: ethernet, device: tap0 }
   - {
@@ -19,4 +20,6 @@ links:
       ethernet: true,
       addresses: [10.72.20.2/24, "fd72:20::2/64"],
     }
-services: [echo]
+services:
+  echo: {}
+  own: { udp-lite-echo: { module: ../../docs/examples/services/udp-lite-echo.mjs } }

@@ -81,6 +81,16 @@ export interface Comparison {
   readonly refs: number
 }
 
+/** What a program logs on a stack whose UDP is the manual's example. */
+export async function runOnOwnUdp(scenario: Scenario): Promise<unknown[]> {
+  const host = makeTestHost({}, undefined, { replace: { udp: 'plain-udp' } })
+  const { plainUdp } = await import('../../../docs/examples/modules/plain-udp.ts')
+  plainUdp.install(host.runtime as never)
+  const logged = await run(dgramOn(host) as unknown as Module, scenario)
+  await host.finish()
+  return logged
+}
+
 export async function runOnBoth(scenario: Scenarios[string]): Promise<Comparison> {
   const theirs = await run(dgram, scenario)
   const host = makeTestHost()

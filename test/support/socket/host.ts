@@ -2,7 +2,7 @@
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Clock, instant, ManualClock } from '../../../src/stack/base/time.ts'
 import { Runtime } from '../../../src/stack/checks/runtime.ts'
-import { InetStack } from '../../../src/stack/inet/stack.ts'
+import { InetStack, type InetStackOptions } from '../../../src/stack/inet/stack.ts'
 import type { SocketHost } from '../../../src/stack/socket/host.ts'
 import { Arena, type ArenaOptions } from '../../../src/stack/streams/mblk/arena.ts'
 
@@ -23,7 +23,11 @@ export function makeNetHost(arenaOptions: ArenaOptions = {}): TestHost {
 }
 
 /** @param clock - stands still by default */
-export function makeTestHost(arenaOptions: ArenaOptions = {}, clock: Clock = new ManualClock()): TestHost {
+export function makeTestHost(
+  arenaOptions: ArenaOptions = {},
+  clock: Clock = new ManualClock(),
+  options: InetStackOptions = {},
+): TestHost {
   const arena = new Arena({ sizeBytes: 16 * 1024 * 1024, poison: true, ...arenaOptions })
   let scheduled = false
   let closed = false
@@ -51,7 +55,7 @@ export function makeTestHost(arenaOptions: ArenaOptions = {}, clock: Clock = new
     if (due === null || closed || clock instanceof ManualClock) return
     alarm = setTimeout(settle, Math.max(0, Math.ceil((due - clock.now()) / 1_000)))
   }
-  const stack = new InetStack(runtime)
+  const stack = new InetStack(runtime, options)
   return {
     runtime,
     stack,

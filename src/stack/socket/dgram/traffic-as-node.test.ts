@@ -6,6 +6,7 @@ import {
   close,
   event,
   runOnBoth,
+  runOnOwnUdp,
   type Scenario,
   type Scenarios,
   seen,
@@ -270,6 +271,7 @@ describe('socket/dgram as node:dgram: send, connect, message', () => {
     skipWithoutIpv6(context, title)
     const { theirs, ours, refs } = await runOnBoth(scenario)
     expect(ours).toEqual(theirs)
+    expect(await runOnOwnUdp(scenario), "over a user's UDP").toEqual(theirs)
     expect(theirs.length).toBeGreaterThan(0)
     expect(refs).toBe(0)
   })
