@@ -3,7 +3,7 @@
 import { StackError } from '../../base/errors.ts'
 import { hostedDrivers } from '../../checks/hosted-driver.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { protocolHosts, requireBuiltIn } from '../../transport/custom.ts'
+import { protocolHosts } from '../../transport/custom.ts'
 import { type OuterSettings, type OuterUser, type TunnelPaths, tunnelPaths } from '../../transport/tunnels.ts'
 import { withZone } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
@@ -32,7 +32,6 @@ class Tunnels implements TunnelPaths, PathOwner {
     const { ip, claims } = this
     if (ip.runtime.siblings !== null)
       throw new StackError('ERR_NOT_SUPPORTED', 'a tunnel needs "processors: 1"')
-    if (given.port !== 0) requireBuiltIn(ip.runtime, 'udp', 'a tunnel over UDP')
     const settings = { ...given, remote: withZone(ip, given.remote) }
     const claim = claims.get(claimText(settings)) ?? new SharedClaim(ip, settings)
     claims.set(claimText(settings), claim)
