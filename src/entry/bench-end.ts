@@ -18,6 +18,7 @@ import { TcpConnection } from '../stack/socket/tcp/connection.ts'
 import { Arena } from '../stack/streams/mblk/arena.ts'
 import type { Runtime, StackEvent } from '../stack/streams/runtime.ts'
 import { copyModule } from '../tools/bench/copies/copy-module.ts'
+import { DatagramProgram } from '../tools/bench/end/datagram-program.ts'
 import type { EndOptions, EndQuestion, EndUsed } from '../tools/bench/end/end-types.ts'
 import { type MeasuredProgram, SendingProgram } from '../tools/bench/end/message-program.ts'
 import { Meter } from '../tools/bench/end/meter.ts'
@@ -91,6 +92,7 @@ async function openProgram(
     return new SocketProgram(net, peer, port => ports[port] ?? port, isRepeated ? REPEATED_BYTES : undefined)
   }
   const runtime: Runtime = of!.runtime
+  if (by === 'datagrams') return new DatagramProgram([runtime, stack!.peer!], stack!.protocol ?? 'udp')
   if (isServer) serveStreams(runtime)
   // Use packet-sized blocks on a wire: it passes blocks by reference, so each queued segment would pin a large block.
   const partBytes = on?.namespace === null ? FRAME_PART_BYTES : undefined
@@ -103,6 +105,7 @@ function connect(port: number): TcpConnection {
     address: peer,
     port,
     settings: { noDelay: true },
+    ...(stack?.protocol !== undefined && { transport: stack.protocol }),
   })
   if (head !== undefined) connection.stream.push(copyModule, { how: head })
   for (const push of arm?.connection ?? []) connection.stream.push(push.info, push.options)
@@ -126,6 +129,10 @@ async function answer(question: EndQuestion): Promise<unknown> {
   switch (question.ask) {
     case 'move':
     case 'work': {
+      if (program instanceof DatagramProgram) {
+        const from = question.work === 'file' ? 0 : 1
+        return question.ask === 'move' ? program.move(from) : program.measure(from, question)
+      }
       const key = `${question.work} ${question.connections}`
       if (!workloads.has(key)) workloads.set(key, new WorkProgram(host!.runtime.arena, connect, question))
       const workload = workloads.get(key)!

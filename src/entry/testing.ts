@@ -35,6 +35,7 @@ export {
 export { congestionCompliance } from '../lab/sim/share/compliance.ts'
 export { type FlowsOptions, type MeasuredFlow, runFlows } from '../lab/sim/share/flows.ts'
 export { type LinkComplianceOptions, linkCompliance } from '../lab/sim/testing/link-compliance.ts'
+export { protocolCompliance } from '../lab/sim/testing/protocol-compliance.ts'
 export { queueCompliance } from '../lab/sim/testing/queue-compliance.ts'
 export { transportCompliance } from '../lab/sim/testing/transport-compliance.ts'
 export { type ComplianceCase, moduleCompliance } from '../stack/checks/testing/compliance.ts'

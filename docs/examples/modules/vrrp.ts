@@ -123,3 +123,5 @@ export const vrrp = defineProtocol({
     }
   },
 })
+
+export const compliance = { open: { addresses: ['192.0.2.100', 'fe80::100'] }, ends: [{ priority: 150 }, {}] }

@@ -1,7 +1,7 @@
 /** Builds the IP packets with which the rules for tunnels and protocols feed a node. */
 import { parseAddress } from '../../../stack/base/address/address.ts'
 import { sumBytes } from '../../../stack/base/checksum.ts'
-import type { Prng } from '../../../stack/base/prng.ts'
+import type { Random } from '../../../stack/base/prng.ts'
 import * as wire from '../../../stack/base/wire.ts'
 import { PacketCursor } from '../../../stack/packet/reader.ts'
 
@@ -14,7 +14,7 @@ export interface PacketEnvelope {
   readonly ports: readonly [number, number] | null
 }
 
-export const randomBytes = (random: Prng, length: number): Buffer =>
+export const randomBytes = (random: Random, length: number): Buffer =>
   Buffer.from(Uint8Array.from({ length }, () => random.int32()))
 
 export function addressBytes(text: string): Buffer {

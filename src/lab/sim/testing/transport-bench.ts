@@ -117,6 +117,7 @@ export class TransportBench {
     transport: CustomTransport | 'tcp',
     seed: number,
     { mtu = 1_500, family, impair }: BenchLink = {},
+    options: readonly unknown[] = [],
   ) {
     this.random = new Prng(seed)
     this.stacks = makeWire({ mtu, capabilities: 0 }).map((driver, i) => {
@@ -133,7 +134,7 @@ export class TransportBench {
       link.push(impairModule, { delay: '5ms', ...impair, direction: 'out' })
       link.push(counting, this)
       stack.attachLink(link, { name: 'wire', addresses: [`10.0.0.${i + 1}/24`, `fd00::${i + 1}/64`] })
-      if (transport !== 'tcp') transport.install(runtime)
+      if (transport !== 'tcp') transport.install(runtime, { options: options[i] as object })
       return stack
     })
     this.time.settle()

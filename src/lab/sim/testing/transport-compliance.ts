@@ -1,5 +1,6 @@
 /** The rules that programs rely on when a transport takes TCP's place, as cases for any test runner. */
 
+import { optionsOfEnds, type TrialEnds } from '../../../node/links/trial-link.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { HELD_MAX } from '../../../stack/inet/custom/buffers.ts'
@@ -153,16 +154,17 @@ const RULES: readonly TransportRule[] = [
 
 /**
  * The cases that a transport must pass. Each also checks that no block and no timer is left.
- * @param options - `seed` chooses the data, and the packets that the link impairs; 1 by default
+ * @param options - `seed` chooses the data, and the packets that the link impairs; 1 by default. `open` has the
+ * transport's options, and `ends` further ones for the client and the server
  */
 export function transportCompliance(
   transport: CustomTransport | 'tcp',
-  { seed = 1 }: { readonly seed?: number } = {},
+  { seed = 1, ...ends }: TrialEnds & { readonly seed?: number } = {},
 ): ComplianceCase[] {
   return RULES.map(([name, check, link]) => ({
     name,
     run() {
-      const bench = new TransportBench(transport, seed, link)
+      const bench = new TransportBench(transport, seed, link, optionsOfEnds(ends))
       try {
         check(bench)
         bench.finish()

@@ -1,5 +1,6 @@
 /** The rules for a driver that sends through its node's own IP, between two nodes. */
 import { assert } from '../../../stack/base/assert.ts'
+import { Prng } from '../../../stack/base/prng.ts'
 import { milliseconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import * as wire from '../../../stack/base/wire.ts'
@@ -74,11 +75,11 @@ function tcp(bench: TunnelBench, family: 4 | 6): void {
   const target = { address: sides[1].inner[family], port: 40_000 + family }
   pair.doing = `it carried TCP over IPv${family}`
   const listener = TcpListener.open(far!, target)
-  const client = new BenchProgram('the client', TcpConnection.connect(near!, target), near!.random)
+  const client = new BenchProgram('the client', TcpConnection.connect(near!, target), new Prng(1))
   for (let i = 0; i < 10; i++) bench.wait()
   const accepted = listener.accept()
   assert(accepted !== null, `no connection over IPv${family} came about`)
-  const server = new BenchProgram('the server', accepted, far!.random)
+  const server = new BenchProgram('the server', accepted, new Prng(2))
   const programs = [client, server]
   for (const [i, program] of programs.entries()) {
     program.peer = programs[1 - i]!

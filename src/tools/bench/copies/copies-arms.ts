@@ -181,13 +181,14 @@ export function working(
   label: string,
   arm: ArmWays & Partial<UserArm>,
   module: Pick<StackOptions, 'module' | 'moduleOptions'> = {},
+  by: 'messages' | 'datagrams' = 'messages',
 ): ArmTransfer {
   const { site, file, noPeers } = shared
   const { read, write, steps = STEPS.g, path } = arm
   const end = (at: PeerSite | null, isRoomy: boolean): EndProcess =>
     new EndProcess(side(at, 'far'), {
       stack: { namespace: at?.namespace ?? null, steps, isRoomy, ...module },
-      program: { by: 'messages', peer: NEAR, head: steps.head },
+      program: { by, peer: NEAR, head: steps.head },
       ...(path === undefined ? {} : { arm: path }),
     })
   const link = linkOf(shared, label)

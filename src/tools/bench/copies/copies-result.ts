@@ -166,6 +166,8 @@ export interface CopiesRun {
   readonly commands: readonly string[]
   /** `tun`: over a TUN device to the kernel. `wire`: between two stacks in one process. */
   readonly mode: 'tun' | 'wire'
+  /** Says what was compared, for a user's tunnel, transport or protocol. */
+  readonly comparison?: string
   readonly quick: boolean
   /** How each figure was taken, in sentences: what is counted, and what is not. */
   readonly method: readonly string[]

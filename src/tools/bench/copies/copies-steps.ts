@@ -137,7 +137,7 @@ export const ARM_TEXTS: Readonly<Record<CopiesArmId, ArmText>> = {
   own: {
     name: 'your-module',
     title: 'your module',
-    what: 'As standard, with your module between IP and link.',
+    what: 'As standard, with your module, tunnel or protocol.',
   },
   kernel: {
     name: 'kernel',

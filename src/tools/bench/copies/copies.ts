@@ -53,6 +53,7 @@ import type {
 } from './copies-result.ts'
 import { ARM_TEXTS, armName, DIRECTIONS, isUsers, LINUX_WORK, WORKLOADS } from './copies-steps.ts'
 import { countCopies } from './counting-pass.ts'
+import type { OwnKind } from './own-kind.ts'
 
 export interface CopiesBenchOptions extends RoundOptions {
   /** Paths of the files of the user's arms. */
@@ -186,7 +187,8 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   const begun = performance.now()
   const machine = describeMachine()
   const warnings = new Set<string>()
-  const site = inproc ? null : openSite(warnings)
+  const { kind, comparison } = await kindToMeasure(options)
+  const site = inproc || kind !== 'modules' ? null : openSite(warnings)
   const directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
   const beside: Beside = { checks: new Map(), missing: [] }
   try {
@@ -197,7 +199,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
     // First, so that the estimate of the time left covers all that follows.
     const modules = pair ? null : await timeModules(plan, options)
     const ports = site === null && !isModuleOnly ? await freePorts() : {}
-    const arms = transfersOf({ site, directory, file, ports, noPeers }, own, options)
+    const arms = transfersOf({ site, directory, file, ports, noPeers }, own, options, kind)
       .filter(([id]) => !(id in ARM_TEXTS) || (only?.includes(id as CopiesArmId) ?? true))
       .flatMap(([id, make]) => {
         if (typeof make !== 'string') return [armOf(id, make(), plan, beside)]
@@ -225,6 +227,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
       commands: commandsOf(options),
       mode: site === null ? 'wire' : 'tun',
       quick,
+      ...(comparison !== undefined && { comparison }),
       method: [...METHOD, site === null ? 'the scheduler placed all processes' : describePlacement()],
       rounds,
       seconds: plan.mainSeconds,
@@ -250,6 +253,21 @@ function refuseBadOptions({ extraCopy, module, arms }: CopiesBenchOptions, round
     throw new StackError('ERR_BAD_ARGUMENT', '--extra-copy measures only two built-in variants', {
       hint: 'leave it out to measure your own module or variant',
     })
+}
+
+/** @throws StackError if the file has nothing to measure, or cannot be compared with the variants */
+async function kindToMeasure({
+  module,
+  moduleOptions,
+  arms,
+}: CopiesBenchOptions): Promise<{ kind: OwnKind; comparison?: string }> {
+  if (module === undefined) return { kind: 'modules' }
+  const own = await (await import('../end/own-code.ts')).loadOwnCode(module, moduleOptions)
+  if (own.kind === 'datagrams' && arms?.length)
+    throw new StackError('ERR_BAD_ARGUMENT', 'variants run over TCP, and cannot be compared with datagrams', {
+      hint: 'leave out --arm',
+    })
+  return own
 }
 
 function timeModules(plan: CopiesPlan, options: CopiesBenchOptions): ReturnType<typeof runModules> {
@@ -369,7 +387,9 @@ function transfersOf(
   shared: CopiesSite,
   own: readonly UserArm[],
   { module, moduleOptions }: CopiesBenchOptions,
+  kind: OwnKind,
 ): Made[] {
+  const by = kind === 'datagrams' ? kind : 'messages'
   const { site, noPeers } = shared
   const needsPeers = (make: () => ArmTransfer): Made[1] => noPeers ?? make
   const noHash = site === null ? whyNoIntegrity() : NEEDS_TWO_STACKS
@@ -385,10 +405,10 @@ function transfersOf(
     ...(['c', 'd', 'e', 'f', 'p', 'q'] as const).map(inside),
     ['read-write', () => working(shared, 'readwrite', { read: 'copy', write: 'copy' })],
     inside('h'),
-    ['g', () => working(shared, 'g', WITHOUT_COPIES)],
+    ['g', () => working(shared, 'g', WITHOUT_COPIES, {}, by)],
     ...(module === undefined
       ? []
-      : [['own', () => working(shared, 'own', WITHOUT_COPIES, { module, moduleOptions })] as const]),
+      : [['own', () => working(shared, 'own', WITHOUT_COPIES, { module, moduleOptions }, by)] as const]),
     ...own.map((arm, i): Made => [arm.name, () => working(shared, `user${'i'.repeat(i)}`, arm)]),
     ['kernel', needsPeers(() => kernelSockets(shared))],
     ...Object.keys(LINUX_WORK).map((id): Made => [id, needsPeers(() => linuxWork(shared, id as LinuxArm))]),

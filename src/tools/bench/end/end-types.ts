@@ -19,7 +19,7 @@ export interface EndOptions {
   readonly calls?: { readonly kind: CallKind; readonly address: string | null }
   /** A program that sends. */
   readonly program?: {
-    readonly by: 'messages' | 'sockets'
+    readonly by: 'messages' | 'sockets' | 'datagrams'
     /** Address of the other end. */
     readonly peer: string
     /** Maps each service's usual port to its actual port on the peer. */

@@ -21,12 +21,17 @@ type ProgramConnection = Pick<
   | 'close'
   | 'bytesWritten'
   | 'info'
+  | 'stream'
   | 'onConnect'
   | 'onWritable'
   | 'onReadable'
   | 'onEnd'
   | 'onClosed'
 >
+
+interface Undelivered {
+  undelivered?(): { readonly unackedBytes: number; readonly notSentBytes: number } | null
+}
 
 /** How the program sends: as messages, by a copying write, or by handing over its own memory. */
 export type Way = 'messages' | 'write' | 'owned'
@@ -106,7 +111,8 @@ export class SendingProgram implements MeasuredProgram {
     }
     // Exclude buffered bytes: the send buffer grows during the load and differs between streams.
     const arrived = (connection: ProgramConnection): number => {
-      const info = connection.info()
+      // A user's transport has no TCP_INFO.
+      const info = connection.info() ?? (connection.stream.driverState as Undelivered).undelivered?.() ?? null
       return connection.bytesWritten - (info === null ? 0 : info.unackedBytes + info.notSentBytes)
     }
     const pendingBytes = (): number => {

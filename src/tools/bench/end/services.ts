@@ -18,6 +18,7 @@ export const PORT_DIGEST = 4_007
 /** Ports of the other end of the workloads: see `work-data.ts`. */
 export const PORT_SOURCE = 4_019
 export const PORT_SINK = 4_009
+export const SERVED_PORTS = [PORT_ECHO, PORT_DISCARD, PORT_CHARGEN, PORT_DIGEST, PORT_SOURCE, PORT_SINK]
 
 /** Starts the services on the message interface. */
 export function serveStreams(runtime: Runtime): void {

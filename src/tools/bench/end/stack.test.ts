@@ -4,10 +4,13 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
+import { protocolHosts } from '../../../stack/transport/custom.ts'
 import type { InProcessArm } from '../copies/copies-result.ts'
 import { STEPS } from '../copies/copies-steps.ts'
 import { copyModule } from '../copies/copy-module.ts'
+import { drain } from '../harness/arrival.ts'
 import { NEAR } from '../harness/peers.ts'
+import { DatagramProgram } from './datagram-program.ts'
 import { SendingProgram } from './message-program.ts'
 import { CHECK_BYTES, Digest, FRAME_PART_BYTES } from './pattern.ts'
 import { type BenchStack, openStack, whyNoIntegrity } from './stack.ts'
@@ -25,7 +28,11 @@ async function programOf(
   open.push(stack)
   const { runtime } = stack
   const connect = (port: number): TcpConnection => {
-    const connection = TcpConnection.connect(runtime, { address: NEAR, port })
+    const connection = TcpConnection.connect(runtime, {
+      address: NEAR,
+      port,
+      transport: stack.protocol ?? 'tcp',
+    })
     connection.stream.push(copyModule, { how: STEPS[id].head })
     return connection
   }
@@ -98,6 +105,32 @@ export const seal = { name: 'seal', hiwat: 1, lowat: 0, open: () => 0, close: ()
     } finally {
       rmSync(directory, { recursive: true })
     }
+  })
+
+  it.each([
+    ['vxlan.ts', 'tunnel0', 'tx-bytes'],
+    ['selective-repeat.ts', 'sr', 'bytes-out'],
+  ])('own: %s carries all the data', async (file, name, counter) => {
+    const { program, stack } = await programOf('g', { module: `docs/examples/modules/${file}` })
+    const { sent, arrived, bytes } = await program.check()
+    expect(arrived).toBe(sent)
+    const { bottom } = [...stack.runtime.streams].find(stream => stream.name === name)!
+    const counters =
+      protocolHosts.get(stack.runtime)!.installed.get(name)?.counters ?? bottom.info.counters!(bottom.state)
+    expect(counters[counter]).toBeGreaterThanOrEqual(bytes)
+    const sending = await program.send(4_096, 'write', 1)
+    sending.stop()
+    expect(sending.bytes()).toEqual([0])
+    await drain(sending.pendingBytes)
+  })
+
+  it('own: a protocol with sockets carries datagrams, and one without is refused', async () => {
+    const { stack } = await programOf('g', { module: 'docs/examples/modules/udp-lite.ts' })
+    const { sent, arrived } = await new DatagramProgram([stack.runtime, stack.peer!], stack.protocol!).check()
+    expect([stack.protocol, arrived]).toEqual(['udp-lite', sent])
+    await expect(programOf('g', { module: 'docs/examples/modules/vrrp.ts' })).rejects.toThrow(
+      'carries no sockets',
+    )
   })
 
   it('a round trip is told in microseconds', async () => {

@@ -14,13 +14,13 @@ import { loadShim } from '../../../stack/host/shim.ts'
 import { InetStack } from '../../../stack/inet/stack.ts'
 import type { TcpControl } from '../../../stack/inet/tcp/stream/module.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
-import type { AnyModule } from '../../../stack/streams/module.ts'
 import { Registry } from '../../../stack/streams/registry.ts'
 import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopySteps, hiddenCapabilities } from '../copies/copies-steps.ts'
 import { copyModule } from '../copies/copy-module.ts'
 import { FAR, NEAR, TUN } from '../harness/peers.ts'
+import type { OwnCode, OwnPush } from './own-code.ts'
 import { serveStreams } from './services.ts'
 
 const LINK = 'link0'
@@ -46,7 +46,7 @@ export interface StackOptions {
   readonly memory?: BypassOptions
   /** Modules at the layer boundaries; none by default. */
   readonly steps?: CopySteps
-  /** Path of a module file. Its modules are pushed between IP and link, at both ends of a wire. */
+  /** Path of a user's file. Its modules are pushed between IP and link, at both ends of a wire. See `own-kind.ts`. */
   readonly module?: string
   /** Options for those modules. Default: the options their tests use. */
   readonly moduleOptions?: unknown
@@ -61,6 +61,10 @@ export interface BenchStack {
   readonly runtime: Runtime
   /** The device, which counts packets; null on a wire. */
   readonly tun: Tun | null
+  /** The stack at the other end of a wire. */
+  readonly peer?: Runtime
+  /** The user's protocol that carries the sockets, if any. */
+  readonly protocol?: string | undefined
   close(): void
 }
 
@@ -72,10 +76,12 @@ export async function openStack(
   options: StackOptions,
   arena = new Arena(options.isRoomy ? ROOMY_ARENA : {}),
 ): Promise<BenchStack> {
-  const own = options.module === undefined ? [] : await ownPushes(options.module, options.moduleOptions)
-  own.push(...(options.pushes ?? []))
+  const { module, moduleOptions } = options
+  const code =
+    module === undefined ? null : await (await import('./own-code.ts')).loadOwnCode(module, moduleOptions)
+  const own = { ...code, pushes: [...(code?.pushes ?? []), ...(options.pushes ?? [])] }
   if (options.steps?.hasIntegrity)
-    own.unshift({
+    own.pushes.unshift({
       info: builtinModules().find(INTEGRITY),
       options: { secret: 'only for a benchmark' },
     })
@@ -98,39 +104,26 @@ export function whyNoIntegrity(): string | null {
   return builtinModules().has(INTEGRITY) ? null : `no plug-in brings the module "${INTEGRITY}"`
 }
 
-export interface OwnPush {
-  readonly info: AnyModule
-  readonly options: unknown
-}
-
-/** @param given - module options; by default those that the module's tests use */
-async function ownPushes(file: string, given?: unknown): Promise<OwnPush[]> {
-  const { loadModuleFile } = await import('../../../node/modules/module-loader.ts')
-  const { modules, exported } = await loadModuleFile(file)
-  if (modules.length === 0) throw new Error(`${file} has no module to push; try "putnext sim congestion"`)
-  const { open } = (exported['compliance'] ?? {}) as { open?: unknown }
-  return modules.map(info => ({ info, options: given ?? open }))
-}
-
 /** Pushes the layer-boundary modules around `link`, and builds a stack on that link. */
 function buildStack(
   runtime: Runtime,
   link: Stream,
   { steps, address = FAR, isEthernet = false, memory, device = TUN }: StackOptions,
-  own: readonly OwnPush[],
+  own: OwnCode,
 ): InetStack {
   if (steps !== undefined) link.push(copyModule, { how: steps.link, hide: hiddenCapabilities(steps.offload) })
-  for (const { info, options } of own) link.push(info, options)
-  const stack = new InetStack(runtime)
+  for (const { info, options } of own.pushes) link.push(info, options)
+  const stack = new InetStack(runtime, { replace: own.replace })
   if (isEthernet) link.insert('ether', { mac: macOf(address, device) }, link.bottom.next!)
   if (memory !== undefined) link.insert('bypass', memory, link.bottom.next!)
-  if (steps !== undefined) {
+  if (steps !== undefined && own.replace?.tcp === undefined) {
     const named = (name: string): Stream => [...runtime.streams].find(stream => stream.name === name)!
     named('ip-tcp').push(copyModule, { how: steps.transport })
     const { transport } = named('tcp').bottom.state as TcpControl
     transport.tcp.offload = steps.offload === 'segmentation'
   }
-  stack.attachLink(link, { name: LINK, addresses: [`${address}/24`] })
+  if (own.attach) own.attach(stack, link, LINK, address, address === NEAR ? 1 : 0)
+  else stack.attachLink(link, { name: LINK, addresses: [`${address}/24`] })
   return stack
 }
 
@@ -140,12 +133,7 @@ function macOf(address: string, device: string): string {
   return formatMac(high, low)
 }
 
-function openOnDevice(
-  options: StackOptions,
-  namespace: string,
-  arena: Arena,
-  own: readonly OwnPush[],
-): BenchStack {
+function openOnDevice(options: StackOptions, namespace: string, arena: Arena, own: OwnCode): BenchStack {
   const { address = FAR, device = TUN, peer = NEAR, isEthernet = false, isRouted = false, steps } = options
   const loop = new NodeLoop({ arena, onEvent: event => options.onEvent?.(event) })
   const { runtime } = loop
@@ -184,7 +172,7 @@ function setUpKernel(namespace: string, device: string, address: string, mtu: nu
   }
 }
 
-function openOnWire(options: StackOptions, arena: Arena, own: readonly OwnPush[]): BenchStack {
+function openOnWire(options: StackOptions, arena: Arena, own: OwnCode): BenchStack {
   const { steps } = options
   const wire = makeWire(steps === undefined ? {} : { mtu: steps.mtu })
   const [near, far] = wire.map((driver, i) => {
@@ -204,10 +192,18 @@ function openOnWire(options: StackOptions, arena: Arena, own: readonly OwnPush[]
   near.loop.hold()
   const close = (): void => {
     for (const { stack } of [near, far]) stack.close()
+    own.close?.()
     for (const { link } of [near, far]) link.close()
     for (const { loop } of [near, far]) loop.close()
   }
-  return { loop: near.loop, runtime: near.loop.runtime, tun: null, close }
+  return {
+    loop: near.loop,
+    runtime: near.loop.runtime,
+    tun: null,
+    close,
+    peer: far.loop.runtime,
+    protocol: own.protocol,
+  }
 }
 
 interface Built {

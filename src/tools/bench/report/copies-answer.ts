@@ -71,7 +71,7 @@ export function answerOf(result: CopiesResult): CopiesAnswer {
     ].filter(({ rows }) => rows.length > 0),
     notes: [
       users.every(({ arm }) => isCounted(result, arm.id)) ? UNSEEN : UNCOUNTED,
-      ...(result.mode === 'wire' ? [BOTH_ENDS] : []),
+      ...(result.mode === 'wire' ? [result.comparison ?? BOTH_ENDS] : []),
     ],
   }
 }

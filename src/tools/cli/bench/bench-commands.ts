@@ -282,7 +282,8 @@ const benchCopies: CommandSpec = {
     'small applications: one serves a file, one relays the data that it receives, and one parses ' +
     'the data that it receives.\n\n' +
     'With --module, the benchmark measures only your module. It reports the copies and the time that ' +
-    'the module adds, both for sending and for receiving.\n\n' +
+    'the module adds, both for sending and for receiving. A tunnel, a transport or a protocol with ' +
+    'sockets runs between two stacks in one process.\n\n' +
     'The benchmark uses TUN devices if you can start labs, with or without root. Otherwise, or with ' +
     '--inproc, it uses two stacks in one process. The run in one process has one extra variant, which ' +
     'measures the cost of computing a keyed hash of each packet.\n\n' +

@@ -64,7 +64,12 @@ export const bench =
       )
     const { options: moduleOptions } =
       words.length === 0 ? {} : (await import('../plumb/plumb.ts')).optionsOf(words)
-    if (!args.flag('inproc') && needsUserNamespace?.()) {
+    // A tunnel or a protocol runs between two stacks, and needs no device.
+    const own =
+      module === null
+        ? null
+        : await (await import('../../bench/end/own-code.ts')).loadOwnCode(module, moduleOptions)
+    if (!args.flag('inproc') && own?.attach === undefined && needsUserNamespace?.()) {
       out.progressDone()
       out.handOver()
       return runInNewUserNamespace(signal)

@@ -52,3 +52,11 @@ export function printResults(out: Output, results: readonly CaseResult[]): void 
   for (const reason of new Set(causesFirst.map(reasonOf)))
     print(out.style('red', 'FAIL'), failureLines(broken.filter(one => reasonOf(one) === reason)))
 }
+
+/** Sums up results of which none is broken. */
+export function keptText(results: readonly CaseResult[]): string {
+  const skipped = results.filter(one => one.skipped !== undefined).length
+  return skipped === 0
+    ? `all ${results.length} rules kept`
+    : `${results.length - skipped} rules kept, ${skipped} not checked`
+}

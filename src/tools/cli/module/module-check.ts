@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { congestionCompliance } from '../../../lab/sim/share/compliance.ts'
 import { type LinkComplianceOptions, linkCompliance } from '../../../lab/sim/testing/link-compliance.ts'
+import { type AnyProtocol, protocolCompliance } from '../../../lab/sim/testing/protocol-compliance.ts'
 import { queueCompliance } from '../../../lab/sim/testing/queue-compliance.ts'
 import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
 import { incompleteModules } from '../../../node/modules/load-errors.ts'
@@ -21,14 +22,14 @@ import type { ComplianceOptions } from '../../../stack/checks/testing/compliance
 import { connectionRules } from '../../../stack/checks/testing/compliance-connection.ts'
 import { packetRules } from '../../../stack/checks/testing/compliance-packets.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
-import type { CustomProtocol, CustomTransport } from '../../../stack/inet/custom/define.ts'
+import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import type { AnyDriver, AnyModule } from '../../../stack/streams/module.ts'
 import type { CongestionControl } from '../../../stack/transport/congestion/control.ts'
 import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { type CaseResult, printResults } from './check-report.ts'
+import { type CaseResult, keptText, printResults } from './check-report.ts'
 import { hostClockWarnings } from './host-clock.ts'
 import { trialImport } from './trial-import.ts'
 
@@ -98,9 +99,18 @@ const SUITES: Partial<Record<KindName, SuiteMaker>> = {
   driver: (info: AnyDriver, options) => ({
     rules: linkCompliance(info, options),
     hintFor: (_rule, error) => (mayLackOptions(error, options) ? OPTIONS_HINT : ''),
+    usualMs: info.isTunnel ? TRANSFER_RULE_MS : RULE_MS,
+  }),
+  protocol: (one: AnyProtocol, options) => ({
+    rules: protocolCompliance(one, 'options' in one.definition ? options : {}),
+    hintFor: (_rule, error) =>
+      error instanceof OpenMistake && options.open === undefined ? OPTIONS_HINT : '',
     usualMs: RULE_MS,
   }),
-  transport: (one: CustomTransport) => ({ rules: transportCompliance(one), usualMs: TRANSFER_RULE_MS }),
+  transport: (one: CustomTransport, options) => ({
+    rules: transportCompliance(one, 'options' in one.definition ? options : {}),
+    usualMs: TRANSFER_RULE_MS,
+  }),
   congestion: (control: CongestionControl, _options, share) => ({
     rules: congestionCompliance({ control, options: share(control) }),
     usualMs: TRANSFER_RULE_MS,
@@ -143,7 +153,7 @@ export function checkExports(
 ): CaseResult[] {
   const { args, out } = invocation
   const options = { source, ...complianceOptions(exported['compliance'], args.string('options')) }
-  const protocols = exportsOf<CustomProtocol>('protocol', exported)
+  const protocols = exportsOf<AnyProtocol>('protocol', exported)
   if (protocols.length > 0) Object.assign(options, { protocols })
   options.addresses = args.strings('address').concat(options.addresses ?? [])
   options.ports = args
@@ -182,21 +192,12 @@ export const moduleCheck: CommandRun = async invocation => {
   const file = args.required('FILE')
   await tryImport(invocation, file)
   const { exported, names } = await loadModuleFile(file)
-  if (!hasRules(exported))
-    throw new StackError(
-      'ERR_NOT_SUPPORTED',
-      `${file} exports only protocols without connections, for which there are no rules`,
-    )
   const results = checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8'))
   const broken = results.filter(({ ok }) => !ok).length
   const skipped = results.filter(one => one.skipped !== undefined).length
-  const kept =
-    skipped === 0
-      ? `all ${results.length} rules kept`
-      : `${results.length - skipped} rules kept, ${skipped} not checked`
   out.report(
     { file, results, broken, skipped },
-    broken === 0 ? kept : `${broken} of ${results.length} rules broken`,
+    broken === 0 ? keptText(results) : `${broken} of ${results.length} rules broken`,
   )
   return broken === 0 ? EXIT_DONE : EXIT_CHECK_FAILED
 }

@@ -64,18 +64,22 @@ export const moduleCheck: CommandSpec = {
     '- Packets that a module passes on must have correct lengths and checksums.\n' +
     '- A transport must deliver the same data as TCP, even on links that lose, reorder and ' +
     'duplicate packets.\n' +
+    '- A tunnel must carry all packets between two nodes, and drop short and foreign ones.\n' +
+    '- A protocol must survive a reload, arbitrary input, ICMP errors and lack of memory.\n' +
     '- A congestion control algorithm must not stall a transfer. It also must not fail, which ' +
     'would make TCP fall back to CUBIC.\n' +
     '- A queue must either send or drop each packet, exactly once.\n\n' +
     'If rules are broken, the command prints each reason once, and counts the rules that it breaks. ' +
     "Mistakes that it can locate in the module's code come first, with their file and line. With " +
-    '--json, the result lists every rule.\n\n' +
+    '--json, the result lists every rule. A rule that cannot be exercised is shown as skipped.\n\n' +
     'To configure the tests, export an object named "compliance" from FILE. It can have these ' +
     'keys:\n\n' +
     '- open: the options to open the module with.\n' +
     '- bad: a list of invalid options that the module must reject.\n' +
     '- transparent: set this to false if the module changes, merges or drops ordinary messages.\n' +
     '- patience: the longest time for which the module delays a message, in microseconds.\n' +
+    '- ends: for a tunnel or protocol, two objects with further options, one for each node.\n' +
+    '- foreign: for a tunnel, a list of options that put the sender into another network.\n' +
     '- addresses, ports: lists of the addresses and ports that the module acts on.\n' +
     '- message: a function that creates a test message. Provide it if the module passes on only ' +
     'messages of a certain format.\n' +

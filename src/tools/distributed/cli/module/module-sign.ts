@@ -35,6 +35,7 @@ import { counted } from '../../../../stack/base/text/counted.ts'
 import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
+import { keptText } from '../../../cli/module/check-report.ts'
 import { checkExports, hasRules, tryImport } from '../../../cli/module/module-check.ts'
 import { inLine } from '../remote/node-store.ts'
 import { defaultKeyPath, publicPathOf, readSecretKey } from './module-keys.ts'
@@ -130,7 +131,7 @@ export function checkLoaded(
   if (!hasRules(exported)) return 'loads'
   const results = checkExports(invocation, exported, Buffer.from(source).toString())
   const broken = results.filter(({ ok }) => !ok).length
-  if (broken === 0) return `all ${results.length} rules kept`
+  if (broken === 0) return keptText(results)
   invocation.out.report(
     { file: path, results, broken },
     `${broken} of ${results.length} rules broken: not signed`,
