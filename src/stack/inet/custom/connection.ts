@@ -263,6 +263,7 @@ export class CustomConnection implements ConnectionEnd {
       return false
     }
     this.countPayload('bytes-in', bytes)
+    copy.markBits = 0
     putnext(q, dropEmptyHead(copy))
     return true
   }
