@@ -58,11 +58,11 @@ function run(
   return { port, got }
 }
 
-const shownFor = (node: Node, name: string) =>
+const shownFor = (node: Node, name: string, instance = 'protocol') =>
   node
     .plumbing()
     .find(stream => stream.name === name)!
-    .instances.find(({ module }) => module === 'protocol')!
+    .instances.find(({ module }) => module === instance)!
 
 const has = (node: Node, address: string): boolean =>
   JSON.stringify((node.network.describe() as { interfaces: unknown }).interfaces).includes(`"${address}`)
@@ -217,6 +217,25 @@ it('refuses wrong calls', async () => {
 })
 
 describe('an address that is held', () => {
+  it.each(['10.9.0.1', 'fe80::100'])(
+    '%s is announced once, on a link that has no route to it',
+    async address => {
+      const { world, start } = lan()
+      const [node] = [await start(1), await start(2)]
+      const { port } = run(node, { ip: 254 })
+      const sent = () => shownFor(node, 'eth1', 'ether').counters['frames-out']
+      port.holdAddress(address, 'eth1')
+      await world.run(60_000)
+      const before = sent()
+      port.holdAddress(address, 'eth1')
+      await world.run(100)
+      expect(sent()).toBe(before)
+      expect(before).toBeGreaterThan(0)
+      port.releaseAddress(address)
+      expect(has(node, address.replace(/%.*/, ''))).toBe(false)
+    },
+  )
+
   it('passes to the next version, stays if that does not start, and goes with a failure', async () => {
     const { world, start } = lan()
     const node = await start(1)

@@ -31,7 +31,13 @@ import { RATE_LIMIT_DEFAULTS, type RateLimitOptions } from './icmp/rate-limit.ts
 import type { AddressRole, OwnAddress } from './ip/addresses/addresses.ts'
 import { groupsOf } from './ip/addresses/group-choice.ts'
 import { makeLan } from './ip/addresses/lan.ts'
-import { holdAddress, type LinkOfAddress, linkOf, releaseAddress } from './ip/addresses/virtual-address.ts'
+import {
+  heldAddress,
+  holdAddress,
+  type LinkOfAddress,
+  linkOf,
+  releaseAddress,
+} from './ip/addresses/virtual-address.ts'
 import {
   addAddress,
   addRoute,
@@ -260,6 +266,11 @@ export class InetStack {
   /** Gives up an address that {@link holdAddress} took over. */
   releaseAddress(address: string): void {
     releaseAddress(this.ip, address)
+  }
+
+  /** Whether {@link holdAddress} has added an address that is still there. @internal */
+  holds(address: string): boolean {
+    return heldAddress(this.ip, address) !== undefined
   }
 
   /** Returns the link that has an address or leads to it, even if that link is down. @internal */

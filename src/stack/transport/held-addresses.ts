@@ -8,7 +8,7 @@ const HELD_MAX = 256
 export interface AddressHolder {
   holdAddress(address: string, link?: string): void
   releaseAddress(address: string): void
-  linkOf(address: string): { readonly isHeld: boolean } | null
+  holds(address: string): boolean
 }
 
 /** The owner of each address, for each network. */
@@ -71,7 +71,7 @@ export class HeldAddresses {
     } else if (owner !== this) throw new StackError('ERR_ADDR_IN_USE', `${address} is held by ${owner.name}`)
     const place = link === undefined ? text : `${text} on ${link}`
     // The address is lost if its link was replaced.
-    if (this.held.get(address) === place && this.network.linkOf(address)?.isHeld) return
+    if (this.held.get(address) === place && this.network.holds(address)) return
     this.release(address)
     if (this.held.size >= HELD_MAX)
       throw new StackError('ERR_NO_BUFFERS', `${this.name} holds ${HELD_MAX} addresses already`)

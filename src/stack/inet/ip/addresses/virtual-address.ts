@@ -4,6 +4,7 @@ import { StackError } from '../../../base/errors.ts'
 import type { Stream } from '../../../streams/stream.ts'
 import { addAddress, removeAddress } from '../control.ts'
 import type { Ip } from '../ip.ts'
+import type { OwnAddress } from './addresses.ts'
 
 export interface LinkOfAddress {
   readonly name: string
@@ -57,13 +58,15 @@ export function holdAddress(ip: Ip, text: string, link?: string): void {
   addAddress(ip, link, `${address}/${length}`, 'virtual')
 }
 
+export function heldAddress(ip: Ip, text: string): OwnAddress | undefined {
+  const address = read(text)
+  return ip.addresses.all.find(each => each.role === 'virtual' && sameAddress(each.prefix.address, address))
+}
+
 /** Stops answering for an address. Harmless if this stack does not hold it. */
 export function releaseAddress(ip: Ip, text: string): void {
-  const address = read(text)
-  const own = ip.addresses.all.find(
-    each => each.role === 'virtual' && sameAddress(each.prefix.address, address),
-  )
-  if (own !== undefined) removeAddress(ip, own.interface.name, `${text}/${address.family === 4 ? 32 : 128}`)
+  const own = heldAddress(ip, text)
+  if (own !== undefined) removeAddress(ip, own.interface.name, text)
 }
 
 function read(text: string): NonNullable<ReturnType<typeof parseAddress>> {
