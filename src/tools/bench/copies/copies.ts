@@ -14,6 +14,7 @@ import { forShell } from '../../../stack/base/text/shell.ts'
 import { PACKAGE_ROOT } from '../../../stack/host/package-path.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 import { bytesText } from '../../plot/axis.ts'
+import { loadOwnCode } from '../end/own-code.ts'
 import { PORT_DIGEST, PORT_DISCARD, PORT_ECHO, PORT_SINK, PORT_SOURCE } from '../end/services.ts'
 import { whyNoIntegrity } from '../end/stack.ts'
 import { workData } from '../end/work-data.ts'
@@ -170,6 +171,10 @@ function planOf(
 
 export { needsUserNamespace } from '../harness/site.ts'
 
+/** True for a tunnel or a protocol, which runs between two stacks. */
+export const isDeviceless = async (module: string, options: unknown): Promise<boolean> =>
+  (await loadOwnCode(module, options)).kind !== 'modules'
+
 /**
  * Cleans up on failure.
  * @throws StackError `ERR_HOST` if an arm fails, `ERR_PROTOCOL` if the received bytes differ from those sent,
@@ -262,7 +267,7 @@ async function kindToMeasure({
   arms,
 }: CopiesBenchOptions): Promise<{ kind: OwnKind; comparison?: string }> {
   if (module === undefined) return { kind: 'modules' }
-  const own = await (await import('../end/own-code.ts')).loadOwnCode(module, moduleOptions)
+  const own = await loadOwnCode(module, moduleOptions)
   if (own.kind === 'datagrams' && arms?.length)
     throw new StackError('ERR_BAD_ARGUMENT', 'variants run over TCP, and cannot be compared with datagrams', {
       hint: 'leave out --arm',

@@ -1,4 +1,4 @@
-/** Puts the exports of a user's file on the two stacks of a benchmark. Only a run with such a file loads this. */
+/** Puts the exports of a user's file on the two stacks of a benchmark. */
 import {
   addressesOfEnd,
   addressOption,
@@ -6,7 +6,6 @@ import {
   optionsOfEnds,
   type TrialEnds,
 } from '../../../node/links/trial-link.ts'
-import { loadModuleFile } from '../../../node/modules/module-loader.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { replacementBy } from '../../../stack/inet/custom/replacement.ts'
 import type { InetStack } from '../../../stack/inet/stack.ts'
@@ -56,6 +55,7 @@ export async function loadOwnCode(
   file: string,
   given?: unknown,
 ): Promise<OwnCode & { kind: OwnKind; comparison?: string }> {
+  const { loadModuleFile } = await import('../../../node/modules/module-loader.ts')
   const { modules, exported } = await loadModuleFile(file)
   const { kind, carrier } = ownKindOf(
     file,

@@ -20,7 +20,7 @@ import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopySteps, hiddenCapabilities } from '../copies/copies-steps.ts'
 import { copyModule } from '../copies/copy-module.ts'
 import { FAR, NEAR, TUN } from '../harness/peers.ts'
-import type { OwnCode, OwnPush } from './own-code.ts'
+import { loadOwnCode, type OwnCode, type OwnPush } from './own-code.ts'
 import { serveStreams } from './services.ts'
 
 const LINK = 'link0'
@@ -77,8 +77,7 @@ export async function openStack(
   arena = new Arena(options.isRoomy ? ROOMY_ARENA : {}),
 ): Promise<BenchStack> {
   const { module, moduleOptions } = options
-  const code =
-    module === undefined ? null : await (await import('./own-code.ts')).loadOwnCode(module, moduleOptions)
+  const code = module === undefined ? null : await loadOwnCode(module, moduleOptions)
   const own = { ...code, pushes: [...(code?.pushes ?? []), ...(options.pushes ?? [])] }
   if (options.steps?.hasIntegrity)
     own.pushes.unshift({

@@ -34,6 +34,7 @@ export type Measure = () => Promise<{
   run(options: Given): Promise<BenchReport>
   /** Whether the command must run again in a user namespace to get its devices. */
   needsUserNamespace?(): boolean
+  isDeviceless?(module: string, options: unknown): Promise<boolean>
 }>
 
 /** Resolves the module file's path. Also loads the file, so that a mistake is reported before anything is measured. */
@@ -50,7 +51,7 @@ export const bench =
   async ({ args, out, signal }) => {
     // Report progress first, because loading the code alone takes seconds on a busy machine.
     out.progress('preparing the measurement')
-    const { run, needsUserNamespace } = await load()
+    const { run, needsUserNamespace, isDeviceless } = await load()
     const file = args.string('output')
     const pages = file === undefined ? null : await import('./bench-report.ts')
     if (pages) checkWritable(file!)
@@ -64,12 +65,11 @@ export const bench =
       )
     const { options: moduleOptions } =
       words.length === 0 ? {} : (await import('../plumb/plumb.ts')).optionsOf(words)
-    // A tunnel or a protocol runs between two stacks, and needs no device.
-    const own =
-      module === null
-        ? null
-        : await (await import('../../bench/end/own-code.ts')).loadOwnCode(module, moduleOptions)
-    if (!args.flag('inproc') && own?.attach === undefined && needsUserNamespace?.()) {
+    if (
+      !args.flag('inproc') &&
+      needsUserNamespace?.() &&
+      !(module && (await isDeviceless?.(module, moduleOptions)))
+    ) {
       out.progressDone()
       out.handOver()
       return runInNewUserNamespace(signal)
