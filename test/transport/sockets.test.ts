@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
 import { defineProtocol, type SocketProtocolHandlers, withTransport } from '../../src/entry/transport.ts'
+import { copyTotals } from '../../src/node/plumbing/copy-totals.ts'
 import { listeningPorts } from '../../src/node/status/port-access.ts'
 import { freemsg } from '../../src/stack/checks/index.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
@@ -69,6 +70,7 @@ describe('sockets over a protocol', () => {
     expect(await answerTo(Buffer.alloc(1_400))).toBe('')
     expect(await answerTo(Buffer.alloc(9_000))).toBe('9000 bytes')
     expect(udp.seen).toEqual([])
+    expect(copyTotals(b).movedBytes).toBe(2 * (3 + 24 + 9_000))
     expect(listeningPorts(b.runtime).map(one => one.transport)).toEqual([undefined, 'udp-lite'])
   })
 

@@ -1,6 +1,7 @@
 /** Bytes that a node has copied, and bytes that it has moved for programs. Their ratio shows the cost of copying. */
 import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { protocolHosts } from '../../stack/transport/custom.ts'
 import type { PartCounters } from '../network/network.ts'
 
 export interface CopyTotals {
@@ -22,7 +23,12 @@ interface CountingNode {
 export function copyTotals(node: CountingNode): CopyTotals {
   const { tcp = {}, udp = {} } = node.counters()
   const of = (counters: Readonly<Record<string, number>>, name: string): number => counters[name] ?? 0
+  // The counters of a protocol in UDP's place are those of `udp` already.
+  const ofSockets = [...(protocolHosts.get(node.runtime)?.installed.values() ?? [])]
+    .filter(({ datagramDriver }) => datagramDriver !== undefined && datagramDriver.name !== 'udp')
+    .reduce((sum, { counters = {} }) => sum + of(counters, 'bytes-in') + of(counters, 'bytes-out'), 0)
   const movedBytes =
+    ofSockets +
     of(tcp, 'bytes-in') +
     of(tcp, 'bytes-out') -
     of(tcp, 'retransmitted-bytes') +
