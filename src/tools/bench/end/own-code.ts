@@ -26,7 +26,7 @@ export interface OwnCode {
   readonly pushes: readonly OwnPush[]
   /** The name of the protocol that carries the sockets. */
   readonly protocol?: string
-  readonly replace?: Replacements
+  readonly replace?: Replacements | undefined
   /** Puts the link below IP, with the user's tunnel or protocol. @param end - 0 for the measured stack, 1 for its peer */
   attach?(stack: InetStack, link: Stream, name: string, address: string, end: number): void
   close?(): void
