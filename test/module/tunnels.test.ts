@@ -186,18 +186,18 @@ describe('tunnels', () => {
   it('is up when the services start', async () => {
     const { start } = site()
     await start('b', [wire('w', ['192.0.2.2/24'])])
-    const file = write(
-      'early.mjs',
-      "export default { name: 'early', start() { globalThis.forTunnels.atStart(); return { stop() {} } } }",
-    )
     const links = [
       gre(2, '10.1.0.2', '10.2.0.1/24'),
       gre(1, '192.0.2.2', '10.1.0.1/24'),
       wire('w', ['192.0.2.1/24']),
     ]
-    let [node, states] = [null as Node | null, ['']]
-    Object.assign(forTunnels, { atStart: () => (states = node!.status().links.map(({ state }) => state)) })
-    await start('a', links, { services: { own: { early: file } } }, created => (node = created))
+    let states: string[] = []
+    // A service of a user's would come too late to tell: turns pass while its file is imported.
+    const spy = (node: Node): unknown =>
+      Object.assign(node, {
+        startServices: async () => (states = node.status().links.map(({ state }) => state)),
+      })
+    await start('a', links, {}, spy)
     expect(states).toEqual(['up', 'up', 'up'])
   })
 
