@@ -1,4 +1,5 @@
 /** The streams of a node's links that have a user's driver, or lie below one. The node fills these tables. */
+import { StackError } from '../base/errors.ts'
 import type { AnyDriver, AnyQueue } from '../streams/module.ts'
 
 type Stream = AnyQueue['stream']
@@ -29,4 +30,16 @@ export const trunkCounters = new WeakMap<Stream, Readonly<Record<string, number>
 
 /** False for a stream above IP or a transport, whose data are no packets. */
 export const isLinkStream = (stream: Stream): boolean =>
-  stream.driver.lower === undefined || stream.driver.packets === 'ip' || hostedDrivers.has(stream)
+  (stream.driver.lower === undefined && stream.driver.streamKind === undefined) ||
+  stream.driver.packets === 'ip' ||
+  hostedDrivers.has(stream)
+
+/** True for a socket, and for a stream above IP. A user's multiplexor may carry packets without saying so. */
+export const hasNoPackets = (stream: Stream): boolean =>
+  stream.driver.streamKind !== undefined && !isLinkStream(stream)
+
+/** @param what - says that a module works on IP packets */
+export const needsLink = (what: string, driver: string): StackError =>
+  new StackError('ERR_BAD_CONFIG', `${what}, and the streams of ${driver} carry no IP packets`, {
+    hint: 'push it on a link, such as tun0',
+  })

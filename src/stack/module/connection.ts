@@ -67,7 +67,7 @@ export function defineConnectionModule<S>(
     lowat: 16_384,
     packets: 'none',
     checkDriver(driver) {
-      if (driver !== 'udp' && driver !== 'icmp') return
+      if (driver !== 'udp' && driver !== 'icmp' && driver !== 'ip') return
       const text = `${definition.name} is a connection module, and ${driver} has no byte stream`
       throw new StackError('ERR_BAD_CONFIG', text, {
         hint: 'for datagrams, push a packet module on the link, or a plain module here',

@@ -1,13 +1,13 @@
 /** Makes a module of functions over packets. It has no service procedures, so flow control passes through it. */
 
 import type { Counters } from '../base/counters.ts'
-import { StackError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { PacketModuleOptions } from '../base/module-options.ts'
 import { shown } from '../checks/calls/misuse.ts'
 import { listedName } from '../checks/code-failure.ts'
 import { madeFrom } from '../checks/declaration.ts'
 import { boundMembers, checkDefinition, refusal } from '../checks/definition.ts'
+import { hasNoPackets, needsLink } from '../checks/hosted-driver.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -88,7 +88,7 @@ const SOCKET_DRIVERS: readonly string[] = ['tcp', 'udp', 'icmp']
  * Creates a module for a link from functions that inspect, change, answer, hold or drop one packet at a time. Flow
  * control passes through the module.
  *
- * Pushing the module on a TCP, UDP or ICMP socket fails with `ERR_BAD_CONFIG`, because those streams carry no IP
+ * Pushing the module on a socket, or above IP, fails with `ERR_BAD_CONFIG`, because those streams carry no IP
  * packets.
  */
 // biome-ignore lint/suspicious/noExplicitAny: another version made the former state
@@ -116,11 +116,10 @@ export function definePacketModule<S = undefined, Former = any>(
     lowat: 16_384,
     ...declared,
     checkDriver(driver) {
-      if (!SOCKET_DRIVERS.includes(driver)) return
-      const text = `${module.name} is a packet module, and the streams of ${driver} carry no IP packets`
-      throw new StackError('ERR_BAD_CONFIG', text, { hint: 'push it on a link, such as tun0' })
+      if (SOCKET_DRIVERS.includes(driver)) throw needsLink(`${module.name} is a packet module`, driver)
     },
     open(q, given, handed) {
+      if (hasNoPackets(q.stream)) throw needsLink(`${module.name} is a packet module`, q.stream.driver.name)
       const former = handed as Partial<Instance<unknown>> | undefined
       const options = new PacketModuleOptions(module.name, given)
       return makeInstance(q, stateOf(q, options, former?.state), options, limits, former)

@@ -23,8 +23,8 @@ const IPV6 = Buffer.concat([
 const { runtime } = makeTestRuntime()
 
 function end(secret = SECRET) {
-  const link = { info: { name: 'wire' } }
-  const state = integrityModule.open({ stream: { runtime, bottom: link } as Stream } as never, { secret })
+  const driver = { name: 'wire' }
+  const state = integrityModule.open({ stream: { runtime, driver } as Stream } as never, { secret })
   const through = (step: (mp: Mblk) => Mblk | null) => (bytes: Buffer) => {
     const mp = step(messageFrom(runtime.arena, bytes, 0, bytes.length, 'stack')!)
     if (mp === null) return null

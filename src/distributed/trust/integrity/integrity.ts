@@ -12,6 +12,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { isLinkStream } from '../../../stack/checks/hosted-driver.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import {
@@ -31,7 +32,7 @@ import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes, prepend } from '../../../stack/streams/mblk/message.ts'
 import { readMessage, unshare } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import type { AnyDriver, ModuleInfo } from '../../../stack/streams/module.ts'
+import type { ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -196,8 +197,8 @@ export const integrityModule: ModuleInfo<Integrity> = builtIn({
   hiwat: 65_536,
   lowat: 16_384,
   open({ stream }, options) {
-    const { name, lower } = stream.bottom.info as AnyDriver
-    if (lower !== undefined)
+    const { name } = stream.driver
+    if (!isLinkStream(stream))
       throw new StackError('ERR_PLUMBING', `integrity is for links: stream ${stream.name} ends in ${name}`, {
         hint: 'push it on the stream of the link below, at both ends',
       })

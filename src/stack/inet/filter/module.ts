@@ -6,6 +6,7 @@
 import { StackError } from '../../base/errors.ts'
 import { isTagType, TAG_BYTES } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base/wire.ts'
+import { hasNoPackets, needsLink } from '../../checks/hosted-driver.ts'
 import { instanceName } from '../../checks/instance.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
@@ -71,6 +72,7 @@ export const filterModule: ModuleInfo<LinkFilter> = builtIn({
   hiwat: 65_536,
   lowat: 16_384,
   open: (q, options) => {
+    if (hasNoPackets(q.stream)) throw needsLink('filter is for links', q.stream.driver.name)
     const { rules = '', connections } = readOptions(options, ['rules', 'connections'])
     const filter = new RuleFilter(q.stream.runtime, connections, instanceName(q))
     filter.links = () => [[q.stream.name, q.other]]
