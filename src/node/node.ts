@@ -21,7 +21,7 @@ import type { Hosts } from '../stack/socket/host.ts'
 import { Arena } from '../stack/streams/mblk/arena.ts'
 import type { AnyModule } from '../stack/streams/module.ts'
 import type { Keepalive, Runtime } from '../stack/streams/runtime.ts'
-import { transportNames } from '../stack/transport/custom.ts'
+import { protocolNames } from '../stack/transport/custom.ts'
 import { EventLog } from './base/event-log.ts'
 import type { FailedModule, FailureChoice } from './base/failed-module.ts'
 import { type ModuleState, runningProtocol, runningStates } from './base/find-running.ts'
@@ -196,10 +196,8 @@ export class Node {
     if (machine.still !== undefined || expectsNameServers(config)) await this.resolver.load()
     if (config.links.some(needsLoading)) await loadDrivers(config.links)
     const links = await this.own.setUp(config, directory)
-    if (config.protocols !== undefined)
-      (await import('./modules/check-replacements.ts')).checkProtocolNames(runtime, config.protocols)
-    if (config.replace !== undefined)
-      (await import('./modules/check-replacements.ts')).checkReplacements(runtime)
+    if (config.protocols !== undefined || config.replace !== undefined)
+      (await import('./modules/check-replacements.ts')).checkProtocolNames(config, protocolNames(runtime))
     if (config.tcp.congestion !== undefined) this.network.configure?.({ ...config, tcp: {} }, config)
     const count = processorCount(config, machine)
     if (follows === undefined && count > 1) await this.startProcessors(count)
@@ -533,7 +531,7 @@ export class Node {
     const others = threads === null ? [] : await threads.close(delivers)
     this.port?.close()
     this.services.release()
-    const transports = transportNames(runtime)
+    const transports = ['tcp', ...protocolNames(runtime)]
     this.network.close()
     // Otherwise the next turn would give each open socket an error, which ends a program that has no listener for it.
     for (const stream of [...runtime.streams]) if (transports.includes(stream.driver.name)) stream.close()

@@ -4,6 +4,7 @@ import http from 'node:http'
 import { resolve } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { integrityModule } from '../../src/distributed/trust/integrity/integrity.ts'
 import { checkNodeConfig, Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { defineTransport, type TransportDefinition } from '../../src/entry/transport.ts'
@@ -11,11 +12,17 @@ import { transportCompliance } from '../../src/lab/sim/testing/transport-complia
 import { loadModuleFile } from '../../src/node/modules/module-loader.ts'
 import { copyTotals } from '../../src/node/plumbing/copy-totals.ts'
 import { findStream } from '../../src/node/plumbing/plumbing.ts'
+import { checkNodeFiles } from '../../src/node/process/dry-run.ts'
 import { TcpNetwork } from '../../src/node/services/iperf/tcp-network.ts'
 import type { TimelineEntry } from '../../src/node/watch/entries.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
 import type { CustomTransport } from '../../src/stack/inet/custom/define.ts'
+import { filterModule } from '../../src/stack/inet/filter/module.ts'
+import { defineConnectionModule } from '../../src/stack/module/connection.ts'
+import { impairModule } from '../../src/stack/module/impair/impair.ts'
+import { definePacketModule } from '../../src/stack/packet/define.ts'
 import { createAgent, createServer, serve, TcpConnection } from '../../src/stack/socket/net/net.ts'
+import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { seededBytes } from '../support/seed.ts'
 
@@ -144,6 +151,41 @@ describe('a node that replaces TCP', () => {
     expect(entries.filter(({ type }) => type === 'finding')).toMatchObject([
       { isWarning: true, text: expect.stringContaining(NEEDS) },
     ])
+  })
+
+  it('refuses autopush for the name of the replacement, which no stream has as its driver', () => {
+    expect(() => configOf({ ...OWN, autopush: { 'mini-tcp': ['null'] } })).toThrow('so write "tcp"')
+  })
+
+  it.each([
+    [OWN, 'mini-tcp'],
+    [{}, 'ip-tcp'],
+  ])('refuses modules that would see nothing, or drop bytes, with %j', async (keys, below) => {
+    const { runtime } = await makeWorld().start(configOf(keys))
+    const packets = definePacketModule({ name: 'packets' })
+    const bytes = defineConnectionModule({ name: 'bytes', open: () => null })
+    for (const stream of [findStream(runtime, below), TcpListener.open(runtime, { port: 7 }).stream]) {
+      for (const info of [packets, filterModule]) expect(() => stream.push(info)).toThrow('no IP packets')
+      for (const info of [impairModule, integrityModule])
+        expect(() => stream.push(info)).toThrow('is for links')
+    }
+    expect(() => findStream(runtime, below).push(bytes)).toThrow('no byte stream')
+  })
+
+  it('refuses a change that takes the file away', async () => {
+    await checkNodeFiles(configOf(OWN), '/')
+    await expect(checkNodeFiles(configOf({ replace: OWN.replace }), '/')).rejects.toThrow(
+      'replace.tcp: no protocol',
+    )
+  })
+
+  it('warns if its key names only a UDP, and does not claim to reload the idle TCP', async () => {
+    const modules = [FILE, resolve('docs/examples/modules/plain-udp.ts')]
+    const node = await makeWorld().start(configOf({ modules, replace: { udp: 'plain-udp' } }))
+    expect(node.events.since().filter(({ name }) => name === 'module.unused')).toMatchObject([
+      { level: 'warn', text: expect.stringContaining('uses the built-in TCP') },
+    ])
+    expect((await node.reloadModules(FILE))[0]).not.toHaveProperty('kind')
   })
 
   it('keeps the built-in TCP if its key is empty', async () => {

@@ -26,6 +26,7 @@ interface ReplacingConfig {
   readonly processors?: number | 'auto' | undefined
   readonly guard?: number | false | undefined
   readonly tcp: object
+  readonly autopush: object
   readonly links: readonly object[]
 }
 
@@ -49,5 +50,11 @@ export function checkReplaced(
   // A DHCP client has no address yet, so it writes its packets itself.
   for (const [i, link] of config.links.entries())
     if ('dhcp' in link && link.dhcp) needs('udp', 'links', i, 'dhcp')
+  for (const [protocol, name] of Object.entries(replace))
+    if (name !== undefined && name !== protocol && Object.hasOwn(config.autopush, name))
+      reportError(
+        ['autopush', name],
+        `the sockets of ${name} have the driver ${protocol}, so write "${protocol}"`,
+      )
   if (typeof config.guard === 'number') needs('tcp', 'guard')
 }

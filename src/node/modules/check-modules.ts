@@ -31,6 +31,7 @@ const OF_RUNNING_NODE = ['ether', 'bypass']
  * @param files - the node's `modules`
  * @param pushes - the modules to push, keyed by a location for messages, such as `link w0`
  * @param drivers - the users' drivers of links, keyed likewise
+ * @returns the names of the protocols in the files
  * @throws StackError `ERR_NOT_FOUND`, `ERR_BAD_CONFIG`, as starting the node would
  */
 export async function checkModules(
@@ -40,7 +41,7 @@ export async function checkModules(
   signing?: SigningConfig,
   processors: number | 'auto' = 1,
   drivers: Readonly<Record<string, DriverUse>> = {},
-): Promise<void> {
+): Promise<string[]> {
   const code = await trialCode(signing, directory)
   const registry = new Registry()
   registerBuiltinModules(registry)
@@ -92,6 +93,7 @@ export async function checkModules(
         throw new StackError('ERR_NOT_FOUND', `${place}: no module named "${module}"`, {
           hint: didYouMean(module, [...registry.names(), ...OF_RUNNING_NODE]),
         })
+  return [...own].filter(name => isProtocol(registry.find(name)))
 }
 
 /**

@@ -1,24 +1,19 @@
 /** Checks that the protocols which the keys `protocols` and `replace` name are among the loaded files. */
 import { StackError } from '../../stack/base/errors.ts'
-import type { Runtime } from '../../stack/streams/runtime.ts'
-import { protocolHosts } from '../../stack/transport/custom.ts'
+import type { NodeConfig } from '../config/config.ts'
 
-/** @throws StackError `ERR_BAD_CONFIG` */
-export function checkProtocolNames(runtime: Runtime, options: object): void {
-  const loaded = [...(protocolHosts.get(runtime)?.installed.keys() ?? [])]
-  for (const name of Object.keys(options))
-    if (!loaded.includes(name))
-      throw new StackError('ERR_BAD_CONFIG', `protocols.${name}: no protocol is named "${name}"`, {
+/** @param loaded - the names of the protocols @throws StackError `ERR_BAD_CONFIG` */
+export function checkProtocolNames(
+  { protocols = {}, replace = {} }: Pick<NodeConfig, 'protocols' | 'replace'>,
+  loaded: readonly string[],
+): void {
+  const named = [
+    ...Object.keys(protocols).map(name => [`protocols.${name}`, name]),
+    ...Object.entries(replace).map(([place, name]) => [`replace.${place}`, name]),
+  ]
+  for (const [key, name] of named)
+    if (name !== undefined && !loaded.includes(name))
+      throw new StackError('ERR_BAD_CONFIG', `${key}: no protocol is named "${name}"`, {
         hint: `list its file under "modules"; loaded: ${loaded.join(', ') || 'none'}`,
-      })
-}
-
-/** @throws StackError `ERR_BAD_CONFIG` */
-export function checkReplacements(runtime: Runtime): void {
-  const { replace, installed } = protocolHosts.get(runtime)!
-  for (const [place, name] of Object.entries(replace))
-    if (name !== undefined && !installed.has(name))
-      throw new StackError('ERR_BAD_CONFIG', `replace.${place}: no protocol is named "${name}"`, {
-        hint: `list its file under "modules"; loaded: ${[...installed.keys()].join(', ') || 'none'}`,
       })
 }

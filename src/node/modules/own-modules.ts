@@ -129,7 +129,8 @@ export class OwnModules {
         ...[...modules, ...controls, ...queues].flatMap(unusedMemberWarnings),
         ...useVersion(runtime, 'module', version),
       ]
-      return warnings.length === 0 ? reloaded : reloaded.map(one => ({ ...one, warnings }))
+      const results = reloaded.map(one => versions.unlessIdle(runtime, one))
+      return warnings.length === 0 ? results : results.map(one => ({ ...one, warnings }))
     }
     const tryReload = (): void => {
       admit()

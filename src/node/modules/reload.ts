@@ -29,6 +29,12 @@ export function reloadedControl({ name }: { readonly name: string }): Reloaded {
   return { module: name, kind: 'congestion', instances: 0, current: 0, restored: 0, fallen: 0 }
 }
 
+/** A protocol that the key `replace` does not name is loaded like a module without instances. */
+export function unlessIdle(runtime: Runtime, reloaded: Reloaded): Reloaded {
+  const { kind, ...plain } = reloaded
+  return kind === 'protocol' && !protocolHosts.get(runtime)?.installed.has(plain.module) ? plain : reloaded
+}
+
 /** A link keeps the version of its queue until its impairment changes. */
 export const reloadedQueue = (queue: { readonly name: string }): Reloaded => ({
   ...reloadedControl(queue),

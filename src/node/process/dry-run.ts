@@ -4,6 +4,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { checkFilter } from '../config/filter.ts'
 import { checkCongestion, checkModules } from '../modules/check-modules.ts'
+import { checkProtocolNames } from '../modules/check-replacements.ts'
 import { securityProvider } from '../plugin.ts'
 
 /**
@@ -20,7 +21,8 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
   const drivers = Object.fromEntries(
     config.links.flatMap(link => (link.driver === 'own' ? [[`link ${link.name}`, link]] : [])),
   )
-  await checkModules(config.modules, pushes, directory, config.signing, config.processors, drivers)
+  const { modules, signing, processors } = config
+  checkProtocolNames(config, await checkModules(modules, pushes, directory, signing, processors, drivers))
   const [unknown] = await checkCongestion(config, config.modules, directory)
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
   const warnings = [...(securityProvider()?.warnings(config) ?? [])]

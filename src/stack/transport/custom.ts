@@ -80,9 +80,8 @@ export interface ProtocolHost {
 
 export const protocolHosts = sharedTable<Runtime, ProtocolHost>('protocolHosts')
 
-/** The names of the drivers that carry connections. */
-export const transportNames = (runtime: Runtime): string[] => [
-  'tcp',
+/** The names of the users' protocols that run on a stack. */
+export const protocolNames = (runtime: Runtime): string[] => [
   ...(protocolHosts.get(runtime)?.installed.keys() ?? []),
 ]
 

@@ -23,7 +23,7 @@ import {
 import { DatagramProtocol } from './datagrams.ts'
 import { HEADER_BYTES_MAX } from './framing.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
-import { placeOf } from './replacement.ts'
+import { placeOf, reportUnused } from './replacement.ts'
 import type { SocketProtocolDefinition, SocketProtocolHandlers } from './socket-types.ts'
 import { SocketProtocol } from './sockets.ts'
 import type { ProtocolDefinition, ProtocolHandlers, TransportDefinition } from './types.ts'
@@ -207,8 +207,7 @@ function install(
   if (former !== undefined && !flag(asked, 'replace', false)) refuseNamesake(former.definition, definition)
   checkInstall(runtime, definition)
   const replaced = placeOf(host, kind, definition)
-  if (replaced === 'unused')
-    return runtime.event('info', 'module.unused', `${name} does not run: the key "replace" does not name it`)
+  if (replaced === 'unused') return reportUnused(runtime, host.replace, definition)
   const options = optionsOf(definition, asked['options'])
   if (former !== undefined) {
     former.use(definition, options)

@@ -2,6 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { IPPROTO_TCP, IPPROTO_UDP } from '../../base/wire.ts'
 import type { KindName } from '../../checks/kinds.ts'
+import type { Runtime } from '../../streams/runtime.ts'
 import type { ProtocolHost, Replaceable, Replacements } from '../../transport/custom.ts'
 import type { TransportDefinition } from './types.ts'
 
@@ -63,6 +64,19 @@ export function placeOf(
   else if (!('sockets' in definition))
     throw new StackError('ERR_BAD_CONFIG', `${name}: to replace UDP, it needs "sockets: { headerBytes: 4 }"`)
   return place
+}
+
+/** A key that is empty, or names a rival, is a choice. One that names only the other protocol may have forgotten this one. */
+export function reportUnused(
+  runtime: Runtime,
+  replace: Replacements,
+  { name, over }: Pick<TransportDefinition, 'name' | 'over'>,
+): void {
+  const { place } = PLACES.find(({ ip }) => 'ip' in over && over.ip === ip)!
+  const running = replace[place] ?? `the built-in ${place.toUpperCase()}`
+  const mayBeForgotten = replace[place] === undefined && Object.keys(replace).length > 0
+  const text = `${name} does not run: the key "replace" does not name it, so the node uses ${running}`
+  runtime.event(mayBeForgotten ? 'warn' : 'info', 'module.unused', text)
 }
 
 /** The key `replace` that a node needs in order to run this definition; undefined if it needs none. */

@@ -31,6 +31,8 @@ it.each<[string, object, object, string[], string[]]>([
     ['trust.allow'],
     ['trust.authority'],
   ],
+  ['a TCP with its file', {}, { modules: ['t.ts'], replace: { tcp: 't' } }, [], ['modules', 'replace']],
+  ['a protocol with options', {}, { modules: ['p.ts'], protocols: { p: {} } }, [], ['modules', 'protocols']],
   ['the size of the filter', { filter: '' }, { filter: { rules: '', connections: 16 } }, [], ['filter']],
   [
     'services of another cluster',

@@ -65,7 +65,10 @@ function isLive(key: string, before: NodeConfig, after: NodeConfig): boolean {
     case 'trust':
       return inner === 'allow' || inner === 'plain'
     case 'modules':
-      return isDeepStrictEqual(before.signing, after.signing)
+      // These keys decide whether and how a file's code runs, and need a restart.
+      return (['signing', 'replace', 'protocols'] as const).every(one =>
+        isDeepStrictEqual(before[one], after[one]),
+      )
     case 'filter':
       // The table of connections keeps its first size.
       return before.filter?.connections === after.filter?.connections
