@@ -28,7 +28,7 @@ const ENTRIES = {
   driver: 'driver/index',
   packet: 'packet/index',
   queue: 'module/queue',
-  streams: 'streams/index',
+  streams: 'checks/index',
   transport: '../entry/transport',
 }
 
