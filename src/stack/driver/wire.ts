@@ -6,7 +6,6 @@
 
 import { type Counters, makeCounters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
-import { tagBytes } from '../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { makeHangup } from '../streams/condition.ts'
@@ -23,6 +22,7 @@ import {
 } from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
+import { freeTagBytes } from '../streams/mblk/datagrams.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { turnUp } from '../streams/mblk/only-sent.ts'
@@ -288,5 +288,5 @@ function enableWriter(end: WireEnd): void {
 /** VLAN tags do not count against the MTU. */
 function isTooLong({ capabilities, messageBytesMax }: WireEnd, mp: Mblk): boolean {
   const excess = messageBytes(mp) - messageBytesMax
-  return excess > 0 && ((capabilities & LINK_FRAMES) === 0 || excess > tagBytes(mp.bytes, mp.rptr, mp.wptr))
+  return excess > 0 && ((capabilities & LINK_FRAMES) === 0 || excess > freeTagBytes(mp))
 }

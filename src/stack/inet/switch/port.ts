@@ -1,8 +1,9 @@
 /** Sends frames out of a switch port, doing in software the offloads that the port's link lacks. */
-import { tagBytes } from '../../base/vlan.ts'
+
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
+import { freeTagBytes } from '../../streams/mblk/datagrams.ts'
 import {
   type Mblk,
   OFFLOAD_CSUM_NEEDED,
@@ -73,7 +74,7 @@ export function sendFrame(port: Port, mp: Mblk): PortDrop | null {
   const size = messageBytes(mp)
   // Each part of a super-segment has at least 28 bytes of headers.
   const largest = mp.gsoSize === 0 ? size - ETHERNET_HEADER_SIZE : mp.gsoSize + 28
-  if (largest > port.mtu && largest - tagBytes(mp.bytes, mp.rptr, mp.wptr) > port.mtu) {
+  if (largest > port.mtu && largest - freeTagBytes(mp) > port.mtu) {
     freemsg(mp)
     return 'port-mtu'
   }

@@ -1,15 +1,16 @@
 /** Finishes the work that a lower link has left undone, because a multiplexor may copy, wrap or forward any packet. */
-import { tagBytes } from '../../base/vlan.ts'
+
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { acquired } from '../../checks/calls/ownership.ts'
 import { completeChecksum } from '../../streams/mblk/complete-checksum.ts'
+import { freeTagBytes } from '../../streams/mblk/datagrams.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { segment, segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
 
 /** Size of a packet's Ethernet header with its VLAN tags, in bytes; 0 on a link without frames. */
 export const linkHeaderBytes = (mp: BorrowedMblk, hasFrames: boolean): number =>
-  hasFrames ? ETHERNET_HEADER_SIZE + tagBytes(mp.bytes, mp.rptr, mp.wptr) : 0
+  hasFrames ? ETHERNET_HEADER_SIZE + freeTagBytes(mp) : 0
 
 /**
  * Splits a GSO packet, and completes checksums.

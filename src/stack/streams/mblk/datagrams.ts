@@ -5,7 +5,7 @@
 import { putU16, u16 } from '../../base/bytes.ts'
 import { fold } from '../../base/checksum.ts'
 import { partsOf } from '../../base/quotient.ts'
-import { isTagType } from '../../base/vlan.ts'
+import { isTagType, TAG_BYTES, TAGS_MAX } from '../../base/vlan.ts'
 import * as wire from '../../base/wire.ts'
 import { allocb, copyHead, freemsg } from './alloc.ts'
 import { HEADROOM_BYTES } from './arena.ts'
@@ -37,6 +37,10 @@ export function ipOffsetInFrame(mp: BorrowedMblk): number {
   while (isTagType(shortAt(mp, at - 2))) at += 4
   return at
 }
+
+/** Bytes of a frame's VLAN tags that do not count against the MTU. Each tag may be in a block of its own. */
+export const freeTagBytes = (mp: BorrowedMblk): number =>
+  Math.min(ipOffsetInFrame(mp) - wire.ETHERNET_HEADER_SIZE, TAGS_MAX * TAG_BYTES)
 
 /** Cuts the payload into parts of `partBytes`, each behind a copy of the headers. @param whole - consumed */
 export function cutPayload(whole: Mblk, headerBytes: number, partBytes: number): Mblk | null {
