@@ -5,6 +5,7 @@ import { Simulation } from '../../src/lab/sim/lab.ts'
 import * as calls from '../../src/stack/checks/calls/messages.ts'
 import { putnext } from '../../src/stack/checks/index.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
+import { discardDriver } from '../../src/stack/driver/null.ts'
 import { dropTail } from '../../src/stack/module/impair/discipline.ts'
 import { registerQueue } from '../../src/stack/module/queue.ts'
 import { buildPacket, definePacketModule, type Packet, PacketReader } from '../../src/stack/packet/index.ts'
@@ -12,8 +13,9 @@ import { dgramOn } from '../../src/stack/socket/dgram/dgram.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import type { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
-import { M_PROTO } from '../../src/stack/streams/mblk/types.ts'
+import { M_DATA, M_PROTO } from '../../src/stack/streams/mblk/types.ts'
 import type { AnyModule } from '../../src/stack/streams/module.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 import { packetRig } from '../support/inet/packet-rig.ts'
 import { seedsOf } from '../support/run-size.ts'
 
@@ -113,6 +115,30 @@ describe('the calls on messages', () => {
     expect(() => Object.assign(mp, { mark: 1 })).toThrow('before the message is passed on or freed')
     test.finish()
   })
+})
+
+it('cannot be set on a message that the next module holds', () => {
+  const test = makeTestRuntime()
+  const held: Mblk[] = []
+  const moduleOf = (put: AnyModule['write']['put']): AnyModule => ({
+    ...{ name: 'marker', hiwat: 1, lowat: 0, open: () => null, close() {} },
+    ...{ read: { put: putnext }, write: { put } },
+  })
+  const stream = Stream.open(test.runtime, discardDriver)
+  stream.push(moduleOf((q, mp) => (mp.type === M_DATA ? void held.push(mp) : putnext(q, mp))))
+  let refusal = ''
+  stream.push(
+    moduleOf((q, mp) => {
+      putnext(q, mp)
+      try {
+        if (held.includes(mp)) mp.mark = 1
+      } catch (error) {
+        refusal = String(error)
+      }
+    }),
+  )
+  putnext(stream.top.other, calls.messageFrom(test.arena, new Uint8Array(9), 0, 9, 'edge')!)
+  expect([held[0]!.mark, refusal]).toEqual([0, expect.stringContaining('before the message is passed on')])
 })
 
 it('lasts while a packet module holds and rewrites the packet', () => {

@@ -69,6 +69,7 @@ function mayWait(udp: Udp, e: UdpState, mp: Mblk, waiting: number): boolean {
   if (small === null) return true
   readMessage(data, 0, small.dblk.bytes, small.wptr, size, 'stack')
   small.wptr += size
+  small.markBits = data.markBits
   mp.cont = small
   freemsg(data)
   udp.counters['condensed']++

@@ -299,13 +299,17 @@ describe('inet/udp/input', () => {
     const s = t.open({ bind: { port: 1 } })
     const frames = t.arena.classes[1]!
     for (let i = 0; i < 600; i++)
-      t.receive({ port: 1, data: pattern(20), shape: bytes => chainOf(t.arena, bytes, [], 1_000) })
+      t.receive({
+        port: 1,
+        data: pattern(20),
+        shape: bytes => Object.assign(chainOf(t.arena, bytes, [], 1_000), { markBits: 7 }),
+      })
     expect(s.top.zero.messages).toBe(600)
     expect(frames.inUse).toBe(256)
     expect(t.counters['condensed']).toBe(600 - 256)
     for (let i = 0; i < 600; i++) {
       const mp = s.getmsg()!
-      expect(flat(mp.cont!)).toEqual(pattern(20))
+      expect([flat(mp.cont!), mp.cont!.mark]).toEqual([pattern(20), 7])
       freemsg(mp)
     }
     t.finish()
