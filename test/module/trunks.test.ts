@@ -200,6 +200,23 @@ describe('two VLANs on one trunk', () => {
     expect(await answering('vlan10', 'vlan7')).toEqual(['vlan10', 'vlan7'])
   })
 
+  it('carry whole frames with two tags in shared blocks, where each tag gets a block of its own', async () => {
+    const { a, answering } = await start([cable(), vlan(10), vlan(7, { lower: ['vlan10'] })])
+    const put = (q: Parameters<typeof streams.putnext>[0], mp: streams.Mblk): void => {
+      streams.putnext(q, streams.dupmsg(mp)!)
+      streams.freemsg(mp)
+    }
+    const share = { name: 'share', hiwat: 1, lowat: 0, open: () => null, close() {} }
+    a.links.get('vlan10')!.stream.push({ ...share, read: { put }, write: { put } })
+    expect(await answering('vlan7')).toEqual(['vlan7'])
+  })
+
+  it('leave the frames without a tag to the link with the ID 0', async () => {
+    const plain = vlan(0, { at: { b: { driver: untagged('native') } } })
+    const { answering } = await start([cable(), plain, vlan(10)])
+    expect(await answering('vlan0', 'vlan10')).toEqual(['vlan0', 'vlan10'])
+  })
+
   it("carry TCP in the manual's lab", async () => {
     const text = readFileSync(VLAN.replace('.ts', '.yaml'), 'utf8').replace('[echo]', '[iperf]')
     const events = 'defaults: { link: { impair: { rate: 4mbit } } }\nevents: [at 1s: iperf n1 n2 for=1s]'
@@ -238,7 +255,9 @@ describe('a driver on a shared link', () => {
     ['throws in receive', { receive: 'receive: () => null.oops,' }, ':4', /oops/],
     ['throws in keyOf', { keyOf: 'keyOf: () => null.oops,' }, ':3', /oops/],
     ['frees the packet in keyOf', { keyOf: 'keyOf: mp => freemsg(mp),' }, ':3', /only lent/],
-    ['returns no key', { keyOf: 'keyOf: () => true,' }, '', /must return a number or null, not true/],
+    ['returns no key', { keyOf: 'keyOf: () => true,' }, '', /must return a whole number or null, not true/],
+    ['returns NaN', { keyOf: 'keyOf: () => NaN,' }, '', /must return a whole number or null, not NaN/],
+    ['sets a mark in keyOf', { keyOf: 'keyOf: mp => (mp.mark = 0),' }, ':3', /only lent/],
   ])('that %s fails alone, until a reload', async (what, mistake, line, reason) => {
     const file = untagged(what, mistake)
     const at = { b: { driver: untagged('sound') } }
@@ -250,6 +269,15 @@ describe('a driver on a shared link', () => {
     await a.reloadModules(untagged(what))
     await answering('plain')
     expect(await answering('plain', 'vlan10')).toEqual(['plain', 'vlan10'])
+  })
+
+  it('is told apart from a tunnel with a key', () => {
+    const tunnel = () => ({ over: { udp: 1 }, remote: '10.0.0.1' })
+    const key = { at: 0, bytes: 1, value: 1 }
+    for (const mixed of [{ tunnel, keyOf: () => 1 }, { tunnel, key: () => 1 }, { tunnel, key }, { key }])
+      expect(() =>
+        defineDriver({ name: 'x', open() {}, send() {}, receive() {}, ...mixed } as never),
+      ).toThrow('a tunnel has its key in the result of "tunnel"')
   })
 
   it('is refused on a running node if its key is taken', async () => {

@@ -1,5 +1,6 @@
 // A VLAN (IEEE 802.1Q). Several links with this driver share one lower link, the trunk. Each has its own option `id`.
-// The tag is part of the Ethernet header, so a VLAN has the full MTU of its trunk.
+// The link with the ID 0 has the frames without a tag, and those whose tag only gives a priority.
+// Up to two tags count as part of the Ethernet header, so a VLAN has the full MTU of its trunk.
 import { defineDriver } from 'putnext/driver'
 import { getBytes, getUint16, messageBytes, prepend, setBytes, setUint16, unprepend } from 'putnext/streams'
 
@@ -9,11 +10,11 @@ const macAddresses = new Uint8Array(TAG_AT)
 
 export const vlan = defineDriver({
   name: 'vlan',
-  settings: options => ({ id: options.integer('id', 1, 4094) }),
+  settings: options => ({ id: options.integer('id', 0, 4094) }),
   key: ({ id }) => id,
   keyOf(mp) {
     const isTagged = messageBytes(mp) >= TAGGED_HEADER && getUint16(mp, TAG_AT) === TAG_TYPE
-    return isTagged ? getUint16(mp, TAG_AT + 2) & ID_MASK : null
+    return isTagged ? getUint16(mp, TAG_AT + 2) & ID_MASK : 0
   },
   open(link, { id }) {
     if (link.lower.length !== 1 || !link.hasFrames || !link.lower[0]!.hasFrames)
@@ -21,6 +22,7 @@ export const vlan = defineDriver({
     return { id }
   },
   send(mp, { id }, link) {
+    if (id === 0) return link.lower[0]!.send(mp)
     if (messageBytes(mp) < PLAIN_HEADER) return link.drop(mp, 'short')
     getBytes(mp, 0, macAddresses)
     const frame = prepend(unprepend(mp, TAG_AT), TAG_AT + 4)
@@ -30,7 +32,8 @@ export const vlan = defineDriver({
     setUint16(frame, TAG_AT + 2, id)
     link.lower[0]!.send(frame)
   },
-  receive(mp, _from, _state, link) {
+  receive(mp, _from, { id }, link) {
+    if (id === 0) return link.deliver(mp)
     getBytes(mp, 0, macAddresses)
     const frame = prepend(unprepend(mp, TAG_AT + 4), TAG_AT)
     if (frame === null) return link.count('dropped-no-buffers')

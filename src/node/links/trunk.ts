@@ -164,8 +164,8 @@ function keyOf(ports: readonly TrunkPort[], mp: Mblk): number | null {
     lend(mp).giver = null
     try {
       const key = top.keeper!.run('keyOf', lowerInfo.keyOf, lowerInfo, mp)
-      if (key === null || typeof key === 'number') return key
-      throw resultError(lowerInfo, `"keyOf" must return a number or null, not ${shown(key)}`)
+      if (key === null || Number.isInteger(key)) return key
+      throw resultError(lowerInfo, `"keyOf" must return a whole number or null, not ${shown(key)}`)
     } catch (error) {
       fault(top as AnyQueue, null, error)
       return null

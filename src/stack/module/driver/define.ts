@@ -9,6 +9,7 @@ import { getq, putnext, putq, qreply } from '../../checks/calls/queues.ts'
 import { madeFrom } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
+import { isObject } from '../../checks/members.ts'
 import { refusePromise } from '../../checks/runner.ts'
 import { readIoctl } from '../../streams/ioctl.ts'
 import { CTL_LINK_INFO, CTL_LINK_QUERY, controlCode, readLinkInfo } from '../../streams/link-info.ts'
@@ -30,6 +31,9 @@ const MARKS = { hiwat: 256 * 1024, lowat: 64 * 1024 }
 /** The link of a driver that a program opens with `Stream.open`. */
 const PLAIN_LINK: DriverLinkSettings = { mtu: undefined, hasFrames: false, lower: [] }
 
+const TWO_KEYS =
+  '"key" and "keyOf" are functions that share lower links; a tunnel has its key in the result of "tunnel"'
+
 function checkSettings(definition: Definition): void {
   const refuse = (text: string): never => {
     throw refusal(KINDS.driver, definition.name, text)
@@ -42,12 +46,9 @@ function checkSettings(definition: Definition): void {
   if (receive === undefined && (overhead > 0 || changed !== undefined))
     refuse('"overhead" and "changed" are for a multiplexor, which has "receive"')
   const { key, keyOf } = definition
-  if (key !== undefined && definition.tunnel !== undefined)
-    refuse('a tunnel shares its port by the "key" in the result of "tunnel": remove "key" and "keyOf"')
+  if ((key ?? keyOf) !== undefined && definition.tunnel !== undefined) refuse(TWO_KEYS)
   if ((key ?? keyOf) !== undefined && !(key && keyOf && receive))
     refuse('to share lower links, a driver needs all of "key", "keyOf" and "receive"')
-  if (key !== undefined && definition.tunnel !== undefined)
-    refuse('"key" and "keyOf" are for lower links; a tunnel has its key in the result of "tunnel"')
 }
 
 function settingsOf(definition: Definition, given: unknown): unknown {
@@ -247,6 +248,7 @@ export function defineDriver<State, Settings = undefined>(
   given: DriverDefinition<State, Settings>,
 ): AnyDriver & { readonly '~state'?: State } {
   const definition = given as Definition
+  if (isObject(definition?.key)) throw refusal(KINDS.driver, definition.name, TWO_KEYS)
   checkDefinition(KINDS.driver, definition)
   checkSettings(definition)
   const driver: DriverInfo<DriverInstance> = {
