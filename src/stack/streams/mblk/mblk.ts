@@ -145,20 +145,20 @@ export class Mblk implements BorrowedMblk {
     if (keeper === 'lent')
       throw new StackError('ERR_MODULE_FAULT', 'mp.mark: the message is only lent to you')
     // The block may belong to another packet by now.
-    if (!this.live || keeper === 'passed' || this.hasLeft(this.dblk.arena.running))
+    if (!this.live || keeper === 'passed' || hasLeft(this, this.dblk.arena.running))
       throw new StackError('ERR_MODULE_FAULT', 'set the mark before the message is passed on or freed')
     this.markBits = markBitsOf(mark)
-  }
-
-  /** @param caller - the running module; null for a program */
-  private hasLeft(caller: BlockKeeper | null): boolean {
-    if (caller === null || this.keeper === caller) return false
-    return this.giver === caller || !(isKeeper(this.keeper) || this.at?.isProgram)
   }
 
   [INSPECT](): string {
     return blocksText(this)
   }
+}
+
+/** @param caller - the running module; null for a program */
+function hasLeft({ keeper, giver, at }: Mblk, caller: BlockKeeper | null): boolean {
+  if (caller === null || keeper === caller) return false
+  return giver === caller || !(isKeeper(keeper) || at?.isProgram)
 }
 
 /** Checks a user's mark. @internal */
