@@ -271,7 +271,10 @@ describe("a Promise from a plain driver's", () => {
     use(runtime, { ...driver, [hook]: late } as never)
     await Promise.resolve()
     expect(events[0]!.text).toContain(`"${hook}" returned a Promise`)
-    expect(runtime.deviations.read().deviations).toMatchObject([{ text: expect.stringMatching('too late') }])
+    expect(runtime.deviations.read().deviations).toMatchObject([
+      { kind: 'skipped', place: `mine.${hook}` },
+      { kind: 'code', text: expect.stringMatching('too late') },
+    ])
   })
 
   it("splitDatagrams is the driver's failure", () => {

@@ -385,6 +385,15 @@ describe('a node file', () => {
     )
   })
 
+  it('refuses a misspelt driver under autopush, and reports an unknown one in the verdict', async () => {
+    await expect(open([], { autopush: { tpc: ['null'] } })).rejects.toMatchObject({
+      message: expect.stringContaining('no driver is named "tpc"'),
+      hint: 'did you mean "tcp"?',
+    })
+    const node = await open([], { autopush: { serial: ['null'], tap: ['null'] } })
+    expect(node.runtime.deviations.read().deviations).toMatchObject([{ place: 'autopush.serial' }])
+  })
+
   it('hides the secrets among the options, as written and as checked', () => {
     const links = [wire('w'), own({ driver: { [BOND]: { password: 'hunter2', key: 424242, user: 'me' } } })]
     for (const config of [{ links }, configOf(links)]) {

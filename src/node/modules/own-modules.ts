@@ -15,6 +15,7 @@ import { registerCongestionControl } from '../../stack/transport/congestion/defi
 import { isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import { type CodeGate, type CodeSource, signatures } from '../base/code-source.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { checkAutopushDriver } from './autopush-drivers.ts'
 import { nameModules } from './module-names.ts'
 import type { Reloaded } from './reload.ts'
 import { answersFor } from './stray-faults.ts'
@@ -166,6 +167,7 @@ export class OwnModules {
     this.config = config
     for (const file of config.modules) if (!before.modules.includes(file)) await load(file)
     const { links, autopush } = await nameModules(config, { registry, directory, load })
+    for (const driver of Object.keys(autopush)) checkAutopushDriver(this.runtime, driver)
     for (const [driver, specs] of Object.entries(autopush))
       for (const info of specs.map(({ module }) => registry.find(module)))
         checkResult(this.runtime, info, 'checkDriver', info.checkDriver?.(driver), driver)

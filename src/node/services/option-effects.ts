@@ -30,6 +30,8 @@ const CORE_EFFECTS: OptionEffects = {
     'modules',
     'modules.files',
     'tcp.congestion',
+    'replace.tcp',
+    'replace.udp',
     'services.app',
     'services.app.module',
     'services.app.args',

@@ -24,7 +24,7 @@ import {
 const REQUEST_BYTES_MAX = 1_500
 
 /** Addresses are words. */
-export interface DatagramPath {
+export interface BootPath {
   readonly remote: number
   readonly port: number
   readonly local: number
@@ -32,13 +32,13 @@ export interface DatagramPath {
   readonly link: number
 }
 
-export type DatagramHandler = (bytes: Buffer, path: DatagramPath, isBroadcast: boolean) => void
+export type DatagramHandler = (bytes: Buffer, path: BootPath, isBroadcast: boolean) => void
 
 export class DatagramPort {
   readonly endpoint: UdpEndpoint
 
   /** @param place - a port to serve, or a path to one peer @throws StackError as `UdpEndpoint.open` */
-  constructor(runtime: Runtime, place: number | DatagramPath, handler: DatagramHandler) {
+  constructor(runtime: Runtime, place: number | BootPath, handler: DatagramHandler) {
     const ends =
       typeof place === 'number'
         ? { bind: { port: place }, broadcast: true }
@@ -66,7 +66,7 @@ export class DatagramPort {
   }
 
   /** Drops the datagram if the stack has no room: DHCP and TFTP repeat. @param bytes - must not change afterwards */
-  send(bytes: Uint8Array, { remote, port, local, link }: DatagramPath): void {
+  send(bytes: Uint8Array, { remote, port, local, link }: BootPath): void {
     const { stream } = this.endpoint
     const { arena } = stream.runtime
     const mp = stream.isClosed ? null : allocUnitdata(arena, UNITDATA_REQ)

@@ -8,7 +8,7 @@ import {
   DHCP_SERVER_PORT,
 } from '../../../stack/base/dhcp.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { type DatagramPath, DatagramPort } from './datagrams.ts'
+import { type BootPath, DatagramPort } from './datagrams.ts'
 import {
   type ClientMessage,
   emitServerMessage,
@@ -76,7 +76,7 @@ export class DhcpServer {
       )
   }
 
-  private receive(port: number, bytes: Buffer, from: DatagramPath, isBroadcast: boolean): void {
+  private receive(port: number, bytes: Buffer, from: BootPath, isBroadcast: boolean): void {
     const { counters, links } = this
     const message = readClientMessage(bytes)
     if (message === null) return void counters.malformed++
@@ -113,7 +113,7 @@ export class DhcpServer {
     { relay, client }: ClientMessage,
     reply: ServerMessage,
     link: number,
-  ): Omit<DatagramPath, 'local'> {
+  ): Omit<BootPath, 'local'> {
     if (relay !== 0) return { remote: relay, port: DHCP_SERVER_PORT, link: 0 }
     if (reply.type !== DHCP_NAK && this.links.admits(client) && client !== 0)
       return { remote: client, port: DHCP_CLIENT_PORT, link: 0 }

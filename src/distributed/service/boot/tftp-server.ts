@@ -5,7 +5,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { FileOpener } from './boot-files.ts'
-import { type DatagramPath, DatagramPort } from './datagrams.ts'
+import { type BootPath, DatagramPort } from './datagrams.ts'
 import type { ServedLinks } from './served-links.ts'
 import { TFTP_PORT } from './settings.ts'
 import {
@@ -26,7 +26,7 @@ const TRANSFERS_PER_ADDRESS_MAX = 16
 const TEXT_BYTES_MAX = 128 * 1024
 
 /** The way to a client, with the request that it sent. */
-type RequestPath = DatagramPath & { readonly asked: Buffer }
+type RequestPath = BootPath & { readonly asked: Buffer }
 
 export class TftpServer {
   readonly counters = { sent: 0, 'given-up': 0, repeats: 0, refused: 0, busy: 0, ignored: 0, malformed: 0 }
@@ -44,7 +44,7 @@ export class TftpServer {
     this.port = new DatagramPort(runtime, TFTP_PORT, (bytes, from) => this.receive(bytes, from))
   }
 
-  private receive(bytes: Buffer, from: DatagramPath): void {
+  private receive(bytes: Buffer, from: BootPath): void {
     const { counters, links } = this
     const link = links.withIndex(from.link)
     if (link === undefined || !links.has(from.local) || !links.admits(from.remote))

@@ -5,7 +5,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, seconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
-import { type DatagramPath, DatagramPort } from './datagrams.ts'
+import { type BootPath, DatagramPort } from './datagrams.ts'
 import { emitData, readTftp, type TftpTerms, WINDOW_BYTES_MAX } from './tftp-message.ts'
 
 /** Times that a window is sent before the client counts as gone. */
@@ -15,7 +15,7 @@ const PIECE_BYTES = 2 * WINDOW_BYTES_MAX
 
 export class TftpTransfer {
   private readonly runtime: Runtime
-  private readonly path: DatagramPath
+  private readonly path: BootPath
   private readonly port: DatagramPort
   private readonly counters: { repeats: number }
   private readonly timer = new Timer(() => this.awaited?.settle(null))
@@ -30,7 +30,7 @@ export class TftpTransfer {
   isOver = false
 
   /** @throws StackError if no port can be opened */
-  constructor(runtime: Runtime, path: DatagramPath, counters: { repeats: number }) {
+  constructor(runtime: Runtime, path: BootPath, counters: { repeats: number }) {
     this.runtime = runtime
     this.path = path
     this.counters = counters

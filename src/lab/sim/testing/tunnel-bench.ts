@@ -36,7 +36,7 @@ export interface TunnelTrial extends TrialEnds {
 }
 
 function tapPut(q: AnyQueue, mp: Mblk): void {
-  const end: TunnelSide = q.state
+  const end: TunnelBenchSide = q.state
   if (mp.type === M_DATA) (q.isRead ? end.delivered : end.taken).push(snapshotOf(mp).bytes)
   else if (mp.type === M_CTL && q.isRead) end.mtu = readLinkInfo(mp)?.mtu ?? end.mtu
   putnext(q, mp)
@@ -52,7 +52,7 @@ const tap: ModuleInfo<unknown> = builtIn({
   write: { put: tapPut },
 })
 
-export class TunnelSide {
+export class TunnelBenchSide {
   readonly node: TrialNode
   /** The addresses inside the tunnel, by family. */
   readonly inner: Readonly<Record<4 | 6, string>>
@@ -89,7 +89,7 @@ export class TunnelSide {
 
 export class TunnelBench {
   readonly pair: NodePair
-  readonly sides: readonly [TunnelSide, TunnelSide]
+  readonly sides: readonly [TunnelBenchSide, TunnelBenchSide]
   readonly options: TunnelTrial
   readonly info: AnyDriver
   /** Size of the largest outer packet so far. */
@@ -100,7 +100,7 @@ export class TunnelBench {
     this.info = info
     this.options = options
     this.pair = pair
-    this.sides = [new TunnelSide(pair.nodes[0], 1), new TunnelSide(pair.nodes[1], 2)]
+    this.sides = [new TunnelBenchSide(pair.nodes[0], 1), new TunnelBenchSide(pair.nodes[1], 2)]
     pair.onPacket = packet => {
       this.largestBytes = Math.max(this.largestBytes, packet.length)
       if (headersOf(packet).isFragment)
@@ -123,7 +123,7 @@ export class TunnelBench {
     this.pair.advance(seconds(4))
   }
 
-  open(side: TunnelSide, options: unknown): void {
+  open(side: TunnelBenchSide, options: unknown): void {
     const { node, inner } = side
     const addresses = [`${inner[4]}/24`, `${inner[6]}/64`]
     const link = { name: LINK, options, ethernet: this.options.ethernet ?? false, addresses }
@@ -144,7 +144,7 @@ export class TunnelBench {
   }
 
   /** Sends a datagram from one end's socket to the other's. @throws ModuleMistake unless it arrives unchanged */
-  carry(from: TunnelSide, family: 4 | 6, payloadBytes: number): void {
+  carry(from: TunnelBenchSide, family: 4 | 6, payloadBytes: number): void {
     const to = this.sides.find(side => side !== from)!
     const payload = randomBytes(from.node.runtime.random, payloadBytes)
     this.forget()
@@ -161,7 +161,7 @@ export class TunnelBench {
     throw new ModuleMistake(this.whyNot(from, to), { details: `while ${this.pair.doing}` })
   }
 
-  private whyNot(from: TunnelSide, to: TunnelSide): string {
+  private whyNot(from: TunnelBenchSide, to: TunnelBenchSide): string {
     const [sent, got] = [from.taken[0], to.delivered[0]]
     if (sent !== undefined && got !== undefined && !sent.equals(got)) {
       const growth = got.length - sent.length

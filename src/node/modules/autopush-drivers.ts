@@ -1,0 +1,29 @@
+/** Finds keys of `autopush` that name no driver. Their modules, which may be filters, would never be pushed. */
+import { StackError } from '../../stack/base/errors.ts'
+import { nearest } from '../../stack/base/text/did-you-mean.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+
+/** A node registers some of these only when a link needs them. */
+const BUILT_IN = ['tun', 'tap', 'ethernet', 'wire', 'wireguard', 'tcp', 'udp', 'icmp']
+
+/**
+ * Call it after the node's files are loaded. A program may still bring a driver of its own later, so only a misspelling
+ * is refused.
+ * @throws StackError `ERR_BAD_CONFIG`
+ */
+export function checkAutopushDriver(runtime: Runtime, driver: string): void {
+  if (BUILT_IN.includes(driver) || runtime.registry.has(driver)) return
+  const text = `autopush: no driver is named "${driver}"`
+  const near = nearest(driver, BUILT_IN)
+  if (near !== null) throw new StackError('ERR_BAD_CONFIG', text, { hint: `did you mean "${near}"?` })
+  const remedy = `write one of ${BUILT_IN.join(', ')}, or the name of a driver under "modules"`
+  runtime.deviations.note({
+    kind: 'skipped',
+    place: `autopush.${driver}`,
+    count: 1,
+    unit: 'key',
+    text: 'names no driver, so its modules are not pushed',
+    remedy,
+  })
+  runtime.event('warn', 'module.unused', `${text}, so its modules are not pushed; ${remedy}`)
+}
