@@ -18,6 +18,7 @@ import { flat } from '../../src/stack/checks/testing/messages.ts'
 import { defineDriver, driverControl } from '../../src/stack/driver/index.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { defineProtocol } from '../../src/stack/inet/custom/define.ts'
+import type { Ip } from '../../src/stack/inet/ip/ip.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
@@ -27,6 +28,7 @@ import { M_DATA } from '../../src/stack/streams/mblk/types.ts'
 import type { AnyQueue } from '../../src/stack/streams/module.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
 import { getq, putq } from '../../src/stack/streams/queue.ts'
+import { protocolHosts } from '../../src/stack/transport/custom.ts'
 
 const EXAMPLES = `${PACKAGE_ROOT}docs/examples/modules/`
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-tunnels-')))
@@ -120,6 +122,27 @@ function watch(node: Node, link: string, side: 'read' | 'write', see: (packet: U
   const sides = { read: { put: putnext }, write: { put: putnext }, [side]: { put } }
   const module = { name: `see-${side}`, hiwat: 1, lowat: 1, open: () => null, close() {}, ...sides }
   node.links.get(link)!.stream.push(builtIn(module))
+}
+
+/** Counts the messages between UDP and IP. */
+function spyBelowUdp(node: Node): { read: number; write: number } {
+  const seen = { read: 0, write: 0 }
+  const put = (q: AnyQueue, mp: streams.Mblk): void => {
+    seen[q.isRead ? 'read' : 'write']++
+    putnext(q, mp)
+  }
+  const module = {
+    name: 'spy',
+    hiwat: 1,
+    lowat: 1,
+    open: () => null,
+    close() {},
+    read: { put },
+    write: { put },
+  }
+  const { ip } = protocolHosts.get(node.runtime)!
+  ;(ip as Ip).bound[17]!.stream.push(builtIn(module))
+  return seen
 }
 
 describe('tunnels', () => {
@@ -284,42 +307,67 @@ describe('tunnels', () => {
     expect(warnings(a)).toEqual([expect.stringContaining('vx1: its MTU is 1450, not 1500')])
   })
 
-  it('makes a flood of UDP wait for a slow outer link, also through two tunnels on one port', async () => {
-    const { world, pair } = site()
-    const [a, b] = await pair((own, other) => [
-      vxlan(1, `192.0.2.${other}`, `10.1.0.${own}/24`),
-      vxlan(2, `10.1.0.${other}`, `10.2.0.${own}/24`),
-    ])
-    await world.run(10)
-    const { runtime } = a
-    const arm = (): void => runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(1)))
-    const module = {
-      name: 'slow',
-      hiwat: 8_000,
-      lowat: 1,
-      open: () => null,
-      close() {},
-      read: { put: putnext },
-    }
-    const { stream } = a.links.get('w')!
-    stream.push(builtIn({ ...module, write: { put: putq, service: () => {} } }))
-    const q = stream.find('slow')!.other
-    const timer = runtime.timer(q, () => {
-      for (let mp = getq(q); mp !== null; mp = getq(q)) putnext(q, mp)
-      arm()
-    })
-    arm()
-    const [from, to] = [createSocket(a, 'udp4'), createSocket(b, 'udp4').bind(9)]
-    let count = 0
-    to.on('message', () => count++)
-    for (const batch of [1, 1_500]) {
-      for (let i = 0; i < batch; i++) from.send(Buffer.alloc(1_300), 9, '10.2.0.2')
-      await world.run(500)
-    }
-    from.close()
-    to.close()
-    expect(count).toBe(1_501)
+  it('passes the modules between UDP and IP in both directions, and counts in UDP', async () => {
+    const { pair, ping } = site()
+    const [a] = await pair((own, other) => [vxlan(1, `192.0.2.${other}`, `10.1.0.${own}/24`)])
+    const seen = spyBelowUdp(a)
+    const before = { ...a.counters()['udp']! }
+    expect(await ping(a, '10.1.0.2')).toBe('reply')
+    const counted = (name: string): number => a.counters()['udp']![name]! - before[name]!
+    expect(seen).toEqual({ read: counted('datagrams-in'), write: counted('datagrams-out') })
+    expect(Math.min(seen.read, seen.write)).toBeGreaterThan(1)
   })
+
+  it('RFC 2784 §2.3: ignores the reserved bits 6 to 12 of GRE, and no others', async () => {
+    const { pair, ping } = site()
+    const [a] = await pair((own, other) => [gre(1, `192.0.2.${other}`, `10.1.0.${own}/24`)])
+    let bit = 0
+    watch(a, 'w', 'write', packet => putU16(packet, 20, u16(packet, 20) ^ (0x8000 >> bit)))
+    const ignored: number[] = []
+    for (; bit < 16; bit++) if ((await ping(a, '10.1.0.2')) === 'reply') ignored.push(bit)
+    expect(ignored).toEqual([6, 7, 8, 9, 10, 11, 12])
+  })
+
+  it.each([false, true])(
+    'makes a flood of UDP wait for a slow link, through two tunnels (module: %s)',
+    async spies => {
+      const { world, pair } = site()
+      const [a, b] = await pair((own, other) => [
+        vxlan(1, `192.0.2.${other}`, `10.1.0.${own}/24`),
+        vxlan(2, `10.1.0.${other}`, `10.2.0.${own}/24`),
+      ])
+      await world.run(10)
+      if (spies) spyBelowUdp(a)
+      const { runtime } = a
+      const arm = (): void => runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(1)))
+      const module = {
+        name: 'slow',
+        hiwat: 8_000,
+        lowat: 1,
+        open: () => null,
+        close() {},
+        read: { put: putnext },
+      }
+      const { stream } = a.links.get('w')!
+      stream.push(builtIn({ ...module, write: { put: putq, service: () => {} } }))
+      const q = stream.find('slow')!.other
+      const timer = runtime.timer(q, () => {
+        for (let mp = getq(q); mp !== null; mp = getq(q)) putnext(q, mp)
+        arm()
+      })
+      arm()
+      const [from, to] = [createSocket(a, 'udp4'), createSocket(b, 'udp4').bind(9)]
+      let count = 0
+      to.on('message', () => count++)
+      for (const batch of [1, 1_500]) {
+        for (let i = 0; i < batch; i++) from.send(Buffer.alloc(1_300), 9, '10.2.0.2')
+        await world.run(500)
+      }
+      from.close()
+      to.close()
+      expect(count).toBe(1_501)
+    },
+  )
 
   it('gives its port back when it fails or is removed, and takes it again with a reload', async () => {
     const { world, pair, ping } = site()
@@ -369,6 +417,76 @@ describe('tunnels', () => {
     await expect(site().start('a', links, ECHO)).rejects.toThrow(message)
   })
 
+  it('is no short cut in a lab for its own packets', async () => {
+    const end = (remote: string) => ({ driver: { './gre.ts': { key: 1, remote } } })
+    const overlay = { endpoints: ['a:t', 'b:t'], at: { a: end('10.76.0.10'), b: end('10.76.0.1') } }
+    const nodes = { a: null, r: null, s: null, b: null }
+    const text = JSON.stringify({
+      version: 1,
+      name: 'far',
+      nodes,
+      links: ['a -- r', 'r -- s', 's -- b', overlay],
+    })
+    const lab = parseLab(`${EXAMPLES}far.yaml`, text, { mode: 'sim', directory: EXAMPLES })
+    const simulation = await Simulation.start(lab, { say: () => {}, isSilent: true })
+    const a = simulation.lab.node('a')
+    const ping = a.network.ping({ address: '10.76.0.14', sequence: 1, timeoutMs: 3_000, bytes: 56 })
+    expect([(await simulation.world.until(ping)).kind, warnings(a)]).toEqual(['reply', []])
+    await simulation.end()
+  })
+
+  it.each([
+    ['input', 'udp dport 4789 drop', false],
+    ['output', 'udp dport 4789 drop', false],
+    ['input', 'iifname "vx1" drop', false],
+    ['output', 'oifname "vx1" drop', false],
+    ['output', 'udp dport 4790 drop', true],
+  ])('obeys the filter at %s: %s', async (hook, rule, passes) => {
+    const { start, ping } = site()
+    const filter = { rules: `table inet t { chain c { type filter hook ${hook} priority 0; ${rule}; }; }` }
+    const a = await start('a', [wire('w', ['192.0.2.1/24']), vxlan(1, '192.0.2.2', '10.1.0.1/24')], {
+      filter,
+    })
+    await start('b', [wire('w', ['192.0.2.2/24']), vxlan(1, '192.0.2.1', '10.1.0.2/24')])
+    expect((await ping(a, '10.1.0.2')) === 'reply').toBe(passes)
+  })
+
+  it.each([
+    ['192.0.2.', '192.0.3.', 24, 1_372],
+    ['fd00::', 'fd03::', 64, 1_352],
+  ])(
+    'tells a host behind it of a path that is narrower than at its end (%s)',
+    async (near, far, bits, mtu) => {
+      const { start, echo } = site()
+      const via = (address: string) => ({ routes: [{ to: 'default', via: address }] })
+      const h = await start('h', [wire('h', ['10.9.0.2/24'])], via('10.9.0.1'))
+      const ends = [
+        wire('h', ['10.9.0.1/24']),
+        wire('l', [`${near}1/${bits}`]),
+        gre(1, `${far}2`, '10.1.0.1/24'),
+      ]
+      const a = await start('a', ends, { forwarding: true, ...via(`${near}9`) })
+      const narrow = (n: number) => wire('r', [`${far}${n}/${bits}`], { mtu: 1_400 })
+      await start('r', [wire('l', [`${near}9/${bits}`]), narrow(9)], { forwarding: true })
+      const routes = [...via(`${far}9`).routes, { to: '10.9.0.0/24', link: 'gre1' }]
+      const b = await start('b', [narrow(2), gre(1, `${near}1`, '10.1.0.2/24')], { ...ECHO, routes })
+      const sizes: number[] = []
+      watch(b, 'gre1', 'read', packet => sizes.push(packet.length))
+      const socket = createSocket(h, 'udp4')
+      for (let i = 0; i < 3; i++) {
+        await echo(h, '10.1.0.2', 4)
+        socket.send(Buffer.alloc(1_400), 9, '10.1.0.2')
+      }
+      await echo(h, '10.1.0.2', 4)
+      socket.close()
+      // The first datagram teaches `a`, the second `h`, and the third arrives in fragments.
+      expect([linkOf(a, 'gre1').mtu, sizes.filter(size => size > 1_000)]).toEqual([
+        mtu,
+        [mtu - ((mtu - 20) % 8)],
+      ])
+    },
+  )
+
   it('is a link of a lab', async () => {
     const file = `${EXAMPLES}vxlan.yaml`
     const lab = parseLab(file, `${readFileSync(file, 'utf8')}verify: true\n`, {
@@ -408,6 +526,15 @@ describe('a packet that re-enters its tunnel', () => {
       `export default defineDriver({ name: 'endpoint', ${SETTINGS},
       open: (link, { remote }) => ({ udp: UdpEndpoint.open(link.runtime), to: { address: parseAddress(remote), port: 9 } }),
       send(mp, { udp, to }) { if (!udp.sendTo(mp, to)) freemsg(mp) }, close: ({ udp }) => udp.close() })`,
+    ),
+    'a timer': write(
+      'timer.mjs',
+      `export default defineDriver({ name: 'timer', ${SETTINGS},
+      open(link, { remote }) {
+        const [udp, to, held] = [UdpEndpoint.open(link.runtime), { address: parseAddress(remote), port: 9 }, []]
+        link.every(200, () => { for (const mp of held.splice(0)) if (!udp.sendTo(mp, to)) freemsg(mp) })
+        return { udp, held } },
+      send(mp, { held }) { held.push(mp) }, close({ udp, held }) { udp.close(); held.forEach(mp => freemsg(mp)) } })`,
     ),
     DriverInfo: write(
       'plain.mjs',
@@ -457,6 +584,32 @@ describe('a packet that re-enters its tunnel', () => {
       await ping(a, '10.1.0.2')
       expect([ipCount(a, 'tunnel-loop'), ipCount(b, 'not-ours')]).toEqual([2, 2])
     })
+  })
+
+  it.each([
+    ['198.51.100.1', '0.0.0.0/0', 56],
+    ['198.51.100.1', '0.0.0.0/0', 1_400],
+    ['2001:db8::1', '::/0', 56],
+  ])('is found by its headers if it waits below UDP (%s, %s, %i bytes)', async (remote, to, bytes) => {
+    const { world, start, ping } = site()
+    const driver = { [DRIVERS.UdpEndpoint]: { remote, number: 1 } }
+    const a = await start('a', [{ name: 't1', driver, addresses: ['10.1.0.1/24', 'fd01::1/64'] }], {
+      routes: [{ to, link: 't1' }],
+    })
+    const { runtime } = a
+    const { stream } = (protocolHosts.get(runtime)!.ip as Ip).bound[17]!
+    const sides = { read: { put: putnext }, write: { put: putq, service() {} } }
+    stream.push(builtIn({ name: 'late', hiwat: 99_999, lowat: 1, open: () => null, close() {}, ...sides }))
+    const q = stream.find('late')!.other
+    await ping(a, '10.1.0.2', bytes)
+    for (let round = 0; round < 40 && q.first !== null; round++) {
+      const held: streams.Mblk[] = []
+      for (let mp = getq(q); mp !== null; mp = getq(q)) held.push(mp)
+      for (const mp of held) putnext(q, mp)
+      await world.run(1)
+    }
+    expect(q.first === null).toBe(true)
+    expect(warnings(a)).toEqual([expect.stringContaining(`the route ${to} leads ${remote} into t1`)])
   })
 
   it('is found through a multiplexor that stands on the tunnel', async () => {

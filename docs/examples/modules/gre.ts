@@ -7,6 +7,8 @@ const HEADER_BYTES = 8
 const TYPE_AT = 2
 const KEY_AT = 4
 const FLAG_KEY = 0x2000
+/** A receiver ignores the other bits (RFC 2784 §2.3). This one takes no checksums or sequence numbers. */
+const FLAGS_AND_VERSION = 0xfc07
 const IPV4 = 0x0800
 const IPV6 = 0x86dd
 
@@ -30,7 +32,7 @@ export default defineDriver({
   },
   receive(mp, _from, _settings, link) {
     if (msgdsize(mp) <= HEADER_BYTES) return link.drop(mp, 'truncated')
-    if (getUint16(mp, 0) !== FLAG_KEY) return link.drop(mp, 'flags')
+    if ((getUint16(mp, 0) & FLAGS_AND_VERSION) !== FLAG_KEY) return link.drop(mp, 'flags')
     const type = getUint16(mp, TYPE_AT)
     if (type !== IPV4 && type !== IPV6) return link.drop(mp, 'not-ip')
     link.deliver(unprepend(mp, HEADER_BYTES))

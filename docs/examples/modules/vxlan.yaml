@@ -14,7 +14,6 @@ links:
   - r -- n2 # 10.76.0.5 and .6
   - name: overlay # 10.76.0.9 and .10
     endpoints: ["n1:vx0", "n2:vx0"]
-    cost: 100
     at:
       n1: { driver: { ./vxlan.ts: { vni: 42, remote: 10.76.0.6 } } }
       n2: { driver: { ./vxlan.ts: { vni: 42, remote: 10.76.0.1 } } }

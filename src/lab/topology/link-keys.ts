@@ -27,7 +27,7 @@ interface LinkKey {
 }
 
 /** Highest cost of a link, as in OSPF. */
-const COST_MAX = 65_535
+export const COST_MAX = 65_535
 
 export const mtuSchema = v.pipe(
   v.number(),
@@ -52,7 +52,9 @@ export const LINK_KEYS = {
       v.integer(),
       v.minValue(1),
       v.maxValue(COST_MAX),
-      v.description("The link's cost for routing (1). Routes take the path with the lowest sum of costs"),
+      v.description(
+        "The link's cost for routing (1; for a tunnel 65535). Routes take the path with the lowest sum of costs",
+      ),
     ),
     modes: ['netns', 'inproc', 'sim'],
     default: undefined,

@@ -49,10 +49,12 @@ export interface SegmentTaker {
   takeSegment(ip: Ip, q: AnyQueue, mp: Mblk, length: number): boolean
 }
 
-/** Stands between IP and its links; see `tunnel/loops.ts`. @internal */
+/** Stands between IP and its links; see `tunnel/tunnels.ts`. @internal */
 export interface OutputGuard {
   /** @param mp - consumed */
   send(out: IpInterface, mp: Mblk): void
+  /** Moves a tunnel's request from UDP's stream to its own. @param mp - consumed if the result is true */
+  diverts(mp: Mblk): boolean
 }
 
 /**

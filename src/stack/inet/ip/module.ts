@@ -102,6 +102,7 @@ function close(ip: Ip, q: Queue<Upper>): void {
 function writePut(ip: Ip, q: Queue<Upper>, mp: Mblk): void {
   switch (mp.type) {
     case M_PROTO:
+      if (ip.guard?.diverts(mp)) return
       if (q.first !== null || !request(ip, q, mp)) putq(q, mp)
       return
     case M_FLUSH:

@@ -1,6 +1,7 @@
 /**
  * Finds the routes that lead a tunnel's packets back into it (RFC 2473 §4). {@link routedLoop} reads the routes of
  * tunnels that have declared their remote address. {@link LoopGuard} watches what any driver sends through IP.
+ * If it cannot tell who sent a packet, it looks for one that has been wrapped in its own header again and again.
  */
 import {
   formatAddress,
@@ -10,15 +11,17 @@ import {
   type IpAddress,
   prefixContains,
 } from '../../base/address/address.ts'
+import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import { hostedDrivers } from '../../checks/hosted-driver.ts'
 import type { ModuleKeeper } from '../../checks/keeper.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import type { AnyDriver } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { isOwnAddress } from '../ip/control.ts'
-import type { Ip, OutputGuard } from '../ip/ip.ts'
+import type { Ip } from '../ip/ip.ts'
 import type { IpRoute } from '../ip/routing/routes.ts'
 import { ipv4Destination } from '../wire/ipv4.ts'
 import { ipv6DestinationWord } from '../wire/ipv6.ts'
@@ -77,12 +80,43 @@ function destinationOf({ bytes, rptr }: Mblk): IpAddress {
   return fromWords(6, word(0), word(1), word(2), word(3))
 }
 
-export class LoopGuard implements OutputGuard {
+/** Most bytes that one round of a loop may add in front of a packet. */
+const ROUND_BYTES_MAX = 256
+/** Until a loop is found, one packet in so many is searched. A packet that loops comes by often enough. */
+const SEARCH_EVERY = 16
+
+/** @returns -1 past the end */
+function byteAt(mp: Mblk, at: number): number {
+  let offset = at
+  for (let bp: Mblk | null = mp; bp !== null; offset -= bp.wptr - bp.rptr, bp = bp.cont)
+    if (offset < bp.wptr - bp.rptr) return bp.bytes[bp.rptr + offset]!
+  return -1
+}
+
+/** True if an IP header at `offset` has the packet's own addresses, which end the fixed header of both families. */
+function repeatsHeader(mp: Mblk, offset: number): boolean {
+  const family = byteAt(mp, 0) >> 4
+  if (byteAt(mp, offset) >> 4 !== family) return false
+  const end = family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE
+  for (let at = end - (family === 4 ? 8 : 32); at < end; at++)
+    if (byteAt(mp, offset + at) !== byteAt(mp, at)) return false
+  return true
+}
+
+/** True if a packet's own addresses follow in two more IP headers, at equal distances. */
+function isWrappedInItself(mp: Mblk): boolean {
+  for (let round = IPV4_HEADER_SIZE; round <= ROUND_BYTES_MAX; round++)
+    if (repeatsHeader(mp, round) && repeatsHeader(mp, 2 * round)) return true
+  return false
+}
+
+export class LoopGuard {
   /** The link whose driver is transmitting a packet. */
   sender: Stream | null = null
   private readonly ip: Ip
-  /** True while IP hands a packet to a link. */
-  private isInLink = false
+  private untilSearch = SEARCH_EVERY
+  /** The links on which a packet was wrapped in itself. */
+  private readonly wrapping = new Set<IpInterface>()
   /** Whether the packets of a driver loop if they leave by a link. All holds until the routes change. */
   private readonly verdicts = new Map<Stream, Map<IpInterface, boolean>>()
   private readonly hops: OuterHop[] = []
@@ -93,29 +127,43 @@ export class LoopGuard implements OutputGuard {
 
   forget(): void {
     this.verdicts.clear()
+    this.wrapping.clear()
     this.hops.length = 0
   }
 
   send(out: IpInterface, mp: Mblk): void {
-    const { sender, isInLink } = this
-    const from = sender ?? (isInLink ? this.runningDriver() : null)
-    if (from !== null && (this.verdicts.get(from)?.get(out) ?? this.judge(from, out, mp))) {
+    const { sender } = this
+    const from = sender ?? this.runningDriver()
+    const isKnown = from !== null && (this.verdicts.get(from)?.get(out) ?? this.judge(from, out, mp))
+    if (isKnown || this.search(out, mp)) {
       this.ip.counters['tunnel-loop']++
       return freemsg(mp)
     }
     // What the link sends in answer is no part of this packet.
     this.sender = null
-    this.isInLink = true
     putnext(out.out, mp)
     this.sender = sender
-    this.isInLink = isInLink
   }
 
-  /** A plain `DriverInfo` does not say that it transmits. */
+  /** A driver may also send from a timer or a callback, and a plain `DriverInfo` never says that it transmits. */
   private runningDriver(): Stream | null {
     const queue = (this.ip.arena.running as ModuleKeeper | null)?.queue
     if (queue === undefined || queue !== queue.stream.bottom || queue.stream.linked.size > 0) return null
     return hostedDrivers.has(queue.stream) ? queue.stream : null
+  }
+
+  private search(out: IpInterface, mp: Mblk): boolean {
+    const { stream } = out.out
+    if ((stream.bottom.info as AnyDriver).isTunnel || !hostedDrivers.has(stream)) return false
+    if (this.wrapping.has(out)) return isWrappedInItself(mp)
+    if (--this.untilSearch > 0) return false
+    // The intervals vary, so that other traffic cannot take all turns.
+    this.untilSearch = SEARCH_EVERY - (out.packetsOut % 5)
+    if (!isWrappedInItself(mp)) return false
+    this.wrapping.add(out)
+    const loop = routedLoop(this.ip, { from: stream, to: destinationOf(mp), out }, [])
+    this.ip.runtime.event('warn', 'tunnel.loop', `${stream.name}: ${loop}`)
+    return true
   }
 
   private judge(from: Stream, out: IpInterface, mp: Mblk): boolean {

@@ -1,11 +1,13 @@
 /**
  * The way from a tunnel to its remote address. It sends on its own stream of IP, also for UDP: in UDP's queue, the outer
- * packets would wait behind the datagrams that wait for this very tunnel.
+ * packets would wait behind the datagrams that wait for this very tunnel. They do pass the modules
+ * between UDP and IP, and change streams below them.
  */
 import { formatAddress } from '../../base/address/address.ts'
 import { after, seconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import {
+  IPPROTO_UDP,
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
   PACKET_BYTES_MAX,
@@ -15,6 +17,7 @@ import {
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import { linkb, messageBytes, prepend } from '../../streams/mblk/message.ts'
+import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { canputnext, getq, qenable } from '../../streams/queue.ts'
 import { Stream } from '../../streams/stream.ts'
@@ -26,11 +29,14 @@ import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { isOwnAddress, sourceFor } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { DEST_INTERFACE, DEST_MTU, MTU_EXPIRES } from '../ip/routing/destinations.ts'
+import type { Udp } from '../udp/state.ts'
 import { emitUdp } from '../wire/udp.ts'
 import { claimText } from './claims.ts'
 
 /** Bytes that may wait for the outer link before the driver is stopped. The link's own queue is the long one. */
 const WAITING_BYTES = 64 * 1024
+/** Bytes that may wait in a module below UDP. A tunnel cannot wait for that module, which may be waiting for it. */
+const MODULE_BYTES = 2 * 1024 * 1024
 /** Few paths narrow twice. In a loop, each tunnel lowers the MTU of the other, and IPv6 stops after two steps. */
 const FALLS_MAX = 2
 
@@ -42,12 +48,15 @@ export interface PathOwner {
 }
 
 export class TunnelPath implements OuterPath {
+  readonly number: number
   readonly settings: OuterSettings
   readonly user: OuterUser
   private readonly owner: PathOwner
   private readonly stream: Stream
   /** The user's protocol that writes the UDP header, on a node that has replaced the built-in one. */
   private readonly ownUdp: InstalledProtocol['format']
+  /** The UDP that has the tunnel's port; null directly over IP. */
+  private readonly udp: Udp | null
   /** Looks at the route from the top of a turn, because a report of the link changes the routes again. */
   private readonly timer = new Timer(() => this.follow())
   /** The version of the routes for which {@link loop} holds. */
@@ -60,12 +69,14 @@ export class TunnelPath implements OuterPath {
   private hasWorked = false
   private problem: string | null = null
 
-  constructor(owner: PathOwner, settings: OuterSettings, user: OuterUser) {
+  constructor(owner: PathOwner, number: number, settings: OuterSettings, user: OuterUser) {
+    this.number = number
     this.owner = owner
     this.settings = settings
     this.user = user
     const { installed, replace } = protocolHosts.get(owner.ip.runtime)!
     this.ownUdp = settings.port === 0 ? undefined : installed.get(replace.udp ?? '')?.format
+    this.udp = settings.port === 0 ? null : (owner.ip.bound[IPPROTO_UDP]!.stream.top.state as unknown as Udp)
     const stream = Stream.open(owner.ip.runtime, 'ip', { name: `${user.stream.name}-outer` })
     this.stream = stream
     stream.bottom.other.hiwat = WAITING_BYTES
@@ -142,8 +153,16 @@ export class TunnelPath implements OuterPath {
     this.problem = problem
   }
 
+  /** The write queue of the first module between UDP and IP, if there is one. */
+  private get module(): AnyQueue | null {
+    const lower = this.udp?.lower ?? null
+    return lower === null || lower.next === lower.stream.bottom.other ? null : lower.next
+  }
+
   get room(): OuterPath['room'] {
     const { top, bottom } = this.stream
+    const waiting = this.module?.forward
+    if (waiting !== undefined && waiting.bytes > waiting.hiwat + MODULE_BYTES) return 'overrun'
     if (canputnext(top.other)) return 'free'
     return bottom.other.bytes < 4 * WAITING_BYTES ? 'full' : 'overrun'
   }
@@ -185,8 +204,19 @@ export class TunnelPath implements OuterPath {
       if (error === ERROR_NO_BUFFERS) this.owner.ip.counters['no-buffers']++
       return error === ERROR_NO_BUFFERS ? 'dropped-no-buffers' : 'dropped-udp-failed'
     }
-    putnext(this.stream.top.other, request)
+    if (this.udp !== null) this.udp.counters['datagrams-out']++
+    if (this.module === null) this.toIp(request)
+    else {
+      words[at + unit.FLAGS]! |= unit.UD_TUNNEL
+      words[at + unit.TAG] = this.number
+      putnext(this.udp!.lower!, request)
+    }
     return null
+  }
+
+  /** @param request - consumed */
+  toIp(request: Mblk): void {
+    putnext(this.stream.top.other, request)
   }
 
   private sourcePort(flow: number): number {

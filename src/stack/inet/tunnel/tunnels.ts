@@ -2,27 +2,32 @@
 
 import { StackError } from '../../base/errors.ts'
 import { hostedDrivers } from '../../checks/hosted-driver.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { protocolHosts } from '../../transport/custom.ts'
 import { type OuterSettings, type OuterUser, type TunnelPaths, tunnelPaths } from '../../transport/tunnels.ts'
+import * as unit from '../../transport/unitdata.ts'
+import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { withZone } from '../ip/control.ts'
-import type { Ip } from '../ip/ip.ts'
+import type { Ip, OutputGuard } from '../ip/ip.ts'
 import { claimText, SharedClaim } from './claims.ts'
 import { LoopGuard, type OuterHop, routedLoop, routeTo } from './loops.ts'
 import { type PathOwner, TunnelPath } from './path.ts'
 
-class Tunnels implements TunnelPaths, PathOwner {
+class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
   readonly ip: Ip
   readonly guard: LoopGuard
   private readonly claims = new Map<string, SharedClaim>()
-  private readonly paths = new Set<TunnelPath>()
+  private readonly paths = new Map<number, TunnelPath>()
+  private lastNumber = 0
 
   constructor(ip: Ip) {
     this.ip = ip
     this.guard = new LoopGuard(ip)
-    ip.guard = this.guard
+    ip.guard = this
     const lookSoon = (): void => {
-      for (const path of this.paths) path.lookSoon()
+      for (const path of this.paths.values()) path.lookSoon()
     }
     ip.destinations.watchers.push(lookSoon, () => this.guard.forget())
     ip.destinations.onLowerMtu = lookSoon
@@ -36,21 +41,37 @@ class Tunnels implements TunnelPaths, PathOwner {
     const claim = claims.get(claimText(settings)) ?? new SharedClaim(ip, settings)
     claims.set(claimText(settings), claim)
     claim.add(settings, user)
-    const path = new TunnelPath(this, settings, user)
-    this.paths.add(path)
+    const path = new TunnelPath(this, ++this.lastNumber, settings, user)
+    this.paths.set(path.number, path)
     return path
+  }
+
+  send(out: IpInterface, mp: Mblk): void {
+    this.guard.send(out, mp)
+  }
+
+  diverts(mp: Mblk): boolean {
+    const { words } = this.ip
+    if (!unit.isUnitdata(mp)) return false
+    const at = unit.unitdataAt(mp)
+    if ((words[at + unit.FLAGS]! & unit.UD_TUNNEL) === 0) return false
+    words[at + unit.FLAGS]! &= ~unit.UD_TUNNEL
+    const path = this.paths.get(words[at + unit.TAG]!)
+    if (path === undefined) freemsg(mp)
+    else path.toIp(mp)
+    return true
   }
 
   settle(): void {
     // A tunnel that comes up may be the way of another.
     for (let round = 0; round <= this.paths.size; round++)
-      if ([...this.paths].filter(path => path.lookNow()).length === 0) return
+      if ([...this.paths.values()].filter(path => path.lookNow()).length === 0) return
   }
 
   remove(path: TunnelPath): void {
     const { settings } = path
     const claim = this.claims.get(claimText(settings))!
-    this.paths.delete(path)
+    this.paths.delete(path.number)
     claim.remove(settings)
     if (!claim.isUnused) return
     claim.close()
@@ -65,7 +86,7 @@ class Tunnels implements TunnelPaths, PathOwner {
     const [first] = hopsOf(start)
     // Most tunnels leave by a link of a built-in driver, and a node may have hundreds of them.
     if (first === undefined || !hostedDrivers.has(first.out.out.stream)) return null
-    return routedLoop(this.ip, first, [...this.paths].flatMap(hopsOf))
+    return routedLoop(this.ip, first, [...this.paths.values()].flatMap(hopsOf))
   }
 }
 
