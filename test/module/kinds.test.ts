@@ -114,7 +114,7 @@ it('finds the running version of a protocol and the states of instances, with th
   const first = version(1)
   expect(() => node.protocol(first)).toThrow('the protocol beat does not run on this node')
   first.install(node.runtime)
-  version(2).install(node.runtime, { replace: true })
+  version(2).install(node.runtime)
   expect(node.protocol(first).send()).toBe(2)
   expect(node.verdict().deviations).toEqual([])
   expect(node.instances(wall).map(({ port }) => port)).toEqual([7, 9])

@@ -177,7 +177,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
       ...good.connection(c),
       ready: () => c.end('done'),
     })
-    defineTransport({ ...good, connection }).install(a.runtime, { replace: true })
+    defineTransport({ ...good, connection }).install(a.runtime)
     const client = connect(a)
     sendAll(client.tcp, seededBytes(10))
     await world.run(10)
@@ -221,7 +221,7 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
       c.timer(place === 'timer' ? fail : () => Object.assign(handlers, { [place]: fail })).set(12)
       return handlers
     }
-    defineTransport({ ...good, connection }).install(a.runtime, { replace: true })
+    defineTransport({ ...good, connection }).install(a.runtime)
     const faulty = connect(a)
     for (const { tcp } of [faulty, healthy]) sendAll(tcp, seededBytes(400_000))
     await world.run(10_000)
@@ -254,13 +254,8 @@ describe.each(['sr', 'sr-udp'])('the transport %s', transport => {
     let resets = 0
     const idle = { input() {}, ready() {}, probe() {}, reset() {} }
     const common = { ...definitionOn(a), opens: () => true }
-    defineTransport({ ...common, connection: c => ({ ...idle, ready: () => c.send() }) }).install(a.runtime, {
-      replace: true,
-    })
-    defineTransport({ ...common, connection: () => ({ ...idle, reset: () => resets++ }) }).install(
-      b.runtime,
-      { replace: true },
-    )
+    defineTransport({ ...common, connection: c => ({ ...idle, ready: () => c.send() }) }).install(a.runtime)
+    defineTransport({ ...common, connection: () => ({ ...idle, reset: () => resets++ }) }).install(b.runtime)
     listen(b)
     for (let count = 1; count <= 4_096; count++) {
       TcpConnection.connect(a.runtime, { address: B4, port: 80, transport })

@@ -3,8 +3,10 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { RpcClient, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
+import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
-import { World } from '../../src/entry/sim.ts'
+import { startLab, World } from '../../src/entry/sim.ts'
 import {
   defineProtocol,
   defineTransport,
@@ -14,9 +16,14 @@ import {
   type ProtocolPort,
   withTransport,
 } from '../../src/entry/transport.ts'
+import { DnsResolver } from '../../src/node/dns/resolver.ts'
+import { freemsg } from '../../src/stack/checks/index.ts'
 import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { defineDriver } from '../../src/stack/module/driver/define.ts'
+import { definePacketModule } from '../../src/stack/packet/index.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import type { BorrowedMblk, Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { Stream } from '../../src/stack/streams/stream.ts'
 
 const VRRP = resolve('docs/examples/modules/vrrp.ts')
 
@@ -54,7 +61,7 @@ function run(
     port = given
     return { input: (path, data) => void got.push({ path, bytes: bytesOf(data) }), ...more(port) }
   }
-  defineProtocol({ name: 'mine', over, start }).install(node.runtime, { replace: true })
+  defineProtocol({ name: 'mine', over, start }).install(node.runtime)
   return { port, got }
 }
 
@@ -323,12 +330,79 @@ export const one = defineProtocol({
       [{ modules: [one, two] }, /a second protocol is named "one" \(at .*two.mjs:2.*one.mjs:2/],
     ] as const)
       await expect(lan().start(1, keys)).rejects.toThrow(text)
-    const { runtime } = await lan().start(1)
-    const gre = () =>
-      defineProtocol({ name: 'gre', over: { ip: 47 }, start: () => ({ input() {} }) }).install(runtime)
-    gre()
-    expect(gre).toThrow(/a second protocol is named "gre" \(at .*datagrams.test.ts:\d+/)
   })
+
+  it('belong to the link or instance that installs them, until it closes or is reloaded', async () => {
+    const { world, start } = lan()
+    const install = (runtime: Node['runtime']) =>
+      defineProtocol({ name: 'gre', over: { ip: 47 }, start: () => ({ input() {} }) }).install(runtime)
+    const node = await start(1)
+    const { runtime } = node
+    const driver = () => defineDriver({ name: 'tunnel', open: link => install(link.runtime), send: freemsg })
+    const module = () => definePacketModule({ name: 'tap', open: () => install(runtime), up() {} })
+    const rivals = /for b\/\w+ is named "gre" \(at .*test.ts:\d+.*running for a\/\w+ \(at .*test.ts:\d+/
+    install(runtime)
+    install(runtime)
+    const first = Stream.open(runtime, driver(), { name: 'a' })
+    expect(() => Stream.open(runtime, driver(), { name: 'b' })).toThrow(rivals)
+    first.setDriver(driver())
+    first.close()
+    const [a, b] = ['a', 'b'].map(name =>
+      Stream.open(runtime, defineDriver({ name: 'sink', open() {}, send: freemsg }), { name }),
+    ) as [Stream, Stream]
+    a.push(module())
+    expect(() => b.push(module())).toThrow(rivals)
+    a.takeOver(a.find('tap'), a.openSuccessor(a.find('tap'), module()))
+    expect(() => b.push(module())).toThrow(rivals)
+    a.pop()
+    b.push(module())
+    await world.run(1)
+  })
+})
+
+it('a lab file gives options to VRRP, and DNS and RPC run over the UDP that it names', async () => {
+  const router = (priority: number) => ({
+    replace: { udp: 'plain-udp' },
+    protocols: { vrrp: { link: 'eth0', priority, addresses: ['10.5.0.100'] } },
+    services: { dns: {} },
+  })
+  const { world, lab } = await startLab({
+    ethernet: true,
+    modules: [VRRP, resolve('docs/examples/modules/plain-udp.ts')],
+    nodes: { low: { ...router(100), routes: [{ to: '10.5.0.100/32', link: 'eth0' }] }, high: router(200) },
+    links: [{ endpoints: ['low:eth0', 'high:eth0'] }],
+  })
+  onTestFinished(async () => void (await world.end()))
+  const [low, high] = [lab.node('low'), lab.node('high')]
+  await world.run(5_000)
+  expect([low, high].map(node => has(node, '10.5.0.100'))).toEqual([false, true])
+  const place = { program: 0x20000200, version: 1 }
+  const double = {
+    ...place,
+    name: 'DOUBLE',
+    procedure: 1,
+    isIdempotent: true,
+    argument: xdrInt,
+    result: xdrInt,
+  }
+  const server = new RpcServer(high)
+  server.add({ ...place, name: 'MATHS', handlers: [rpcHandler(double, number => number * 2)] })
+  await world.still(server.listen({ port: 700, transports: ['udp'] }))
+  const client = await world.still(
+    RpcClient.connect(low, { address: '10.5.0.100', port: 700, transport: 'udp' }),
+  )
+  const doubled = client.call(double, 21)
+  const found = new DnsResolver({ runtime: low.runtime }, () => ({ servers: ['10.5.0.100'], search: [] }))
+  await found.load()
+  const addresses = found.find('high', 4)
+  await world.run(100)
+  expect([await doubled, await addresses]).toEqual([
+    42,
+    [...high.hosts['high']!.filter(one => !one.includes(':'))],
+  ])
+  expect(high.counters()['udp']).toMatchObject({ 'datagrams-in': 2, 'datagrams-out': 2 })
+  client.close()
+  await world.still(server.close())
 })
 
 it.each([

@@ -204,7 +204,7 @@ describe('a header with options', () => {
   ])('fails the connection if its length is impossible', async (optionBytes, message) => {
     const world = makeWorld()
     const node = await world.start(configOf(OWN))
-    changed({ optionBytes }).install(node.runtime, { replace: true })
+    changed({ optionBytes }).install(node.runtime)
     await expect(world.until(echoOf(node, '127.0.0.1', seededBytes(1)))).rejects.toThrow(message)
   })
 

@@ -19,7 +19,7 @@ function recorder(runtime: Runtime, over: ProtocolClaim, name = 'mine') {
         pathError: (path, error) => void seen.push(`${error.code} for ${path.remote.address}`),
       }
     },
-  }).install(runtime, { replace: true })
+  }).install(runtime)
   return { seen, port }
 }
 

@@ -1,12 +1,21 @@
 import { resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
-import { defineProtocol, type SocketProtocolHandlers, withTransport } from '../../src/entry/transport.ts'
+import {
+  defineProtocol,
+  type ProtocolPort,
+  type SocketProtocolHandlers,
+  withTransport,
+} from '../../src/entry/transport.ts'
+import type { InetNetwork } from '../../src/node/network/inet-network.ts'
 import { copyTotals } from '../../src/node/plumbing/copy-totals.ts'
 import { listeningPorts } from '../../src/node/status/port-access.ts'
 import { freemsg } from '../../src/stack/checks/index.ts'
+import { defineConnectionModule } from '../../src/stack/module/connection.ts'
+import { definePacketModule } from '../../src/stack/packet/index.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
 import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { msgdsize } from '../../src/stack/streams/mblk/message.ts'
 import { B4, B6, EXAMPLE, startNetwork } from './network.ts'
 
@@ -144,10 +153,61 @@ describe('sockets over a protocol', () => {
     await world.run(10)
     expect([results, seen]).toEqual([['write' in handlers], []])
     expect(JSON.stringify(a.status())).toContain(text)
-    mine({}).install(a.runtime, { replace: true })
+    mine({}).install(a.runtime)
     socket.send('y', 9, '127.0.0.1')
     await world.run(10)
     expect(seen).toEqual(['y'])
+  })
+
+  it('refuse modules for links and for connections', async () => {
+    const { a } = await withLite()
+    const { stream } = UdpEndpoint.open(a.runtime, { protocol: 'udp-lite' })
+    expect(() => stream.push(definePacketModule({ name: 'p', up() {} }))).toThrow('udp-lite carry no IP')
+    const lines = defineConnectionModule({ name: 'c', open() {}, up: data => data.length })
+    expect(() => stream.push(lines)).toThrow('udp-lite has no byte stream')
+  })
+
+  it("take ephemeral ports from the stack's range, as transports do, until none is left", async () => {
+    const { world, b } = await startNetwork({}, REPLACED)
+    await world.still((b.network as InetNetwork).stack.setPortRange(5_000, 5_000))
+    await b.loadModules(LITE)
+    for (const protocol of ['udp', 'udp-lite'])
+      expect((await open(b, protocol, B4)).socket.address().port).toBe(5_000)
+    const connect = () => TcpConnection.connect(b.runtime, { address: '10.0.1.2', port: 9, transport: 'sr' })
+    expect(connect().local.port).toBe(5_000)
+    expect(connect).toThrow('every ephemeral port of sr is in use')
+  })
+
+  it('give the protocol counters and links, and refuse the calls of protocols that send', async () => {
+    const { a } = await startNetwork()
+    let port!: ProtocolPort
+    const start = (given: ProtocolPort) => {
+      port = given
+      return { write() {}, read: () => true }
+    }
+    mine({}, { start }).install(a.runtime)
+    for (let i = 0; i < 34; i++) port.count(`n${i}`)
+    port.count('n0')
+    expect(countersOf(a, 'mine')).toMatchObject({ n0: 2, n31: 1, other: 2 })
+    expect(() => port.count('datagrams-in')).toThrow('not end in -in')
+    expect(port.links().map(({ name }) => name)).toContain('w1')
+    expect(() => port.join('239.1.1.1', 'w1')).toThrow('has no join; use addMembership')
+  })
+
+  it.each(['udp', 'udp-lite'])('%s: the filter tells their flows apart', async protocol => {
+    const filter = `table inet t {\n chain input { type filter hook input priority 0; policy drop; ct state established accept; }\n}`
+    const { world, a, b } = await startNetwork({}, { ...REPLACED, modules: [PLAIN, LITE], filter })
+    await a.loadModules(LITE)
+    const [asks, silent] = [await open(b, protocol, B4, 1), await open(b, protocol, B4, 2)]
+    const [asked, stranger] = [await open(a, protocol, B4, 3), await open(a, protocol, B4, 4)]
+    asks.socket.send('?', 3, '10.0.1.2')
+    await world.run(100)
+    for (const port of [1, 2]) {
+      asked.socket.send('answer', port, B4)
+      stranger.socket.send('unasked', port, B4)
+    }
+    await world.run(100)
+    expect([asks.seen, silent.seen]).toEqual([['answer'], []])
   })
 
   it('refuse what cannot work', async () => {
@@ -163,9 +223,7 @@ describe('sockets over a protocol', () => {
     expect(() => mine({}, { over: { ip: 136 } }).install(a.runtime)).toThrow('IP protocol 136 is taken')
     expect(() => mine({ read: undefined as never }).install(a.runtime)).toThrow('{ write, read }')
     mine({}).install(a.runtime)
-    expect(() => mine({}, { sockets: { headerBytes: 4 } }).install(a.runtime, { replace: true })).toThrow(
-      'restart the node',
-    )
+    expect(() => mine({}, { sockets: { headerBytes: 4 } }).install(a.runtime)).toThrow('restart the node')
   })
 })
 
@@ -224,7 +282,7 @@ describe("a protocol in UDP's place", () => {
     const ports: number[] = []
     const write: SocketProtocolHandlers['write'] = (_, { remote }) => void ports.push(remote.port)
     const spy = mine({ write }, { name: 'plain-udp', over: { ip: 17 }, sockets: { headerBytes: 4 } })
-    spy.install(own.runtime, { replace: true })
+    spy.install(own.runtime)
     near.socket.send('there', 9, '10.8.0.2')
     await world.run(100)
     expect(ports).toEqual([9, 4789])

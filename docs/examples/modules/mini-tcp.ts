@@ -208,7 +208,7 @@ function connection(c: TransportConnection): TransportHandlers {
 }
 
 /** §3.10.7.1: the answer to a segment that has no connection. */
-function refuse(header: DataView, reply: DataView, payloadBytes: number): boolean {
+function refuse(header: DataView, reply: DataView, payloadBytes = 0): boolean {
   const flags = header.getUint8(FLAGS)
   if (flags & ACK) fill(reply, RST, header.getInt32(ACKNOWLEDGMENT), 0)
   else fill(reply, RST | ACK, 0, header.getInt32(SEQUENCE) + lengthOf(flags, payloadBytes))

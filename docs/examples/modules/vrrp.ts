@@ -78,8 +78,8 @@ function virtualRouter(port: ProtocolPort, options: ReturnType<typeof readOption
       // §7.1: a packet that has passed a router has a lower hop limit.
       if (path.hopLimit !== 255) return port.count('wrong-hop-limit')
       const size = messageBytes(data)
-      if (size < HEADER_BYTES || size < HEADER_BYTES + getUint8(data, 3) * (family === 4 ? 4 : 16))
-        return port.count('malformed')
+      const count = size < HEADER_BYTES ? 0 : getUint8(data, 3) // §5.2.5: at least one address
+      if (count === 0 || size < HEADER_BYTES + count * (family === 4 ? 4 : 16)) return port.count('malformed')
       if (getUint8(data, 0) !== ADVERTISEMENT || getUint8(data, 1) !== id) return port.count('not-ours')
       if (!port.verifyChecksum(covered(path), data)) return port.count('wrong-checksum')
       const theirs = getUint8(data, 2)

@@ -47,7 +47,7 @@ export class OwnModules {
   private readonly early: AuditAction[] = []
   private readonly names = new Set<string>()
   /** The file of each protocol, as it was named. */
-  private readonly files = new Map<string, string>()
+  private readonly protocols = new Map<string, { file: string; definition: object }>()
   private config: Pick<NodeConfig, 'modules' | 'protocols'> = { modules: [] }
 
   constructor(runtime: Runtime, disk: Disk) {
@@ -90,22 +90,30 @@ export class OwnModules {
     })
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
-    const [versions, { keepsData, whenDrained }, { useVersion }, { unusedMemberWarnings }] =
-      await Promise.all([
-        import('./reload.ts'),
-        import('./drain-wait.ts'),
-        import('./old-versions.ts'),
-        import('./unused-members.ts'),
-      ])
+    const [
+      versions,
+      { keepsData, whenDrained },
+      { useVersion },
+      { unusedMemberWarnings },
+      { refuseNamesakes },
+    ] = await Promise.all([
+      import('./reload.ts'),
+      import('./drain-wait.ts'),
+      import('./old-versions.ts'),
+      import('./unused-members.ts'),
+      import('../../stack/transport/namesakes.ts'),
+    ])
     const load = (): string[] => {
+      refuseNamesakes(modules, name => this.listedElsewhere(name, file))
       answersFor(runtime, names, modules)
-      this.register(modules, controls, queues, file, false)
+      this.register(modules, controls, queues, file)
       useVersion(runtime, 'module', version)
       const loaded = [...modules, ...controls, ...queues].map(({ name }) => name)
       this.note({ action: 'code.loaded', detail: { file, modules: loaded } })
       return loaded
     }
     const admit = (): void => {
+      refuseNamesakes(modules)
       for (const { name } of modules)
         if (!this.names.has(name) && runtime.registry.has(name))
           throw new StackError('ERR_ADDR_IN_USE', `${name} is a built-in module: give yours another name`)
@@ -120,7 +128,7 @@ export class OwnModules {
         ...controls.map(versions.reloadedControl),
         ...queues.map(versions.reloadedQueue),
       ]
-      this.register(modules, controls, queues, file, true)
+      this.register(modules, controls, queues, file)
       for (const info of modules) endReplaced(runtime, 'plain', info, isProtocol(info))
       this.note({
         action: 'code.replaced',
@@ -176,6 +184,13 @@ export class OwnModules {
     return links
   }
 
+  /** The definition of a protocol, if another of the listed files has it. */
+  private listedElsewhere(name: string, file: string): object | undefined {
+    const former = this.protocols.get(name)
+    const isListed = former !== undefined && former.file !== file && this.config.modules.includes(former.file)
+    return isListed ? former.definition : undefined
+  }
+
   /** Writes to the audit log, which opens only after the first modules were loaded. */
   private note(action: AuditAction): void {
     if (!this.keepsRecords) return
@@ -194,7 +209,6 @@ export class OwnModules {
     controls: readonly CongestionControl[],
     queues: readonly AnyDiscipline[],
     file: string,
-    isReload: boolean,
   ): void {
     for (const queue of queues) registerQueue(this.runtime, queue)
     for (const control of controls) registerCongestionControl(this.runtime, control)
@@ -203,13 +217,8 @@ export class OwnModules {
       const isNameFree = this.names.has(info.name) || !registry.has(info.name)
       // A lab also gives its files to switches, which have no IP.
       if (isProtocol(info) && isNameFree && protocolHosts.has(this.runtime)) {
-        const former = this.files.get(info.name)
-        // Two listed files, or two exports of one, are no versions of each other.
-        const isVersion =
-          isReload || (former !== undefined && (former === file || !this.config.modules.includes(former)))
-        const replace = isVersion && modules.find(({ name }) => name === info.name) === info
-        info.install(this.runtime, { options: this.config.protocols?.[info.name], replace })
-        this.files.set(info.name, file)
+        info.install(this.runtime, { options: this.config.protocols?.[info.name] })
+        this.protocols.set(info.name, { file, definition: info.definition })
       }
       if (this.names.has(info.name)) registry.unregister(info.name)
       registry.register(info)

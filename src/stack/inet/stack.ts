@@ -11,6 +11,7 @@ import { IPPROTO_ICMP, IPPROTO_ICMPV6, IPPROTO_TCP, IPPROTO_UDP } from '../base/
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { Stream } from '../streams/stream.ts'
+import { integer } from '../transport/arguments.ts'
 import { congestionControlsOf } from '../transport/congestion/controls.ts'
 import {
   type InstalledProtocol,
@@ -20,6 +21,7 @@ import {
   type Replacements,
   requireBuiltIn,
 } from '../transport/custom.ts'
+import { EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../transport/ephemeral-ports.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
 import type { TcpSettings } from '../transport/settings.ts'
@@ -192,6 +194,7 @@ export class InetStack {
       addresses: this,
       installed: this.custom,
       withPorts: new Set(),
+      ports: { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST },
     })
     const ipStreams: Stream[] = []
     const plumb = (driver: AnyDriver, name: string, protocol: number, parts: object): Stream => {
@@ -383,9 +386,11 @@ export class InetStack {
 
   /** Sets the ephemeral port range. */
   async setPortRange(first: number, last: number): Promise<void> {
-    this.builtIn('tcp', 'a port range')
-    await this.builtIn('udp', 'a port range').ioctl('udp.ports', { first, last })
-    this.setTcp({ portFirst: first, portLast: last })
+    integer('setPortRange', 'last', last, integer('setPortRange', 'first', first, 1, 65_535), 65_535)
+    const { udp, tcp } = this.replace
+    if (udp === undefined) await this.builtIn('udp', 'a port range').ioctl('udp.ports', { first, last })
+    if (tcp === undefined) this.setTcp({ portFirst: first, portLast: last })
+    Object.assign(protocolHosts.get(this.runtime)!.ports, { first, last })
   }
 
   /** Changes TCP settings atomically. @throws StackError `ERR_BAD_CONFIG` */

@@ -17,6 +17,7 @@ import { KINDS } from '../checks/kinds.ts'
 import { builtIn } from '../streams/built-in.ts'
 import type { ModuleInfo } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
+import { kindOfStream } from '../streams/stream-kinds.ts'
 import type { ConnectionModuleDefinition } from './connection-definition.ts'
 import { ConnectionInstance } from './connection-instance.ts'
 
@@ -61,19 +62,24 @@ export function defineConnectionModule<S>(
 ): ModuleInfo<ConnectionInstance<S>> & { readonly '~state'?: S } {
   checkDefinition(KINDS.connection, module)
   const definition = boundMembers(KINDS.connection, noteSite(module, defineConnectionModule))
+  const needsBytes = (driver: string): StackError =>
+    new StackError(
+      'ERR_BAD_CONFIG',
+      `${definition.name} is a connection module, and ${driver} has no byte stream`,
+      {
+        hint: 'for datagrams, push a packet module on the link, or a plain module here',
+      },
+    )
   const info: ModuleInfo<ConnectionInstance<S>> = builtIn({
     name: definition.name,
     hiwat: 65_536,
     lowat: 16_384,
     packets: 'none',
     checkDriver(driver) {
-      if (driver !== 'udp' && driver !== 'icmp' && driver !== 'ip') return
-      const text = `${definition.name} is a connection module, and ${driver} has no byte stream`
-      throw new StackError('ERR_BAD_CONFIG', text, {
-        hint: 'for datagrams, push a packet module on the link, or a plain module here',
-      })
+      if (driver === 'udp' || driver === 'icmp' || driver === 'ip') throw needsBytes(driver)
     },
     open(q, given, former?: ConnectionInstance<S>) {
+      if (kindOfStream(q.stream) === 'datagram') throw needsBytes(q.stream.driver.name)
       const options = new PacketModuleOptions(definition.name, given)
       const state = definition.open(options, former?.state)
       if (isPromise(state)) state.then(undefined, () => {})

@@ -5,6 +5,7 @@ import { sharedTable } from '../base/shared-table.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
+import type { PortRange } from './ephemeral-ports.ts'
 import type { AddressHolder } from './held-addresses.ts'
 
 /** `shut`: those whose program has ended its data, which includes the `closed` ones. */
@@ -72,6 +73,8 @@ export interface ProtocolHost {
   readonly installed: Map<string, InstalledProtocol>
   /** IP protocols whose packets begin with two ports, by which the filter tells their connections apart. */
   readonly withPorts: Set<number>
+  /** The ephemeral ports of users' protocols. `setPortRange` changes them in place. */
+  readonly ports: PortRange
   isLocal(address: IpAddress): boolean
   sourceFor(remote: IpAddress): IpAddress | null
   withZone(address: IpAddress): IpAddress

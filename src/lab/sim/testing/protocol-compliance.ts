@@ -47,9 +47,7 @@ class ProtocolBench {
   install(): void {
     const { pair } = this
     for (const [i, node] of pair.nodes.entries())
-      pair.open(node, () =>
-        this.protocol.install(node.runtime, { options: pair.options[i] as object, replace: true }),
-      )
+      pair.open(node, () => this.protocol.install(node.runtime, { options: pair.options[i] as object }))
     pair.advance(WARM_UP)
   }
 

@@ -2,24 +2,27 @@
 
 import { StackError } from '../../base/errors.ts'
 import { readOptions } from '../../base/module-options.ts'
-import { isInSiteFile, isReloadOf, noteSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
+import { sharedTable } from '../../base/shared-table.ts'
+import { isInSiteFile, noteSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
 import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { endReplaced } from '../../checks/code-failure.ts'
 import { madeFrom } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
+import type { ModuleKeeper } from '../../checks/keeper.ts'
 import { KINDS, type Kind, type KindName } from '../../checks/kinds.ts'
 import { refusePromise } from '../../checks/runner.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import type { DriverInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import { fields, flag, integer } from '../../transport/arguments.ts'
+import { fields, integer } from '../../transport/arguments.ts'
 import {
   checkInstall,
   type InstalledProtocol,
   type ProtocolOptions,
   protocolHosts,
 } from '../../transport/custom.ts'
+import { isRival, refuseNamesake } from '../../transport/namesakes.ts'
 import { DatagramProtocol } from './datagrams.ts'
 import { HEADER_BYTES_MAX } from './framing.ts'
 import { TransportMultiplexor } from './multiplexor.ts'
@@ -37,12 +40,12 @@ export interface Installable<Kind, D> extends DriverInfo {
   readonly kind: Kind
   readonly definition: D
   /**
-   * Claims the number or port until the stack closes.
-   * @param how - `options` are those that a node file has under `protocols`. With `replace`, this definition takes the
-   * place of one with the same name, as one from a reloaded file always does
-   * @throws StackError `ERR_ADDR_IN_USE` if the name, number or port is taken, `ERR_BAD_CONFIG` for a wrong option
+   * Claims the number or port until the stack closes. Takes the place of a running definition with the same name.
+   * @param how - `options` are those that a node file has under `protocols`
+   * @throws StackError `ERR_ADDR_IN_USE` if the number or port is taken, or if a driver or module calls it while
+   * another open instance has the name; `ERR_BAD_CONFIG` for a wrong option
    */
-  install(runtime: Runtime, how?: { readonly options?: object | undefined; readonly replace?: boolean }): void
+  install(runtime: Runtime, how?: { readonly options?: object | undefined }): void
 }
 
 /** A user-defined protocol that can be installed on a node. */
@@ -181,14 +184,15 @@ function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
   }
 }
 
-/** A second definition would silently stop the first. */
-function refuseNamesake(former: object, definition: Definition): void {
-  if (former === definition || isReloadOf(former, definition)) return
-  const first = withPlace('one is running', placeIn(former, null))
-  const text = `${withPlace(`a second protocol is named "${definition.name}"`, placeIn(definition, null))}, and ${first}`
-  throw new StackError('ERR_ADDR_IN_USE', text, {
-    hint: 'define it once, or give each its own name. To replace it, reload its file, or pass { replace: true } to install',
-  })
+/** The instance of a driver or module whose code has installed a protocol. */
+const owners = sharedTable<InstalledProtocol, ModuleKeeper | null>('protocolOwners')
+
+/** Two links that each install their own definition: the second would silently take all packets. */
+function refuseRival(former: InstalledProtocol, definition: Definition, by: ModuleKeeper | null): void {
+  const owner = owners.get(former)
+  if (!owner || by === null || !isRival(owner, by)) return
+  const hint = 'define it once for all links, or give the driver a "tunnel", which links can share'
+  refuseNamesake(former.definition, definition, hint, [` for ${owner.holderName}`, ` for ${by.holderName}`])
 }
 
 function install(
@@ -199,18 +203,20 @@ function install(
   how: unknown,
 ): void {
   const { name, over } = definition
-  const asked = fields('install', how, ['options', 'replace'])
+  const asked = fields('install', how, ['options'])
   const host = protocolHosts.get(runtime)
   if (host === undefined) throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
   const { installed } = host
   const former = installed.get(name)
-  if (former !== undefined && !flag(asked, 'replace', false)) refuseNamesake(former.definition, definition)
+  const owner = runtime.arena.running as ModuleKeeper | null
+  if (former !== undefined) refuseRival(former, definition, owner)
   checkInstall(runtime, definition)
   const replaced = placeOf(host, kind, definition)
   if (replaced === 'unused') return reportUnused(runtime, host.replace, definition)
   const options = optionsOf(definition, asked['options'])
   if (former !== undefined) {
     former.use(definition, options)
+    owners.set(former, owner)
     return endReplaced(runtime, kind, definition, true)
   }
   let protocol: InstalledProtocol | undefined
@@ -219,6 +225,7 @@ function install(
     protocol.use(definition, options)
     if (replaced !== null) runtime.registry.register((protocol.driver ?? protocol.datagramDriver)!)
     installed.set(name, protocol)
+    owners.set(protocol, owner)
   } catch (cause) {
     protocol?.stop()
     if ((cause as StackError).code !== 'ERR_ADDR_IN_USE') throw cause

@@ -11,7 +11,7 @@ import { qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { addressArgument } from '../../transport/arguments.ts'
 import type { InstalledProtocol, OwingConnections, ProtocolOptions } from '../../transport/custom.ts'
-import { chooseEphemeral, EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../../transport/ephemeral-ports.ts'
+import { chooseEphemeral } from '../../transport/ephemeral-ports.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 import { socketDriver } from '../../transport/socket-driver.ts'
 import { readConnect, readListen, readSupportedSettings } from '../../transport/socket-requests.ts'
@@ -27,7 +27,6 @@ import type { ProtocolTimer, TransportDefinition } from './types.ts'
 
 const CONNECTIONS_MAX = 4_096
 const LISTENERS_MAX = 256
-const EPHEMERAL = { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST }
 /** Settings that the stack honours for every transport. It never delays data, and its buffers need no first size. */
 const SETTINGS = [
   ...['noDelay', 'keepAlive', 'keepIdleMs', 'keepIntervalMs', 'keepProbes', 'ttl', 'trafficClass'],
@@ -255,7 +254,9 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   }
 
   private freePort(wanted: number, isTaken: (port: number) => boolean): number {
-    const port = wanted || chooseEphemeral(this.runtime.identity, EPHEMERAL, isTaken)
+    const port = wanted || chooseEphemeral(this.runtime.identity, this.carrier.host.ports, isTaken)
+    if (port === 0)
+      throw new StackError('ERR_ADDR_IN_USE', `every ephemeral port of ${this.definition.name} is in use`)
     if (isTaken(port))
       throw new StackError('ERR_ADDR_IN_USE', `port ${port} of ${this.definition.name} is in use`)
     return port

@@ -37,7 +37,7 @@ export interface SocketProtocolHandlers {
 }
 
 /** The stack's half of a protocol with `sockets`. The sockets send, so the protocol needs little. @sealed */
-export type SocketProtocolPort = Pick<ProtocolPort, 'runtime' | 'timer'>
+export type SocketProtocolPort = Pick<ProtocolPort, 'runtime' | 'timer' | 'links' | 'count'>
 
 /** Describes a user-defined protocol that carries the datagrams of sockets, as UDP does. */
 export interface SocketProtocolDefinition<

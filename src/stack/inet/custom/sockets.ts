@@ -1,6 +1,7 @@
 /** A running protocol below datagram sockets: an instance of UDP's multiplexor, with the user's code for the header. */
+import { StackError } from '../../base/errors.ts'
 import { resultError } from '../../base/user-code.ts'
-import { shown } from '../../checks/calls/misuse.ts'
+import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import { reportHandlers } from '../../checks/definition.ts'
 import { KINDS, type Kind } from '../../checks/kinds.ts'
 import { refusePromise } from '../../checks/runner.ts'
@@ -24,10 +25,29 @@ const KIND: Kind = {
   ...KINDS.protocol,
   handlers: { write: { promise: 'fails' }, read: { promise: 'fails' }, stop: { promise: 'warns' } },
 }
-/** Most names under which `read` may count its drops. */
+/** Most names that `read` and `count` may add to the counters. */
 const REASONS_MAX = 32
 /** A counter's name, but none of those that count traffic. */
 const REASON = /^(?!.*-(in|out)$)[a-z][a-z0-9-]{0,31}$/
+
+/** The calls that only a protocol without `sockets` has, by what to use instead. */
+const INSTEAD = {
+  'send on a socket': ['pathTo', 'send', 'payloadMax'],
+  'use datagram.checksum()': ['checksum', 'verifyChecksum'],
+  'the stack answers for closed ports': ['reject'],
+  'use addMembership and dropMembership of a socket': ['join', 'leave'],
+  'let a service hold the address': ['holdAddress', 'releaseAddress'],
+}
+const REFUSED_CALLS: object = Object.fromEntries(
+  Object.entries(INSTEAD).flatMap(([instead, calls]) =>
+    calls.map(call => {
+      const refuse = (): never => {
+        throw new StackError('ERR_NOT_SUPPORTED', `a protocol with "sockets" has no ${call}; ${instead}`)
+      }
+      return [call, refuse]
+    }),
+  ),
+)
 
 interface Running {
   readonly handlers: SocketProtocolHandlers
@@ -66,6 +86,7 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
     const { udp } = this.control.bottom.state as UdpControl
     this.format = new SocketFormat(ip, udp, over.ip, sockets.headerBytes, this)
     udp.format = this.format
+    udp.ports = host.ports
     this.counters = udp.counters
     const sources = { ...host, links: () => linkAddresses(ip) }
     this.control.link(this.below, { sources, groups: groupsOf(ip) } satisfies UdpLinkOptions)
@@ -78,7 +99,10 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
     const timers = new TimerGroup(runtime)
     const runner = protocolRunner(runtime, 'protocol', definition)
     const port: SocketProtocolPort = {
+      ...REFUSED_CALLS,
       runtime,
+      links: () => linkAddresses(protocolHosts.get(runtime)!.ip as Ip),
+      count: name => this.count(port.count, name),
       timer(callback, ...more: unknown[]) {
         checkCallback(port.timer, callback, more)
         return timers.add(() => runner.run('timer', callback))
@@ -155,6 +179,15 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
       throw resultError(definition, `read has returned more than ${REASONS_MAX} reasons: each is a counter`)
     this.reasons.add(result)
     if (!Object.hasOwn(this.counters, result)) this.counters[result] = 0
+  }
+
+  private count(call: Call, name: string): void {
+    if (typeof name !== 'string' || !REASON.test(name))
+      throw misuse(call, null, `the name must be like 'too-old', and not end in -in or -out: ${shown(name)}`)
+    const known = this.reasons.has(name) || this.reasons.size < REASONS_MAX
+    if (known) this.reasons.add(name)
+    const key = known ? name : 'other'
+    this.counters[key] = (Object.hasOwn(this.counters, key) ? this.counters[key]! : 0) + 1
   }
 
   get handlers(): object | undefined {

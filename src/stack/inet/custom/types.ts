@@ -8,6 +8,10 @@ import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { SocketName } from '../../transport/names.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 
+/** The result of a definition's `options`. A definition without them can be called without it. */
+// biome-ignore lint/suspicious/noConfusingVoidType: the default of `Options`
+type OptionsArgument<Options> = [Options] extends [void] ? [options?: Options] : [options: Options]
+
 /** An IP protocol number or a UDP port, for both families. */
 export type ProtocolClaim = { readonly ip: number } | { readonly udp: number }
 
@@ -125,7 +129,7 @@ export interface ProtocolDefinition<Handlers extends ProtocolHandlers = Protocol
   /** Reads the protocol's entry under `protocols` in the node file. `start` gets the result. */
   options?(options: PacketModuleOptions): Options
   /** The result may have further members, for services that find it with `protocol()`. */
-  start(port: ProtocolPort, options: Options): Handlers
+  start(port: ProtocolPort, ...options: OptionsArgument<Options>): Handlers
 }
 
 /** The stack's half of a connection. Every call borrows its message, so a protocol cannot leak one. @sealed */
@@ -192,8 +196,8 @@ export interface TransportDefinition<Options = void> {
   /** Whether a packet asks for a new connection. */
   opens(header: DataView): boolean
   /** Answers a packet that has no connection and no listener. @returns whether to send `reply` */
-  refuse(header: DataView, reply: DataView, payloadBytes: number): boolean
+  refuse(header: DataView, reply: DataView, payloadBytes?: number): boolean
   /** Reads the transport's entry under `protocols` in the node file. `connection` gets the result. */
   options?(options: PacketModuleOptions): Options
-  connection(connection: TransportConnection, options: Options): TransportHandlers
+  connection(connection: TransportConnection, ...options: OptionsArgument<Options>): TransportHandlers
 }

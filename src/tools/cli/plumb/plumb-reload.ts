@@ -73,7 +73,8 @@ function changeOf(file: string): number | undefined {
 function reloadedText({ module, instances, current, restored, fallen, kind }: Reloaded): string {
   if (kind === 'queue') return `${module}: a link gets this version when its impairment changes`
   if (kind === 'congestion') return `${module}: new connections get this version`
-  if (kind === 'protocol') return `${module}: this version runs now; open connections keep theirs`
+  if (kind === 'protocol')
+    return `${module}: this version runs now; only a transport's open connections keep theirs`
   const done = [
     instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
     // Older nodes do not report `restored`.

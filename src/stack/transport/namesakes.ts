@@ -1,0 +1,47 @@
+/** A definition stops the running one of its name. That is how a protocol is replaced, but between rivals it is a mistake. */
+import { StackError } from '../base/errors.ts'
+import { isReloadOf, placeIn, withPlace } from '../base/user-code.ts'
+import type { ModuleKeeper } from '../checks/keeper.ts'
+import { isProtocol } from './custom.ts'
+
+/**
+ * @param whose - says who has each of them
+ * @throws StackError `ERR_ADDR_IN_USE`, unless they are versions of one definition
+ */
+export function refuseNamesake(
+  former: object,
+  definition: { readonly name: string },
+  hint: string,
+  whose: readonly [first: string, second: string] = ['', ''],
+): void {
+  if (former === definition || isReloadOf(former, definition)) return
+  const first = withPlace(`one is running${whose[0]}`, placeIn(former, null))
+  const second = withPlace(
+    `a second protocol${whose[1]} is named "${definition.name}"`,
+    placeIn(definition, null),
+  )
+  throw new StackError('ERR_ADDR_IN_USE', `${second}, and ${first}`, { hint })
+}
+
+/** Whether `owner` is open, and `other` is neither it nor its next version, which opens before it closes. */
+export function isRival({ queue: owner }: ModuleKeeper, { queue: other }: ModuleKeeper): boolean {
+  if (owner.removed || owner === other) return false
+  return owner.stream !== other.stream || owner.info === other.info || owner.info.name !== other.info.name
+}
+
+/**
+ * Checks the protocols among a file's exports against each other, and against those of other files.
+ * @param rivalOf - finds a definition that the file must not replace
+ */
+export function refuseNamesakes(
+  modules: readonly object[],
+  rivalOf?: (name: string) => object | undefined,
+): void {
+  const definitions = modules.flatMap(info => (isProtocol(info) ? info.definition : []))
+  for (const definition of definitions)
+    for (const former of [
+      definitions.find(({ name }) => name === definition.name),
+      rivalOf?.(definition.name),
+    ])
+      if (former) refuseNamesake(former, definition, 'define it once, or give each its own name')
+}
