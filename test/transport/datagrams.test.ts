@@ -434,3 +434,15 @@ it.each([
     expect([low.failedModules(), high.failedModules()]).toEqual([[], []])
   },
 )
+
+it('RFC 9568 §5.2.5: VRRP ignores an advertisement without addresses', async () => {
+  const { world, start } = lan()
+  const router = await start(1, { modules: [VRRP], protocols: { vrrp: { addresses: ['10.0.0.100'] } } })
+  const { port } = run(await start(2), { ip: 112 })
+  await world.run(5_000)
+  const packet = Buffer.of(0x31, 1, 254, 0, 0, 100, 0, 0)
+  packet.writeUInt16BE(port.checksum(null, packet), 6)
+  port.send(port.pathTo('224.0.0.18', { link: 'eth0', hopLimit: 255 }), packet)
+  await world.run(100)
+  expect([has(router, '10.0.0.100'), shownFor(router, 'vrrp').counters['malformed']]).toEqual([true, 1])
+})
