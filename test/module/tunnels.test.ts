@@ -612,6 +612,24 @@ describe('a packet that re-enters its tunnel', () => {
     expect(warnings(a)).toEqual([expect.stringContaining(`the route ${to} leads ${remote} into t1`)])
   })
 
+  it('is found behind a delay on its link', async () => {
+    const { start, ping } = site()
+    for (const [i, file] of Object.values(DRIVERS).entries()) {
+      const driver = { [file]: { remote: '198.51.100.1', number: 101 } }
+      const link = {
+        name: 't1',
+        driver,
+        addresses: ['10.1.0.1/24'],
+        modules: [{ impair: { delay: '20ms' } }],
+      }
+      const a = await start(`a${i}`, [wire(`w${i}`, ['192.0.2.1/24']), link], {
+        routes: [{ to: '0.0.0.0/0', link: 't1' }],
+      })
+      await ping(a, '10.1.0.2')
+      expect([file, warnings(a)]).toEqual([file, [expect.stringContaining('leads 198.51.100.1 into t1')]])
+    }
+  })
+
   it('is found through a multiplexor that stands on the tunnel', async () => {
     const { start, ping } = site()
     const vlan = { name: 'v', driver: { [`${EXAMPLES}vlan.ts`]: { id: 5 } }, lower: ['vx1'], ethernet: true }
