@@ -56,13 +56,20 @@ export function checkHandlers(runner: ProtocolRunner, hook: string, handlers: un
     throw resultError(runner.definition, `${hook} must return its handlers, ${shape}, not ${shown(handlers)}`)
 }
 
-/** Most timers of one connection, or of one protocol without connections. */
+/** Most armed timers of one connection, or of one protocol without connections. */
 const TIMERS_MAX = 1_024
 
-/** Timers that end with their owner. */
+interface GroupEntry {
+  readonly timer: Timer
+  /** Its index among the armed ones, or -1. */
+  slot: number
+}
+
+/** Timers that end with their owner. It holds only the armed ones, so the others need no release. */
 export class TimerGroup {
   private readonly runtime: Runtime
-  private timers: Timer[] | null = []
+  private readonly armed: GroupEntry[] = []
+  private isClosed = false
 
   constructor(runtime: Runtime) {
     this.runtime = runtime
@@ -70,9 +77,11 @@ export class TimerGroup {
 
   add(callback: () => void): ProtocolTimer {
     const { timers, clock } = this.runtime
-    const timer = new Timer(callback)
-    if (this.timers?.length === TIMERS_MAX) throw new RangeError(`more than ${TIMERS_MAX} timers: reuse them`)
-    this.timers?.push(timer)
+    const timer = new Timer(() => {
+      this.disarm(entry)
+      callback()
+    })
+    const entry: GroupEntry = { timer, slot: -1 }
     const handle: ProtocolTimer = {
       get armed() {
         return timer.armed
@@ -85,15 +94,30 @@ export class TimerGroup {
             `a timer cannot wait ${shown(delayMs)} ms: pass a finite number, or call cancel`,
           )
         const at = clock.now() + Math.max(1, Math.ceil(1_000 * delayMs))
-        if (this.timers !== null) timers.arm(timer, at as Instant)
+        if (this.isClosed) return
+        if (entry.slot < 0) {
+          if (this.armed.length === TIMERS_MAX)
+            throw new RangeError(`${TIMERS_MAX} timers are armed already: cancel some, or let one serve many`)
+          entry.slot = this.armed.push(entry) - 1
+        }
+        timers.arm(timer, at as Instant)
       },
-      cancel: () => timers.cancel(timer),
+      cancel: () => this.disarm(entry),
     }
     return handle
   }
 
+  private disarm(entry: GroupEntry): void {
+    if (entry.slot < 0) return
+    this.runtime.timers.cancel(entry.timer)
+    const last = this.armed.pop()!
+    if (last !== entry) this.armed[entry.slot] = last
+    last.slot = entry.slot
+    entry.slot = -1
+  }
+
   close(): void {
-    for (const timer of this.timers ?? []) this.runtime.timers.cancel(timer)
-    this.timers = null
+    this.isClosed = true
+    while (this.armed.length > 0) this.disarm(this.armed[0]!)
   }
 }
