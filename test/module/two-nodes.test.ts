@@ -57,6 +57,13 @@ describe('the rules for a tunnel', () => {
     ],
     ['no check of the VNI', / +key: .*\n/, '', 'foreign', /sender with \{"vni":43\} was delivered/],
     ['a leak on a drop path', "link.drop(mp, 'flags')", '', 'random outer', /a message leaks/],
+    [
+      'trust in a length field',
+      'unprepend(mp, HEADER_BYTES)',
+      'unprepend(mp, HEADER_BYTES + (getUint8(mp, 1) < 4 ? 4 * getUint8(mp, 1) : 0))',
+      'random outer',
+      /vxlan\.ts:\d+: .*\n.*9 bytes of payload, and 0x01 at offset 1/,
+    ],
     ['a header that stays', 'unprepend(mp, HEADER_BYTES)', 'mp', 'TCP', /8 bytes longer than it was sent/],
     [
       'a double free',
@@ -147,6 +154,52 @@ describe('the rules for a protocol', () => {
     ['stops', { stop: () => JSON.parse('{') }, /JSON.*\nwhile it was closing/],
   ])('name a mistake under "%s"', (name, handlers, text) => {
     expect(rule(mine(handlers), name).run).toThrow(text)
+  })
+
+  const GROUP = '224.0.0.5'
+  const starting = (start: (port: ProtocolPort) => Partial<ProtocolHandlers> | undefined) =>
+    protocolCompliance(
+      defineProtocol({ name: 'mine', over: { ip: 89 }, start: port => ({ input() {}, ...start(port) }) }),
+    )
+
+  it.each([{ link: 'eth0' }, {}])('start a protocol before the links, as a node does (%j)', how => {
+    const rules = starting(port => void port.pathTo('192.0.2.9', how))
+    expect(rule(rules, 'starts').run).toThrow('before its links, so call pathTo in "linksChanged"')
+  })
+
+  it.each([
+    [GROUP, true, /^$/],
+    [GROUP, false, /to 224.0.0.5, but its peer's "input" got none.*port.join/],
+    ['192.0.2.9', true, /to 192.0.2.9, but .* 192.0.2.2, by "ends"/],
+  ])('note packets that the peer never gets (%s, joined: %s)', (to, joins, note) => {
+    const rules = starting(port => {
+      if (joins) port.join(GROUP, 'eth0')
+      port.timer(() => port.send(port.pathTo(to, { link: 'eth0' }), Buffer.from('hello'))).set(5_000)
+    })
+    const one = rule(rules, 'valid IP')
+    one.run()
+    expect(one.note ?? '').toMatch(note)
+  })
+
+  it('count only armed timers against the limit, and end those with the protocol', () => {
+    let fired = 0
+    const rules = starting(port => {
+      const arm = (count: number, delayMs: number) =>
+        Array.from({ length: count }, () => {
+          const timer = port.timer(() => fired++)
+          timer.set(delayMs)
+          return timer
+        })
+      for (let round = 0; round < 3; round++) for (const timer of arm(1_000, 1)) timer.cancel()
+      arm(1_000, 1)
+      const refill = (): void => {
+        arm(1_024, 1e9)[7]!.set(2e9)
+        expect(() => arm(1, 1)).toThrow('1024 timers are armed already')
+      }
+      port.timer(refill).set(10)
+    })
+    rule(rules, 'starts').run()
+    expect(fired).toBe(2_000)
   })
 
   it('name a protocol whose sockets lose datagrams', async () => {

@@ -147,6 +147,7 @@ class LinkBench {
     )
     hostTunnels(runtime)
     for (const protocol of this.options.protocols ?? []) protocol.install(runtime)
+    node.attach()
     return node
   }
 

@@ -1,6 +1,6 @@
 /** The fixture of the rules for tunnels and protocols: two stacks in virtual time, and a cable that judges each packet. */
 import { addressesOfEnd, optionsOfEnds, type TrialEnds } from '../../../node/links/trial-link.ts'
-import { type Duration, seconds } from '../../../stack/base/time.ts'
+import { type Duration, milliseconds, seconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { placeInStack } from '../../../stack/checks/stack-frames.ts'
@@ -37,7 +37,7 @@ const SENT_MAX = 256
 /** Warnings that tell of a mistake. */
 const MISTAKES = ['link.oversized', 'module.async-hook']
 
-/** A stack with the link `eth0`, through which all routes lead. */
+/** A stack with the link `eth0`, through which all routes lead once it is attached. */
 export class TrialNode {
   readonly runtime: Runtime
   readonly stack: InetStack
@@ -66,6 +66,10 @@ export class TrialNode {
     this.addresses = addresses
     this.stack = new InetStack(runtime, options)
     this.cable = Stream.open(runtime, cable, { name: 'eth0' })
+  }
+
+  attach(): void {
+    const { addresses } = this
     this.stack.attachLink(this.cable, {
       name: 'eth0',
       addresses: [`${addresses[0]}/24`, `${addresses[1]}/64`],
@@ -141,6 +145,15 @@ export class NodePair {
         stack,
       )
     }) as [TrialNode, TrialNode]
+  }
+
+  /** Installs protocols, and then attaches the links. A node starts in this order, and time passes in between. */
+  start(install: (node: TrialNode, index: number) => void): void {
+    for (const [i, node] of this.nodes.entries()) this.open(node, () => install(node, i))
+    this.doing = 'its node had no links yet'
+    this.advance(milliseconds(1))
+    this.doing = ''
+    for (const node of this.nodes) node.attach()
     this.time.settle()
   }
 

@@ -1,5 +1,6 @@
 /** The rules for a protocol without connections, between two nodes. */
 import type { TrialEnds } from '../../../node/links/trial-link.ts'
+import { formatAddress, fromV4Word, fromWords, isMulticast } from '../../../stack/base/address/address.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import { seconds } from '../../../stack/base/time.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
@@ -32,6 +33,8 @@ class ProtocolBench {
   readonly hasSockets: boolean
   private readonly number: number
   private readonly port: number | null
+  /** Number of packets that each node's first version has received. */
+  private readonly inputs: ((() => number) | null)[] = []
 
   constructor(protocol: AnyProtocol, ends: TrialEnds) {
     const { definition } = protocol
@@ -41,14 +44,36 @@ class ProtocolBench {
     this.number = 'ip' in over ? over.ip : IPPROTO_UDP
     this.port = 'udp' in over ? over.udp : null
     this.pair = new NodePair(ends, false, { replace: replacementBy(definition) })
-    this.install()
+    this.pair.start((node, i) => {
+      this.install(node, i)
+      this.inputs[i] = this.watch(node, this.hasSockets ? 'read' : 'input')
+    })
+    this.pair.advance(WARM_UP)
   }
 
-  install(): void {
+  private install({ runtime }: TrialNode, index: number): void {
+    this.protocol.install(runtime, { options: this.pair.options[index] as object })
+  }
+
+  reload(): void {
     const { pair } = this
-    for (const [i, node] of pair.nodes.entries())
-      pair.open(node, () => this.protocol.install(node.runtime, { options: pair.options[i] as object }))
+    for (const [i, node] of pair.nodes.entries()) pair.open(node, () => this.install(node, i))
     pair.advance(WARM_UP)
+  }
+
+  /** @returns a note if one node has sent packets, and the other's protocol has got none */
+  unheard(): string {
+    const from = [0, 1].find(i => this.sentBy(i).length > 0 && this.inputs[1 - i]?.() === 0)
+    if (from === undefined) return ''
+    const bytes = Buffer.from(this.unwrap(this.sentBy(from).at(-1)!).envelope.destination)
+    const word = (i: number): number => bytes.readInt32BE(4 * i)
+    const address =
+      bytes.length === 4 ? fromV4Word(word(0)) : fromWords(6, word(0), word(1), word(2), word(3))
+    const to = formatAddress(address)
+    const advice = isMulticast(address)
+      ? `call port.join('${to}', link)`
+      : `give it the peer's address, ${this.pair.nodes[1 - from]!.addresses[address.family === 4 ? 0 : 1]}, by "ends" in "compliance"`
+    return `it sent packets to ${to}, but its peer's "input" got none. If it should, ${advice}`
   }
 
   /** Counts the calls of one of a node's handlers from now on. @returns null if it has none */
@@ -165,17 +190,19 @@ const RULES: PairRules<ProtocolBench> = {
   'what it sends is valid IP': bench => {
     bench.echo([100])
     const hasSent = (): boolean => bench.sentBy(0).length + bench.sentBy(1).length > 0
-    if (!hasSent()) feedArbitrary(bench)
+    if (hasSent()) return bench.unheard()
+    feedArbitrary(bench)
     if (!hasSent())
       throw new Unchecked(
         'it sent nothing, by itself or as an answer. If options make it send, give them as "open" or "ends" in "compliance"',
       )
+    return ''
   },
 
   'a reload replaces it while it runs': bench => {
     bench.echo([100])
     bench.pair.doing = 'it was reloaded'
-    bench.install()
+    bench.reload()
     bench.echo([100])
   },
 

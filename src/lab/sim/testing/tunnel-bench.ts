@@ -109,9 +109,10 @@ export class TunnelBench {
             `the driver's "mtu", ${this.sides[0].mtu}, must leave room for all outer headers`,
         )
     }
+    pair.start(({ runtime }) => {
+      for (const protocol of options.protocols ?? []) protocol.install(runtime)
+    })
     for (const [i, side] of this.sides.entries()) {
-      for (const protocol of options.protocols ?? [])
-        pair.open(side.node, () => protocol.install(side.node.runtime))
       this.open(side, pair.options[i])
       pair.closers.push(() => side.close())
     }

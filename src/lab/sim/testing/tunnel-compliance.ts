@@ -20,6 +20,10 @@ import { TunnelBench, type TunnelTrial } from './tunnel-bench.ts'
 const TCP_BYTES = 100_000
 const TCP_STEPS_MAX = 2_000
 const RANDOM_PACKETS = 200
+/** Most bytes of a header that are damaged one by one, and their number if its size is unknown. */
+const DAMAGED_BYTES_MAX = 32
+/** A damaged packet is cut at each length up to so many bytes behind its header. */
+const CUT_BYTES = 12
 
 const payloadMax = ({ sides }: TunnelBench, family: 4 | 6): number =>
   sides[0].mtu - wire.UDP_HEADER_SIZE - (family === 4 ? wire.IPV4_HEADER_SIZE : wire.IPV6_HEADER_SIZE)
@@ -61,6 +65,36 @@ function delivers(bench: TunnelBench, { envelope }: Sample, payload: Buffer, wha
   bench.wait()
   bench.pair.isCut = false
   return bench.sides[1].delivered.length > 0
+}
+
+/** Each bit flipped, and the lowest and highest bits all set. So a field gets its extremes while its neighbour stays valid. */
+function tellingValues(byte: number): Set<number> {
+  const changes = (bit: number): number[] => [
+    byte ^ (1 << bit),
+    byte | (0xff >> bit),
+    byte | ((0xff << bit) & 0xff),
+  ]
+  return new Set([0, byte ^ 0xff, ...[...Array(8).keys()].flatMap(changes)])
+}
+
+/** Gives the second end true packets with one byte of the header changed, whole and cut short. */
+function feedDamaged(bench: TunnelBench, one: Sample): void {
+  const { payload, headerBytes } = one
+  const end = Math.min(headerBytes < 0 ? payload.length : headerBytes, DAMAGED_BYTES_MAX)
+  for (let at = 0; at < end; at++) {
+    const cuts = [...Array(Math.min(end + CUT_BYTES + 1, payload.length)).keys()].slice(at + 1)
+    for (const value of tellingValues(payload[at]!)) {
+      const damaged = Buffer.from(payload).fill(value, at, at + 1)
+      const change = `0x${damaged.toString('hex', at, at + 1)} at offset ${at} of its header`
+      for (const size of [payload.length, ...cuts])
+        delivers(
+          bench,
+          one,
+          damaged.subarray(0, size),
+          `an outer packet with ${size} bytes of payload, and ${change}`,
+        )
+    }
+  }
 }
 
 function stillWorks(bench: TunnelBench): void {
@@ -136,9 +170,7 @@ const RULES: PairRules<TunnelBench> = {
       delivers(bench, one, payload, what)
       assert(bench.sides[1].datagrams.length === 0, 'a random packet reached a socket')
     }
-    for (let at = 0; at < one.headerBytes; at++)
-      for (const mask of [0x01, 0x80, 0xff])
-        delivers(bench, one, Buffer.from(one.payload.map((byte, i) => (i === at ? byte ^ mask : byte))), what)
+    feedDamaged(bench, one)
     bench.pair.doing = `it got ${what}`
   },
 

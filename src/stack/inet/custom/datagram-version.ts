@@ -18,12 +18,19 @@ import { type ProtocolRunner, protocolRunner, TimerGroup } from './guards.ts'
 import { Memberships } from './memberships.ts'
 import type { DatagramPath, DatagramPaths } from './paths.ts'
 import { pseudoSum, REJECTIONS, rejectDatagram } from './pseudo-header.ts'
-import type { ProtocolDefinition, ProtocolHandlers, ProtocolPath, ProtocolPort } from './types.ts'
+import type {
+  ProtocolDefinition,
+  ProtocolHandlers,
+  ProtocolPath,
+  ProtocolPathOptions,
+  ProtocolPort,
+} from './types.ts'
 
 /** Most counters of one protocol. Names that come from packets would otherwise fill the memory. */
 const COUNTERS_MAX = 64
 /** A node opens its links after its protocols. A link that takes longer than this is probably misspelt. */
 const LINK_WAIT_MS = 10_000
+const NEED_A_LINK = ['ERR_NOT_FOUND', 'ERR_NETWORK_UNREACHABLE', 'ERR_ADDR_NOT_AVAILABLE']
 
 type Payload = BorrowedMblk | Uint8Array
 
@@ -86,7 +93,7 @@ export class DatagramVersion {
     let linkWait: ReturnType<TimerGroup['add']> | undefined
     const port: ProtocolPort = {
       runtime: carrier.runtime,
-      pathTo: (address, how = {}) => paths.to(address, typeof how === 'object' ? how : { port: how }),
+      pathTo: (address, how = {}) => this.pathTo(address, typeof how === 'object' ? how : { port: how }),
       send: (path, data) => this.send(port.send, path, data),
       payloadMax(path) {
         checkPath(port.payloadMax, path)
@@ -126,6 +133,18 @@ export class DatagramVersion {
       count: name => this.count(port.count, name),
     }
     return Object.defineProperty(port, INSPECT, { value: () => `ProtocolPort { ${runner.definition.name} }` })
+  }
+
+  private pathTo(address: string, options: ProtocolPathOptions): ProtocolPath {
+    try {
+      return this.paths.to(address, options)
+    } catch (cause) {
+      const needsLink = cause instanceof StackError && NEED_A_LINK.includes(cause.code)
+      if (!needsLink || linkAddresses(this.ip).some(link => !link.isLoopback)) throw cause
+      const advice =
+        'a node starts its protocols before its links, so call pathTo in "linksChanged", once port.links() has the link'
+      throw new StackError(cause.code, `${cause.message}; ${advice}`, { cause })
+    }
   }
 
   private send(call: Call, path: ProtocolPath, data: Payload): boolean {
