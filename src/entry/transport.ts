@@ -27,3 +27,4 @@ export type {
   TransportHandlers,
 } from '../stack/inet/custom/types.ts'
 export { withTransport } from '../stack/socket/host.ts'
+export type { LinkAddresses } from '../stack/transport/link-addresses.ts'

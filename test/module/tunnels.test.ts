@@ -29,6 +29,7 @@ import type { AnyQueue } from '../../src/stack/streams/module.ts'
 import { putnext } from '../../src/stack/streams/putnext.ts'
 import { getq, putq } from '../../src/stack/streams/queue.ts'
 import { protocolHosts } from '../../src/stack/transport/custom.ts'
+import { tryStart } from '../../src/tools/cli/node/try-start.ts'
 
 const EXAMPLES = `${PACKAGE_ROOT}docs/examples/modules/`
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-tunnels-')))
@@ -402,7 +403,7 @@ describe('tunnels', () => {
       'link t1: t0 takes the packets from 192.0.2.2 to UDP port 9 with the key 5 already',
     ],
     [[{ ...TO, key: KEY }, TO], 'link t1: t0 takes the packets from 192.0.2.2 to UDP port 9 already'],
-    [[{ ...TO, over: { udp: 7 } }], /port 7/],
+    [[{ ...TO, over: { udp: 7 } }], 'port 7: echo wants it, and the tunnel t0 has it'],
     [[{ ...TO, over: { ip: 6 } }], 'link t0: IP protocol 6 is taken'],
     [[{ ...TO, over: { ip: 44 } }], 'an extension header'],
     [[{ ...TO, remote: 'b' }], '"remote" must be the IP address of one host'],
@@ -486,6 +487,56 @@ describe('tunnels', () => {
       ])
     },
   )
+
+  it('warns of a route that never comes, but not of one that goes as the node closes', async () => {
+    const { world, start } = site()
+    await start('b', [wire('w', ['192.0.2.2/24'])])
+    const a = await start('a', [
+      wire('w', ['192.0.2.1/24']),
+      gre(1, '192.0.2.2', '10.1.0.1/24'),
+      gre(2, '198.51.100.1', '10.2.0.1/24'),
+    ])
+    await world.run(9_000)
+    expect(warnings(a)).toEqual([])
+    await world.run(30_000)
+    await world.until(a.close())
+    expect(warnings(a)).toEqual(['tunnel.no-route gre2: no route leads to its remote address 198.51.100.1'])
+  })
+
+  it.each([
+    ['192.0.2.2', []],
+    ['192.0.2.1', ["gre1: its remote address 192.0.2.1 is this node's own"]],
+    ['10.1.0.1', ["gre1: its remote address 10.1.0.1 is this node's own"]],
+    ['10.1.0.2', ['the route 10.1.0.0/24 leads 10.1.0.2 into gre1']],
+  ])('has its remote address %s judged by a dry run', async (remote, texts) => {
+    const links = [gre(1, remote, '10.1.0.1/24'), wire('w', ['192.0.2.1/24'])]
+    const config = checkNodeConfig({ version: 1, name: 'a', arena: { size: '16MiB' }, links })
+    expect(await tryStart(config, folder)).toEqual(texts.map(text => expect.stringContaining(text)))
+  })
+
+  it('takes its addresses from options.address, and names one that is missing', async () => {
+    const settings = "({ over: { udp: options.integer('port', 1, 99) }, remote: options.address('remote') })"
+    const file = write('parsed.mjs', bareText().replace("options.value('tunnel')", settings))
+    const link = (options: object, name = 't0') => ({ name, driver: { [file]: options } })
+    const { pair, ping } = site()
+    const [a] = await pair((own, other) =>
+      ['192.0.2.', 'fd00::'].map((net, i) => ({
+        ...link({ port: 9, remote: net + other }, `t${i}`),
+        addresses: [`10.${i}.0.${own}/24`],
+      })),
+    )
+    expect([await ping(a, '10.0.0.2'), await ping(a, '10.1.0.2')]).toEqual(['reply', 'reply'])
+    for (const [options, text] of [
+      [{ port: 9, remote: '192.0.2.2,fd00::2' }, 'not one of each family'],
+      [{ port: 9, remote: '239.1.1.1' }, 'of one host, not "239.1.1.1"'],
+      [{ port: 9 }, '"remote" is required, and must be an IP address'],
+      [
+        { prot: 9 },
+        '"port" is required, and must be a whole number from 1 to 99; is "prot" a misspelling of it?',
+      ],
+    ] as const)
+      await expect(site().start('c', [link(options)])).rejects.toThrow(text)
+  })
 
   it('is a link of a lab', async () => {
     const file = `${EXAMPLES}vxlan.yaml`

@@ -1,7 +1,7 @@
 import { type PacketAddress, packetAddress } from './address/packet-address.ts'
 import { StackError } from './errors.ts'
 import { type DeclaredOptions, READER } from './named-options.ts'
-import { didYouMean } from './text/did-you-mean.ts'
+import { didYouMean, nearest } from './text/did-you-mean.ts'
 import { readWord } from './text/json.ts'
 
 /** The errors that a wrong call of a reader has caused, and not the options that were given. */
@@ -95,7 +95,7 @@ export class PacketModuleOptions {
     const value = this.value(key) ?? fallback
     const text = typeof this.value(key) === 'string' ? value : (this.words.get(key) ?? value)
     if (typeof text === 'string') return text
-    if (text === undefined) this.refuse(`"${key}" is required, and must be text`)
+    if (text === undefined) this.refuseMissing(key, 'text')
     if (text === fallback) this.refuseValue(key, fallback, 'text')
     const quotes = `; put it in quotes, which on a command line are ${key.split('[')[0]}='"..."'`
     this.refuse(`"${key}" must be text${typeof text === 'object' ? '' : quotes}`)
@@ -144,8 +144,7 @@ export class PacketModuleOptions {
       throw mistake(
         new TypeError(`"${key}" needs a reader, as in options.list('names', item => options.text(item))`),
       )
-    if (value === undefined)
-      return [...(fallback ?? this.refuse(`"${key}" is required, and must be a list, such as a,b`))]
+    if (value === undefined) return [...(fallback ?? this.refuseMissing(key, 'a list, such as a,b'))]
     const text = typeof value === 'string' || Array.isArray(value) ? value : this.words.get(key)
     const given: unknown[] =
       typeof text === 'string' ? splitList(text) : Array.isArray(value) ? value : [value]
@@ -179,6 +178,7 @@ export class PacketModuleOptions {
   address(key: string, like?: PacketAddress | string): PacketAddress {
     if (typeof like === 'string') like = packetAddress(like)
     const value = this.value(key)
+    if ((value ?? null) === null) this.refuseMissing(key, 'an IP address, or one of each family')
     let address: PacketAddress
     try {
       address = packetAddress(...(String(value ?? '').match(/[^,\s]+/g) ?? []))
@@ -196,10 +196,19 @@ export class PacketModuleOptions {
     throw new StackError('ERR_BAD_CONFIG', `${this.module}: ${text}`)
   }
 
+  private refuseMissing(key: string, rule: string): never {
+    const unread = Object.keys(this.given).filter(one => !this.known.includes(one))
+    const near = nearest(key, unread)
+    this.refuse(
+      `"${key}" is required, and must be ${rule}${near === null ? '' : `; is "${near}" a misspelling of it?`}`,
+    )
+  }
+
   /** Refuses the value that was given, or else the default. */
   private refuseValue(key: string, fallback: unknown, rule: string): never {
     const text = `"${key}" must be ${rule}`
-    if (fallback === undefined || (this.value(key) ?? null) !== null) this.refuse(text)
+    if ((this.value(key) ?? null) !== null) this.refuse(text)
+    if (fallback === undefined) this.refuseMissing(key, rule)
     const blame = `its default in the code, ${String(fallback)}, is not, so correct that`
     throw mistake(new StackError('ERR_BAD_CONFIG', `${this.module}: ${text}; ${blame}`))
   }

@@ -1,4 +1,4 @@
-/** A stack's link, as shown to programs that list their host's interfaces. */
+/** A link of a node with its addresses, as protocols and programs see it. @sealed */
 export interface LinkAddresses {
   readonly name: string
   readonly index: number

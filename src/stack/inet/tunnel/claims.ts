@@ -60,9 +60,15 @@ export class SharedClaim {
       const hint = 'only tunnels can share it: stop the service or protocol that has it, or choose another'
       throw new StackError('ERR_ADDR_IN_USE', `${this.text} is taken`, { cause, hint })
     }
-    if (port !== 0) (this.stream.driverState as { isForTunnels: boolean }).isForTunnels = true
+    if (port !== 0)
+      Object.assign(this.stream.driverState as object, { isForTunnels: true, holder: () => this.holder() })
     this.stream.setReadLimits(INPUT_BYTES, INPUT_BYTES)
     this.stream.onReadable = () => this.read()
+  }
+
+  private holder(): string {
+    const [user] = [...this.peers.values()].flat().flatMap(({ users }) => [...users.values()])
+    return `the tunnel ${user?.stream.name}`
   }
 
   get isUnused(): boolean {

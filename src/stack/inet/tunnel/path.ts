@@ -4,7 +4,7 @@
  * between UDP and IP, and change streams below them.
  */
 import { formatAddress } from '../../base/address/address.ts'
-import { after, seconds } from '../../base/time.ts'
+import { after, type Instant, seconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import {
   IPPROTO_UDP,
@@ -39,6 +39,8 @@ const WAITING_BYTES = 64 * 1024
 const MODULE_BYTES = 2 * 1024 * 1024
 /** Few paths narrow twice. In a loop, each tunnel lowers the MTU of the other, and IPv6 stops after two steps. */
 const FALLS_MAX = 2
+/** The links of a node that starts come up one by one. A route that is missing after this time is a mistake. */
+const ROUTE_WAIT = seconds(10)
 
 export interface PathOwner {
   readonly ip: Ip
@@ -66,7 +68,8 @@ export class TunnelPath implements OuterPath {
   private mtu = 0
   /** Number of times that routers have lowered the path MTU since it was the link's. */
   private falls = 0
-  private hasWorked = false
+  /** The end of the wait for a first route; null once the path has worked, or that time has passed. */
+  private waitsUntil: Instant | null
   private problem: string | null = null
 
   constructor(owner: PathOwner, number: number, settings: OuterSettings, user: OuterUser) {
@@ -74,6 +77,7 @@ export class TunnelPath implements OuterPath {
     this.owner = owner
     this.settings = settings
     this.user = user
+    this.waitsUntil = after(owner.ip.runtime.clock.now(), ROUTE_WAIT)
     const { installed, replace } = protocolHosts.get(owner.ip.runtime)!
     this.ownUdp = settings.port === 0 ? undefined : installed.get(replace.udp ?? '')?.format
     this.udp = settings.port === 0 ? null : (owner.ip.bound[IPPROTO_UDP]!.stream.top.state as unknown as Udp)
@@ -113,6 +117,10 @@ export class TunnelPath implements OuterPath {
   private follow(): void {
     const { ip } = this.owner
     const { remote, local, port } = this.settings
+    // A stack that closes takes its routes away before the node closes its links.
+    if (!protocolHosts.has(ip.runtime)) return
+    if (this.waitsUntil !== null && ip.runtime.clock.now() >= this.waitsUntil)
+      this.waitsUntil = this.problem = null
     // Requests may wait for a link that the route has left, and that waits for them.
     if (this.stream.bottom.other.first !== null) qenable(this.stream.bottom.other)
     const loop = this.findLoop()
@@ -128,7 +136,12 @@ export class TunnelPath implements OuterPath {
     this.mtu = mtu
     if (expires !== 0) ip.runtime.timers.arm(this.timer, after(ip.now(), seconds(expires - ip.nowSeconds())))
     const to = formatAddress(remote)
-    if (out === null) this.report('tunnel.no-route', `no route leads to its remote address ${to}`)
+    if (isOwnAddress(ip, remote))
+      this.report(
+        'tunnel.loop',
+        `its remote address ${to} is this node's own, so its packets come back: give "remote" the address of the other end`,
+      )
+    else if (out === null) this.report('tunnel.no-route', `no route leads to its remote address ${to}`)
     else if (!hasSource) {
       const source =
         local === null ? `no address to send to ${to} from` : `no address ${formatAddress(local)}`
@@ -140,14 +153,14 @@ export class TunnelPath implements OuterPath {
           `check that no other node routes ${to} into a tunnel that leads back here`,
       )
     else this.problem = null
-    this.hasWorked ||= out !== null && hasSource
+    if (out !== null && hasSource) this.waitsUntil = null
+    if (this.waitsUntil !== null) ip.runtime.timers.arm(this.timer, this.waitsUntil)
     const headers = (remote.family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE) + (port && UDP_HEADER_SIZE)
     this.user.changed(out !== null && hasSource, out === null ? 0 : Math.max(1, this.mtu - headers))
   }
 
   private report(event: string, problem: string): void {
-    // The links of a node that starts come up one by one.
-    const level = event === 'tunnel.no-route' && !this.hasWorked ? 'info' : 'warn'
+    const level = event === 'tunnel.no-route' && this.waitsUntil !== null ? 'info' : 'warn'
     if (problem !== this.problem)
       this.owner.ip.runtime.event(level, event, `${this.user.stream.name}: ${problem}`)
     this.problem = problem

@@ -50,9 +50,14 @@ export function bind(udp: Udp, e: UdpState, address: IpAddress | null, port: num
     throw new StackError('ERR_NO_BUFFERS', `bind: ${ENDPOINTS_MAX} endpoints are bound`)
   // Drop a group's zone: the membership, not the binding, selects the link.
   e.setLocal(isMulticast(local) ? rezoned(local, null) : local)
-  if (port !== 0 && udp.demux.conflicts(e, port)) {
+  const rival = port === 0 ? null : udp.demux.rivalOf(e, port)
+  if (rival !== null) {
     clearLocal(e)
-    throw new StackError('ERR_ADDR_IN_USE', `bind: another endpoint has ${formatAddress(local)} port ${port}`)
+    const who = `${e.q.stream.name} wants it, and ${rival.holder?.() ?? rival.q.stream.name} has it`
+    throw new StackError(
+      'ERR_ADDR_IN_USE',
+      `bind: another endpoint has ${formatAddress(local)} port ${port}: ${who}`,
+    )
   }
   try {
     if (port !== 0) claim(udp, e, local, port)

@@ -133,15 +133,19 @@ export class Demux {
 
   /** Whether `e`, bound to `port`, would conflict with another endpoint. */
   conflicts(e: UdpState, port: number): boolean {
+    return this.rivalOf(e, port) !== null
+  }
+
+  rivalOf(e: UdpState, port: number): UdpState | null {
     const entry = this.pages[port >>> 8]![port & 0xff]!
-    if (entry === null) return false
+    if (entry === null) return null
     for (let other = entry.open; other !== null; other = other.nextOnPort) {
-      if (inTheWay(e, other)) return true
+      if (inTheWay(e, other)) return other
     }
     for (let other = entry.connected; other !== null; other = other.nextOnPort) {
-      if (inTheWay(e, other)) return true
+      if (inTheWay(e, other)) return other
     }
-    return false
+    return null
   }
 
   /** Adds an endpoint whose port, local address and remote address are set. */

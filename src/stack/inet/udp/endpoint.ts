@@ -41,6 +41,8 @@ export class UdpState implements DatagramEnd {
   wantsErrors = false
   /** True for the port of tunnels. Its bytes are packets, and count as payload only once they are unwrapped. */
   isForTunnels = false
+  /** Names its user for an error, if the stream's name does not. */
+  holder: (() => string) | null = null
 
   /** Local port. 0 if not bound. */
   port = 0

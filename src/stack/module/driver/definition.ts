@@ -1,4 +1,5 @@
 /** The types with which a user writes a driver. See docs/reference/drivers.md. */
+import type { PacketAddress } from '../../base/address/packet-address.ts'
 import type { PacketModuleOptions } from '../../base/module-options.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -23,9 +24,9 @@ export interface DriverTunnel {
   /** The UDP port at both ends, or the IP protocol number. */
   readonly over: { readonly udp: number } | { readonly ip: number }
   /** The IP address of the other end. The tunnel receives only packets from there. */
-  readonly remote: string
+  readonly remote: string | PacketAddress
   /** The source address. Default: the one that the route to `remote` gives. */
-  readonly local?: string | undefined
+  readonly local?: string | PacketAddress | undefined
   /** The tunnel receives only packets with this number: 1 to 4 bytes in network order, at an offset in the payload. */
   readonly key?: { readonly at: number; readonly bytes: number; readonly value: number } | undefined
   /** The UDP ports from which a hash of the inner flow chooses the source port. Default: 49152 to 65535. */

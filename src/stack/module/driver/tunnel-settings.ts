@@ -1,5 +1,15 @@
 /** Checks what a driver's `tunnel` has returned. */
-import { type IpAddress, isMulticast, isUnspecified, parseAddress } from '../../base/address/address.ts'
+
+import {
+  formatAddress,
+  fromV4Word,
+  fromWords,
+  type IpAddress,
+  isMulticast,
+  isUnspecified,
+  parseAddress,
+} from '../../base/address/address.ts'
+import type { PacketAddress } from '../../base/address/packet-address.ts'
 import { StackError } from '../../base/errors.ts'
 import { checkKnownKeys } from '../../base/known-keys.ts'
 import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
@@ -12,6 +22,15 @@ const SOURCE_PORTS = [49_152, 65_535] as const
 const KEY_AT_MAX = 1_020
 const NO_KEY = { at: 0, bytes: 0, value: 0 }
 const EXTENSION_HEADERS = [NH_ROUTING, NH_FRAGMENT, NH_NONE, NH_DESTINATION]
+
+/** The addresses in a result of `options.address`; none for any other value. */
+function parsedAddresses(value: unknown): IpAddress[] {
+  const { v4, v6 } = (value ?? {}) as Partial<PacketAddress>
+  return [
+    ...(v4 instanceof Int32Array ? [fromV4Word(v4[0]!)] : []),
+    ...(v6 instanceof Int32Array ? [fromWords(6, v6[0]!, v6[1]!, v6[2]!, v6[3]!)] : []),
+  ]
+}
 
 /** @param driver - its name @throws StackError `ERR_BAD_CONFIG` */
 export function readTunnel(driver: string, given: DriverTunnel): OuterSettings {
@@ -29,9 +48,13 @@ export function readTunnel(driver: string, given: DriverTunnel): OuterSettings {
       ? value
       : refuse(`"${name}" must be a whole number from ${min} to ${max}, not ${shown(value)}`)
   const host = (name: string, text: unknown): IpAddress => {
-    const address = typeof text === 'string' ? parseAddress(text) : null
+    const parsed = parsedAddresses(text)
+    if (parsed.length > 1) refuse(`"${name}" must be one IP address, not one of each family`)
+    const address = typeof text === 'string' ? parseAddress(text) : (parsed[0] ?? null)
     if (address !== null && !isMulticast(address) && !isUnspecified(address)) return address
-    return refuse(`"${name}" must be the IP address of one host, not ${shown(text)}`)
+    return refuse(
+      `"${name}" must be the IP address of one host, not ${shown(parsed[0] ? formatAddress(parsed[0]) : text)}`,
+    )
   }
 
   mapping('description', given, ['over', 'remote', 'local', 'key', 'sourcePorts'])

@@ -86,7 +86,8 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
   }
   const node = await world.still(Node.start(alone, { machine, directory, onCreated }))
   // Some mistakes show only in a service that has the node's links and routes.
-  for (const { name, text } of node.events.since()) if (name.endsWith('.misconfigured')) warnings.push(text)
+  for (const { name, text } of node.events.since())
+    if (name.endsWith('.misconfigured') || name === 'tunnel.loop') warnings.push(text)
   await world.still(node.kill())
   return warnings
 }
