@@ -56,7 +56,7 @@ describe('nat', () => {
   })
 
   it.each([
-    [{}, '"inside" must be an IP address'],
+    [{}, '"inside" is required, and must be an IP address'],
     [{ inside: ['10.0.0.1', '10.0.0.2'] }, '"10.0.0.2" is a second IPv4 address'],
     [{ inside: '10.0.0.1', outside: 'fd00::1' }, '"outside" must have IPv4 only'],
   ])('refuses %j', (options, text) => expect(() => rigOf(nat, options)).toThrow(text))

@@ -197,6 +197,7 @@ export class PacketModuleOptions {
   }
 
   private refuseMissing(key: string, rule: string): never {
+    if (this.items.has(key)) this.refuse(`"${key}" must be ${rule}`)
     const unread = Object.keys(this.given).filter(one => !this.known.includes(one))
     const near = nearest(key, unread)
     this.refuse(

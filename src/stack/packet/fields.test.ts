@@ -87,7 +87,11 @@ describe('packet/options', () => {
       expect(read(given)).toEqual(packetAddress('10.0.0.9', 'fd00::9'))
   })
 
-  it.each([undefined, '10.0.0.256', '10.0.0.1,10.0.0.2'])('refuses the address %s', given => {
+  it('says that a missing address is required', () => {
+    expect(() => read(undefined)).toThrow('nat: "to" is required, and must be an IP address')
+  })
+
+  it.each(['10.0.0.256', '10.0.0.1,10.0.0.2'])('refuses the address %s', given => {
     expect(() => read(given)).toThrow('nat: "to" must be an IP address, or one of each family')
   })
 
