@@ -1,4 +1,4 @@
-/** The interface between the stack and a user's protocol. docs/reference/transports.md describes each member. */
+/** The interface between the stack and a user's protocol. See docs/reference/protocols.md and transports.md. */
 import type { StackError } from '../../base/errors.ts'
 import type { PacketModuleOptions } from '../../base/module-options.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
