@@ -46,7 +46,8 @@ it('modules.md has the table of kinds (-u writes it anew)', async () => {
     Object.entries(hooks)
       .map(([name, { required }]) => (required ? `**\`${name}\`**` : `\`${name}\``))
       .join(', ')
-  const rows = Object.values(KINDS).map(({ noun, hooks, driverHooks, handlers, refusesAsync, failure }) => {
+  const rows = Object.values(KINDS).map(kind => {
+    const { noun, hooks, driverHooks, handlers, socketHandlers, refusesAsync, failure } = kind
     const having = (rule: string): string[] =>
       Object.entries({ ...hooks, ...driverHooks }).flatMap(([name, { promise }]) =>
         promise === rule ? name : [],
@@ -56,15 +57,20 @@ it('modules.md has the table of kinds (-u writes it anew)', async () => {
       having(rule)
         .map(name => `\`${name}\``)
         .join(', ')
+    const strict = Object.entries({ ...handlers, ...socketHandlers }).flatMap(([name, { promise }]) =>
+      promise === 'fails' ? `\`${name}\`` : [],
+    )
+    const ofHandlers = `A handler gets a warning${strict.length > 0 ? `, but ${strict.join(' and ')} fail` : ''}.`
     const promises = [
       isAll ? 'Refused.' : names('fails') && `Refused for ${names('fails')}.`,
       names('holds') && `Correct for ${names('holds')} after \`packet.hold()\`.`,
-      !isAll ? 'Gets a warning.' : handlers && 'A handler gets a warning.',
+      !isAll ? 'Gets a warning.' : handlers && ofHandlers,
     ].filter(Boolean)
     const all = [
       listed(hooks),
       driverHooks && `With \`driver: true\`: ${listed(driverHooks)}`,
       handlers && `Handlers: ${listed(handlers)}`,
+      socketHandlers && `With \`sockets\`: ${listed(socketHandlers)}`,
     ]
     return [
       noun,

@@ -40,6 +40,8 @@ export interface Kind {
   readonly driverHooks?: Hooks
   /** The hooks of the object that one of `hooks` returns. */
   readonly handlers?: Hooks
+  /** The handlers of a definition with `sockets`, in place of those. */
+  readonly socketHandlers?: Hooks
   /** The members that are no hooks, besides `name`. */
   readonly settings: readonly string[]
   /** True if members that nothing uses are allowed. Those that look like a mistake are named in the verdict. */
@@ -191,6 +193,11 @@ const ROWS = {
       pathError: warns,
       linksChanged: warns,
       describe: warns,
+      stop: warns,
+    },
+    socketHandlers: {
+      write: required(fails, 'write(header, datagram) {…}'),
+      read: required(fails, 'read: (header, datagram) => true'),
       stop: warns,
     },
     settings: ['over', 'sockets'],

@@ -21,10 +21,7 @@ import { checkHandlers, type ProtocolRunner, protocolFault, protocolRunner, Time
 import { LentDatagram } from './lent-datagram.ts'
 import type { SocketProtocolDefinition, SocketProtocolHandlers, SocketProtocolPort } from './socket-types.ts'
 
-const KIND: Kind = {
-  ...KINDS.protocol,
-  handlers: { write: { promise: 'fails' }, read: { promise: 'fails' }, stop: { promise: 'warns' } },
-}
+const KIND: Kind = { ...KINDS.protocol, handlers: KINDS.protocol.socketHandlers! }
 /** Most names that `read` and `count` may add to the counters. */
 const REASONS_MAX = 32
 /** A counter's name, but none of those that count traffic. */
