@@ -7,6 +7,7 @@ import { fold } from '../../../base/checksum.ts'
 import { partsOf } from '../../../base/quotient.ts'
 import {
   IPPROTO_ICMP,
+  IPPROTO_TCP,
   IPV4_DF,
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
@@ -259,6 +260,10 @@ function send(ip: Ip, q: AnyQueue, mp: Mblk, data: Mblk, out: IpInterface, isBro
   else transmitWithRoom(ip, out, packet, family, size, mtu)
 }
 
+/** The path may be narrower than the lowest MTU that IP believes. TCP would stall there with DF, so it gives DF up. */
+const insistsOnDf = ({ flags, protocol }: Ip['request']): boolean =>
+  (flags & UD_DONT_FRAGMENT) !== 0 && protocol !== IPPROTO_TCP
+
 function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const { request } = ip
   const { bytes } = packet.dblk
@@ -266,8 +271,7 @@ function emitHeader4(ip: Ip, packet: UniqueMblk): void {
   const size = IPV4_HEADER_SIZE + request.payloadBytes
   // RFC 1191: set DF on a packet that fits the path. Any other packet may be fragmented again on its way, and gets an
   // unpredictable identification (RFC 7739).
-  const mayBeNarrower = request.mtu <= PATH_MTU_MIN4 && (request.flags & UD_DONT_FRAGMENT) === 0
-  const fits = request.largestBytes <= request.mtu && !mayBeNarrower
+  const fits = request.largestBytes <= request.mtu && (request.mtu > PATH_MTU_MIN4 || insistsOnDf(request))
   const fragment = fits ? IPV4_DF : 0
   const id = fits ? request.id : ip.random.int32() & 0xffff
   const { local3, remote3, protocol } = request
