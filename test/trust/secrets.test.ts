@@ -41,6 +41,10 @@ const DRIVER = `import { defineDriver } from 'putnext/driver'
   export default defineDriver({ name: 'modem', open: () => null, send: mp => freemsg(mp),
     settings: options => ({ password: options.value('password') }) })`
 
+const PROTOCOL = `import { defineProtocol } from 'putnext/transport'
+  export default defineProtocol({ name: 'hello', over: { ip: 253 }, start: () => ({ input() {} }),
+    options: options => ({ password: options.text('password') }) })`
+
 /** Commands that do not run here, by their name or their group's. */
 const NOT_RUN = {
   'load no node or lab file, and ask no node for its options': [
@@ -150,6 +154,7 @@ async function startNodes(): Promise<{ pagePort: number }> {
   writeFileSync(at('root.crt'), own.root)
   writeFileSync(at('shop.mjs'), 'export default { start: () => ({}) }')
   writeFileSync(at('modem.mjs'), DRIVER)
+  writeFileSync(at('hello.mjs'), PROTOCOL)
   mkdirSync(at('node_modules'))
   symlinkSync(ROOT, at('node_modules/putnext'))
   writeFileSync(at('wg.conf'), `[Interface]\nPrivateKey = ${`A${OF_FILE}`.padEnd(43, 'A')}=\n`, {
@@ -172,6 +177,7 @@ async function startNodes(): Promise<{ pagePort: number }> {
         { name: 'modem', driver: { './modem.mjs': { password: OF_FILE } } },
       ],
       ...{ autopush: { tun: modules }, power: { on: command, off: command, state: command } },
+      ...{ modules: ['./hello.mjs'], protocols: { hello: { password: OF_FILE } } },
       audit: { directory: 'n1-audit' },
       services: {
         authority: { directory: 'ca', certificate: signer.chain, key: signer.key },

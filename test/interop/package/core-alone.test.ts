@@ -18,7 +18,17 @@ import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
 
-const COPIED = ['src', 'test', 'scripts', 'package.json', 'tsconfig.json', 'tsconfig.build.json']
+const COPIED = [
+  'src',
+  'test',
+  'scripts',
+  'docs/examples/modules',
+  'package.json',
+  'tsconfig.json',
+  'tsconfig.build.json',
+]
+/** The files that name the plug-ins, one to a line. */
+const LISTS = ['plugins', 'client-plugins', 'tool-plugins', 'lab-hooks']
 const TSC = 'node_modules/typescript/bin/tsc'
 
 const MODULE = `import { writeFileSync } from 'node:fs'
@@ -72,7 +82,7 @@ beforeAll(() => {
   mkdirSync(at('build'))
   for (const path of ['node_modules', 'build/putnext.node', 'prebuilds'])
     symlinkSync(PACKAGE_ROOT + path, at(path))
-  for (const list of ['plugins', 'client-plugins', 'tool-plugins'].map(name => at(`src/entry/${name}.ts`)))
+  for (const list of LISTS.map(name => at(`src/entry/${name}.ts`)))
     writeFileSync(list, readFileSync(list, 'utf8').replace(/^.*distributed.*\n/gm, ''))
   writeFileSync(at('noting.mjs'), MODULE)
   writeFileSync(at('lab.yaml'), LAB)
