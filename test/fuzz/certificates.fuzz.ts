@@ -106,7 +106,9 @@ const runtime = new Runtime({
   wallMs: () => 1,
 })
 const integrityEnd = () =>
-  integrityModule.open({ stream: { runtime, bottom: { info: {} } } } as never, { secret: 'only for fuzzing' })
+  integrityModule.open({ stream: { runtime, driver: { name: 'wire' } } } as never, {
+    secret: 'only for fuzzing',
+  })
 
 function through(bytes: Uint8Array, step: (mp: Mblk) => Mblk | null): Uint8Array | null {
   const mp = step(messageFrom(arena, bytes, 0, bytes.length, 'stack')!)

@@ -11,6 +11,7 @@ const SHORTAGE = /'((?:[a-z-]+-)?(?:no-buffers|no-memory|no-blocks|pressure))'/g
 const OWNERS: Readonly<Record<string, string>> = {
   'stack/inet': 'stack/inet/ip',
   'stack/inet/balancer': 'stack/inet/ip',
+  'stack/inet/custom': 'stack/inet/ip',
   'stack/inet/ip/fragments': 'stack/inet/ip',
   'stack/inet/ip/input': 'stack/inet/ip',
   'stack/inet/ip/output': 'stack/inet/ip',
@@ -18,6 +19,7 @@ const OWNERS: Readonly<Record<string, string>> = {
   'stack/inet/tcp/receive': 'stack/inet/tcp/stream',
   'stack/inet/tcp/recover': 'stack/inet/tcp/stream',
   'stack/inet/tcp/send': 'stack/inet/tcp/stream',
+  'stack/inet/tunnel': 'stack/inet/ip',
 }
 
 /** Shortages that lose no packet in silence. */
@@ -59,7 +61,9 @@ it('each counter of lack of memory is watched or counted for the verdict', () =>
   expect(uncovered).toEqual([])
 })
 
-it('only reportCodeFault logs failed code', () => {
-  const logs = /(?:event|events\.add)\(\s*'\w+',\s*'stream\.(?:module|close)-fault'/
-  expect(sources.filter(({ text }) => logs.test(text)).map(({ path }) => path)).toEqual([])
+it('only the record of failures logs failed code', () => {
+  const logs = /(?:event|events\.add)\(\s*'\w+',[^,]*'stream\.(?:module|close)-fault'/
+  expect(sources.filter(({ text }) => logs.test(text)).map(({ path }) => path)).toEqual([
+    'stack/checks/code-failure.ts',
+  ])
 })

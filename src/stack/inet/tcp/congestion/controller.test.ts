@@ -261,7 +261,10 @@ describe('a control that fails', () => {
   const cases: (readonly [string, Hooks])[] = [
     ...['init', 'grow', 'ssthresh', 'ack', 'lost', 'event'].flatMap(hook => [
       [`${hook} throws`, { ...newreno, lazy: false, [hook]: fail }] as const,
-      [`${hook} is async`, { ...newreno, lazy: false, [hook]: async () => fail() }] as const,
+      [
+        `${hook} returns a Promise`,
+        { ...newreno, lazy: false, [hook]: () => Promise.resolve().then(fail) },
+      ] as const,
     ]),
     ...nonsense.flatMap(value => [
       [`ssthresh ${String(value)}`, { ...newreno, ssthresh: () => value }] as const,
