@@ -23,6 +23,7 @@ import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { defineDriver, driverControl } from '../../src/stack/driver/index.ts'
 import { makeWire } from '../../src/stack/driver/wire.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
+import { defineProtocol } from '../../src/stack/inet/custom/define.ts'
 import { udpChecksum } from '../../src/stack/inet/wire/udp.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_UDP } from '../../src/stack/streams/mblk/mblk.ts'
 import { pseudoHeaderSum } from '../../src/stack/streams/mblk/segmentation.ts'
@@ -31,7 +32,7 @@ import { Stream } from '../../src/stack/streams/stream.ts'
 const BOND = `${PACKAGE_ROOT}docs/examples/modules/bond.ts`
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-drivers-')))
 afterAll(() => rmSync(folder, { recursive: true }))
-Object.assign(globalThis, { forDrivers: { ...streams, defineDriver, driverControl } })
+Object.assign(globalThis, { forDrivers: { ...streams, defineDriver, defineProtocol, driverControl } })
 
 let edits = 0
 function write(name: string, ...lines: string[]): string {
@@ -390,8 +391,16 @@ describe('a node file', () => {
       message: expect.stringContaining('no driver is named "tpc"'),
       hint: 'did you mean "tcp"?',
     })
-    const node = await open([], { autopush: { serial: ['null'], tap: ['null'] } })
-    expect(node.runtime.deviations.read().deviations).toMatchObject([{ place: 'autopush.serial' }])
+    const hello = write(
+      'hello.mjs',
+      'const { defineProtocol } = globalThis.forDrivers',
+      "export default defineProtocol({ name: 'hello', over: { ip: 253 }, start: () => ({ input() {} }) })",
+    )
+    const withoutStreams = ['serial', 'impair', 'hello']
+    const autopush = Object.fromEntries([...withoutStreams, 'tap'].map(name => [name, ['null']]))
+    const { runtime } = await open([], { modules: [hello], autopush })
+    const places = runtime.deviations.read().deviations.map(({ place }) => place)
+    expect(places.toSorted()).toEqual(withoutStreams.map(name => `autopush.${name}`).toSorted())
   })
 
   it('hides the secrets among the options, as written and as checked', () => {

@@ -17,7 +17,7 @@ const readOptions = (options: PacketModuleOptions) => ({
   id: options.integer('id', 1, 255, 1),
   priority: options.integer('priority', 1, 254, 100),
   intervalCs: options.integer('intervalCs', 1, 4_095, 100),
-  // §5.2.8: over IPv4 the checksum has no pseudo-header. That of keepalived has one, unless it is told otherwise.
+  // §5.2.8: over IPv4 the checksum has no pseudo-header. By default, keepalived includes one all the same.
   pseudoHeader: options.boolean('pseudoHeader', false),
   // A node without addresses takes no part.
   addresses: options.list(

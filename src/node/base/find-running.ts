@@ -5,7 +5,7 @@ import type { AnyModule, ModuleInfo } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { protocolHosts } from '../../stack/transport/custom.ts'
 
-/** What the `open` of a module or driver returns. */
+/** The type of an instance's state, which `open` returns. */
 export type ModuleState<Module> = '~state' extends keyof Module
   ? Exclude<Module['~state'], undefined>
   : Module extends ModuleInfo<infer Instance, infer _Former>
@@ -38,7 +38,7 @@ export function runningStates(runtime: Runtime, module: AnyModule, link?: string
       ...stream.instances().map(({ queue }) => queue),
       ...(stream.driver.name === name ? [stream.bottom] : []),
     ])
-    // What stands in for a failed instance has its name, but no keeper.
+    // The stopper in the place of a failed instance has the same name, but no keeper.
     .filter(queue => queue.info.name === name && (queue.keeper ?? originOf(queue.info)))
     .map(({ info, state }) => (originOf(info) === undefined ? state : state.state))
   // Connections come and go.

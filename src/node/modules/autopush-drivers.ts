@@ -1,10 +1,21 @@
 /** Finds keys of `autopush` that name no driver. Their modules, which may be filters, would never be pushed. */
 import { StackError } from '../../stack/base/errors.ts'
 import { nearest } from '../../stack/base/text/did-you-mean.ts'
+import { isDriver } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { isProtocol } from '../../stack/transport/custom.ts'
 
 /** A node registers some of these only when a link needs them. */
 const BUILT_IN = ['tun', 'tap', 'ethernet', 'wire', 'wireguard', 'tcp', 'udp', 'icmp']
+
+/** A module has no streams of its own, nor has a protocol without connections or sockets. */
+function hasStreams({ registry }: Runtime, name: string): boolean {
+  if (!registry.has(name)) return false
+  const info = registry.find(name)
+  if (!isProtocol(info)) return isDriver(info)
+  const { headerBytes, sockets } = info.definition as { headerBytes?: number; sockets?: object }
+  return headerBytes !== undefined || sockets !== undefined
+}
 
 /**
  * Call it after the node's files are loaded. A program may still bring a driver of its own later, so only a misspelling
@@ -12,7 +23,7 @@ const BUILT_IN = ['tun', 'tap', 'ethernet', 'wire', 'wireguard', 'tcp', 'udp', '
  * @throws StackError `ERR_BAD_CONFIG`
  */
 export function checkAutopushDriver(runtime: Runtime, driver: string): void {
-  if (BUILT_IN.includes(driver) || runtime.registry.has(driver)) return
+  if (BUILT_IN.includes(driver) || hasStreams(runtime, driver)) return
   const text = `autopush: no driver is named "${driver}"`
   const near = nearest(driver, BUILT_IN)
   if (near !== null) throw new StackError('ERR_BAD_CONFIG', text, { hint: `did you mean "${near}"?` })

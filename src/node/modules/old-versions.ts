@@ -16,7 +16,7 @@ const used = new WeakMap<Runtime, Map<string, UsedFile>>()
 const titleOf = ({ role, real }: UsedFile): string => `the ${role} ${basename(real)}`
 const isSigned = ({ url }: FileVersion): boolean => url.includes('?signed=')
 
-/** Whether `holder` runs another version of `file` than the node was last given. */
+/** True if `holder` imports `file`, and the node has since loaded an edited version that no import can reach. */
 const keepsOld = (holder: FileVersion, file: FileVersion): boolean =>
   holder.imports.includes(file.real) && file.url !== plainUrl(file.real)
 

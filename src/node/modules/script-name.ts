@@ -118,7 +118,7 @@ export async function importNamed(
 
 const reportedUrls = new Set<string>()
 
-/** Whether the loader's thread has reported this URL since the last question about it. */
+/** Takes the loader thread's report that this URL was loaded. @returns false if there is none */
 function takeReport(url: string): boolean {
   while (loads !== null) {
     const report = threads().receiveMessageOnPort(loads)

@@ -151,7 +151,7 @@ class LinkBench {
     return node
   }
 
-  /** Whether the driver sends through its node's IP. One that does not declare that is opened once, to see. */
+  /** True if the driver sends through its node's IP. A driver without `tunnel` is opened once to find out. */
   isTunnel(): boolean {
     const { info, options } = this
     if (info.lower !== undefined) return false

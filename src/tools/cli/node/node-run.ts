@@ -67,10 +67,13 @@ export const nodeRun: CommandRun = async invocation => {
     for (const path of [control, config.ipc?.path]) if (path) checkSocketPath(path)
     await invocation.host.loadPlugins?.()
     const { tryStart } = await import('./try-start.ts')
-    for (const warning of await tryStart(config, dirname(file))) out.warn(warning)
+    const warnings = await tryStart(config, dirname(file))
+    for (const warning of warnings) out.warn(warning)
+    const found =
+      warnings.length === 0 ? 'nothing wrong' : `it can start, with ${counted(warnings.length, 'warning')}`
     out.report(
       { file, config: withoutSecrets(config) },
-      `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: nothing wrong`,
+      `${file}: node ${config.name}, ${counted(config.links.length, 'link')}: ${found}`,
     )
     return EXIT_DONE
   }

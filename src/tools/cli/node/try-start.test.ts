@@ -41,6 +41,13 @@ describe('--dry-run', () => {
     expect(await start(file)).toMatchObject({ code: 0 })
   })
 
+  it('warns of modules that would never run, and does not say that nothing is wrong', async () => {
+    const said = await run(['node', 'run', write({ autopush: { serial: ['null'] } }), '--dry-run'])
+    expect(said.code).toBe(0)
+    expect(said.stderr).toContain('no driver is named "serial"')
+    expect(said.stdout).toContain('it can start, with 1 warning')
+  })
+
   it('opens no device, writes no file and runs no program', async () => {
     const capture = { capture: { file: join(folder, 'old.pcapng') } }
     const file = write({

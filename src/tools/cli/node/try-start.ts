@@ -20,6 +20,9 @@ import { type DryRun, toolPlugins } from '../plugin.ts'
 /** Packet memory of a node that gets no packets, in bytes. */
 const ARENA_BYTES = 2 * 1024 * 1024
 
+/** Warnings that come from the node's files, and not from its links leading nowhere. */
+const MISTAKES = ['tunnel.loop', 'module.unused', 'module.unused-hook']
+
 const dryCapture = makeCaptureModule(path => {
   accessSync(existsSync(path) ? path : dirname(resolve(path)), constants.W_OK)
   return { startedAtUs: 0, wallClockUs: () => 0, write() {}, close() {} }
@@ -86,8 +89,8 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
   }
   const node = await world.still(Node.start(alone, { machine, directory, onCreated }))
   // Some mistakes show only in a service that has the node's links and routes.
-  for (const { name, text } of node.events.since())
-    if (name.endsWith('.misconfigured') || name === 'tunnel.loop') warnings.push(text)
+  for (const { name, level, text } of node.events.since())
+    if (name.endsWith('.misconfigured') || (level === 'warn' && MISTAKES.includes(name))) warnings.push(text)
   await world.still(node.kill())
   return warnings
 }
