@@ -1,0 +1,108 @@
+/**
+ * What replication needs to know of the state that it replicates.
+ *
+ * A new kind of state implements {@link PlainState}, and leaves the rest to `plainKind` (plain-kind.ts):
+ *
+ * ```ts
+ * const kind = plainKind({ words, level, describe, apiOf, identity, restore: async (parts, log) => new Counter() })
+ * const keeper = new ReplicaKeeper(host, kind, { disk, folder, name, address, port })
+ * await keeper.open()
+ * keeper.rpc.add(counterV1Service({ ...groupService(keeper.membership), add: n => keeper.current().propose(n) }))
+ * await keeper.listen(port)
+ * await keeper.close()
+ * ```
+ *
+ * The store has formats of its own for a group's id and members, so it implements {@link ReplicatedState} itself.
+ */
+import type { StackError } from '../../../stack/base/errors.ts'
+import type { Mark } from '../../../stack/base/mark.ts'
+import type { RpcCaller } from '../../rpc/stub-types.ts'
+import type { GroupApiOf } from './group-api.ts'
+
+/** How messages and log events speak of a state. */
+export interface StateWords {
+  /** As in "the store goes on". */
+  readonly noun: string
+  /** As in the event `store.leads`. */
+  readonly eventPrefix: string
+  /** Precedes the text of each event, if a node can have several such states. */
+  readonly name?: string
+}
+
+/** What all members of a group run. */
+export interface GroupKind {
+  readonly words: StateWords
+  /** The highest level that this member supports, from 1. The leader raises the log's level to what all support. */
+  readonly level: number
+  /** The error for a log whose level is above {@link level}. The default speaks of versions of Putnext. */
+  readonly tooOld?: (used: number) => StackError
+  /** Words for a command on the timeline. Never throws. */
+  readonly describe: (command: Uint8Array) => Pick<Mark, 'text' | 'key'>
+  readonly apiOf: GroupApiOf
+  /**
+   * Asks a node that is to be added whether it runs the same thing, before any other question.
+   * @returns the reason for a `StoreRefusal`; null if it does. A rejection counts as no answer
+   */
+  readonly objectionTo?: (rpc: RpcCaller) => Promise<string | null>
+}
+
+/** A state that changes only by commands, and knows nothing of members. */
+export interface PlainState<Result> {
+  /**
+   * Applies a committed command, on every member. Never throws for a command that it can read.
+   * @param command - never changes. A state that keeps a part of it must copy that part
+   * @returns what `propose` resolves with, on the member that proposed the command
+   */
+  apply(command: Uint8Array, index: number): Result
+  /** The parts of a snapshot of the state as it is now. They are read later, while further commands are applied. */
+  save(): Iterable<Uint8Array>
+  /** This member answers clients from now on, and may propose. */
+  lead?(): void
+  follow?(): void
+  /** Called after each batch of entries, also of entries that are no commands. */
+  onApplied?(): void
+  /** Called when the state is closed. A reopened replica restores a new one. */
+  end?(): void
+}
+
+/** The log, as a {@link PlainState} and its service use it. */
+export interface PlainLog<Result> {
+  /** The group's id; 0 until the first entry is applied. */
+  readonly cluster: bigint
+  /** The level that all members support. */
+  readonly level: number
+  readonly isLeading: boolean
+  /**
+   * @param command - never changes; is not empty, and begins with a byte below 254
+   * @throws StoreRefusal `not-leader` or `txn-too-long`, synchronously; `leader-lost` as a rejection
+   */
+  propose(command: Uint8Array): Promise<Result>
+  /**
+   * Resolves when a read of the state is linearizable.
+   * @returns null if that is so already
+   * @throws StoreRefusal `not-leader`, as a rejection
+   */
+  confirm(): Promise<void> | null
+  /** Sends the commit index to the followers now. */
+  announceCommit(): void
+  /** Why the state is not trusted; null if it is. */
+  readonly distrust: string | null
+  /**
+   * Stops this member from serving, until its state is restored again. It applies no further command, makes and sends
+   * no snapshot, and hands leadership on. It still votes and keeps the log. `health()` gives the reason.
+   */
+  stopTrusting(reason: string): void
+}
+
+export interface PlainKindOptions<State extends PlainState<unknown>> extends GroupKind {
+  /** Such as "the state machine tickets". It is written into the files, and files with another one are refused. */
+  readonly identity: string
+  /**
+   * @param parts - what `save` gave; null if there is no snapshot
+   * @param log - to be kept; it can be used from the first call of a method of the state on
+   */
+  readonly restore: (
+    parts: AsyncIterable<Uint8Array> | null,
+    log: PlainLog<ReturnType<State['apply']>>,
+  ) => Promise<State>
+}
