@@ -1,0 +1,115 @@
+/** What a user writes to define a replicated state machine, and the types that follow from it. */
+import { copySite } from '../../stack/base/user-code.ts'
+import { checkStateMachineDefinition } from './definition-rules.ts'
+
+/** The third parameter of a command. It is the same on every member. */
+export interface StateMachineContext {
+  /** The leader's time when it accepted the command, in ms since 1970. It never goes back. */
+  readonly nowMs: number
+  /** Returns a number from 0 to below 1, as `Math.random` does. It is not fit for secrets. */
+  readonly random: () => number
+}
+
+/** Commands by name. A command changes the state in place, and returns its result. */
+export type StateMachineCommands<State> = Readonly<
+  Record<string, (state: State, argument: never, context: StateMachineContext) => unknown>
+>
+
+/** Queries by name. A query reads the state, and must not change it. */
+export type StateMachineQueries<State> = Readonly<Record<string, (state: State, argument: never) => unknown>>
+
+/** Encodes arguments and results that are not plain values. It never gets `undefined`. */
+export interface StateMachineCodec {
+  encode(value: unknown): Uint8Array
+  decode(bytes: Uint8Array): unknown
+}
+
+/** Saves and restores a state that is not a plain value. */
+export interface StateMachineSnapshot<State> {
+  /**
+   * Returns or yields the state in parts. No command runs until the last part is read. Members compare their states by
+   * these bytes, so equal states must give equal bytes.
+   */
+  save(state: State): Iterable<Uint8Array>
+  /** Builds the state from the parts that `save` gave. */
+  restore(parts: readonly Uint8Array[]): State
+}
+
+/** The argument of {@link defineStateMachine}. */
+export interface StateMachineDefinition<State, Commands, Queries, Former> {
+  /** Lower case, digits and dashes, up to 32 characters. */
+  readonly name: string
+  /** Raise it whenever a command gets another effect, or the state another shape. Default: 1. */
+  readonly version?: number
+  /** Returns the state of a new group. */
+  readonly initial: () => State
+  readonly commands: Commands & StateMachineCommands<State>
+  readonly queries?: Queries & StateMachineQueries<State>
+  readonly codec?: StateMachineCodec
+  readonly snapshot?: StateMachineSnapshot<State>
+  /** Members run `from` until all of them have this version. Then they call `migrate`, at one entry of the log. */
+  readonly upgrade?: {
+    readonly from: StateMachine<Former, object, object>
+    readonly migrate: (former: Former) => NoInfer<State>
+  }
+}
+
+/** A checked definition. Without type arguments, it stands for any state machine. */
+export interface StateMachine<
+  State = unknown,
+  Commands = StateMachineCommands<never>,
+  Queries = StateMachineQueries<never>,
+> {
+  readonly kind: 'state-machine'
+  readonly name: string
+  readonly version: number
+  readonly initial: () => State
+  readonly commands: Commands
+  readonly queries: Queries
+  readonly codec?: StateMachineCodec
+  readonly snapshot?: StateMachineSnapshot<State>
+  readonly upgrade?: { readonly from: StateMachine; migrate(former: unknown): State }
+}
+
+/** The parameters of a client's method, from those that follow the state in a command or query. */
+type CallParameters<Rest extends readonly unknown[], Options> = Rest extends readonly []
+  ? [argument?: undefined, options?: Options]
+  : [Rest[0]] extends [never]
+    ? [argument?: undefined, options?: Options]
+    : undefined extends Rest[0]
+      ? [argument?: Rest[0], options?: Options]
+      : [argument: Rest[0], options?: Options]
+
+type CallMethods<Handlers, Options> = {
+  readonly [Name in keyof Handlers]: Handlers[Name] extends (state: never, ...rest: infer Rest) => infer Result
+    ? (...call: CallParameters<Rest, Options>) => Promise<Result>
+    : never
+}
+
+/** A method for each command and query of a machine. The options of a call are always its second parameter. */
+export type StateMachineCalls<Machine extends StateMachine, Options> = CallMethods<
+  Machine['commands'] & Machine['queries'],
+  Options
+>
+
+/**
+ * Defines a state machine that a group of nodes can replicate.
+ * @throws StackError `ERR_BAD_ARGUMENT` if the definition cannot work; the message says what to change
+ */
+export function defineStateMachine<State, Commands, Queries = Record<never, never>, Former = unknown>(
+  definition: StateMachineDefinition<State, Commands, Queries, Former>,
+): StateMachine<State, Commands, Queries> {
+  checkStateMachineDefinition(definition)
+  const machine = {
+    ...definition,
+    kind: 'state-machine',
+    version: definition.version ?? 1,
+    commands: Object.freeze({ ...definition.commands }),
+    queries: Object.freeze({ ...definition.queries }),
+  }
+  return copySite(definition, Object.freeze(machine)) as StateMachine<State, Commands, Queries>
+}
+
+/** Whether a value came from {@link defineStateMachine}, also from that of another copy of this package. */
+export const isStateMachine = (value: unknown): value is StateMachine =>
+  (value as Partial<StateMachine> | null | undefined)?.kind === 'state-machine'
