@@ -1,4 +1,4 @@
-/** Joins several nodes into one replicated store, and changes its members. */
+/** Joins several nodes into one group, of a store or a state machine, and changes its members. */
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
@@ -10,8 +10,8 @@ import {
   type MembersTold,
   type MemberTold,
   MemberWish,
-  type StoreV1Client,
 } from '../protocol/store-types.ts'
+import type { GroupApi } from '../replication/group-api.ts'
 import { NOT_LEADER } from './away.ts'
 import { Effects } from './effects.ts'
 import { chooseMember, hasJoined, type MemberName, nameText, whyNotJoined } from './group-state.ts'
@@ -25,11 +25,13 @@ export interface GroupOptions {
   readonly signal?: AbortSignal
   /** Receives a line for each finished step, and every few seconds while an operation waits. */
   readonly log?: (text: string) => void
+  /** What the group replicates, for messages. Default: `the store`. */
+  readonly subject?: string
 }
 
 /** A link to the leader, such as {@link LeaderLink}. */
 export interface WayToLeader {
-  call<T>(waitsFor: 'answer', act: (api: StoreV1Client) => Promise<T>): Promise<T>
+  call<T>(waitsFor: 'answer', act: (api: GroupApi) => Promise<T>): Promise<T>
   /** Pauses after a failed call, and looks up the leader meanwhile. */
   backOff(): Promise<void>
   /** The caller's monotonic clock, in ms. */
@@ -37,8 +39,12 @@ export interface WayToLeader {
   close(): void
 }
 
+/** The part of a {@link LeaderLink}, for any RPC program, that a {@link Group} uses. */
+export type GroupLink = Pick<WayToLeader, 'call' | 'backOff' | 'close'> &
+  Pick<LeaderLink, 'otherStore' | 'leaderLack'>
+
 /**
- * Sends requests to a store's current leader, and retries them while its members change. Each operation ends: see
+ * Sends requests to a group's current leader, and retries them while its members change. Each operation ends: see
  * {@link GroupWait}.
  */
 export class Group {
@@ -50,9 +56,13 @@ export class Group {
     this.options = options
   }
 
-  /** @throws RpcError if nothing answers at `place` */
+  /** Connects to the group of a store. @throws RpcError if nothing answers at `place` */
   static async at(host: SocketHost, place: MemberAddress, options: GroupOptions = {}): Promise<Group> {
-    const link = await LeaderLink.connect(host, [place], { staysWithFirst: true })
+    return Group.over(host, await LeaderLink.connect(host, [place], { staysWithFirst: true }), options)
+  }
+
+  /** @param link - owned from now on; made with `staysWithFirst` */
+  static over(host: SocketHost, link: GroupLink, options: GroupOptions = {}): Group {
     const { clock } = host.runtime
     let [answeredAt, mayHaveRun] = [clock.now(), false]
     const call: WayToLeader['call'] = async (waitsFor, act) => {
@@ -70,6 +80,10 @@ export class Group {
       await delay(host.runtime, POLL_MS)
     }
     return new Group({ call, backOff, nowMs: () => clock.now() / 1_000, close: () => link.close() }, options)
+  }
+
+  private get subject(): string {
+    return this.options.subject ?? 'the store'
   }
 
   /** Returns the members as seen by the node that was contacted first. */
@@ -92,7 +106,7 @@ export class Group {
 
   /** Founds a new store with the contacted node as its first member. */
   found(): Promise<void> {
-    const wait = this.waitFor('the store to be founded')
+    const wait = this.waitFor(`${this.subject} to be founded`)
     return Effects.of(async effects => {
       const refusal = await this.retry(wait, api => effects.note(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
@@ -119,7 +133,7 @@ export class Group {
 
   /** Adds a node. The leader gives it a vote when it has caught up. */
   async addLearner({ address, port }: MemberAddress): Promise<MemberTold> {
-    const wait = this.waitFor(`the store to add ${address}`)
+    const wait = this.waitFor(`${this.subject} to add ${address}`)
     let added: MemberTold | undefined
     await Effects.of(async effects => {
       await this.change(wait, effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })
@@ -245,7 +259,7 @@ export class Group {
   }
 
   /** @param act - returns a refusal; empty for none */
-  private async request(wait: GroupWait, act: (api: StoreV1Client) => Promise<string>): Promise<void> {
+  private async request(wait: GroupWait, act: (api: GroupApi) => Promise<string>): Promise<void> {
     const refusal = await this.retry(wait, act)
     if (refusal !== '') throw new StoreRefusal(refusal)
   }
@@ -275,7 +289,7 @@ export class Group {
     }
   }
 
-  private async retry<T>(wait: GroupWait, act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+  private async retry<T>(wait: GroupWait, act: (api: GroupApi) => Promise<T>): Promise<T> {
     for (;;) {
       let obstacle: Obstacle
       try {
@@ -302,6 +316,10 @@ export class Group {
 
   close(): void {
     this.link.close()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close()
   }
 }
 
