@@ -1,8 +1,9 @@
 /**
- * A client's link to the current leader of a store. If the leader does not answer while a caller waits, the link asks
- * the other members which one leads now. On a switch, calls in progress fail, and their callers send them again.
+ * A client's link to the current leader of a store or a state machine. If the leader does not answer while a caller
+ * waits, the link asks the other members which one leads now. On a switch, calls in progress fail, and their callers
+ * send them again.
  *
- * The link knows its store by id, and each connection is checked against it.
+ * The link knows its group by id, and each connection is checked against it.
  */
 
 import { delay } from '../../../stack/base/delay.ts'
@@ -10,10 +11,11 @@ import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import { MemberStage, type MembersTold, type StoreV1Client } from '../protocol/store-types.ts'
-import { type MemberAddress, OtherStore, usedAfterMove } from './identity.ts'
+import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
+import type { GroupApi } from '../replication/group-api.ts'
+import { kindOf, type MemberAddress, OtherStore, usedAfterMove } from './identity.ts'
 import { type LeaderLack, Leaderless } from './leaderless.ts'
-import { keyOfPlace, type LineOwner, MemberLine } from './member-line.ts'
+import { type GroupProgram, keyOfPlace, type LineOwner, MemberLine } from './member-line.ts'
 import { SuccessorSearch } from './successor-search.ts'
 import { inWordsOfStore } from './unanswered.ts'
 
@@ -48,9 +50,16 @@ export interface LeaderLinkOptions {
   readonly staysWithFirst?: boolean
 }
 
-export class LeaderLink implements LineOwner {
+const STORE_PROGRAM: GroupProgram<StoreV1Client> = {
+  apiOf: rpc => new StoreV1Client(rpc),
+  kindOf,
+  reword: error => inWordsOfStore(error, 'read'),
+}
+
+export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwner<Api> {
+  readonly program: GroupProgram<Api>
   /** The member that led at the last query. */
-  current: MemberLine
+  current: MemberLine<Api>
   used: readonly bigint[]
   /** Number of times the link has switched to another member. */
   moves = 0
@@ -59,10 +68,10 @@ export class LeaderLink implements LineOwner {
   /** The leader's term. A member that claims to lead in an earlier term has not yet noticed that it was replaced. */
   private term = 0
   private readonly host: SocketHost
-  private readonly search: SuccessorSearch
-  private readonly lines = new Map<string, MemberLine>()
+  private readonly search: SuccessorSearch<Api>
+  private readonly lines = new Map<string, MemberLine<Api>>()
   /** The addresses that the link was made with. They are never forgotten. */
-  readonly given: readonly MemberLine[]
+  readonly given: readonly MemberLine<Api>[]
   /** The members in the leader's last answer, or in a follower's before that. */
   private members: MembersTold['members'] = []
   private readonly waiting: Record<WaitsFor, number> = { answer: 0, change: 0 }
@@ -80,9 +89,15 @@ export class LeaderLink implements LineOwner {
   /** Whether the last member contacted belongs to no store yet. */
   isWaiting = false
 
-  private constructor(host: SocketHost, places: readonly MemberAddress[], options: LeaderLinkOptions) {
+  private constructor(
+    host: SocketHost,
+    program: GroupProgram<Api>,
+    places: readonly MemberAddress[],
+    options: LeaderLinkOptions,
+  ) {
     const { cluster, staysWithFirst = false } = options
     this.host = host
+    this.program = program
     this.used = cluster === undefined ? [] : [cluster]
     this.search = new SuccessorSearch(this.lines, cluster === undefined && !staysWithFirst)
     this.given = [...new Set(places.map(place => this.lineTo(place)))]
@@ -90,18 +105,29 @@ export class LeaderLink implements LineOwner {
     this.repliedAt = this.now
   }
 
-  /**
-   * @param places - addresses of some members; the others are discovered from them
-   * @throws RpcError if none of them is reachable; StoreRefusal `other-store` if none serves `cluster`, but one answers
-   */
-  static async connect(
+  /** {@link connectTo} for a store. */
+  static connect(
     host: SocketHost,
     places: readonly MemberAddress[],
     options: LeaderLinkOptions = {},
   ): Promise<LeaderLink> {
+    return LeaderLink.connectTo(host, STORE_PROGRAM, places, options)
+  }
+
+  /**
+   * @param places - addresses of some members; the others are discovered from them
+   * @throws RpcError if none of them is reachable; StoreRefusal `other-store` if none serves `cluster`, but one answers
+   */
+  static async connectTo<Api extends GroupApi>(
+    host: SocketHost,
+    program: GroupProgram<Api>,
+    places: readonly MemberAddress[],
+    options: LeaderLinkOptions = {},
+  ): Promise<LeaderLink<Api>> {
     const { timeoutMs, cluster } = options
-    const link = new LeaderLink(host, places, options)
-    const reach = (line: MemberLine): Promise<MemberLine> => line.connect(timeoutMs).then(() => line)
+    const link = new LeaderLink(host, program, places, options)
+    const reach = (line: MemberLine<Api>): Promise<MemberLine<Api>> =>
+      line.connect(timeoutMs).then(() => line)
     const [first, ...others] = link.given
     try {
       // Without an id, the order of the addresses decides which store is used.
@@ -111,7 +137,8 @@ export class LeaderLink implements LineOwner {
     } catch (error) {
       const other = link.otherStore(link.repliedAt, true, false)
       link.close()
-      throw other ?? inWordsOfStore(error instanceof AggregateError ? error.errors[0] : error, 'read')
+      const failure = error instanceof AggregateError ? error.errors[0] : error
+      throw other ?? program.reword?.(failure) ?? failure
     }
     for (const line of link.given) if (line !== link.current) line.drop()
     await link.find()
@@ -158,7 +185,7 @@ export class LeaderLink implements LineOwner {
     if (this.lines.size > this.given.length + LEARNED_MAX) this.forget(this.learned[0]!)
   }
 
-  private lineTo({ address, port }: MemberAddress): MemberLine {
+  private lineTo({ address, port }: MemberAddress): MemberLine<Api> {
     const key = keyOfPlace({ address, port })
     let line = this.lines.get(key)
     if (line === undefined) this.lines.set(key, (line = new MemberLine(this.host, { address, port }, this)))
@@ -166,17 +193,17 @@ export class LeaderLink implements LineOwner {
   }
 
   /** The lines that may be forgotten, the oldest first. */
-  private get learned(): MemberLine[] {
+  private get learned(): MemberLine<Api>[] {
     return [...this.lines.values()].filter(line => line !== this.current && !this.given.includes(line))
   }
 
-  private forget(line: MemberLine): void {
+  private forget(line: MemberLine<Api>): void {
     this.lines.delete(keyOfPlace(line.place))
     line.close()
   }
 
   /** Calls the member that leads. */
-  async call<T>(waitsFor: WaitsFor, act: (api: StoreV1Client) => Promise<T>): Promise<T> {
+  async call<T>(waitsFor: WaitsFor, act: (api: Api) => Promise<T>): Promise<T> {
     const { current, now: began } = this
     if (this.waiting.answer + this.waiting.change === 0) this.repliedAt = began
     this.waiting[waitsFor]++
@@ -195,7 +222,7 @@ export class LeaderLink implements LineOwner {
   }
 
   /** A call's time includes the store's work, so only a query can show that the round trip has grown. */
-  private noteTime(line: MemberLine, waitsFor: WaitsFor, tookMs: number): void {
+  private noteTime(line: MemberLine<Api>, waitsFor: WaitsFor, tookMs: number): void {
     line.roundTripMs = Math.min(line.roundTripMs, tookMs)
     const isLate = waitsFor === 'answer' && tookMs > LATE_MS + 2 * line.roundTripMs
     if (isLate && !this.refreshing.armed) void line.ask()
@@ -256,7 +283,7 @@ export class LeaderLink implements LineOwner {
     return this.members.some(({ id }) => id === self) ? false : null
   }
 
-  onReply(line: MemberLine, reply: MembersTold): void {
+  onReply(line: MemberLine<Api>, reply: MembersTold): void {
     const { members, stage, term } = reply
     if (this.isClosed) return
     this.search.end()
@@ -286,7 +313,7 @@ export class LeaderLink implements LineOwner {
     if (line !== this.current) this.follow(line)
   }
 
-  private follow(line: MemberLine): void {
+  private follow(line: MemberLine<Api>): void {
     const before = this.current
     this.current = line
     this.moves++
@@ -295,7 +322,7 @@ export class LeaderLink implements LineOwner {
     if (before !== line) before.drop()
   }
 
-  onMiss(missed: MemberLine): void {
+  onMiss(missed: MemberLine<Api>): void {
     const heir = this.isClosed ? null : this.search.heirAfterMiss(missed, this.now)
     if (heir === null) return
     if (heir === 'undecided') return this.keepRefreshing()

@@ -1,4 +1,4 @@
-/** A client's connection to one address of a store, and its queries for the members there. */
+/** A client's connection to one address of a group, and its queries for the members there. */
 import { parseAddress } from '../../../stack/base/address/address.ts'
 import { backoff } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
@@ -6,8 +6,9 @@ import { Timer } from '../../../stack/base/timers.ts'
 import { checkedClient } from '../../rpc/client/checked-client.ts'
 import { type RpcClient, RpcError, type SocketHost } from '../../rpc/index.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
-import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
-import { kindOf, type MemberAddress, notMember, type Stranger } from './identity.ts'
+import { MemberStage, type MembersTold, type StoreV1Client } from '../protocol/store-types.ts'
+import type { GroupApi, GroupApiOf } from '../replication/group-api.ts'
+import { type MemberAddress, notMember, type Stranger } from './identity.ts'
 
 /** Least time after which an unanswered query is repeated on a new connection, in ms. */
 const REDIAL_MS = 250
@@ -21,28 +22,38 @@ const UNASKED_MS = 6_000
 /** Interval at which a name is resolved again while the member there knows no leader, in ms. */
 const RESOLVE_MS = 5_000
 
+/** The RPC program of a group. */
+export interface GroupProgram<Api extends GroupApi> {
+  readonly apiOf: GroupApiOf<Api>
+  /** Asks another group how it is related to the client's. Without it, no group has a successor. */
+  kindOf?(api: Api, used: readonly bigint[]): Promise<Stranger['kind']>
+  /** Rewords the error of a first connection. */
+  readonly reword?: (error: unknown) => unknown
+}
+
 /** The link that a line belongs to. */
-export interface LineOwner {
+export interface LineOwner<Api extends GroupApi> {
+  readonly program: GroupProgram<Api>
   /** Ids of the stores that it has used, the present one first; empty until it has found one. */
   readonly used: readonly bigint[]
-  readonly current: MemberLine
+  readonly current: MemberLine<Api>
   /** True if the reply comes from another store, false if from this one, and null if it does not say. */
   isOther(reply: MembersTold): boolean | null
   /** Called with each answer to a query that does not come from another store. */
-  onReply(line: MemberLine, reply: MembersTold): void
+  onReply(line: MemberLine<Api>, reply: MembersTold): void
   /** Called when a line has found no member of the store. */
-  onMiss(line: MemberLine): void
+  onMiss(line: MemberLine<Api>): void
 }
 
-interface Connection {
+interface Connection<Api> {
   readonly client: RpcClient
-  readonly api: StoreV1Client
+  readonly api: Api
   readonly openedAt: Instant
   /** The answer that passed the last check. */
   greeting: MembersTold | null
 }
 
-export class MemberLine {
+export class MemberLine<Api extends GroupApi = StoreV1Client> {
   readonly place: MemberAddress
   /** Estimated round trip, in ms; 0 before the first answer. */
   roundTripMs = 0
@@ -57,12 +68,12 @@ export class MemberLine {
   /** When the first of the queries began that have found no member, up to `missedAt`. */
   private absentFrom = 0 as Instant
   private readonly host: SocketHost
-  private readonly owner: LineOwner
-  private connection: Connection | null = null
+  private readonly owner: LineOwner<Api>
+  private connection: Connection<Api> | null = null
   /** The connection with the pending query. */
-  private asked: Connection | null = null
+  private asked: Connection<Api> | null = null
   /** An earlier connection whose query is still awaited, since the member may be slow or distant. */
-  private overdue: Connection | null = null
+  private overdue: Connection<Api> | null = null
   private readonly redial = new Timer(() => this.setAside())
   /** Failed checks in a row, and when the last one failed. */
   private refusals = 0
@@ -73,7 +84,7 @@ export class MemberLine {
   private queryMs = Number.POSITIVE_INFINITY
   private isClosed = false
 
-  constructor(host: SocketHost, place: MemberAddress, owner: LineOwner) {
+  constructor(host: SocketHost, place: MemberAddress, owner: LineOwner<Api>) {
     this.host = host
     this.place = place
     this.owner = owner
@@ -84,7 +95,7 @@ export class MemberLine {
   }
 
   /** Calls through it reach only the owner's store, once the owner has one. */
-  get api(): StoreV1Client {
+  get api(): Api {
     return this.open().api
   }
 
@@ -104,7 +115,7 @@ export class MemberLine {
   }
 
   /** True only if the server at this address is certainly newer than 0.4.0. */
-  async isRecent(): Promise<boolean> {
+  async isRecent(this: MemberLine): Promise<boolean> {
     const { connects } = this
     return this.api.predecessors().then(
       () => connects === this.connects,
@@ -120,28 +131,30 @@ export class MemberLine {
     this.roundTripMs ||= (this.now - began) / 1_000
   }
 
-  private open(options?: { readonly persistent: boolean; readonly timeoutMs?: number }): Connection {
+  private open(options?: { readonly persistent: boolean; readonly timeoutMs?: number }): Connection<Api> {
     if (this.connection !== null && (this.isClosed || !this.connection.client.isClosed))
       return this.connection
     const { address, port } = this.place
+    const { apiOf } = this.owner.program
     const settings = { address, port, persistent: false, serverRule: RAFT_RULE, ...options }
     const client = checkedClient(this.host, settings, async server => {
       this.connects++
-      if (this.owner.used.length > 0) made.greeting = await this.check(new StoreV1Client(server))
+      if (this.owner.used.length > 0) made.greeting = await this.check(apiOf(server))
     })
-    const made: Connection = { client, api: new StoreV1Client(client), openedAt: this.now, greeting: null }
+    const made: Connection<Api> = { client, api: apiOf(client), openedAt: this.now, greeting: null }
     if (this.isClosed) client.close()
     return (this.connection = made)
   }
 
   /** @throws StackError unless the server is a member of the owner's store */
-  private async check(api: StoreV1Client): Promise<MembersTold> {
+  private async check(api: Api): Promise<MembersTold> {
     const reply = await this.query(api)
     const isOther = this.owner.isOther(reply)
     if (isOther !== true) this.noteAnswer(isOther === false)
     if (isOther === false) return reply
     const { cluster } = reply
-    const kind = isOther && cluster !== 0n ? await kindOf(api, this.owner.used) : null
+    const { program, used } = this.owner
+    const kind = isOther && cluster !== 0n ? ((await program.kindOf?.(api, used)) ?? 'unrelated') : null
     this.refusals++
     this.refusedAt = this.now
     if (isOther) this.noteMiss(kind === null ? null : { place: this.place, cluster, kind })
@@ -167,7 +180,7 @@ export class MemberLine {
     this.owner.onMiss(this)
   }
 
-  private async query(api: StoreV1Client): Promise<MembersTold> {
+  private async query(api: Api): Promise<MembersTold> {
     const began = this.now
     const reply = await api.members()
     const ms = Math.max(1, this.now - began) / 1_000
@@ -208,7 +221,7 @@ export class MemberLine {
     this.connection = this.asked = null
   }
 
-  private answered(connection: Connection, reply: MembersTold): void {
+  private answered(connection: Connection<Api>, reply: MembersTold): void {
     if (connection !== this.connection && connection !== this.overdue) return
     for (const other of [this.connection, this.overdue]) if (other !== connection) other?.client.close()
     this.connection = connection
@@ -223,12 +236,12 @@ export class MemberLine {
   }
 
   /** Whether to resolve the name again. The server may be a removed member, and the name that of its replacement. */
-  private mayHaveMoved({ client, openedAt }: Connection): boolean {
+  private mayHaveMoved({ client, openedAt }: Connection<Api>): boolean {
     const isOld = this.now > after(openedAt, milliseconds(RESOLVE_MS))
     return isOld && client.outstanding === 0 && parseAddress(this.place.address) === null
   }
 
-  private failed(connection: Connection, error: unknown, askedAt: Instant): void {
+  private failed(connection: Connection<Api>, error: unknown, askedAt: Instant): void {
     if (connection === this.overdue) this.overdue = null
     else if (connection !== this.asked) return
     else {

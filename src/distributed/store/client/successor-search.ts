@@ -3,20 +3,21 @@
  * its own, and none of the addresses that it knows has had a member of its own for a while.
  */
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import type { GroupApi } from '../replication/group-api.ts'
 import { ABSENT_MS, type Stranger } from './identity.ts'
 import type { MemberLine } from './member-line.ts'
 
 /** Time without an answer of the successor after which a search begins anew, in ms. */
 const SEARCH_GAP_MS = 6_000
 
-export class SuccessorSearch {
-  private readonly lines: ReadonlyMap<string, MemberLine>
+export class SuccessorSearch<Api extends GroupApi> {
+  private readonly lines: ReadonlyMap<string, MemberLine<Api>>
   private readonly followsSuccessors: boolean
   /** Since when a successor has answered and no member has, and when the successor last did. */
   private seen: { readonly since: Instant; readonly at: Instant } | null = null
 
   /** @param lines - the link's own table, which changes */
-  constructor(lines: ReadonlyMap<string, MemberLine>, followsSuccessors: boolean) {
+  constructor(lines: ReadonlyMap<string, MemberLine<Api>>, followsSuccessors: boolean) {
     this.lines = lines
     this.followsSuccessors = followsSuccessors
   }
@@ -30,7 +31,7 @@ export class SuccessorSearch {
    * Call when a line has found no member.
    * @returns the line of the successor to move to; `undecided` if one answers, but members may yet return
    */
-  heirAfterMiss(missed: MemberLine, now: Instant): MemberLine | 'undecided' | null {
+  heirAfterMiss(missed: MemberLine<Api>, now: Instant): MemberLine<Api> | 'undecided' | null {
     const { seen } = this
     const lines = [...this.lines.values()]
     const heir = [missed, ...lines].find(line => line.stranger?.kind === 'successor')
@@ -41,7 +42,7 @@ export class SuccessorSearch {
     const since = isSameSearch ? seen.since : heir.missedAt!
     this.seen = { since, at: heir.missedAt! }
     // Members that restart refuse connections for a moment, and there is no way back from a successor.
-    const isGone = (line: MemberLine): boolean =>
+    const isGone = (line: MemberLine<Api>): boolean =>
       line.stranger?.cluster === heir.stranger!.cluster || line.absentMs >= ABSENT_MS
     if (!this.isMissingSince(since) || !lines.every(isGone)) return 'undecided'
     this.end()
