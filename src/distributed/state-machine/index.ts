@@ -1,0 +1,26 @@
+/// <reference types="node" preserve="true" />
+/**
+ * `putnext/state-machine` replicates a state machine of your own on several nodes, and calls it through a typed client.
+ * See docs/reference/state-machines.md.
+ */
+
+export {
+  connectStateMachine,
+  type StateMachineCallOptions,
+  type StateMachineClient,
+  type StateMachineConnectOptions,
+} from './client/connect.ts'
+export {
+  defineStateMachine,
+  type StateMachine,
+  type StateMachineCodec,
+  type StateMachineContext,
+  type StateMachineDefinition,
+  type StateMachineSnapshot,
+} from './definition.ts'
+export {
+  type StateMachineMember,
+  type StateMachineMemberOptions,
+  type StateMachineStatus,
+  startStateMachine,
+} from './member/start.ts'

@@ -1,0 +1,277 @@
+// Made from machine.x by putnext rpcgen. Edits are lost when it runs again.
+import type { Awaitable, RpcCallOptions, RpcContext, RpcService } from '../rpc/stubs.ts'
+import { rpcClientClass, rpcProcedures, rpcService } from '../rpc/stubs.ts'
+import { type XdrCodec, xdr } from '../rpc/xdr/index.ts'
+
+export const NAME_BYTES = 255
+export const REASON_BYTES = 4096
+export const BATCH_CALLS = 256
+
+export type Refusal = string
+export const refusalXdr: XdrCodec<Refusal> = xdr.string(64)
+
+export interface LeaderTold {
+  readonly address: string
+  readonly port: number
+}
+export const leaderToldXdr: XdrCodec<LeaderTold> = xdr.struct(() => ({
+  address: xdr.string(64),
+  port: xdr.uint,
+}))
+
+export interface MemberTold {
+  readonly id: bigint
+  readonly name: string
+  readonly address: string
+  readonly port: number
+  readonly votes: boolean
+  readonly leads: boolean
+  readonly behind: number
+  readonly silent: boolean
+}
+export const memberToldXdr: XdrCodec<MemberTold> = xdr.struct(() => ({
+  id: xdr.hyper,
+  name: xdr.string(63),
+  address: xdr.string(64),
+  port: xdr.uint,
+  votes: xdr.bool,
+  leads: xdr.bool,
+  behind: xdr.uhyperNumber,
+  silent: xdr.bool,
+}))
+
+export const MemberStage = {
+  ALONE: 0,
+  WAITING: 1,
+  FOLLOWING: 2,
+  LEADING: 3,
+} as const
+export type MemberStage = (typeof MemberStage)[keyof typeof MemberStage]
+export const memberStageXdr: XdrCodec<MemberStage> = xdr.enum(MemberStage)
+
+export interface MembersTold {
+  readonly cluster: bigint
+  readonly self: bigint
+  readonly name: string
+  readonly address: string
+  readonly port: number
+  readonly stage: MemberStage
+  readonly term: number
+  readonly members: readonly MemberTold[]
+  readonly witness: string
+  readonly witnessSilent: boolean
+}
+export const membersToldXdr: XdrCodec<MembersTold> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  self: xdr.hyper,
+  name: xdr.string(63),
+  address: xdr.string(64),
+  port: xdr.uint,
+  stage: memberStageXdr,
+  term: xdr.uhyperNumber,
+  members: xdr.array(memberToldXdr, 64),
+  witness: xdr.string(255),
+  witnessSilent: xdr.bool,
+}))
+
+export const MemberWish = {
+  ADD_MEMBER: 0,
+  REMOVE_MEMBER: 1,
+  LEAD_NEXT: 2,
+  SET_WITNESS: 3,
+} as const
+export type MemberWish = (typeof MemberWish)[keyof typeof MemberWish]
+export const memberWishXdr: XdrCodec<MemberWish> = xdr.enum(MemberWish)
+
+export interface MemberRequest {
+  readonly wish: MemberWish
+  readonly name: string
+  readonly address: string
+  readonly port: number
+}
+export const memberRequestXdr: XdrCodec<MemberRequest> = xdr.struct(() => ({
+  wish: memberWishXdr,
+  name: xdr.string(63),
+  address: xdr.string(255),
+  port: xdr.uint,
+}))
+
+/** What a member runs. */
+export interface MachineTold {
+  readonly machine: string
+  readonly machineVersion: number
+  /** it is the first of the members that it lists, or has yet to find out */
+  readonly mayFound: boolean
+  /** why it does not serve, or does not join; empty if nothing is wrong */
+  readonly trouble: string
+  readonly group: MembersTold
+}
+export const machineToldXdr: XdrCodec<MachineTold> = xdr.struct(() => ({
+  machine: xdr.string(255),
+  machineVersion: xdr.uint,
+  mayFound: xdr.bool,
+  trouble: xdr.string(4096),
+  group: membersToldXdr,
+}))
+
+/** The definition that a client has. Every call carries it. */
+export interface MachineLabel {
+  readonly machine: string
+  readonly machineVersion: number
+}
+export const machineLabelXdr: XdrCodec<MachineLabel> = xdr.struct(() => ({
+  machine: xdr.string(255),
+  machineVersion: xdr.uint,
+}))
+
+/** Arguments and replies are encoded as calls.ts describes. */
+export type Encoded = Uint8Array
+export const encodedXdr: XdrCodec<Encoded> = xdr.opaque()
+
+export interface NumberedCall {
+  /** from 1 in each session; a retry has the same */
+  readonly number: number
+  readonly name: string
+  readonly argument: Encoded
+}
+export const numberedCallXdr: XdrCodec<NumberedCall> = xdr.struct(() => ({
+  number: xdr.uhyperNumber,
+  name: xdr.string(255),
+  argument: encodedXdr,
+}))
+
+export interface CommandsRequest {
+  readonly label: MachineLabel
+  readonly session: number
+  /** the client has the replies to all lower numbers, or gave up */
+  readonly firstOpen: number
+  readonly calls: readonly NumberedCall[]
+}
+export const commandsRequestXdr: XdrCodec<CommandsRequest> = xdr.struct(() => ({
+  label: machineLabelXdr,
+  session: xdr.uhyperNumber,
+  firstOpen: xdr.uhyperNumber,
+  calls: xdr.array(numberedCallXdr, 256),
+}))
+
+export interface QueryCall {
+  readonly name: string
+  readonly argument: Encoded
+}
+export const queryCallXdr: XdrCodec<QueryCall> = xdr.struct(() => ({
+  name: xdr.string(255),
+  argument: encodedXdr,
+}))
+
+export interface QueriesRequest {
+  readonly label: MachineLabel
+  readonly calls: readonly QueryCall[]
+}
+export const queriesRequestXdr: XdrCodec<QueriesRequest> = xdr.struct(() => ({
+  label: machineLabelXdr,
+  calls: xdr.array(queryCallXdr, 256),
+}))
+
+export interface CloseRequest {
+  readonly label: MachineLabel
+  readonly session: number
+}
+export const closeRequestXdr: XdrCodec<CloseRequest> = xdr.struct(() => ({
+  label: machineLabelXdr,
+  session: xdr.uhyperNumber,
+}))
+
+/** `reason` is one of a store's refusals, or of those in refusal.ts. */
+export interface MachineRefusal {
+  readonly reason: Refusal
+  readonly detail: string
+}
+export const machineRefusalXdr: XdrCodec<MachineRefusal> = xdr.struct(() => ({
+  reason: refusalXdr,
+  detail: xdr.string(4096),
+}))
+
+/** - TRUE: of the first calls, as many as fit: the client repeats the others */
+export type CallsReply =
+  | { readonly isDone: true; readonly replies: readonly Encoded[] }
+  | { readonly isDone: false; readonly refusal: MachineRefusal }
+export const callsReplyXdr: XdrCodec<CallsReply> = xdr.union('isDone', xdr.bool, () => ({
+  true: { replies: xdr.array(encodedXdr, 256) },
+  false: { refusal: machineRefusalXdr },
+}))
+
+export type OpenReply =
+  | { readonly isDone: true; readonly session: number }
+  | { readonly isDone: false; readonly refusal: MachineRefusal }
+export const openReplyXdr: XdrCodec<OpenReply> = xdr.union('isDone', xdr.bool, () => ({
+  true: { session: xdr.uhyperNumber },
+  false: { refusal: machineRefusalXdr },
+}))
+
+export interface ReportRequest {
+  readonly cluster: bigint
+  readonly member: bigint
+  /** of a checkpoint's entry */
+  readonly index: number
+}
+export const reportRequestXdr: XdrCodec<ReportRequest> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  member: xdr.hyper,
+  index: xdr.uhyperNumber,
+}))
+
+export const MACHINE = 544239122
+export const MACHINE_V1 = 1
+
+/** The procedures of version 1 of MACHINE. */
+export const machineV1Procedures = rpcProcedures(544239122, 1, {
+  describe: [1, 'MACHINE_DESCRIBE', xdr.void, machineToldXdr, 'idempotent'],
+  openSession: [2, 'MACHINE_OPEN_SESSION', machineLabelXdr, openReplyXdr],
+  commands: [3, 'MACHINE_COMMANDS', commandsRequestXdr, callsReplyXdr],
+  queries: [4, 'MACHINE_QUERIES', queriesRequestXdr, callsReplyXdr, 'idempotent'],
+  closeSession: [5, 'MACHINE_CLOSE_SESSION', closeRequestXdr, xdr.void, 'idempotent'],
+  report: [6, 'MACHINE_REPORT', reportRequestXdr, encodedXdr, 'idempotent'],
+  leader: [18, 'MACHINE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
+  members: [19, 'MACHINE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
+  found: [20, 'MACHINE_FOUND', xdr.void, refusalXdr],
+  changeMembers: [21, 'MACHINE_CHANGE_MEMBERS', memberRequestXdr, refusalXdr],
+})
+
+/** Calls version 1 of MACHINE: each method is a procedure on the other side. */
+export interface MachineV1Client {
+  describe(options?: RpcCallOptions): Promise<MachineTold>
+  openSession(argument: MachineLabel, options?: RpcCallOptions): Promise<OpenReply>
+  commands(argument: CommandsRequest, options?: RpcCallOptions): Promise<CallsReply>
+  queries(argument: QueriesRequest, options?: RpcCallOptions): Promise<CallsReply>
+  closeSession(argument: CloseRequest, options?: RpcCallOptions): Promise<void>
+  /** digests of the state; empty if not yet there */
+  report(argument: ReportRequest, options?: RpcCallOptions): Promise<Encoded>
+  leader(options?: RpcCallOptions): Promise<LeaderTold>
+  members(options?: RpcCallOptions): Promise<MembersTold>
+  /** begins a new group, which has this member alone */
+  found(options?: RpcCallOptions): Promise<Refusal>
+  /** asks the leader */
+  changeMembers(argument: MemberRequest, options?: RpcCallOptions): Promise<Refusal>
+}
+export const MachineV1Client = rpcClientClass<MachineV1Client>('MachineV1Client', machineV1Procedures)
+
+/** The methods that a server of version 1 of MACHINE implements. */
+export interface MachineV1Service {
+  describe(context: RpcContext): Awaitable<MachineTold>
+  openSession(argument: MachineLabel, context: RpcContext): Awaitable<OpenReply>
+  commands(argument: CommandsRequest, context: RpcContext): Awaitable<CallsReply>
+  queries(argument: QueriesRequest, context: RpcContext): Awaitable<CallsReply>
+  closeSession(argument: CloseRequest, context: RpcContext): Awaitable<void>
+  /** digests of the state; empty if not yet there */
+  report(argument: ReportRequest, context: RpcContext): Awaitable<Encoded>
+  leader(context: RpcContext): Awaitable<LeaderTold>
+  members(context: RpcContext): Awaitable<MembersTold>
+  /** begins a new group, which has this member alone */
+  found(context: RpcContext): Awaitable<Refusal>
+  /** asks the leader */
+  changeMembers(argument: MemberRequest, context: RpcContext): Awaitable<Refusal>
+}
+/** The dispatch table of version 1 of MACHINE, to be registered with a server. */
+export function machineV1Service(service: MachineV1Service): RpcService {
+  return rpcService('MACHINE', 544239122, 1, machineV1Procedures, service)
+}

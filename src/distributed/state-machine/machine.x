@@ -1,0 +1,101 @@
+/*
+ * What clients and operators ask the members of a replicated state machine. Among themselves, the members use RAFT.
+ * The types and procedures for members are those of store.x.
+ */
+
+const NAME_BYTES = 255;
+const REASON_BYTES = 4096;
+const BATCH_CALLS = 256;
+
+typedef string refusal<64>;
+
+struct leader_told { string address<64>; unsigned port; };
+struct member_told {
+  hyper id;
+  string name<63>;
+  string address<64>;
+  unsigned port;
+  bool votes;
+  bool leads;
+  unsigned hyper behind;                      /* @number */
+  bool silent;
+};
+enum member_stage { ALONE = 0, WAITING = 1, FOLLOWING = 2, LEADING = 3 };
+struct members_told {
+  hyper cluster;
+  hyper self;
+  string name<63>;
+  string address<64>;
+  unsigned port;
+  member_stage stage;
+  unsigned hyper term;                        /* @number */
+  member_told members<64>;
+  string witness<255>;
+  bool witness_silent;
+};
+enum member_wish { ADD_MEMBER = 0, REMOVE_MEMBER = 1, LEAD_NEXT = 2, SET_WITNESS = 3 };
+struct member_request { member_wish wish; string name<63>; string address<255>; unsigned port; };
+
+/** What a member runs. */
+struct machine_told {
+  string machine<NAME_BYTES>;
+  unsigned machine_version;
+  bool may_found;                             /* it is the first of the members that it lists, or has yet to find out */
+  string trouble<REASON_BYTES>;               /* why it does not serve, or does not join; empty if nothing is wrong */
+  members_told group;
+};
+
+/** The definition that a client has. Every call carries it. */
+struct machine_label { string machine<NAME_BYTES>; unsigned machine_version; };
+/** Arguments and replies are encoded as calls.ts describes. */
+typedef opaque encoded<>;
+
+struct numbered_call {
+  unsigned hyper number;                      /* @number from 1 in each session; a retry has the same */
+  string name<NAME_BYTES>;
+  encoded argument;
+};
+struct commands_request {
+  machine_label label;
+  unsigned hyper session;                     /* @number */
+  unsigned hyper first_open;                  /* @number the client has the replies to all lower numbers, or gave up */
+  numbered_call calls<BATCH_CALLS>;
+};
+struct query_call { string name<NAME_BYTES>; encoded argument; };
+struct queries_request { machine_label label; query_call calls<BATCH_CALLS>; };
+struct close_request {
+  machine_label label;
+  unsigned hyper session;                     /* @number */
+};
+
+/** `reason` is one of a store's refusals, or of those in refusal.ts. */
+struct machine_refusal { refusal reason; string detail<REASON_BYTES>; };
+union calls_reply switch (bool is_done) {
+case TRUE: encoded replies<BATCH_CALLS>;      /* of the first calls, as many as fit: the client repeats the others */
+case FALSE: machine_refusal refusal;
+};
+union open_reply switch (bool is_done) {
+case TRUE: unsigned hyper session;            /* @number */
+case FALSE: machine_refusal refusal;
+};
+
+struct report_request {
+  hyper cluster;
+  hyper member;
+  unsigned hyper index;                       /* @number of a checkpoint's entry */
+};
+
+program MACHINE {
+  version MACHINE_V1 {
+    machine_told MACHINE_DESCRIBE(void) = 1;                      /* @idempotent */
+    open_reply MACHINE_OPEN_SESSION(machine_label) = 2;
+    calls_reply MACHINE_COMMANDS(commands_request) = 3;
+    calls_reply MACHINE_QUERIES(queries_request) = 4;             /* @idempotent */
+    void MACHINE_CLOSE_SESSION(close_request) = 5;                /* @idempotent */
+    encoded MACHINE_REPORT(report_request) = 6;                   /* @idempotent digests of the state; empty if not yet there */
+    leader_told MACHINE_LEADER(void) = 18;                        /* @idempotent */
+    members_told MACHINE_MEMBERS(void) = 19;                      /* @idempotent */
+    refusal MACHINE_FOUND(void) = 20;                             /* begins a new group, which has this member alone */
+    refusal MACHINE_CHANGE_MEMBERS(member_request) = 21;          /* asks the leader */
+  } = 1;
+} = 0x20706e12;

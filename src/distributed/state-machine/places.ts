@@ -1,0 +1,45 @@
+/** The addresses of a state machine's members, as a user lists them. */
+import { isIP } from 'node:net'
+import { StackError } from '../../stack/base/errors.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import type { MemberAddress } from '../store/client/identity.ts'
+
+/** Longest address that the log keeps for a member. */
+const ADDRESS_MAX = 64
+
+/** For each node, the members of the machines that its file names. A client on that node needs no options. */
+export const configuredMembers = new WeakMap<Runtime, Map<string, readonly MemberAddress[]>>()
+
+export const placeText = ({ address, port }: MemberAddress): string =>
+  isIP(address) === 6 ? `[${address}]:${port}` : `${address}:${port}`
+
+/**
+ * @param members - each is a name or an address, perhaps with a port: `n1`, `10.0.0.1:7000`, `[fd00::1]:7000`
+ * @param port - of the members that have none
+ * @throws StackError `ERR_BAD_ARGUMENT`
+ */
+export function placesOf(members: readonly string[], port: number): MemberAddress[] {
+  if (!Array.isArray(members) || members.length === 0) throw badMembers('must list at least one member')
+  if (!isPort(port)) throw new StackError('ERR_BAD_ARGUMENT', `port must be from 1 to 65535, not ${port}`)
+  const places = members.map(member => placeOf(member, port))
+  const twice = places.map(placeText).find((text, at, all) => all.indexOf(text) !== at)
+  if (twice !== undefined) throw badMembers(`lists ${twice} twice`)
+  return places
+}
+
+function placeOf(member: string, usualPort: number): MemberAddress {
+  const text = typeof member === 'string' ? member : ''
+  if (isIP(text) !== 0) return { address: text, port: usualPort }
+  const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []
+  const place = { address: bracketed ?? plain ?? '', port: digits === undefined ? usualPort : Number(digits) }
+  if (place.address === '' || place.address.length > ADDRESS_MAX || !isPort(place.port))
+    throw badMembers(`has ${JSON.stringify(member)}, which is no name or address`)
+  return place
+}
+
+const isPort = (port: number): boolean => Number.isInteger(port) && port >= 1 && port <= 65_535
+
+const badMembers = (problem: string): StackError =>
+  new StackError('ERR_BAD_ARGUMENT', `members ${problem}`, {
+    hint: "as in members: ['n1', '10.0.0.2', '10.0.0.3:7000']",
+  })

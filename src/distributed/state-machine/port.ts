@@ -1,0 +1,2 @@
+/** Default port of a replicated state machine. */
+export const STATE_MACHINE_PORT = 7_386
