@@ -31,8 +31,10 @@ export type StateMachineClient<Machine extends StateMachine = StateMachine> = St
   StateMachineCallOptions
 > & { close(): Promise<void> } & AsyncDisposable
 
-export declare function connectStateMachine<Machine extends StateMachine>(
+export function connectStateMachine<Machine extends StateMachine>(
   host: SocketHost,
   machine: Machine,
   options?: StateMachineConnectOptions,
-): Promise<StateMachineClient<Machine>>
+): Promise<StateMachineClient<Machine>> {
+  throw new Error(`${host} ${machine} ${options}`)
+}

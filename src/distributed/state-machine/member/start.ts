@@ -48,8 +48,10 @@ export interface StateMachineMember extends AsyncDisposable {
   close(): Promise<void>
 }
 
-export declare function startStateMachine(
+export function startStateMachine(
   host: SocketHost,
   machine: StateMachine,
   options: StateMachineMemberOptions,
-): Promise<StateMachineMember>
+): Promise<StateMachineMember> {
+  throw new Error(`${host} ${machine} ${options}`)
+}
