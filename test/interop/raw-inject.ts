@@ -27,6 +27,12 @@ const loaded = loadOptionalPackage('raw-socket')
 /** Why packets cannot be injected, or ''. */
 export const rawInjectMissing = loaded.kind === 'missing' ? `package raw-socket: ${loaded.reason}` : ''
 
+/**
+ * The open sockets. The package does not keep them alive, and neither does a caller that only awaits one of them: the
+ * garbage collector would take both, and the send would never end.
+ */
+const open = new Set<RawSocket>()
+
 /** Sends packets with a header of their own from the namespace in which it was made. */
 export class RawInjector {
   private readonly socket: RawSocket
@@ -37,6 +43,7 @@ export class RawInjector {
     const raw = loaded.exports as RawPackage
     this.socket = raw.createSocket({ addressFamily: raw.AddressFamily[family], protocol: PROTOCOL_RAW })
     this.socket.on('error', () => {})
+    open.add(this.socket)
   }
 
   /**
@@ -51,6 +58,7 @@ export class RawInjector {
   }
 
   close(): void {
+    open.delete(this.socket)
     this.socket.close()
   }
 }
