@@ -80,7 +80,8 @@ export class Etcdctl {
         .replace(/"keys":\[(.*?)\]/, (_, keys: string) => `"keys":[${keys.split(',').sort().join()}]`)
         // Debian's etcd is older than the one whose interface we have.
         .replace(/\b3\.[45]\.\d+\b/g, 'VERSION')
-        .replace(/took = [\d.]+[nµm]?s/g, 'took')
+        // The text has one character for each byte, so µ is the two bytes of its UTF-8.
+        .replace(/took = [\d.]+(?:n|\xc2\xb5|m)?s/g, 'took')
         .replace(/([ /])[\da-f]{12,16}\b/g, '$1ID')
         .replace(/\d+(\.\d+)? [kM]?B, true/g, 'SIZE, true')
         .replace(/true, false, \d+, \d+, \d+,/g, 'true, false, N, N, N,')
