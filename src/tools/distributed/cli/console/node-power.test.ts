@@ -100,7 +100,9 @@ it("in a lab, the way leads through the centre's node, and a dead node can be sw
     },
   }
   writeFileSync(at('hall.yaml'), JSON.stringify(lab))
-  await start(`lab up ${at('hall.yaml')}`, 'centre nodes', /web1.*web2/s)
+  // The centre lists a node before its services start. The lab's status lists it only when the lab is up.
+  await start(`lab up ${at('hall.yaml')}`, 'lab status hall', /web1/)
+  await until(async () => /web1.*web2/s.test((await run('centre nodes')).stdout), 'the centre knows both')
 
   expect((await run('console web1 log --centre c1')).stderr).toContain('does not admit the node c1')
   mkdirSync(at('me'))
