@@ -112,4 +112,18 @@ describe.skipIf(reason !== '')(titled('captures of both sides of a TUN link', re
     expect(kernelSaw.filter(each => out.includes(each))).toEqual(out)
     expect(kernelSaw.length).toBe(2 * COUNT)
   })
+
+  it("count the packets that find libpcap's buffer full", async () => {
+    const { sink, file } = memory()
+    // The buffer has room for four packets, and libpcap cannot read before the last is sent.
+    kernel = insideNamespace(shim, netnsPath(name), () =>
+      startKernelCapture({ interface: 'tun0', sink, filter: 'udp', bufferBytes: 256 * 1024 }),
+    )
+    for (let i = 0; i < COUNT; i++) expect(stream.putmsg(numberedPacket(loop.runtime.arena, i))).toBe(true)
+    await until(() => file().packets.length > 0, "the kernel's capture")
+    const { seen, recorded } = kernel.stop()
+    expect(recorded).toBeLessThan(COUNT)
+    expect(seen).toBe(COUNT)
+    expect(file().statistics).toEqual([{ interfaceId: 0, received: COUNT, dropped: COUNT - recorded }])
+  })
 })

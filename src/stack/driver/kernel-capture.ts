@@ -3,8 +3,11 @@
  * as the "capture" module.
  */
 
+import { readlinkSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { loadOptionalPackage, type OptionalPackage } from '../host/optional-package.ts'
+import { numbersIn } from '../host/process/inherited-descriptors.ts'
+import { tryShim } from '../host/shim.ts'
 import type { CaptureSink } from '../module/capture/capture-options.ts'
 import type { CaptureTotals } from '../module/capture/capture-recording.ts'
 import { CaptureRing } from '../module/capture/capture-ring.ts'
@@ -28,7 +31,7 @@ export interface KernelCaptureOptions {
   readonly snaplen?: number
   /** Stop after this many packets. Default: 0, for no limit. */
   readonly packets?: number
-  /** Size of libpcap's buffer in bytes. Default: 10 MiB. */
+  /** Size of libpcap's buffer in bytes; a packet may take 64 KiB of it. Default: 10 MiB. */
   readonly bufferBytes?: number
   /** A source of packets in place of libpcap. */
   readonly socket?: CapSocket
@@ -38,7 +41,7 @@ export interface KernelCaptureOptions {
 
 /** A running capture. */
 export interface KernelCapture {
-  /** Settles when the capture ends: on {@link stop}, at its packet limit, or when the interface disappears. */
+  /** Settles when the capture ends: on {@link stop}, at its packet limit, or on an error of its socket. */
   readonly done: Promise<CaptureTotals>
   readonly stop: () => CaptureTotals
 }
@@ -68,7 +71,8 @@ const WRITE_EVERY_MS = 20
 const wallClockUs = (): number => Math.round((performance.timeOrigin + performance.now()) * 1_000)
 
 /**
- * Starts a capture on an interface of the kernel. Packets wait for 20 ms at most before they are written.
+ * Starts a capture on an interface of the kernel. Packets wait for 20 ms at most before they are written. Those that
+ * find a buffer full count as `notRecorded`. The package `cap` aborts the process if the interface goes down.
  * @throws StackError `ERR_NOT_SUPPORTED` without the package, `ERR_NOT_FOUND` or `ERR_PERMISSION` for the interface,
  * `ERR_BAD_CONFIG` for the filter
  */
@@ -154,7 +158,39 @@ function libpcapSocket(options: KernelCaptureOptions): CapSocket {
       },
     )
   const { Cap } = loaded.exports as { Cap: new () => CapSocket }
-  return new Cap()
+  return countingDrops(new Cap())
+}
+
+/** Adds `drops`. `cap` hides its descriptor, so we look for the packet socket that `open` adds to the process. */
+function countingDrops(cap: CapSocket): CapSocket {
+  const shim = tryShim()
+  if (shim === null) return cap
+  const open = cap.open.bind(cap)
+  let fd: number | undefined
+  return Object.assign(cap, {
+    open(...parameters: Parameters<CapSocket['open']>) {
+      const before = openSockets()
+      const linkName = open(...parameters)
+      // Asking fails for other kinds of socket, and resets the count, which began before the filter was set.
+      fd = [...openSockets()].find(([name, each]) => !before.has(name) && shim.packetDropped(each) >= 0)?.[1]
+      return linkName
+    },
+    drops: () => (fd === undefined ? 0 : Math.max(0, shim.packetDropped(fd))),
+  })
+}
+
+/** The descriptors of this process's sockets, by names such as `socket:[4711]`. */
+function openSockets(): Map<string, number> {
+  const sockets = new Map<string, number>()
+  for (const fd of numbersIn('/proc/self/fd')) {
+    try {
+      const name = readlinkSync(`/proc/self/fd/${fd}`)
+      if (name.startsWith('socket:')) sockets.set(name, fd)
+    } catch {
+      // It has been closed meanwhile, like the descriptor of the listing itself.
+    }
+  }
+  return sockets
 }
 
 function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {
