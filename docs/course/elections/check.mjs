@@ -33,6 +33,7 @@ function logOf(terms = [], vote = { term: terms.at(-1) ?? 0, candidate: 0n }) {
     },
     termAt: index => (index === 0 ? 0 : (terms[index - 1] ?? null)),
     append: term => terms.push(term),
+    truncate: index => terms.splice(index - 1),
     entries: first => terms.slice(first - 1).map(term => ({ term, data: new Uint8Array() })),
     keepVote(kept) {
       this.vote = kept

@@ -7,7 +7,8 @@ import type { LogEnd } from '../journal/log-index.ts'
 import type { Entry, Member, Members, RaftMessage } from './raft-types.ts'
 
 /**
- * One member's log: a `Journal` with its latest entries in memory. Changes are visible immediately, and durable later.
+ * One member's log, with its latest entries in memory. Changes are visible immediately, and durable later. No method
+ * returns a promise.
  */
 export interface RaftLog {
   /** Index of the last entry; 0 if there is none yet. */
@@ -32,8 +33,9 @@ export interface RaftLog {
   readonly durableTerm: number
   /** @returns null for an entry that the log does not have; the term of `baseIndex` is known */
   termAt(index: number): number | null
+  /** @returns the index of the new entry */
   append(term: number, data: Uint8Array): number
-  /** Discards all entries from `index` on. */
+  /** Discards all entries from `index` on, and lowers `durableIndex` to the entries that are left. */
   truncate(index: number): void
   keepVote(vote: Vote): void
   /**
@@ -49,12 +51,12 @@ export interface RaftSettings {
    * Minimum time without a leader before a member asks for votes. Each member waits a random time of up to twice this.
    */
   readonly electionTimeout: Duration
-  /** Interval between a leader's heartbeats. */
+  /** Interval between a leader's heartbeats. Shorter than the election timeout. */
   readonly heartbeat: Duration
   /**
    * Time after a heartbeat during which a member votes for no other leader; the leader relies on this. Default: the
-   * election timeout. If it is shorter, members probe a silent leader, and start an election early if the leader is
-   * gone.
+   * election timeout, which is also the most. If it is shorter, members probe a silent leader, and start an election
+   * early if the leader is gone.
    */
   readonly loyalty?: Duration | undefined
 }
@@ -75,7 +77,10 @@ export interface RaftOptions {
    * (none for a joining member), and index 0.
    */
   readonly members: MembersAt
-  /** The membership changes that {@link readMembers} finds in the log, in order. */
+  /**
+   * The membership changes that {@link readMembers} finds in the log. Needed only if the log does not have all entries
+   * after `members.index` in memory; the constructor reads the others itself.
+   */
   readonly changes?: readonly MembersAt[]
   readonly settings: RaftSettings
   readonly random: Random
@@ -132,6 +137,12 @@ export interface RaftOutput {
    * answer to `deviceSaid()`.
    */
   readonly toDevice: readonly Question[]
+}
+
+/** The place at which a leader has appended a command. @sealed */
+export interface RaftProposal {
+  readonly index: number
+  readonly term: number
 }
 
 /** The conditions that a read has to wait for. All reads of one turn share the same read point. @sealed */

@@ -6,6 +6,19 @@ import { assert, unreachable } from '../../../stack/base/assert.ts'
 import { between, type Instant } from '../../../stack/base/time.ts'
 import { type Answer, type Question, Verdict } from '../device/witness-types.ts'
 import { Candidate } from './candidate.ts'
+import {
+  checkChange,
+  checkCommand,
+  checkDurable,
+  checkEntries,
+  checkId,
+  checkIndex,
+  checkMessage,
+  checkNow,
+  checkRaftOptions,
+  checkSnapshot,
+  misuse,
+} from './checks.ts'
 import type {
   Ballot,
   ElectionObserver,
@@ -13,12 +26,14 @@ import type {
   MembersChange,
   RaftOptions,
   RaftOutput,
+  RaftProposal,
   ReadPoint,
   Role,
 } from './core-types.ts'
 import { ElectionClock } from './election-clock.ts'
 import { Follower } from './follower.ts'
 import { Leader } from './leader.ts'
+import { loggedMembers } from './logged-members.ts'
 import { MemberHistory } from './members.ts'
 import {
   type Append,
@@ -35,6 +50,13 @@ const LIVES = 0x7fff_ffff
 /**
  * The Raft state machine of one member of a replicated log. The caller supplies the log storage and delivers the
  * messages. After calling its methods, call {@link Raft.take} to get the work that results, such as messages to send.
+ *
+ * The caller has these duties, which the core cannot check in full:
+ *
+ * - Send `messagesAfterFlush` only when the log and the vote are durable. Then call {@link Raft.flushed}.
+ * - Apply the entries up to `commitIndex` for which {@link isCommand} is true.
+ * - Acknowledge a command only when {@link Raft.outcomeOf} says `committed`.
+ * - Save {@link Raft.membersAsOf} with each snapshot. Pass it to the constructor, or to {@link Raft.restored}.
  * @example
  * ```js
  * import { instant, milliseconds } from 'putnext'
@@ -62,16 +84,20 @@ const LIVES = 0x7fff_ffff
  *   const log = new MemoryLog()
  *   return { log, raft: new Raft({ id, log, members, settings, random, now: instant(0) }) }
  * })
- * let proposed = null
+ * let proposer, proposal
  * for (let now = instant(0); now < 2_000_000; now = instant(now + 1_000))
  *   for (const { raft } of group) {
  *     if (now >= raft.pollAt) raft.tick(now)
  *     raft.flushed(now)
- *     proposed ??= raft.propose(new TextEncoder().encode('hello'), now)
+ *     if (!proposal && raft.role === 'leader') {
+ *       proposer = raft
+ *       proposal = raft.submit(new TextEncoder().encode('hello'))
+ *     }
  *     const { messages, messagesAfterFlush } = raft.take()
  *     for (const message of [...messages, ...messagesAfterFlush])
- *       for (const other of group) other.raft.receive(message, now)
+ *       group.find(other => other.raft.id === message.to)?.raft.receive(message, now)
  *   }
+ * if (proposer && proposal) console.log(proposer.outcomeOf(proposal))
  * for (const { log, raft } of group) {
  *   const committed = log.all.slice(0, raft.commitIndex).filter(({ data }) => isCommand(data))
  *   console.log(committed.map(({ data }) => new TextDecoder().decode(data)))
@@ -79,6 +105,7 @@ const LIVES = 0x7fff_ffff
  * ```
  * Output:
  * ```text
+ * committed
  * [ 'hello' ]
  * [ 'hello' ]
  * [ 'hello' ]
@@ -95,8 +122,14 @@ export class Raft {
   private readonly clock: ElectionClock
   private part: Follower | Candidate | Leader
 
-  constructor({ id, log, members, changes = [], settings, random, now, mayHaveForgotten }: RaftOptions) {
-    const membership = new MemberHistory(members, changes)
+  /**
+   * Starts a member on its log, in which it finds the changes of members since `options.members`.
+   * @throws StackError `ERR_BAD_ARGUMENT` if an option is wrong, or does not fit the log
+   */
+  constructor(options: RaftOptions) {
+    checkRaftOptions(options)
+    const { id, log, members, changes, settings, random, now, mayHaveForgotten } = options
+    const membership = new MemberHistory(members, loggedMembers(log, members, changes))
     // `life` starts at 1, since it is reported as `forgot`, where 0 means that nothing was lost.
     this.self = new Standing({
       id,
@@ -159,11 +192,13 @@ export class Raft {
 
   /** Returns the index up to which a member is known to have the log; 0 if this member is not the leader. */
   matchOf(member: bigint): number {
+    checkId(member)
     return this.part.role === 'leader' ? this.part.matchOf(member) : 0
   }
 
   /** Whether a member is unresponsive. Always false unless this member is the leader. */
   isSilent(member: bigint, now: Instant): boolean {
+    checkId(member)
     return this.part.role === 'leader' && this.part.isSilent(member, now)
   }
 
@@ -177,8 +212,14 @@ export class Raft {
     return this.part.role === 'leader' && !this.part.isDeviceReady
   }
 
-  /** The members to record in a snapshot that ends with this entry. */
+  /**
+   * The members to record in a snapshot that ends with this entry.
+   * @throws StackError `ERR_BAD_ARGUMENT` if the entry is so old that its members are forgotten
+   */
   membersAsOf(index: number): Members {
+    checkIndex(index, 'the index of an entry')
+    if (index < this.self.membership.firstIndex)
+      throw misuse(`the members as of entry ${index} are no longer known`, 'ask before you compact the log')
     return this.self.membership.asOf(index)
   }
 
@@ -207,8 +248,14 @@ export class Raft {
     return this.part.role === 'leader' ? this.part.mayServeUntil : (0 as Instant)
   }
 
-  /** Handles a message. Ignores stale messages and those for another member. */
-  receive({ from, to, term, body }: RaftMessage, now: Instant): void {
+  /**
+   * Handles a message. Ignores stale messages and those for another member.
+   * @throws StackError `ERR_BAD_ARGUMENT` if the transport has changed its types, as JSON does
+   */
+  receive(message: RaftMessage, now: Instant): void {
+    checkMessage(message)
+    checkNow(now)
+    const { from, to, term, body } = message
     // Reject the reserved sender IDs too: 0 means "no vote", and FORGOTTEN a forgotten vote.
     if (to !== this.id || from === to || from === 0n || from === FORGOTTEN) return
     switch (body.kind) {
@@ -253,6 +300,13 @@ export class Raft {
   }
 
   private append(from: bigint, term: number, append: Append, now: Instant): void {
+    const { baseIndex } = this.self.log
+    // The snapshot may hold changes of members, which this member would never learn.
+    if (baseIndex > this.commitIndex)
+      throw misuse(
+        `the log is compacted up to entry ${baseIndex}, but only ${this.commitIndex} is known to be committed`,
+        "call restored() right after a leader's snapshot has replaced the log; compact only up to commitIndex",
+      )
     if (!this.isLedBy(from, term, append.round, now)) this.refuse(from)
     else if (this.part.role === 'follower') this.part.accept(append)
   }
@@ -353,6 +407,11 @@ export class Raft {
     const { part } = this
     if (part.role !== 'candidate' || part.isReal !== isReal) return
     if (isYes && term !== (isReal ? this.term : this.term + 1)) return
+    if (isYes && isReal && this.self.log.durableTerm < term)
+      throw misuse(
+        `member ${from} has voted in term ${term}, which is not durable here: a crash could then lose committed entries`,
+        'send messagesAfterFlush only when the log and its vote are durable, and log.durableTerm says so',
+      )
     this.self.observer?.counts(from, term, isReal, isYes)
     part.count(from, isYes)
     if (part.hasLost) this.clock.lost(now)
@@ -429,7 +488,13 @@ export class Raft {
     // An elected member has all committed entries.
     this.self.log.healed?.()
     this.clock.newLeader()
+    const index = this.self.log.lastIndex + 1
     this.part = new Leader(this.self, now, candidate.there)
+    if (this.part.firstIndex !== index)
+      throw misuse(
+        `log.append() returned ${this.part.firstIndex} for entry ${index}`,
+        'it returns the index of the new entry at once, and makes the entry durable later',
+      )
     this.self.observer?.leads()
   }
 
@@ -439,6 +504,7 @@ export class Raft {
 
   /** Call when {@link pollAt} is reached, after handling the messages received by then. */
   tick(now: Instant): void {
+    checkNow(now)
     if (this.part.role !== 'leader') {
       if (this.clock.isDue(now)) this.ask(now)
       else if (this.leader !== null && now >= this.clock.probeAt) {
@@ -453,23 +519,62 @@ export class Raft {
 
   /** Reports that a member named in `toProbe` is no longer at its address. */
   gone(member: bigint, now: Instant): void {
+    checkId(member)
+    checkNow(now)
     if (this.part.role === 'follower' && this.leader === member) this.clock.gone(now)
   }
 
   /** Call when `log.durableIndex` or `log.durableTerm` has changed. */
   flushed(now: Instant): void {
+    checkNow(now)
+    checkDurable(this.self.log)
     if (this.part.role === 'leader') this.part.flushed(now)
     this.endLeadership(now)
   }
 
   /**
-   * Appends a command to the log. Commands of one turn are sent in one message per member.
-   * @param data - owned from now on; not empty, and its first byte is not 255: see {@link isCommand}
-   * @returns its index; null if this member is not the leader or is handing over. The command is committed once
-   * `commitIndex` reaches that index and the entry there still has the same term
+   * Appends a copy of a command to the log. Commands of one turn are sent in one message per member.
+   * @param data - 1 byte to 8 MiB, and the first byte is not 255: see {@link isCommand}
+   * @returns what {@link outcomeOf} needs; null if this member is not the leader or is handing over
+   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_MSG_TOO_LONG`
+   */
+  submit(data: Uint8Array): RaftProposal | null {
+    checkCommand(data)
+    // This copy keeps the class. A Buffer's own `slice` would share the memory.
+    const index = this.role === 'leader' ? this.appendOwned(Uint8Array.prototype.slice.call(data)) : null
+    return index === null ? null : { index, term: this.term }
+  }
+
+  /**
+   * Like {@link submit}, but returns only the command's index. `commitIndex` can reach that index with another
+   * leader's command, so the index alone never shows that this one is committed.
    */
   propose(data: Uint8Array, _now: Instant): number | null {
+    return this.submit(data)?.index ?? null
+  }
+
+  /** Like {@link propose}, without the copy. @param data - never changes again @internal */
+  appendOwned(data: Uint8Array): number | null {
+    checkCommand(data)
     return this.part.role === 'leader' ? this.part.propose(data) : null
+  }
+
+  /**
+   * Reports what became of a command. It works on any member, also after a change of leader or a restart.
+   * @returns `lost` if the command will never be committed, so that it is safe to submit it again; `unknown` if a
+   * snapshot has replaced its entry together with entries of a later leader
+   */
+  outcomeOf(proposal: RaftProposal): 'waiting' | 'committed' | 'lost' | 'unknown' {
+    const { index, term } = proposal ?? {}
+    if (!(index > 0 && term > 0))
+      throw misuse('outcomeOf() needs an index and a term', 'submit() returns them')
+    const { log, commitIndex } = this.self
+    // Terms never decrease in a log.
+    if (index > commitIndex) return (log.termAt(commitIndex) ?? 0) > term ? 'lost' : 'waiting'
+    const found = log.termAt(Math.max(index, log.baseIndex))
+    // If a later entry of the same leader is committed, so is this one.
+    if (found === term) return 'committed'
+    return found === null || (index < log.baseIndex && found > term) ? 'unknown' : 'lost'
   }
 
   /**
@@ -481,6 +586,7 @@ export class Raft {
    * the log; `ERR_BAD_ARGUMENT`
    */
   changeMembers(change: MembersChange, _now: Instant): number | null {
+    checkChange(change)
     return this.part.role === 'leader' ? this.part.changeMembers(change) : null
   }
 
@@ -490,6 +596,8 @@ export class Raft {
    * @throws StackError `ERR_BAD_ARGUMENT` if `member` is not another voter
    */
   transferTo(member: bigint, now: Instant): boolean {
+    checkId(member)
+    checkNow(now)
     if (this.part.role !== 'leader') return false
     this.part.transferTo(member, now)
     return true
@@ -502,6 +610,7 @@ export class Raft {
 
   /** Starts a linearizable read. @returns null if this member is not the leader */
   confirm(now: Instant): ReadPoint | null {
+    checkNow(now)
     return this.part.role === 'leader' ? this.part.confirm(now) : null
   }
 
@@ -522,16 +631,22 @@ export class Raft {
 
   /** Supplies the entries that `toLoad` asked for. An empty list means that they were compacted meanwhile. */
   loaded(member: bigint, first: number, entries: readonly Entry[], _now: Instant): void {
+    checkId(member)
+    checkIndex(first, '"first"')
+    checkEntries(entries, 'loaded()')
     if (this.part.role === 'leader') this.part.loaded(member, first, entries)
   }
 
   /** Reports that a member has installed a snapshot ending at `index`, or already has more. */
   snapshotSent(member: bigint, index: number, _now: Instant): void {
+    checkId(member)
+    checkIndex(index, 'the index of a snapshot')
     if (this.part.role === 'leader') this.part.snapshotSent(member, index)
   }
 
   /** Reports that messages or a snapshot to a member may have been lost. */
   unreachable(member: bigint, _now: Instant): void {
+    checkId(member)
     if (this.part.role === 'leader') this.part.unreachable(member)
   }
 
@@ -541,12 +656,17 @@ export class Raft {
    * @returns false if the sender is not the leader, or this member already has those entries
    */
   takesSnapshot(from: bigint, term: number, index: number, now: Instant): boolean {
+    if (typeof from !== 'bigint') checkId(from)
+    checkIndex(term, 'the term of a leader')
+    checkIndex(index, 'the index of a snapshot')
+    checkNow(now)
     return this.isLedBy(from, term, null, now) && index > this.commitIndex
   }
 
   /** Reports that a snapshot from the leader is stored. Call it right after any resulting change to the log. */
   restored(snapshot: MembersAt, _now: Instant): void {
     const { self } = this
+    checkSnapshot(snapshot, self.log, 'the snapshot')
     self.membership.restart(snapshot, self.log.lastIndex)
     self.commitUpTo(snapshot.index)
   }

@@ -1,5 +1,6 @@
 /** A follower makes its log match the leader's, and reports how much of it is durable. */
 import { assert } from '../../../stack/base/assert.ts'
+import { checkDurable } from './checks.ts'
 import { readMembers } from './members.ts'
 import { type Append, type Entry, RaftKind } from './raft-types.ts'
 import { lastOfTerm, type Standing } from './standing.ts'
@@ -61,6 +62,7 @@ export class Follower {
       assert(first + at > this.settledIndex, 'a committed entry never changes')
       log.truncate(first + at)
       membership.truncate(first + at)
+      checkDurable(log)
     }
     for (; at < entries.length; at++) {
       const { term, data } = entries[at]!

@@ -1,7 +1,8 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/raft` has the state machine of one Raft member. It uses no clock, disk or network: you pass events in, and
- * it returns the messages to send. For recovery after a loss of data, see
+ * it returns the messages to send. Most programs need a whole replicated state machine instead, with its journal,
+ * network and snapshots: see docs/reference/state-machines.md. For recovery after a loss of data, see
  * docs/reference/store.md#a-member-with-damaged-files.
  */
 
@@ -12,6 +13,7 @@ export type {
   RaftLog,
   RaftOptions,
   RaftOutput,
+  RaftProposal,
   RaftSettings,
   ReadPoint,
   Role,

@@ -176,7 +176,7 @@ export class MemberLog implements CommandLog {
     this.leaderless = new Lasting(
       Math.max(LEADERLESS, LEADERLESS_TIMEOUTS * settings.electionTimeout) as Duration,
     )
-    this.core = new Raft({ id, log, members, changes: log.changes, settings, random, now: clock.now() })
+    this.core = new Raft({ id, log, members, settings, random, now: clock.now() })
     this.electionMarks = marks && new ElectionMarks(this.core, marks)
     this.entryMarks = marks && new EntryMarks(this.core, log, marks)
   }
@@ -214,7 +214,7 @@ export class MemberLog implements CommandLog {
 
   append(command: OpaqueSource): number {
     const data = markConstant(command instanceof Uint8Array ? command : command.toBytes())
-    const index = this.leads ? this.core.propose(data, this.now) : null
+    const index = this.leads ? this.core.appendOwned(data) : null
     if (index === null) throw new LeaderLost()
     return index
   }

@@ -11,7 +11,7 @@ export const MEMBERS_MARK = 255
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-/** Whether an entry is for the state machine. */
+/** Whether an entry is for the state machine. Raft's own entries are empty, or begin with the byte 255. */
 export const isCommand = (data: Uint8Array): boolean => data.length > 0 && data[0] !== MEMBERS_MARK
 
 /** The members in their JSON form. */
@@ -67,7 +67,12 @@ export class MemberHistory {
 
   /** @param snapshot - the membership in the latest snapshot */
   constructor(snapshot: MembersAt, later: readonly MembersAt[]) {
-    this.history = [snapshot, ...later.filter(({ index }) => index > snapshot.index)]
+    this.history = [snapshot, ...later]
+  }
+
+  /** The first entry whose membership is known. */
+  get firstIndex(): number {
+    return this.history[0]!.index
   }
 
   get latest(): MembersAt {

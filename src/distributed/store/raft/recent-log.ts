@@ -4,8 +4,7 @@
 import type { Vote } from '../journal/header.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { LogEnd } from '../journal/log-index.ts'
-import type { MembersAt, RaftLog } from './core-types.ts'
-import { readMembers } from './members.ts'
+import type { RaftLog } from './core-types.ts'
 import type { Entry } from './raft-types.ts'
 
 /** Number of entries dropped from the front at once, since each drop moves the rest. */
@@ -16,8 +15,6 @@ export class RecentLog implements RaftLog {
   durableTerm: number
   /** Whether some data is not durable and no flush has been requested. */
   isDirty = false
-  /** The membership changes after the last snapshot, as found when the log was opened. */
-  readonly changes: readonly MembersAt[]
   private readonly recent: Entry[] = []
   /** Index of the first entry in `recent`. */
   private first: number
@@ -33,10 +30,6 @@ export class RecentLog implements RaftLog {
     this.journal = journal
     this.durableTerm = journal.vote.term
     this.first = journal.baseIndex + 1
-    this.changes = found.flatMap(({ data }, i) => {
-      const members = readMembers(data)
-      return members === null ? [] : [{ index: this.first + i, members }]
-    })
     for (const entry of found) this.add(entry)
   }
 
