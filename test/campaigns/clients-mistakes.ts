@@ -58,7 +58,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'only the first learner is ever given a vote',
-    file: 'src/distributed/store/server/membership.ts',
+    file: 'src/distributed/store/replication/membership.ts',
     right: 'for (const learner of learnersOf(members)) {',
     wrong: 'for (const learner of learnersOf(members).slice(0, 1)) {',
     seed: 2,

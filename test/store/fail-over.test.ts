@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { MemberStage, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
-import { ELECTION_MS } from '../../src/distributed/store/server/replica.ts'
+import { ELECTION_MS } from '../../src/distributed/store/replication/replica.ts'
 import { memberConfig, place } from './site.ts'
 import { eachHasThreeStores, leader, router, store, withGroup, world } from './three-stores.ts'
 

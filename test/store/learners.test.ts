@@ -15,7 +15,7 @@ import {
   MemberWish,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
-import { ReplicaMembership } from '../../src/distributed/store/server/membership.ts'
+import { ReplicaMembership } from '../../src/distributed/store/replication/membership.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
 import { memberConfig, place, routerConfig } from './site.ts'

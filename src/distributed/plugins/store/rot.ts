@@ -9,7 +9,8 @@ import { readHeader } from '../../store/journal/header.ts'
 import { markIn } from '../../store/journal/mark.ts'
 import { scanRecords } from '../../store/journal/scan.ts'
 import type { Members } from '../../store/raft/raft-types.ts'
-import { MembersFound } from '../../store/server/begin-again.ts'
+import { MembersFound } from '../../store/replication/begin-again.ts'
+import { membersIn } from '../../store/server/restored.ts'
 
 interface Journaled {
   readonly name: string
@@ -64,7 +65,7 @@ function provenOf(
 
 /** Reads a store's members from one member's disk; null if the disk lists none. */
 export function membersOn(platter: StoredFiles): Members | null {
-  const found = new MembersFound()
+  const found = new MembersFound(membersIn)
   for (const { name, bytes } of journalOn(platter)) {
     const header = readHeader(bytes)?.header
     if (header !== undefined)

@@ -7,12 +7,13 @@ import type { Raft } from './core.ts'
 import type { Ballot, ElectionObserver, Role } from './core-types.ts'
 import { mayVote } from './members.ts'
 
-const PART = 'store'
 /** Most pre-votes that are kept to recognize their repeats. */
 const PRE_VOTES_MAX = 64
 
 export interface MemberMarksOptions {
   readonly target: MarkTarget
+  /** Names the role on the timeline, since a node may be a member of several groups. Default: `store`. */
+  readonly part?: string
   /** @returns null for a member that is neither in the log nor has called */
   readonly addressOf: (member: bigint) => string | null
 }
@@ -27,6 +28,7 @@ const msOf = (time: Duration): number => Math.round(time / 1_000)
 export class ElectionMarks implements ElectionObserver {
   private readonly core: Raft
   private readonly target: MarkTarget
+  private readonly part: string
   private readonly addressOf: MemberMarksOptions['addressOf']
   /** Name of the latest mark that left this member without a leader. */
   private readonly leaderless: string
@@ -41,9 +43,10 @@ export class ElectionMarks implements ElectionObserver {
   /** True until the member takes part in an election, or follows a leader. */
   private isNew = true
 
-  constructor(core: Raft, { target, addressOf }: MemberMarksOptions) {
+  constructor(core: Raft, { target, part = 'store', addressOf }: MemberMarksOptions) {
     this.core = core
     this.target = target
+    this.part = part
     this.addressOf = addressOf
     this.leaderless = `${core.id} has no leader`
     core.observe(this)
@@ -77,7 +80,7 @@ export class ElectionMarks implements ElectionObserver {
     this.asked = null
     this.preVotes.clear()
     const term = role === 'leader' && { term: this.core.term }
-    this.target.markRole({ kind, text, name, because, role: [PART, role], ...term })
+    this.target.markRole({ kind, text, name, because, role: [this.part, role], ...term })
   }
 
   /** A pre-vote that goes as the last one did is a mere call, as is the repeated request for it. */
@@ -219,6 +222,7 @@ export class ElectionMarks implements ElectionObserver {
   }
 
   closes(): void {
-    if (this.hasRole) this.target.markRole({ kind: 'member', text: 'closes its log', role: [PART, null] })
+    if (this.hasRole)
+      this.target.markRole({ kind: 'member', text: 'closes its log', role: [this.part, null] })
   }
 }

@@ -86,7 +86,15 @@ function overtaking(message: RaftMessage): RaftMessage {
   return { ...message, body: { ...body, append: { ...body.append, previousIndex: 0, previousTerm: 0 } } }
 }
 
+/** Logs an event. @param event - its name after the dot */
+export type Report = (level: 'info' | 'warn' | 'error', event: string, text: string) => void
+
 export interface LinksOptions {
+  readonly report: Report
+  /** For messages: what the members run, and the key of its settings in a node file, if it has one. */
+  readonly words: { readonly noun: string; readonly configKey?: string }
+  /** Whether this member's snapshot may be given to others. */
+  readonly isTrusted: () => boolean
   /** Id of the cluster that owns the log; 0n while that is not known. */
   readonly cluster: () => bigint
   readonly journal: Journal
@@ -194,7 +202,7 @@ export class Links implements Others {
     } catch (error) {
       // A message that cannot be sent at all is a bug in this program, not a network fault.
       if (error instanceof RpcError && error.code === 'ERR_BAD_ARGUMENT')
-        this.host.runtime.event('error', 'store.not-sent', error.message)
+        this.options.report('error', 'not-sent', error.message)
       onUnreachable(member.id)
     }
   }
@@ -209,26 +217,26 @@ export class Links implements Others {
   }
 
   private reportSpeed({ line, slowness }: Link, member: Member): void {
-    const { runtime } = this.host
+    const { report } = this.options
     if (line.roundTripMs > this.options.electionMs) {
-      if (slowness.persists(this.now)) runtime.event('warn', 'store.slow-member', this.tooSlow(member, line))
+      if (slowness.persists(this.now)) report('warn', 'slow-member', this.tooSlow(member, line))
     } else if (slowness.ends())
-      runtime.event('info', 'store.member-in-time', `${member.name} at ${member.address} answers in time`)
+      report('info', 'member-in-time', `${member.name} at ${member.address} answers in time`)
   }
 
   private tooSlow({ name, address }: Member, { roundTripMs }: MemberLink): string {
     const what = `the round trip to ${name} at ${address} takes ${Math.round(roundTripMs)} ms`
     const needed = Math.ceil((ELECTION_ROUND_TRIPS * roundTripMs) / 100) * 100
-    const todo = `Set services.store.electionMs to ${needed} on all members, or make the link faster`
+    const { configKey } = this.options.words
+    const todo = `Set ${configKey === undefined ? '' : `${configKey}.`}electionMs to ${needed} on all members, or make the link faster`
     return `${what}, which is too long for an electionMs of ${this.options.electionMs}. ${todo}`
   }
 
   /** Logs that this member has had no leader for some time, or has one again. */
   reportLeader(isLeaderless: boolean, members: Members): void {
-    const { runtime } = this.host
-    if (isLeaderless)
-      runtime.event('warn', 'store.no-leader', `this member has no leader: ${this.whyNoLeader(members)}`)
-    else runtime.event('info', 'store.has-leader', 'this member has a leader again')
+    const { report } = this.options
+    if (isLeaderless) report('warn', 'no-leader', `this member has no leader: ${this.whyNoLeader(members)}`)
+    else report('info', 'has-leader', 'this member has a leader again')
   }
 
   /** Explains the lack of a leader by what this member knows of its links. */
@@ -257,9 +265,9 @@ export class Links implements Others {
   /** Warns once that a member was started with the wrong directory, and is useless until an operator fixes that. */
   private reportStranger(link: Link, { name, address }: Member, isStranger: boolean): void {
     if (isStranger && !link.isStranger) {
-      const what = `${name} at ${address} has the data of another store, and does not take part in this one`
+      const what = `${name} at ${address} has the data of another ${this.options.words.noun}, and does not take part in this one`
       const todo = 'Stop it, give it its own directory or a new one, and start it again'
-      this.host.runtime.event('warn', 'store.stranger', `${what}. ${todo}`)
+      this.options.report('warn', 'stranger', `${what}. ${todo}`)
     }
     link.isStranger = isStranger
   }
@@ -325,9 +333,9 @@ export class Links implements Others {
   }
 
   async sendSnapshot(to: bigint, members: Members, term: number): Promise<number | null> {
-    const { journal, self, cluster } = this.options
+    const { journal, self, cluster, isTrusted } = this.options
     const member = members.all.find(one => one.id === to)
-    if (member === undefined) return null
+    if (member === undefined || !isTrusted()) return null
     let dialed: Dialed | null = null
     try {
       // Use a separate connection, so that heartbeats do not wait behind the snapshot.

@@ -15,9 +15,18 @@
  * The store has formats of its own for a group's id and members, so it implements {@link ReplicatedState} itself.
  */
 import type { StackError } from '../../../stack/base/errors.ts'
-import type { Mark } from '../../../stack/base/mark.ts'
+import type { Mark, MarkTarget } from '../../../stack/base/mark.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import type { Clock } from '../../../stack/base/time.ts'
+import type { Timers } from '../../../stack/base/timers.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
+import type { Finding } from '../journal/cases.ts'
+import type { CommandLog } from '../journal/command-log.ts'
+import type { Journal } from '../journal/journal.ts'
 import type { GroupApiOf } from './group-api.ts'
+import type { Pause } from './scrubber.ts'
+import type { SnapshotOptions } from './snapshots.ts'
 
 /** How messages and log events speak of a state. */
 export interface StateWords {
@@ -27,6 +36,10 @@ export interface StateWords {
   readonly eventPrefix: string
   /** Precedes the text of each event, if a node can have several such states. */
   readonly name?: string
+  /** The key of its settings in a node file, such as `services.store`. */
+  readonly configKey?: string
+  /** Says how to begin in a folder that exists already. Default: name another one. */
+  readonly initHint?: (folder: string) => string
 }
 
 /** What all members of a group run. */
@@ -46,10 +59,71 @@ export interface GroupKind {
   readonly objectionTo?: (rpc: RpcCaller) => Promise<string | null>
 }
 
+export interface StateOptions extends SnapshotOptions {
+  readonly disk: Disk
+  readonly folder: string
+  /** Name of the journal's owner. It cannot be opened under another name. */
+  readonly name: string
+  /** Whether to create a new journal if the folder has none. */
+  readonly found?: boolean
+  /** Must be unpredictable: ids come from it. */
+  readonly random: Random
+  readonly clock: Clock
+  readonly timers: Timers
+  /** Called once if the journal fails. Reopening shows what is durable. */
+  readonly onEnded?: (error: StackError) => void
+  /** Gives the error for the commands that were pending then. Default: the journal's, with `mayHaveRun`. */
+  readonly refusalFor?: (error: StackError) => StackError
+  readonly marks?: MarkTarget
+  /** As in `JournalOptions`. */
+  readonly segmentBytes?: number | undefined
+}
+
+/** A state on its log, which it owns. `Proposals` and `Snapshots` do most of the work. */
+export interface ReplicatedState {
+  /** The group's id; 0 until the state has applied it. */
+  readonly cluster: bigint
+  readonly findings: readonly Finding[]
+  /** The last applied entry. */
+  readonly applied: { readonly index: number }
+  /** Whether this member answers clients. */
+  readonly isLeading: boolean
+  /** Number of times this member has become the leader. */
+  readonly leadership: number
+  /** See {@link PlainLog.stopTrusting}. */
+  readonly distrust?: string | null
+  /** Applies newly committed entries. @returns the last applied index */
+  apply(): number
+  /** Proposes an id for the group, if it has none. */
+  lead(): Promise<void>
+  follow(): void
+  /** Rereads the files, and saves the state again if they are corrupt. */
+  scrub(pause: Pause): Promise<void>
+  close(): Promise<void>
+  /** Stops as if the process had died. */
+  abandon(): void
+}
+
+/** A state as the last snapshot has it. */
+export interface RestoredState<State extends ReplicatedState> {
+  /** The members in the snapshot, as `writeMembers` gives them; null without a snapshot. */
+  readonly members: Uint8Array | null
+  /** The group's id, from the snapshot or from an entry that may not be committed; 0 if the files do not have it. */
+  readonly cluster: bigint
+  /** @param onDistrust - to be called when {@link ReplicatedState.distrust} is set */
+  join(log: CommandLog, onDistrust: (reason: string) => void): State
+}
+
+export interface ReplicatedKind<State extends ReplicatedState> extends GroupKind {
+  readonly restore: (journal: Journal, options: StateOptions) => Promise<RestoredState<State>>
+  /** @returns the members, if this part of a snapshot has them */
+  readonly membersIn: (part: Uint8Array) => Uint8Array | null
+}
+
 /** A state that changes only by commands, and knows nothing of members. */
 export interface PlainState<Result> {
   /**
-   * Applies a committed command, on every member. Never throws for a command that it can read.
+   * Applies a committed command, on every member. If it throws, the state is no longer trusted.
    * @param command - never changes. A state that keeps a part of it must copy that part
    * @returns what `propose` resolves with, on the member that proposed the command
    */

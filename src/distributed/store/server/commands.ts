@@ -1,31 +1,27 @@
-/** Appends a store's commands to the log, applies them once they are committed, and answers the waiting callers. */
-import { assert } from '../../../stack/base/assert.ts'
-import type { StackError } from '../../../stack/base/errors.ts'
+/** Encodes a store's commands for the log, and applies them to its state. */
 import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { OpaqueSource } from '../../rpc/xdr/opaque.ts'
-import { type CommandLog, LeaderLost } from '../journal/command-log.ts'
+import type { CommandLog } from '../journal/command-log.ts'
 import { isKnownAt, SEVERAL_LEVEL } from '../protocol/levels.ts'
 import { arePlainPuts, PlainPuts } from '../protocol/plain-puts.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import { type Change, type Command, CommandKind, commandXdr, type TxnReply } from '../protocol/store-types.ts'
 import { decodeStored } from '../protocol/stored.ts'
+import { COMMAND_BYTES_MAX, type Proposal, Proposals } from '../replication/proposals.ts'
 import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
 import type { Applied, OneCommand, StoreState } from '../state/state.ts'
 
 type Answer<T> = (applied: Applied) => T
 
-/** A command whose caller waits for the result. */
-interface Pending {
-  readonly index: number
+interface Pending extends Proposal {
   readonly command: Command
   /** Converts the command's result to the value that the caller awaits. */
   readonly answer: Answer<unknown>
   /** Whether the command may be retried after a refusal, as for locked keys; see `onRefused`. */
   readonly isPatient: boolean
   readonly resolve: (answer: unknown) => void
-  readonly reject: (error: unknown) => void
 }
 
 export interface CommandsOptions {
@@ -42,30 +38,16 @@ export interface CommandsOptions {
   readonly onLook: (bytes: number) => void
 }
 
-/** Maximum command size. Messages between members are limited to 4 MiB, and must fit at least one command. */
-const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
-
-/**
- * Maximum bytes of other members' commands applied at once. A returning member must apply everything after its
- * snapshot, and keep answering meanwhile.
- */
-const OTHERS_BYTES_AT_ONCE = 64 * 1024
-
 const asItIs: Answer<Applied> = applied => applied
 
-export class Commands {
-  /** Index of the last applied entry. */
-  applied: number
+export class Commands extends Proposals<Pending> {
   private readonly options: CommandsOptions
   private readonly xdr = new XdrBytes(true)
-  /** Local commands that are not applied yet, in log order. */
-  private readonly pending: Pending[] = []
   private readonly late = new Timer(() => this.hurry())
-  private bytes = 0
 
   constructor(options: CommandsOptions) {
+    super(options.log, options.applied)
     this.options = options
-    this.applied = options.applied
   }
 
   /** @throws StoreRefusal `not-leader`, synchronously; any other refusal as a rejection */
@@ -79,17 +61,17 @@ export class Commands {
    */
   ask<T>(command: Command, answer: Answer<T>, isPatient: boolean): Promise<T> {
     const answered = this.append(command, answer, isPatient)
-    this.options.log.decide()
+    this.log.decide()
     return answered
   }
 
   /** Several changes in one entry of the log. @param written - see `Store.changeAll` @returns a reply for each */
   changeEach(several: readonly Change[], written: Uint8Array | null): Promise<readonly TxnReply[]> {
     if (several.length === 0) return Promise.resolve([])
-    if (this.options.log.level < SEVERAL_LEVEL) return this.changeOneByOne(several)
+    if (this.log.level < SEVERAL_LEVEL) return this.changeOneByOne(several)
     // The result is a list of replies, not one `Applied`: see `applyOwn`.
     const replies = this.append({ kind: CommandKind.SEVERAL, several }, asItIs, false, written)
-    this.options.log.decide()
+    this.log.decide()
     return replies as Promise<unknown> as Promise<readonly TxnReply[]>
   }
 
@@ -102,7 +84,7 @@ export class Commands {
         return refusalReply(refusal)
       }
     })
-    this.options.log.decide()
+    this.log.decide()
     return Promise.all(replies)
   }
 
@@ -119,7 +101,7 @@ export class Commands {
   }
 
   hurry(): void {
-    this.options.log.decide()
+    this.log.decide()
   }
 
   private append<T>(
@@ -130,11 +112,9 @@ export class Commands {
   ): Promise<T> {
     const data = written ?? this.xdr.view(commandXdr, command)
     const index = this.place(command, data)
-    assert(index > this.applied, 'a new command comes after all that are applied')
-    this.bytes += data.length
     return new Promise((resolve, reject) => {
       const reported = resolve as Pending['resolve']
-      this.pending.push({ index, command, answer, isPatient, resolve: reported, reject })
+      this.expect({ index, command, answer, isPatient, resolve: reported, reject }, data.length)
     })
   }
 
@@ -143,45 +123,14 @@ export class Commands {
     try {
       refuseIf(data.length > COMMAND_BYTES_MAX, 'txn-too-long')
       const ifUnknown = command.kind === CommandKind.PEOPLE ? 'people-upgrade' : 'upgrade-needed'
-      refuseIf(!isKnownAt(this.options.log.level, command, data.length), ifUnknown)
-      return this.options.log.append(data)
-    } catch (error) {
-      throw error instanceof LeaderLost ? new StoreRefusal('not-leader') : error
+      refuseIf(!isKnownAt(this.log.level, command, data.length), ifUnknown)
+      return this.enter(data)
     } finally {
       if (!(data instanceof Uint8Array)) data.free()
     }
   }
 
-  /**
-   * Applies committed commands, and answers their callers. Commands from other members are applied in portions.
-   * @returns the last entry that the state has
-   */
-  apply(): number {
-    const { committedIndex } = this.options.log
-    assert(this.applied <= committedIndex, 'only committed commands are applied')
-    if (this.applied === committedIndex) return this.applied
-    const enough = this.bytes + OTHERS_BYTES_AT_ONCE
-    let own = 0
-    while (this.applied < committedIndex && this.bytes < enough) {
-      const index = ++this.applied
-      const pending = this.pending[own]
-      assert(
-        pending === undefined || pending.index >= index,
-        'each caller gets its answer in the order of the log',
-      )
-      if (pending?.index === index) {
-        own++
-        this.applyOwn(pending)
-      } else this.applyOthers(index)
-    }
-    this.pending.splice(0, own)
-    const { bytes } = this
-    this.bytes = 0
-    this.options.onLook(bytes)
-    return this.applied
-  }
-
-  private applyOwn({ command, answer, isPatient, resolve, reject }: Pending): void {
+  protected applyOwn({ command, answer, isPatient, resolve, reject }: Pending): void {
     const { state, onApplied, onRefused } = this.options
     try {
       if (command.kind === CommandKind.SEVERAL) return resolve(changeEach(state, command.several, onApplied))
@@ -195,17 +144,12 @@ export class Commands {
     }
   }
 
-  private applyOthers(index: number): void {
-    const { log, state, onApplied } = this.options
-    const data = log.commandAt(index)
-    if (data === null) return
-    this.bytes += data.length
-    applyEntry(state, this.xdr, data, onApplied)
+  protected applyOther(command: Uint8Array): void {
+    applyEntry(this.options.state, this.xdr, command, this.options.onApplied)
   }
 
-  /** Rejects the pending commands, whose outcome will not be known here: they may still take effect. */
-  fail(error: StackError): void {
-    for (const { reject } of this.pending.splice(0)) reject(error)
+  protected afterBatch(bytes: number): void {
+    this.options.onLook(bytes)
   }
 
   end(): void {

@@ -51,6 +51,12 @@ export async function restore(journal: Pick<Journal, 'snapshot' | 'readSnapshot'
   return { state, members, savedBytes, applied: journal.snapshot?.index ?? 0 }
 }
 
+/** @returns the members, if this part of a snapshot has them */
+export function membersIn(bytes: Uint8Array): Uint8Array | null {
+  const part = decodeStored(new XdrBytes(), savedPartXdr, bytes)
+  return part.kind === PartKind.MEMBERS ? part.members : null
+}
+
 /** The cluster that owns the log, from one of its first commands; 0n if none names it. */
 export async function clusterIn(journal: Journal): Promise<bigint> {
   const xdr = new XdrBytes()

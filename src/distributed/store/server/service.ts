@@ -48,9 +48,9 @@ import {
 } from '../protocol/store-types.ts'
 import { refusalReply, replyOf, replyThatFits } from '../state/replies.ts'
 import { leaseTime } from './leases-by-id.ts'
-import { aloneWith, type MembershipService } from './membership.ts'
 import { Questions } from './questions.ts'
 import type { Store } from './store.ts'
+import { aloneWith, type MembershipService } from './store-membership.ts'
 
 /** The roles that a store plays in transactions across several stores. */
 export interface CommitParts {
@@ -289,16 +289,15 @@ export class StoreService implements StoreV1Service {
   }
 
   members(): Awaitable<MembersTold> {
-    const { membership } = this
-    return membership.untilElected()?.then(() => membership.members()) ?? membership.members()
+    return this.membership.members()
   }
 
-  async found(): Promise<string> {
-    return (await refusalOr(() => this.membership.found())) ?? ''
+  found(): Promise<string> {
+    return this.membership.found()
   }
 
-  async changeMembers(request: MemberRequest): Promise<string> {
-    return (await refusalOr(() => this.membership.change(request))) ?? ''
+  changeMembers(request: MemberRequest): Promise<string> {
+    return this.membership.changeMembers(request)
   }
 
   /** Returns changes from a revision on: immediately if there are any, otherwise as soon as one occurs. */

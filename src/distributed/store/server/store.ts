@@ -19,16 +19,11 @@
  * is proposed as a command. A new leader does not know the last renewals, so it gives each lease its full time again.
  *
  * Keys of a prepared transaction over several stores are locked, and changes to them wait (`lock-waits.ts`).
- * `upkeep.ts` compacts the history and writes snapshots. Opening reads the last snapshot and applies the log after it.
+ * `upkeep.ts` compacts the history, and `Snapshots` saves it. Opening reads the last snapshot and applies the log after it.
  * If the journal fails, pending changes have an unknown outcome: the store ends, and its owner opens it again.
  */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { MarkTarget } from '../../../stack/base/mark.ts'
-import type { Random } from '../../../stack/base/prng.ts'
 import { Pacer } from '../../../stack/base/steps.ts'
-import type { Clock } from '../../../stack/base/time.ts'
-import type { Timers } from '../../../stack/base/timers.ts'
-import type { Disk } from '../../../stack/machine/disk.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Finding } from '../journal/cases.ts'
 import { type CommandLog, OwnLog } from '../journal/command-log.ts'
@@ -58,10 +53,16 @@ import {
   type UndoCounts,
 } from '../protocol/store-types.ts'
 import { isCommand } from '../raft/members.ts'
+import { refuseToAnswer } from '../replication/proposals.ts'
+import { randomId } from '../replication/random-id.ts'
+import type { ReplicatedState, StateOptions } from '../replication/replicated-state.ts'
+import type { Pause } from '../replication/scrubber.ts'
+import { Snapshots } from '../replication/snapshots.ts'
 import { isReadOnly } from '../state/execute.ts'
 import type { History } from '../state/history.ts'
 import { openSavepoints } from '../state/open-savepoints.ts'
 import { doneOf, refusalReply, replyOf } from '../state/replies.ts'
+import { savedParts } from '../state/saved.ts'
 import type { Applied, StoreState } from '../state/state.ts'
 import { applyEntry, Commands } from './commands.ts'
 import { JointTxns } from './joint-txns.ts'
@@ -71,34 +72,11 @@ import { isLocked, LockWaits } from './lock-waits.ts'
 import { type ChangesPlace, changesFrom } from './reported-changes.ts'
 import { reportedKeys } from './reported-keys.ts'
 import { type Restored, restore } from './restored.ts'
-import type { Pause } from './scrubber.ts'
 import { Upkeep, type UpkeepOptions } from './upkeep.ts'
 import { type Watch, Watches } from './watches.ts'
 
-export interface StoreOptions extends UpkeepOptions {
-  readonly disk: Disk
-  readonly folder: string
-  /** Name of the store's owner. The store cannot be opened under another name. */
-  readonly name: string
-  /** Whether to create a new store if the folder has none. */
-  readonly found?: boolean
-  /** Must be unpredictable: ids and cookies of leases come from it. */
-  readonly random: Random
-  readonly clock: Clock
-  readonly timers: Timers
-  /** Called once if the journal fails. Reopening the store shows what is durable. */
-  readonly onEnded?: (error: StackError) => void
-  /** Gives the error for the commands that were pending then. Default: the journal's, with `mayHaveRun`. */
-  readonly refusalFor?: (error: StackError) => StackError
+export interface StoreOptions extends StateOptions, UpkeepOptions {
   readonly onLeaseEnded?: (lease: bigint) => void
-  readonly marks?: MarkTarget
-  /** As in `JournalOptions`. */
-  readonly segmentBytes?: number | undefined
-}
-
-/** Refuses a read: this member does not lead. */
-function refuseToAnswer(): never {
-  throw new StoreRefusal('not-leader')
 }
 
 /** Highest revision to jump to. Revisions have 53 bits, and this leaves room for decades of changes. */
@@ -111,7 +89,7 @@ const FREES_KEYS: ReadonlySet<CommandKind> = new Set([
   CommandKind.SITE,
 ])
 
-export class Store {
+export class Store implements ReplicatedState {
   readonly findings: readonly Finding[]
   readonly leasesById: LeasesById
   /** This store's parts in cross-store transactions. */
@@ -123,6 +101,7 @@ export class Store {
   private readonly watches: Watches
   private readonly clock: LeaseClock
   private readonly upkeep: Upkeep
+  private readonly snapshots: Snapshots
   private isEnded = false
   /** Whether this member leads. Only the leader tracks lease times and answers clients. */
   private leads: boolean
@@ -133,11 +112,10 @@ export class Store {
   onApplied: (() => void) | null = null
 
   private constructor(options: StoreOptions, log: CommandLog, { state, applied, savedBytes }: Restored) {
-    const { journal } = log
     this.options = options
     this.log = log
     this.leads = log instanceof OwnLog
-    this.findings = journal.findings
+    this.findings = log.journal.findings
     this.state = state
     state.history.run = steps => Pacer.of(options).run(steps)
     this.commands = new Commands({
@@ -147,8 +125,11 @@ export class Store {
       time: options,
       onApplied: this.after.bind(this),
       onLook: bytes => {
-        this.upkeep.logged(bytes)
-        if (!this.isEnded) this.upkeep.look()
+        this.snapshots.logged(bytes)
+        if (!this.isEnded) {
+          this.upkeep.look()
+          this.snapshots.look()
+        }
         this.onApplied?.()
       },
       onRefused: (command, refusal) =>
@@ -158,13 +139,23 @@ export class Store {
     })
     this.upkeep = new Upkeep(
       {
-        log,
         state,
-        savedBytes,
-        applied: () => ({ index: this.commands.applied, term: journal.termAt(this.commands.applied)! }),
         leads: () => this.leads,
         compact: compacted => this.commands.propose({ kind: CommandKind.COMPACT, compacted }),
-        touch: () => this.commands.propose({ kind: CommandKind.FOUND, cluster: this.cluster }),
+      },
+      options,
+    )
+    this.snapshots = new Snapshots(
+      {
+        log,
+        savedBytes,
+        applied: () => this.commands.applied,
+        take: members => ({
+          parts: savedParts(state.save(), members, log.level),
+          release: state.history.hold(),
+        }),
+        touch: () =>
+          this.leads ? this.commands.propose({ kind: CommandKind.FOUND, cluster: this.cluster }) : null,
       },
       options,
     )
@@ -196,7 +187,7 @@ export class Store {
         onEnded: error => store.lost(error),
       })
       const store: Store = new Store(options, log, { ...restored, applied })
-      store.upkeep.logged(replayedBytes)
+      store.snapshots.logged(replayedBytes)
       await store.found()
       return store
     } catch (error) {
@@ -216,7 +207,7 @@ export class Store {
 
   private async found(): Promise<void> {
     if (this.state.cluster === 0n)
-      await this.commands.propose({ kind: CommandKind.FOUND, cluster: this.newId() })
+      await this.commands.propose({ kind: CommandKind.FOUND, cluster: randomId(this.options.random) })
   }
 
   /**
@@ -349,7 +340,11 @@ export class Store {
   }
 
   /** @param id - chosen by the caller; by default one that was never used */
-  grant({ ttlMs, savepoint }: GrantRequest, id: bigint = this.newId(), peer?: string): Promise<Grant> {
+  grant(
+    { ttlMs, savepoint }: GrantRequest,
+    id: bigint = randomId(this.options.random),
+    peer?: string,
+  ): Promise<Grant> {
     const { random } = this.options
     const cookie = Uint8Array.from({ length: COOKIE_BYTES }, () => random.below(256))
     return this.grantAs({ lease: id, ttlMs, cookie, savepoint }, peer)
@@ -366,11 +361,6 @@ export class Store {
     this.clock.noteHolder(grant.lease, peer)
     this.options.marks?.watcher?.mark(grantedMark(grant))
     return grant
-  }
-
-  private newId(): bigint {
-    const { random } = this.options
-    return (BigInt(random.int32() >>> 1) << 32n) | BigInt(random.int32() >>> 0) || this.newId()
   }
 
   /** @returns the lease's remaining time in ms, counted from before the call; null if it has ended */
@@ -476,12 +466,12 @@ export class Store {
 
   /** Makes a snapshot now. */
   save(): Promise<void> {
-    return this.upkeep.save()
+    return this.snapshots.save()
   }
 
   /** Rereads the store's files, and saves the state again if they are corrupt. */
   scrub(pause: Pause): Promise<void> {
-    return this.upkeep.scrub(pause)
+    return this.snapshots.scrub(pause)
   }
 
   /** @returns a function that cancels the watch */
@@ -537,7 +527,7 @@ export class Store {
 
   async close(): Promise<void> {
     this.stop()
-    await this.upkeep.end()
+    await this.snapshots.end()
     await this.log.close()
   }
 }

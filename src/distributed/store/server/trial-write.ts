@@ -5,7 +5,8 @@ import type { SocketHost } from '../../rpc/index.ts'
 import { ASK_MEMBER_MS, askMember } from '../client/ask-member.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
-import type { Replica } from './replica.ts'
+import type { Replica } from '../replication/replica.ts'
+import type { Store } from './store.ts'
 
 /** Interval at which the member looks for the write in its own copy, in ms. */
 const POLL_MS = 20
@@ -18,8 +19,12 @@ const POLL_MS = 20
  * @returns false if the member has no part in a store: it waits to be added, or was removed
  * @throws StackError with the reason why it took no part
  */
-export async function trialWrite(host: SocketHost, replica: Replica, lastIndex: number): Promise<boolean> {
-  const { leader, store } = replica
+export async function trialWrite(
+  host: SocketHost,
+  replica: Replica<Store>,
+  lastIndex: number,
+): Promise<boolean> {
+  const { leader, state: store } = replica
   if (replica.isWaiting) return false
   if (leader === null) {
     if (await wasRemoved(host, replica)) return false

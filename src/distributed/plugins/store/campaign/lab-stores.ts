@@ -4,7 +4,7 @@ import { cidrAddress } from '../../../../lab/topology/cidr-address.ts'
 import type { LabNode, Topology } from '../../../../lab/topology/topology.ts'
 import type { MemberAddress } from '../../../store/client/leader-link.ts'
 import { STORE_PORT } from '../../../store/protocol/port.ts'
-import { ELECTION_MS } from '../../../store/server/replica.ts'
+import { ELECTION_MS } from '../../../store/replication/replica.ts'
 import type { CampaignStore } from './clients.ts'
 
 /** An election timeout must last this many round trips: see docs/reference/guarantees.md. */

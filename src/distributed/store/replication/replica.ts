@@ -1,12 +1,10 @@
-/** One node's replica of a replicated store. */
+/** One node's replica of a state: it joins the journal, the Raft log, the links and the state. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { MarkTarget } from '../../../stack/base/mark.ts'
-import { milliseconds } from '../../../stack/base/time.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { DeviceTrouble } from '../device/trouble.ts'
 import { DAMAGED } from '../journal/files.ts'
 import { Journal } from '../journal/journal.ts'
-import { LEVEL } from '../protocol/levels.ts'
 import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
 import { said } from '../raft/held-calls.ts'
 import { Links } from '../raft/links.ts'
@@ -25,12 +23,17 @@ import {
 } from '../raft/raft-types.ts'
 import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
 import { beginAgain, idOf } from './begin-again.ts'
-import { describeCommand } from './marks.ts'
+import { reporterOf } from './events.ts'
 import type { MemberFacts } from './member-health.ts'
 import { NextLeader } from './next-leader.ts'
-import { clusterIn, type Restored, restore } from './restored.ts'
-import { Store, type StoreOptions } from './store.ts'
-import { SNAPSHOT_BYTES } from './upkeep.ts'
+import type {
+  GroupKind,
+  ReplicatedKind,
+  ReplicatedState,
+  RestoredState,
+  StateOptions,
+} from './replicated-state.ts'
+import { SNAPSHOT_BYTES } from './snapshots.ts'
 
 export interface ReplicaSettings {
   /** Address at which the other members reach this node. */
@@ -41,8 +44,6 @@ export interface ReplicaSettings {
    * sooner if a probe finds the leader gone.
    */
   readonly electionMs?: number | undefined
-  /** The command level that this replica supports; upgrade tests set an older level. */
-  readonly level?: number | undefined
 }
 
 export const ELECTION_MS = 500
@@ -54,6 +55,9 @@ const SIGNS = 25
 const LOYALTIES = 10
 const NO_MEMBERS: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
 const TERM = 1
+/** First and longest pause between a distrusted member's attempts to hand leadership on, in ms. */
+const PASS_MS = 500
+const PASS_MS_MAX = 60_000
 const TWO_LEADERS =
   'two members claim to lead in one term, and the second is ignored: stop any node that runs on a copy of the directory of another'
 
@@ -63,36 +67,36 @@ export interface ReplicaEvents {
   readonly onLeads: (leads: boolean) => void
 }
 
-export class Replica implements RaftV1Service {
-  readonly store: Store
+export class Replica<State extends ReplicatedState = ReplicatedState> implements RaftV1Service {
+  readonly state: State
   readonly log: MemberLog
   /** This member with its current address. The log may still have an older one. */
   readonly self: Member
-  private readonly ownLevel: number
+  private readonly kind: ReplicatedKind<State>
   private readonly links: Links
   private readonly events: ReplicaEvents
   private readonly nextLeader: NextLeader
-  private readonly marks: MarkTarget
+  private readonly runtime: SocketHost['runtime']
   private intake: SnapshotIntake | null = null
   private saved: Promise<void> = Promise.resolve()
   private savedAnew: Promise<void> | null = null
   private isClosed = false
   /** The highest commit index in a leader's message. The core's own ends where this member's log does. */
   private announced = 0
+  /** Attempts to hand leadership on, and the earliest time of the next one. */
+  private passes = 0
+  private passAt = 0 as Instant
 
   private constructor(
-    store: Store,
+    state: State,
     log: MemberLog,
-    self: Member,
     links: Links,
-    events: ReplicaEvents,
-    ownLevel: number,
-    runtime: SocketHost['runtime'],
+    { host, kind, self, events }: Parts<State>,
   ) {
-    this.nextLeader = new NextLeader(runtime)
-    this.marks = runtime
-    this.ownLevel = ownLevel
-    this.store = store
+    this.nextLeader = new NextLeader(host.runtime)
+    this.runtime = host.runtime
+    this.kind = kind
+    this.state = state
     this.log = log
     this.self = self
     this.links = links
@@ -100,57 +104,51 @@ export class Replica implements RaftV1Service {
   }
 
   /** @throws StackError as `Journal.open`, except for damage that the other members can repair */
-  static async open(
-    host: SocketHost,
-    options: StoreOptions,
-    settings: ReplicaSettings,
-    events: ReplicaEvents,
-  ): Promise<Replica> {
+  static async open<State extends ReplicatedState>(given: ReplicaOptions<State>): Promise<Replica<State>> {
+    const { host, kind, options } = given
     try {
-      return await Replica.read(host, options, settings, events)
+      return await Replica.read(given)
     } catch (error) {
-      await beginAgain(options, error)
+      await beginAgain(options, kind.membersIn, error)
       const what = 'The other members send what is missing, and this one has no vote until then'
       const files = `The damaged files are in ${options.folder}, as *${DAMAGED}`
-      host.runtime.event('warn', 'store.damaged', `${(error as Error).message}. ${what}. ${files}`)
-      return Replica.read(host, options, settings, events)
+      reporterOf(host, kind.words)('warn', 'damaged', `${(error as Error).message}. ${what}. ${files}`)
+      return Replica.read(given)
     }
   }
 
-  private static async read(
-    host: SocketHost,
-    options: StoreOptions,
-    settings: ReplicaSettings,
-    events: ReplicaEvents,
-  ): Promise<Replica> {
+  private static async read<State extends ReplicatedState>(
+    given: ReplicaOptions<State>,
+  ): Promise<Replica<State>> {
+    const { kind, options, settings } = given
     const { name, ...rest } = options
     const journal = await Journal.open({ ...rest, owner: name })
     try {
-      const restored = await restore(journal)
+      const restored = await kind.restore(journal, options)
       const self = { id: idOf(name, journal), name, address: settings.address, port: settings.port }
-      return await Replica.join(host, options, { journal, restored, self, settings, events })
+      return await Replica.join({ ...given, journal, restored, self })
     } catch (error) {
       await journal.abandon()
       throw error
     }
   }
 
-  private static async join(
-    host: SocketHost,
-    options: StoreOptions,
-    { journal, restored, self, settings, events }: Parts,
-  ): Promise<Replica> {
+  private static async join<State extends ReplicatedState>(parts: Parts<State>): Promise<Replica<State>> {
+    const { host, kind, options, journal, restored, self, settings, events } = parts
     const { clock, timers } = host.runtime
     const electionMs = settings.electionMs ?? ELECTION_MS
-    let replica: Replica
-    const founded = restored.state.cluster || (await clusterIn(journal))
+    const report = reporterOf(host, kind.words)
+    let replica: Replica<State>
     const links = new Links(host, {
+      report,
+      words: kind.words,
+      isTrusted: () => replica.isTrusted,
       journal,
       self,
       electionMs,
       disk: options.disk,
       // Fall back to the ID in the journal: the quorum device is asked before any entry is applied.
-      cluster: () => restored.state.cluster || founded,
+      cluster: () => replica.state.cluster || restored.cluster,
       onAnswers: messages => replica.receive(messages),
       onDamaged: () => replica.saveAnew(),
       onUnreachable: member => replica.log.unreachable(member),
@@ -163,13 +161,14 @@ export class Replica implements RaftV1Service {
       random: options.random,
       others: links,
       members: {
-        index: restored.applied,
+        index: journal.snapshot?.index ?? 0,
         members: (restored.members === null ? null : readMembers(restored.members)) ?? NO_MEMBERS,
       },
       marks: {
         target: host.runtime,
+        part: kind.words.name ?? kind.words.eventPrefix,
         addressOf: member => links.addressOf(member, replica.log.core.members),
-        describe: describeCommand,
+        describe: kind.describe,
       },
       keptBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
       settings: {
@@ -177,17 +176,20 @@ export class Replica implements RaftV1Service {
         heartbeat: milliseconds(electionMs / SIGNS),
         loyalty: milliseconds(electionMs / LOYALTIES),
       },
-      onCommitted: () => replica.store.apply(),
+      onCommitted: () => replica.state.apply(),
       onLeads: leads => replica.leads(leads),
       onDamaged: () => replica.saveAnew(),
       onEnded: error => events.onOver(error),
       onLeaderless: isLeaderless => links.reportLeader(isLeaderless, replica.log.core.members),
-      onRival: () => host.runtime.event('error', 'store.two-leaders', TWO_LEADERS),
+      onRival: () => report('error', 'two-leaders', TWO_LEADERS),
     })
-    const { level = LEVEL } = settings
-    if (log.core.members.level > level) throw tooOld(level, log.core.members.level)
-    const store = Store.join(options, log, restored)
-    replica = new Replica(store, log, self, links, events, level, host.runtime)
+    const used = log.core.members.level
+    if (used > kind.level) throw kind.tooOld?.(used) ?? tooOld(kind, used)
+    const state = restored.join(log, reason => {
+      report('error', 'not-trusted', reason)
+      replica.passLead()
+    })
+    replica = new Replica(state, log, links, parts)
     log.begin()
     return replica
   }
@@ -199,22 +201,39 @@ export class Replica implements RaftV1Service {
 
   private leads(leads: boolean): void {
     // Ignore a failure here: a caller that waits for the first command gets the error.
-    if (leads) this.store.lead().catch(() => {})
-    else this.store.follow()
+    if (leads) this.state.lead().catch(() => {})
+    else this.state.follow()
     this.events.onLeads(leads)
     this.nextLeader.release()
+  }
+
+  private get isTrusted(): boolean {
+    return (this.state.distrust ?? null) === null
+  }
+
+  /**
+   * Hands leadership on if the state is not trusted. Such a member still stands for election, since it may have entries
+   * that the others lack. The pauses grow, because no member may be trusted.
+   */
+  passLead(): void {
+    if (this.isTrusted) return
+    const now = this.runtime.clock.now()
+    const ready = this.log.core.successors(now)
+    if (ready.length === 0 || now < this.passAt) return
+    this.passAt = after(now, milliseconds(Math.min(PASS_MS_MAX, PASS_MS * 2 ** this.passes)))
+    this.log.transferTo(ready[this.passes++ % ready.length]!)
   }
 
   /** During an election, waits briefly for this member to win it. @returns null if there is no election */
   untilElected(): Promise<void> | null {
     const { core } = this.log
-    const isOpen = core.role === 'leader' ? !this.store.isLeading : core.missesLeader
+    const isOpen = core.role === 'leader' ? !this.state.isLeading : core.missesLeader
     return isOpen && !this.isClosed && core.members.voters.includes(this.id) ? this.nextLeader.wait() : null
   }
 
   /** Saves the state again after the disk lost data that another member needs. */
   private saveAnew(): void {
-    this.savedAnew ??= this.store
+    this.savedAnew ??= this.state
       .scrub(async () => !this.isClosed)
       .catch(() => {})
       .finally(() => {
@@ -222,22 +241,22 @@ export class Replica implements RaftV1Service {
       })
   }
 
-  /** Whether this node has no log yet, and has not been asked to join a store. */
+  /** Whether this node has no log yet, and has not been asked to join a group. */
   get isWaiting(): boolean {
     const { core } = this.log
     return core.members.all.length === 0 && core.leader === null && !core.hasLost
   }
 
-  /** Begins a new store with this member alone. @throws StackError `ERR_ALREADY` */
+  /** Begins a new group with this member alone. @throws StackError `ERR_ALREADY` */
   async found(): Promise<void> {
     const { journal } = this.log
     if (!this.isWaiting || journal.lastIndex > 0)
-      throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a store already`, {
+      throw new StackError('ERR_ALREADY', `${this.self.name} belongs to a ${this.kind.words.noun} already`, {
         hint: 'add other nodes to it; or remove its directory, if its data may be deleted',
       })
     journal.append(
       TERM,
-      writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.ownLevel }),
+      writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.kind.level }),
     )
     await journal.flush()
     this.events.onOver(null)
@@ -249,7 +268,7 @@ export class Replica implements RaftV1Service {
   }
 
   level(): number {
-    return this.ownLevel
+    return this.kind.level
   }
 
   get id(): bigint {
@@ -266,17 +285,17 @@ export class Replica implements RaftV1Service {
     const { all, voters, witness } = core.members
     const stage = this.isWaiting
       ? MemberStage.WAITING
-      : this.store.isLeading
+      : this.state.isLeading
         ? MemberStage.LEADING
         : MemberStage.FOLLOWING
     // A leader's removal of a member may still be overwritten until it is committed.
-    const committed = this.store.leadership > 0 ? core.membersAsOf(core.commitIndex).all : []
+    const committed = this.state.leadership > 0 ? core.membersAsOf(core.commitIndex).all : []
     const leaving = committed.filter(({ id }) => all.every(one => one.id !== id))
     const members = [...all, ...leaving].map(member => ({
       ...member,
       votes: voters.includes(member.id),
       leads: member.id === core.leader,
-      behind: this.store.isLeading ? Math.max(0, core.commitIndex - core.matchOf(member.id)) : 0,
+      behind: this.state.isLeading ? Math.max(0, core.commitIndex - core.matchOf(member.id)) : 0,
       silent: this.isSilent(member),
     }))
     const { id, ...self } = this.self
@@ -320,7 +339,7 @@ export class Replica implements RaftV1Service {
       isListed: members.all.some(({ id }) => id === this.id),
       hasLeader: leader !== null,
       hasLost,
-      applied: this.store.applied.index,
+      applied: this.state.applied.index,
       committed: Math.max(commitIndex, this.announced),
     }
   }
@@ -340,7 +359,7 @@ export class Replica implements RaftV1Service {
     const { intake } = this
     if (intake === null || !intake.isOf(piece) || !(await intake.add(piece))) return Heard.OUT_OF_ORDER
     if (!piece.isLast) return Heard.HEARD
-    this.marks.watcher?.mark({
+    this.runtime.watcher?.mark({
       kind: 'entry',
       text: `replaces its log with a snapshot that ends with entry ${index}`,
       because: [snapshotName(to, term)],
@@ -367,12 +386,12 @@ export class Replica implements RaftV1Service {
   async close(): Promise<void> {
     this.end()
     await this.saved.catch(() => {})
-    await this.store.close()
+    await this.state.close()
   }
 
   abandon(): void {
     this.end()
-    this.store.abandon()
+    this.state.abandon()
   }
 
   private end(): void {
@@ -383,19 +402,25 @@ export class Replica implements RaftV1Service {
   }
 }
 
-const tooOld = (own: number, used: number): StackError =>
+const tooOld = ({ words, level }: GroupKind, used: number): StackError =>
   new StackError(
     'ERR_NOT_SUPPORTED',
-    `the store uses commands of level ${used}, and this version knows ${own}`,
+    `the ${words.noun} uses commands of level ${used}, and this version knows ${level}`,
     {
       hint: 'start the version that the other members run, or a later one',
     },
   )
 
-interface Parts {
-  readonly journal: Journal
-  readonly restored: Restored
-  readonly self: Member
+interface ReplicaOptions<State extends ReplicatedState> {
+  readonly host: SocketHost
+  readonly kind: ReplicatedKind<State>
+  readonly options: StateOptions
   readonly settings: ReplicaSettings
   readonly events: ReplicaEvents
+}
+
+interface Parts<State extends ReplicatedState> extends ReplicaOptions<State> {
+  readonly journal: Journal
+  readonly restored: RestoredState<State>
+  readonly self: Member
 }

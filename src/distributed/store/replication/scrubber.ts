@@ -1,5 +1,5 @@
 /**
- * Slowly rereads a store's files from time to time. Corruption is thus found while the data is still in memory and can
+ * Slowly rereads a journal's files from time to time. Corruption is thus found while the data is still in memory and can
  * be saved again. Otherwise only the next start would find it, when no copy is left.
  */
 import { StackError } from '../../../stack/base/errors.ts'

@@ -1,4 +1,4 @@
-/** Spreads the periodic work of a store's members. Members that work at once stall a majority. */
+/** Spreads the periodic work of a group's members. Members that work at once stall a majority. */
 
 /**
  * The part of an interval after which a member does its periodic work: from 1 down to 0.71. The members' intervals

@@ -1,4 +1,4 @@
-/** Decides whether a member of a replicated store does its job: it has a leader, and has caught up. */
+/** Decides whether a member of a group does its job: it has a leader, and has caught up. */
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 
 /** Election timeouts for which a trouble must last, and the least time in ms. An ordinary election is over sooner. */
@@ -6,12 +6,13 @@ const GRACE_TIMEOUTS = 4
 const GRACE_MS_MIN = 2_000
 
 export const MEMBER_TROUBLES = {
-  waiting:
-    'it belongs to no store yet: run "putnext cluster add" with it, or "putnext cluster found" for a new store',
-  removed: 'it was removed from its store: stop it, or delete its directory and add it again',
-  'no-leader':
-    'the store has no leader: this member reaches no majority, or was removed; see "putnext cluster members"',
-  behind: 'it has not caught up with its leader; see "putnext cluster members"',
+  waiting: (noun: string) =>
+    `it belongs to no ${noun} yet: run "putnext cluster add" with it, or "putnext cluster found" for a new ${noun}`,
+  removed: (noun: string) =>
+    `it was removed from its ${noun}: stop it, or delete its directory and add it again`,
+  'no-leader': (noun: string) =>
+    `the ${noun} has no leader: this member reaches no majority, or was removed; see "putnext cluster members"`,
+  behind: () => 'it has not caught up with its leader; see "putnext cluster members"',
 } as const
 
 export type MemberTrouble = keyof typeof MEMBER_TROUBLES

@@ -1,4 +1,4 @@
-/** The members of a store: queries about them, and changes to them. */
+/** The members of a group: queries about them, and changes to them. */
 
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -14,13 +14,13 @@ import {
   MemberStage,
   type MembersTold,
   MemberWish,
-  StoreV1Client,
 } from '../protocol/store-types.ts'
 import type { MembersChange } from '../raft/core-types.ts'
 import { type Member, RaftV1Client } from '../raft/raft-types.ts'
+import { reporterOf } from './events.ts'
 import { formerSelves, inWayOf, learnersOf, roomFor } from './learners.ts'
 import type { Replica } from './replica.ts'
-import type { Store } from './store.ts'
+import type { GroupKind } from './replicated-state.ts'
 
 /**
  * Timeout for contacting another node, in ms; and in election timeouts, if that is longer: with TLS, a new connection
@@ -32,48 +32,15 @@ const ASK_TIMEOUTS = 2
 const DEVICE_MS = 2_000
 const LOOK_MS = 10
 
-export interface MembershipService {
-  leader(): LeaderTold
-  members(): MembersTold
-  /** Ids of the stores that this one succeeds. Followers know them too. */
-  predecessors(): readonly bigint[]
-  /** See `Replica.untilElected`. */
-  untilElected(): Promise<void> | null
-  /** @throws StoreRefusal */
-  found(): Promise<void>
-  change(request: MemberRequest): Promise<void>
-}
-
-const NOWHERE: LeaderTold = { address: '', port: 0 }
+export const NOWHERE: LeaderTold = { address: '', port: 0 }
 
 const refuse = (reason: RefusalReason): never => {
   throw new StoreRefusal(reason)
 }
 
-/** The membership service of a store that is not replicated. */
-export function aloneWith(store: () => Store, name: string): MembershipService {
-  const none = {
-    self: 0n,
-    address: '',
-    port: 0,
-    stage: MemberStage.ALONE,
-    term: 0,
-    members: [],
-    witness: '',
-    witnessSilent: false,
-  }
-  return {
-    leader: () => NOWHERE,
-    members: () => ({ cluster: store().cluster, name, ...none }),
-    predecessors: () => store().predecessors,
-    untilElected: () => null,
-    found: async () => refuse('one-node'),
-    change: async () => refuse('one-node'),
-  }
-}
-
-export class ReplicaMembership implements MembershipService {
+export class ReplicaMembership {
   private readonly host: SocketHost
+  private readonly kind: GroupKind
   private readonly replica: () => Replica
   private readonly ended: (error: StackError) => StoreRefusal
   private readonly electionMs: number
@@ -84,18 +51,20 @@ export class ReplicaMembership implements MembershipService {
   private tended = { term: 0, commitIndex: 0 }
 
   /**
-   * @param replica - throws StoreRefusal while the store is being reopened
-   * @param ended - called if the journal fails while the store is being founded, since a log without members does not
+   * @param replica - throws StoreRefusal while it is being reopened
+   * @param ended - called if the journal fails while the group is being founded, since a log without members does not
    * notice that. Returns the error for the client
    */
   constructor(
     host: SocketHost,
+    kind: GroupKind,
     replica: () => Replica,
     ended: (error: StackError) => StoreRefusal,
     electionMs = 0,
   ) {
     this.electionMs = electionMs
     this.host = host
+    this.kind = kind
     this.replica = replica
     this.ended = ended
   }
@@ -105,7 +74,7 @@ export class ReplicaMembership implements MembershipService {
       const { address, port } = this.replica().leader ?? NOWHERE
       return { address, port }
     } catch (error) {
-      // The store is being reopened.
+      // The replica is being reopened.
       if (error instanceof StoreRefusal) return NOWHERE
       throw error
     }
@@ -115,14 +84,12 @@ export class ReplicaMembership implements MembershipService {
     return this.replica().describeMembers()
   }
 
-  predecessors(): readonly bigint[] {
-    return this.replica().store.predecessors
-  }
-
+  /** See {@link Replica.untilElected}. */
   untilElected(): Promise<void> | null {
     return this.replica().untilElected()
   }
 
+  /** @throws StoreRefusal */
   async found(): Promise<void> {
     const replica = this.replica()
     try {
@@ -136,7 +103,7 @@ export class ReplicaMembership implements MembershipService {
 
   async change(request: MemberRequest): Promise<void> {
     const replica = this.replica()
-    if (!replica.store.isLeading) refuse(replica.isWaiting ? 'waiting' : 'not-leader')
+    if (!replica.state.isLeading) refuse(replica.isWaiting ? 'waiting' : 'not-leader')
     const { wish, name, address } = request
     if (wish === MemberWish.ADD_MEMBER) return this.add(replica, request)
     if (wish === MemberWish.SET_WITNESS) return this.setWitness(replica, address)
@@ -184,16 +151,19 @@ export class ReplicaMembership implements MembershipService {
   }
 
   private async add(replica: Replica, { address, port }: MemberRequest): Promise<void> {
+    const { objectionTo } = this.kind
+    const objection = objectionTo === undefined ? null : await this.ask(address, port, objectionTo)
+    if (objection !== null) throw new StoreRefusal(objection)
     const {
       self: id,
       name,
       stage,
       cluster,
-    } = await this.ask(address, port, rpc => new StoreV1Client(rpc).members())
+    } = await this.ask(address, port, rpc => this.kind.apiOf(rpc).members())
     if (stage === MemberStage.ALONE) refuse('one-node')
     const isMember = replica.log.core.members.all.some(one => one.id === id)
     if (!isMember && stage !== MemberStage.WAITING) refuse('member-taken')
-    if (isMember && cluster !== 0n && cluster !== replica.store.cluster) refuse('member-taken')
+    if (isMember && cluster !== 0n && cluster !== replica.state.cluster) refuse('member-taken')
     const level = await this.levelOf({ id, address, port })
     if (level < replica.log.core.members.level) refuse('member-older')
     const node = { id, name, address, port }
@@ -207,7 +177,7 @@ export class ReplicaMembership implements MembershipService {
     if (displaced.length > 0) {
       await this.enter(replica, { remove: displaced })
       const text = `removed ${displaced.map(memberIdText).join(' and ')}, which had no vote and did not answer, to add ${name}`
-      this.host.runtime.event('warn', 'store.learner-removed', text)
+      reporterOf(this.host, this.kind.words)('warn', 'learner-removed', text)
     }
     await this.enter(replica, { add: [node] })
   }
@@ -216,7 +186,7 @@ export class ReplicaMembership implements MembershipService {
   private async deadAmong({ log }: Replica, members: readonly Member[]): Promise<readonly bigint[]> {
     const silent = members.filter(({ id }) => log.isSilent(id))
     const calls = await Promise.allSettled(
-      silent.map(({ address, port }) => this.ask(address, port, rpc => new StoreV1Client(rpc).leader())),
+      silent.map(({ address, port }) => this.ask(address, port, rpc => this.kind.apiOf(rpc).leader())),
     )
     return silent.filter((_, index) => calls[index]!.status === 'rejected').map(({ id }) => id)
   }
@@ -225,7 +195,7 @@ export class ReplicaMembership implements MembershipService {
   private levelOf({ id, address, port }: Omit<Member, 'name'>): Promise<number> {
     return this.ask(address, port, async rpc => {
       const [{ self }, level] = await Promise.all([
-        new StoreV1Client(rpc).members(),
+        this.kind.apiOf(rpc).members(),
         new RaftV1Client(rpc).level(),
       ])
       return self === id ? level : refuse('member-unreachable')
@@ -262,7 +232,7 @@ export class ReplicaMembership implements MembershipService {
   }
 
   /**
-   * Raises the log's command level to what all members now support; see levels.ts. A dead learner does not count: if it
+   * Raises the log's command level to what all members now support. A dead learner does not count: if it
    * returns with an older version, it gets no vote.
    * @throws StoreRefusal if a voter does not answer
    */
@@ -288,12 +258,12 @@ export class ReplicaMembership implements MembershipService {
    */
   tend(): void {
     const replica = this.replica()
-    const { store, log, self } = replica
+    const { state, log, self } = replica
     const { members, term, commitIndex } = log.core
     const { all, leaving } = members
     const needed = this.tended.term === term ? this.tended.commitIndex : commitIndex
     this.tended = { term, commitIndex }
-    if (!store.isLeading || leaving.length > 0) return
+    if (!state.isLeading || leaving.length > 0) return
     // Raising is refused during a membership change, and retried later.
     this.raising ??= this.raise(replica)
       .catch(() => {})
@@ -316,7 +286,7 @@ export class ReplicaMembership implements MembershipService {
   }
 
   /**
-   * Gives a learner its vote, if it answers now: a vote for one that has just died could cost the store its majority.
+   * Gives a learner its vote, if it answers now: a vote for one that has just died could cost the group its majority.
    * @param needed - index of the entry that the learner must have
    */
   private async promote({ log }: Replica, learner: Member, needed: number): Promise<void> {

@@ -4,18 +4,18 @@
  */
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import { beginAnew, readRemains, type TakeRemains } from '../journal/anew.ts'
 import { fileName, numbersOf } from '../journal/files.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isLatest, readMark } from '../journal/mark.ts'
 import { isDamage } from '../journal/recover.ts'
 import { readSnapshot, readSnapshotHeader, type SnapshotInfo } from '../journal/snapshot.ts'
-import { PartKind, savedPartXdr } from '../protocol/store-types.ts'
-import { decodeStored } from '../protocol/stored.ts'
 import { readMembers } from '../raft/members.ts'
 import type { Members } from '../raft/raft-types.ts'
 import { FORGOTTEN } from '../raft/standing.ts'
+import type { ReplicatedKind, ReplicatedState } from './replicated-state.ts'
+
+type MembersIn = ReplicatedKind<ReplicatedState>['membersIn']
 
 /**
  * Derives a member ID from its name and journal. A new disk gives a new ID, since it lacks the old member's promises.
@@ -35,20 +35,24 @@ interface Place {
  * Sets damaged files aside, and keeps the last snapshot if it is intact. The member keeps its identity. If its log was
  * idle when it was damaged, the member knows which entries it had, and votes only for candidates that have them too.
  * Otherwise it has no vote until it has an entry that the others committed without it.
- * @param error - why the store could not be opened
+ * @param error - why the replica could not be opened
  * @throws `error`, with nothing changed, if it is not damage, or if no file shows that there are other voters
  */
-export async function beginAgain({ disk, folder, name }: Place, error: unknown): Promise<void> {
+export async function beginAgain(
+  { disk, folder, name }: Place,
+  membersIn: MembersIn,
+  error: unknown,
+): Promise<void> {
   if (!isDamage(error)) throw error
   const lock = await disk.lock(`${folder}/lock`)
   try {
-    const found = new MembersFound()
+    const found = new MembersFound(membersIn)
     const { salt, term } = await readRemains(disk, folder, name, found.take)
     const snapshot = await lastSnapshot(disk, folder)
     const mark = await readMark(disk, folder)
     const latest = mark?.salt === salt && (await isLatest(disk, folder, mark)) ? mark : null
     // If this journal was still recovering from earlier damage, keep the earlier one: it may hold the only remaining
-    // data, as on a store's last member.
+    // data, as on a group's last member.
     const isUseless = mark?.isLost === true || mark?.vote.candidate === FORGOTTEN
     // Starting afresh needs other members. A member that has already done so once must have them.
     if (salt === null || !(isUseless || hasOthers(found.latest, idOf(name, { number: salt >>> 0 }))))
@@ -63,22 +67,22 @@ export async function beginAgain({ disk, folder, name }: Place, error: unknown):
 const hasOthers = (members: Members | null, self: bigint): boolean =>
   members !== null && [...members.voters, ...members.leaving].some(id => id !== self)
 
-/** Finds the latest membership in a store's files. */
+/** Finds the latest membership in a member's files. */
 export class MembersFound {
   latest: Members | null = null
   private index = 0
-  private readonly xdr = new XdrBytes()
+  private readonly membersIn: MembersIn
+
+  constructor(membersIn: MembersIn) {
+    this.membersIn = membersIn
+  }
 
   readonly take: TakeRemains = (kind, data, index) => {
-    const members = kind === 'entry' ? readMembers(data) : this.partOf(data)
+    const bytes = kind === 'entry' ? data : this.membersIn(data)
+    const members = bytes && readMembers(bytes)
     if (members === null || index < this.index) return
     this.latest = members
     this.index = index
-  }
-
-  private partOf(snapshot: Uint8Array): Members | null {
-    const part = decodeStored(this.xdr, savedPartXdr, snapshot)
-    return part.kind === PartKind.MEMBERS ? readMembers(part.members) : null
   }
 }
 

@@ -1,0 +1,18 @@
+/** The server's side of `GroupApi`. */
+import { refusalOr } from '../protocol/refusal.ts'
+import type { LeaderTold, MemberRequest, MembersTold } from '../protocol/store-types.ts'
+import type { ReplicaMembership } from './membership.ts'
+
+export interface GroupService {
+  leader(): LeaderTold
+  members(): MembersTold | Promise<MembersTold>
+  found(): Promise<string>
+  changeMembers(request: MemberRequest): Promise<string>
+}
+
+export const groupService = (membership: ReplicaMembership): GroupService => ({
+  leader: () => membership.leader(),
+  members: () => membership.untilElected()?.then(() => membership.members()) ?? membership.members(),
+  found: async () => (await refusalOr(() => membership.found())) ?? '',
+  changeMembers: async request => (await refusalOr(() => membership.change(request))) ?? '',
+})

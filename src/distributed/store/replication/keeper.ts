@@ -1,0 +1,270 @@
+/** Keeps a state open on a node: serves calls, reopens it after a disk error, and scrubs its files. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
+import { watchFullDisk } from '../../../stack/machine/full-disk.ts'
+import { RpcServer, type SocketHost } from '../../rpc/index.ts'
+import { SEGMENT_BYTES } from '../journal/journal.ts'
+import { RAFT_RULE } from '../protocol/port.ts'
+import { StoreRefusal } from '../protocol/refusal.ts'
+import type { Report } from '../raft/links.ts'
+import { RAFT } from '../raft/raft-types.ts'
+import { canBootstrap } from './bootstrap.ts'
+import { reporterOf } from './events.ts'
+import type { ReplicatedState, StateOptions, StateWords } from './replicated-state.ts'
+import { Scrubber } from './scrubber.ts'
+
+/** Interval between attempts to reopen a state after a disk error, in ms. */
+const REOPEN_MS = 1_000
+/** Interval of the periodic work, in ms. */
+const TICK_MS = 1_000
+
+export interface KeeperOptions
+  extends Pick<StateOptions, 'disk' | 'folder' | 'name' | 'snapshotBytes' | 'segmentBytes'> {
+  /** Called whenever the state has been opened, and once a second. */
+  readonly onTick?: () => void
+  /** Called when no call is served any more, before the state is closed. */
+  readonly onStopped?: () => void
+}
+
+export abstract class Keeper<State extends ReplicatedState> {
+  /** The owner adds its program, and then calls {@link listen}. */
+  readonly rpc: RpcServer
+  /** Null while it is being reopened. Each reopening makes a new one. */
+  state: State | null = null
+  /** Logs an event under this state's prefix and name. */
+  readonly report: Report
+  protected readonly host: SocketHost
+  protected readonly words: StateWords
+  private readonly options: KeeperOptions
+  private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
+  private readonly ticking = new Timer(() => this.tick())
+  private readonly scrubber: Scrubber
+  /** Serializes opening and closing, so that one state is closed before the next is opened. */
+  private last: Promise<void> = Promise.resolve()
+  private isClosed = false
+  /** Set if the last disk error was a full disk. */
+  private isStillFull: (() => boolean) | null = null
+  /** Index of the last durable entry when the state was opened. */
+  private openedAt = 0
+  /** The disk error after which the state is closed; null once it is open again. */
+  private endReason: string | null = null
+  private loggedId = 0n
+
+  constructor(host: SocketHost, words: StateWords, options: KeeperOptions) {
+    this.host = host
+    this.words = words
+    this.options = options
+    this.report = reporterOf(host, words)
+    this.scrubber = new Scrubber(
+      host.runtime,
+      async pause => {
+        await this.state?.scrub(pause).catch(error => this.reportError('not-saved', error))
+      },
+      () => this.position,
+    )
+    // Do not log each failed call while the state is reopening: that is already logged once.
+    const onError = (error: unknown): void => {
+      if (this.state !== null) this.reportError('failed', error)
+    }
+    this.rpc = new RpcServer(host, { onError, rule: program => (program === RAFT ? RAFT_RULE : undefined) })
+  }
+
+  protected abstract openState(options: StateOptions): Promise<State>
+
+  /** What has to be closed. */
+  protected get opened(): Pick<State, 'close' | 'abandon'> | null {
+    return this.state
+  }
+
+  /** As `CommandLog.position`. */
+  protected get position(): number {
+    return 0
+  }
+
+  /** Index of the last durable entry; 0 while the state is closed. */
+  protected get written(): number {
+    return this.state?.applied.index ?? 0
+  }
+
+  /** Call {@link close} if it fails. @throws StackError as `Journal.open` */
+  async open(): Promise<void> {
+    const { disk, folder, name, snapshotBytes, segmentBytes } = this.options
+    const { runtime } = this.host
+    const isNew = await canBootstrap(disk, folder, this.words)
+    const state = await this.openState({
+      disk,
+      folder,
+      name,
+      snapshotBytes,
+      segmentBytes,
+      found: isNew,
+      random: runtime.identity,
+      clock: runtime.clock,
+      timers: runtime.timers,
+      marks: runtime,
+      onUpkeepFailed: error => this.reportError('not-saved', error),
+      onEnded: error => this.ended(error),
+      refusalFor: error => diskRefusal(isDiskFull(error)),
+    })
+    // The node stopped meanwhile.
+    if (this.isClosed) return state.close()
+    this.state = state
+    this.openedAt = this.written
+    if (isNew) this.report('info', 'new', `J1: a new ${this.words.noun} begins in ${folder}`)
+    for (const { id, text } of state.findings)
+      if (id !== 'J2' && id !== 'J3') this.report('info', 'found', `${id}: ${text}`)
+    this.tick()
+  }
+
+  /** @throws StackError `ERR_ADDR_IN_USE` */
+  async listen(port: number): Promise<void> {
+    await this.rpc.listen({ port })
+  }
+
+  /** This node's state, whether it leads or not. @throws StoreRefusal `disk-full`, `reopening` */
+  own(): State {
+    if (this.state === null) throw this.refusal()
+    return this.state
+  }
+
+  /** The state, if this node answers clients. @throws StoreRefusal `disk-full`, `reopening`, `not-leader`, `waiting` */
+  current(): State {
+    const state = this.own()
+    if (!state.isLeading) throw new StoreRefusal(this.isWaiting ? 'waiting' : 'not-leader')
+    return state
+  }
+
+  /** Whether this node waits to be added to a group. */
+  get isWaiting(): boolean {
+    return false
+  }
+
+  /** Both are false while the state is closed after a disk error. */
+  get leadership(): { readonly hasLeader: boolean; readonly isLeader: boolean } {
+    const isLeader = this.state?.isLeading === true
+    return { isLeader, hasLeader: isLeader }
+  }
+
+  /** The group's id; 0 until this node has learned it. */
+  get id(): bigint {
+    return this.loggedId
+  }
+
+  /** The reason why this node does not do its job; null if it does. */
+  health(): string | null {
+    return this.endReason === null ? (this.state?.distrust ?? null) : `it is closed: ${this.endReason}`
+  }
+
+  /** True from a write that found the disk full until one succeeds, or a segment fits. Reopening needs no room. */
+  get isDiskFull(): boolean {
+    return this.written <= this.openedAt && this.isStillFull?.() === true
+  }
+
+  /** The refusal for requests that arrive before the state is open again. */
+  protected refusal(): StoreRefusal {
+    return diskRefusal(this.isStillFull !== null)
+  }
+
+  private noteDiskError(error: unknown): void {
+    const { disk, folder, segmentBytes = SEGMENT_BYTES } = this.options
+    this.isStillFull = isDiskFull(error) ? watchFullDisk(disk, folder, segmentBytes) : null
+  }
+
+  private tick(): void {
+    this.logId()
+    this.tend()
+    this.options.onTick?.()
+    this.arm(this.ticking, TICK_MS)
+  }
+
+  /** The periodic work of a subclass. */
+  protected tend(): void {}
+
+  /** An operator needs the id after the group is lost, to let its clients continue with a restored one. */
+  private logId(): void {
+    const id = this.state?.cluster ?? 0n
+    if (id === 0n || id === this.loggedId) return
+    this.loggedId = id
+    this.report('info', 'id', `the id of this ${this.words.noun} is ${id}`)
+  }
+
+  private arm(timer: Timer, ms: number): void {
+    const { clock, timers } = this.host.runtime
+    if (!this.isClosed) timers.arm(timer, after(clock.now(), milliseconds(ms)))
+  }
+
+  /**
+   * Closes the state after a journal failure, and schedules reopening. That recovers the durable changes, and possibly
+   * some that were in progress.
+   */
+  protected ended(error: Error): void {
+    this.reportError('ended', error)
+    this.endReason = error.message
+    this.noteDiskError(error)
+    this.shut()
+    this.arm(this.retry, REOPEN_MS)
+  }
+
+  /** Reopens the state, because its directory now holds another log. */
+  protected anew(): void {
+    this.isStillFull = null
+    this.shut()
+    this.inTurn(() => this.reopen())
+  }
+
+  protected shut(): void {
+    const { opened } = this
+    this.state = null
+    this.inTurn(async () => opened?.close())
+  }
+
+  private inTurn(act: () => Promise<void>): void {
+    this.last = this.last.then(act).catch(() => {})
+  }
+
+  private async reopen(): Promise<void> {
+    if (this.isClosed) return
+    try {
+      await this.open()
+      this.endReason = null
+      if (this.state !== null) this.report('info', 'opened', `the ${this.words.noun} goes on`)
+    } catch (error) {
+      this.reportError('closed', error)
+      this.noteDiskError(error)
+      this.arm(this.retry, REOPEN_MS)
+    }
+  }
+
+  private reportError(event: string, error: unknown): void {
+    this.report('error', event, (error as Error).message)
+  }
+
+  async close(): Promise<void> {
+    this.stop()
+    await this.rpc.close()
+    this.options.onStopped?.()
+    await this.last
+    await this.opened?.close()
+  }
+
+  /** Stops as if the process had died. */
+  abandon(): void {
+    this.stop()
+    void this.rpc.close()
+    this.options.onStopped?.()
+    this.opened?.abandon()
+  }
+
+  private stop(): void {
+    this.isClosed = true
+    this.scrubber.end()
+    this.host.runtime.timers.cancel(this.retry)
+    this.host.runtime.timers.cancel(this.ticking)
+  }
+}
+
+const diskRefusal = (isFull: boolean): StoreRefusal => new StoreRefusal(isFull ? 'disk-full' : 'reopening')
+
+const isDiskFull = (error: unknown): boolean =>
+  error instanceof StackError && (error.code === 'ERR_DISK_FULL' || isDiskFull(error.cause))

@@ -1,0 +1,226 @@
+/** Runs a `PlainState` on a log. It owns the group's id and the members in a snapshot, so the state sees neither. */
+import { assert } from '../../../stack/base/assert.ts'
+import type { Finding } from '../journal/cases.ts'
+import type { CommandLog } from '../journal/command-log.ts'
+import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
+import { RECORD_MARK, readRecord, writeRecord } from './group-record.ts'
+import { COMMAND_BYTES_MAX, type Proposal, Proposals, refuseToAnswer } from './proposals.ts'
+import { randomId } from './random-id.ts'
+import type { PlainLog, PlainState, ReplicatedState, StateOptions } from './replicated-state.ts'
+import type { Pause } from './scrubber.ts'
+import { Snapshots } from './snapshots.ts'
+
+export type ResultOf<State extends PlainState<unknown>> = ReturnType<State['apply']>
+
+interface Own extends Proposal {
+  readonly command: Uint8Array
+  readonly resolve: (result: unknown) => void
+}
+
+interface Applier {
+  /** @returns {@link SKIPPED} if the command had no effect here */
+  run(command: Uint8Array, index: number): unknown
+  afterBatch(bytes: number): void
+}
+
+const SKIPPED = Symbol('skipped')
+
+class PlainProposals extends Proposals<Own> {
+  private readonly applier: Applier
+
+  constructor(log: CommandLog, applier: Applier) {
+    super(log, log.journal.snapshot?.index ?? 0)
+    this.applier = applier
+  }
+
+  propose(command: Uint8Array): Promise<unknown> {
+    const index = this.enter(command)
+    this.log.decide()
+    return new Promise((resolve, reject) => this.expect({ index, command, resolve, reject }, command.length))
+  }
+
+  protected applyOwn({ index, command, resolve, reject }: Own): void {
+    const result = this.applier.run(command, index)
+    // The other members apply it.
+    if (result === SKIPPED) reject(new StoreRefusal('leader-lost'))
+    else resolve(result)
+  }
+
+  protected applyOther(command: Uint8Array, index: number): void {
+    this.applier.run(command, index)
+  }
+
+  protected afterBatch(bytes: number): void {
+    this.applier.afterBatch(bytes)
+  }
+}
+
+export interface PlainParts<State> {
+  readonly plain: State
+  readonly identity: string
+  /** From the snapshot; 0 without one. */
+  readonly cluster: bigint
+  readonly savedBytes: number
+  readonly onDistrust: (reason: string) => void
+}
+
+export class PlainReplica<State extends PlainState<unknown>>
+  implements ReplicatedState, PlainLog<ResultOf<State>>
+{
+  readonly plain: State
+  cluster: bigint
+  isLeading = false
+  leadership = 0
+  distrust: string | null = null
+  private readonly log: CommandLog
+  private readonly options: StateOptions
+  private readonly parts: PlainParts<State>
+  private readonly proposals: PlainProposals
+  private readonly snapshots: Snapshots
+  private isEnded = false
+
+  constructor(log: CommandLog, options: StateOptions, parts: PlainParts<State>) {
+    this.plain = parts.plain
+    this.cluster = parts.cluster
+    this.log = log
+    this.options = options
+    this.parts = parts
+    this.proposals = new PlainProposals(log, {
+      run: (command, index) => this.run(command, index),
+      afterBatch: bytes => this.afterBatch(bytes),
+    })
+    this.snapshots = new Snapshots(
+      {
+        log,
+        savedBytes: parts.savedBytes,
+        applied: () => this.proposals.applied,
+        take: members =>
+          this.distrust === null ? { parts: withHead(this.record(members), this.plain.save()) } : null,
+        touch: () => (this.isLeading ? this.proposals.propose(this.record(null)) : null),
+      },
+      options,
+    )
+  }
+
+  get findings(): readonly Finding[] {
+    return this.log.journal.findings
+  }
+
+  get applied(): { readonly index: number } {
+    return { index: this.proposals.applied }
+  }
+
+  get level(): number {
+    return this.log.level
+  }
+
+  propose(command: Uint8Array): Promise<ResultOf<State>> {
+    assert(command[0]! < RECORD_MARK, 'a command begins with a byte below 254')
+    refuseIf(command.length > COMMAND_BYTES_MAX, 'txn-too-long')
+    refuseIf(!this.isLeading, 'not-leader')
+    return this.proposals.propose(command) as Promise<ResultOf<State>>
+  }
+
+  confirm(): Promise<void> | null {
+    if (!this.isLeading) return Promise.reject(new StoreRefusal('not-leader'))
+    return (
+      this.log.confirm()?.then(() => refuseIf(this.distrust !== null, 'not-leader'), refuseToAnswer) ?? null
+    )
+  }
+
+  announceCommit(): void {
+    this.log.announceCommit()
+  }
+
+  stopTrusting(reason: string): void {
+    if (this.distrust !== null) return
+    this.distrust = reason
+    this.stopServing()
+    this.parts.onDistrust(reason)
+  }
+
+  apply(): number {
+    return this.proposals.apply()
+  }
+
+  private run(command: Uint8Array, index: number): unknown {
+    if (this.distrust !== null) return SKIPPED
+    try {
+      return command[0] === RECORD_MARK ? this.applyRecord(command) : this.plain.apply(command, index)
+    } catch (error) {
+      this.stopTrusting(`entry ${index} cannot be applied: ${error instanceof Error ? error.message : error}`)
+      return SKIPPED
+    }
+  }
+
+  private applyRecord(command: Uint8Array): void {
+    const { cluster, identity } = readRecord(command)!
+    const own = this.parts.identity
+    if (identity !== own)
+      this.stopTrusting(`its group runs ${identity}, and this member runs ${own}: remove it`)
+    this.cluster ||= cluster
+  }
+
+  private afterBatch(bytes: number): void {
+    if (this.isEnded || this.distrust !== null) return
+    this.plain.onApplied?.()
+    this.snapshots.logged(bytes)
+    this.snapshots.look()
+  }
+
+  private record(members: Uint8Array | null, cluster = this.cluster): Uint8Array {
+    return writeRecord({ cluster, identity: this.parts.identity, members })
+  }
+
+  async lead(): Promise<void> {
+    this.leadership++
+    if (this.distrust !== null) return
+    this.isLeading = true
+    // The record is appended first, so it precedes every command.
+    const founded =
+      this.cluster === 0n ? this.proposals.propose(this.record(null, randomId(this.options.random))) : null
+    founded?.catch(() => {})
+    try {
+      this.plain.lead?.()
+    } catch (error) {
+      this.stopTrusting(`it cannot begin to lead: ${error instanceof Error ? error.message : error}`)
+    }
+  }
+
+  follow(): void {
+    this.proposals.fail(new StoreRefusal('leader-lost'))
+    this.stopServing()
+  }
+
+  private stopServing(): void {
+    if (!this.isLeading) return
+    this.isLeading = false
+    this.plain.follow?.()
+  }
+
+  /** Makes a snapshot now. */
+  save(): Promise<void> {
+    return this.snapshots.save()
+  }
+
+  scrub(pause: Pause): Promise<void> {
+    return this.snapshots.scrub(pause)
+  }
+
+  abandon(): void {
+    this.isEnded = true
+    void this.log.abandon()
+    this.plain.end?.()
+  }
+
+  async close(): Promise<void> {
+    this.isEnded = true
+    await this.snapshots.end()
+    await this.log.close().finally(() => this.plain.end?.())
+  }
+}
+
+function* withHead(head: Uint8Array, parts: Iterable<Uint8Array>): Generator<Uint8Array> {
+  yield head
+  yield* parts
+}

@@ -1,0 +1,119 @@
+/** One member of a group on a node: its replica, the RAFT program, its health, and the changes of members. */
+import type { SocketHost } from '../../rpc/index.ts'
+import { handOver } from '../raft/hand-over.ts'
+import { raftV1Service } from '../raft/raft-types.ts'
+import { Keeper, type KeeperOptions } from './keeper.ts'
+import { MEMBER_TROUBLES, MemberHealth, type MemberTrouble } from './member-health.ts'
+import { ReplicaMembership } from './membership.ts'
+import { ELECTION_MS, Replica, type ReplicaSettings } from './replica.ts'
+import type { ReplicatedKind, ReplicatedState, StateOptions } from './replicated-state.ts'
+
+/** Maximum concurrent calls from other members. */
+const MEMBER_CALLS = 4_096
+
+export class ReplicaKeeper<State extends ReplicatedState> extends Keeper<State> {
+  readonly membership: ReplicaMembership
+  /** Null while it is being reopened. */
+  replica: Replica<State> | null = null
+  private readonly kind: ReplicatedKind<State>
+  private readonly settings: ReplicaSettings
+  private readonly memberHealth: MemberHealth
+
+  constructor(host: SocketHost, kind: ReplicatedKind<State>, options: KeeperOptions & ReplicaSettings) {
+    super(host, kind.words, options)
+    this.kind = kind
+    this.settings = options
+    this.memberHealth = new MemberHealth(options.electionMs ?? ELECTION_MS)
+    this.membership = new ReplicaMembership(
+      host,
+      kind,
+      () => this.member(),
+      error => {
+        this.ended(error)
+        return this.refusal()
+      },
+      options.electionMs,
+    )
+    this.rpc.add(
+      raftV1Service({
+        say: say => this.member().say(say),
+        piece: piece => this.member().piece(piece),
+        level: () => this.member().level(),
+      }),
+      // These calls wait for a disk, or are held until there is a reply.
+      { concurrency: MEMBER_CALLS, concurrencyPerConnection: MEMBER_CALLS },
+    )
+  }
+
+  protected async openState(options: StateOptions): Promise<State> {
+    const { host, kind, settings } = this
+    const events = {
+      onOver: (error: Error | null) => (error === null ? this.anew() : this.ended(error)),
+      onLeads: (leads: boolean) =>
+        this.report('info', leads ? 'leads' : 'follows', `term ${this.replica?.log.core.term}`),
+    }
+    this.replica = await Replica.open({ host, kind, options, settings, events })
+    return this.replica.state
+  }
+
+  /** On the member's own port, it then announces itself to the others. */
+  override async listen(port: number): Promise<void> {
+    await super.listen(port)
+    if (port === this.settings.port) this.replica?.greet()
+  }
+
+  /** @throws StoreRefusal `disk-full`, `reopening` */
+  member(): Replica<State> {
+    if (this.replica === null || this.state === null) throw this.refusal()
+    return this.replica
+  }
+
+  protected override get opened(): Replica<State> | null {
+    return this.replica
+  }
+
+  protected override get position(): number {
+    return this.replica?.log.position ?? 0
+  }
+
+  protected override get written(): number {
+    return this.replica?.log.journal.durableIndex ?? 0
+  }
+
+  override get isWaiting(): boolean {
+    return this.replica?.isWaiting === true
+  }
+
+  override get leadership(): Keeper<State>['leadership'] {
+    const isLeader = this.state?.isLeading === true
+    return { isLeader, hasLeader: isLeader || this.replica?.log.core.missesLeader === false }
+  }
+
+  override health(): string | null {
+    const reason = super.health()
+    if (reason !== null) return reason
+    const { trouble } = this
+    return trouble && MEMBER_TROUBLES[trouble](this.words.noun)
+  }
+
+  get trouble(): MemberTrouble | null {
+    return this.memberHealth.troubleAt(this.replica?.facts ?? null, this.host.runtime.clock.now())
+  }
+
+  protected override tend(): void {
+    this.memberHealth.sample(this.replica?.facts ?? null, this.host.runtime.clock.now())
+    if (this.state?.isLeading === true) this.membership.tend()
+    else this.replica?.passLead()
+  }
+
+  protected override shut(): void {
+    super.shut()
+    this.replica = null
+  }
+
+  /** A leader first hands over to another member. */
+  override async close(): Promise<void> {
+    if (this.replica !== null) await handOver(this.replica.log, this.host.runtime)
+    await super.close()
+  }
+}

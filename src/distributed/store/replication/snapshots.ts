@@ -1,0 +1,118 @@
+/** Makes snapshots of a state as its log grows, and when its files are found corrupt. */
+import type { CommandLog } from '../journal/command-log.ts'
+import { damageOf, type Pause } from './scrubber.ts'
+import { staggered } from './staggered.ts'
+
+export const SNAPSHOT_BYTES = 64 * 1024 * 1024
+
+export interface SnapshotOptions {
+  /**
+   * Log size after which a snapshot is made, in bytes. Default: 64 MiB, or the size of the last snapshot if that is
+   * larger. The members of a group make theirs up to 30 % earlier.
+   */
+  readonly snapshotBytes?: number | undefined
+  /**
+   * Called if a snapshot or compaction fails. The operation is retried, and the log grows meanwhile. Also called if
+   * stored data is found corrupt; the state is then saved again.
+   */
+  readonly onUpkeepFailed?: ((error: Error) => void) | undefined
+}
+
+export interface Saved {
+  readonly log: CommandLog
+  /** Size of the snapshot that the state was read from, in bytes. */
+  readonly savedBytes: number
+  /** Index of the last applied entry. */
+  applied(): number
+  /**
+   * The state as it is now. Its parts are read while further commands are applied, and `release` is called then.
+   * @param members - as `CommandLog.membersAt`
+   * @returns null if the state must not be saved
+   */
+  take(
+    members: Uint8Array | null,
+  ): { readonly parts: Iterable<Uint8Array>; readonly release?: () => void } | null
+  /** Adds an entry that changes nothing. @returns null if this member does not lead */
+  touch(): Promise<unknown> | null
+}
+
+export class Snapshots {
+  private readonly saved: Saved
+  private readonly snapshotBytes: number
+  private readonly onFailed: (error: Error) => void
+  private loggedBytes = 0
+  private savedBytes: number
+  private last: Promise<unknown> = Promise.resolve()
+  private isSaving = false
+
+  constructor(saved: Saved, { snapshotBytes = SNAPSHOT_BYTES, onUpkeepFailed = () => {} }: SnapshotOptions) {
+    this.saved = saved
+    this.savedBytes = saved.savedBytes
+    this.snapshotBytes = snapshotBytes
+    this.onFailed = onUpkeepFailed
+  }
+
+  /** Counts bytes added to the log. */
+  logged(bytes: number): void {
+    this.loggedBytes += bytes
+  }
+
+  /** Called when commands were applied. A failed snapshot is retried once the log has grown by the same amount again. */
+  look(): void {
+    const dueBytes = Math.max(this.snapshotBytes, this.savedBytes) * staggered(this.saved.log.position)
+    if (this.isSaving || this.loggedBytes < dueBytes) return
+    this.isSaving = true
+    this.save()
+      .catch(error => this.onFailed(error))
+      .finally(() => {
+        this.isSaving = false
+      })
+  }
+
+  /** Makes a snapshot, which speeds up the next start and shortens the log. Commands continue meanwhile. */
+  save(): Promise<void> {
+    const { log } = this.saved
+    return this.inTurn(async () => {
+      const index = this.saved.applied()
+      const info = { index, term: log.journal.termAt(index)! }
+      // Before `take`, which may throw.
+      this.loggedBytes = this.savedBytes = 0
+      const taken = this.saved.take(log.membersAt(index))
+      if (taken === null) return
+      try {
+        await log.journal.saveSnapshot(info, this.counted(taken.parts))
+      } finally {
+        taken.release?.()
+      }
+      await log.compact()
+    })
+  }
+
+  /** Rereads the files, and saves the state again if they are corrupt. */
+  async scrub(pause: Pause): Promise<void> {
+    const damage = await damageOf(this.saved.log.journal, pause)
+    if (damage === null) return
+    this.onFailed(damage)
+    // Append an entry first, since the new snapshot must have a higher index than the corrupt one.
+    await this.saved.touch()
+    await this.save()
+  }
+
+  private *counted(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
+    for (const bytes of parts) {
+      this.savedBytes += bytes.length
+      yield bytes
+    }
+  }
+
+  private async inTurn(act: () => Promise<unknown>): Promise<void> {
+    const done = this.last.then(act)
+    this.last = done.catch(() => {})
+    await done
+  }
+
+  /** Resolves when all started operations are done. */
+  async end(): Promise<void> {
+    await this.last
+  }
+}

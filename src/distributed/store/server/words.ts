@@ -1,0 +1,9 @@
+/** How the messages and events of replication speak of a store. */
+import type { StateWords } from '../replication/replicated-state.ts'
+
+export const STORE_WORDS: StateWords = {
+  noun: 'store',
+  eventPrefix: 'store',
+  configKey: 'services.store',
+  initHint: folder => `to begin a new store there, run "putnext kv init ${folder}"`,
+}
