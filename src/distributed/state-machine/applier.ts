@@ -20,18 +20,19 @@
  *    only when `isAgreed()` is true, and give it up on a fault. So no file holds a state that a majority did not have,
  *    and mended code can always start from the files.
  */
-import type { StackError } from '../../stack/base/errors.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
+import { Comparison, type SavedComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
+import { type CallBatch, type CommandCall, encodeCheckpoint, encodeVerdict, readEntry } from './entries.ts'
+import { type MachineFault, newerFormatFault, upgradeFault, versionFault } from './faults.ts'
+import { commandContext, runCommand, runQuery } from './run.ts'
+import { type SavedSessions, Sessions } from './sessions.ts'
+import { readSnapshot, writeSnapshot } from './snapshot.ts'
+import { digestOf, initialState, migrated, restoreState, saveState, unsaveableError } from './state.ts'
+import type { Digest } from './values/state-writers.ts'
 
-export interface MachineFault {
-  /**
-   * - `differs`: the majority has another state, or had other results.
-   * - `no-majority`: the members differ, and no majority agrees.
-   * - `version`: the definition cannot run this log, so nothing is applied.
-   */
-  readonly kind: 'differs' | 'no-majority' | 'version'
-  readonly error: StackError
-}
+export type { MachineFault }
 
 export interface TakenSnapshot {
   /** Each has at most 1 MiB. The first byte of each is below 255. */
@@ -52,26 +53,226 @@ export interface RanCommand {
   readonly reply: Uint8Array
 }
 
-export declare class Applier {
-  constructor(machine: StateMachine, onCommand?: (command: RanCommand) => void)
-  /** 0n until the first `leadEntry` is applied. */
-  readonly cluster: bigint
-  /** The version that runs now; 0 until the first `leadEntry` is applied. */
+/** What a snapshot holds besides the user's state. */
+interface SnapshotHead {
+  readonly name: string
   readonly version: number
-  readonly state: unknown
-  readonly sessionCount: number
-  readonly fault: MachineFault | null
+  readonly cluster: bigint
+  readonly nowMs: number
+  readonly commandCount: number
+  readonly sessions: SavedSessions
+  readonly comparison: SavedComparison
+}
+
+/** A definition, followed by those that it upgrades from. */
+const lineageOf = (machine: StateMachine): StateMachine[] =>
+  machine.upgrade ? [machine, ...lineageOf(machine.upgrade.from)] : [machine]
+
+export class Applier {
+  /** 0n until the first `leadEntry` is applied. */
+  cluster = 0n
+  /** The version that runs now; 0 until the first `leadEntry` is applied. */
+  version = 0
+  state: unknown
   /** Why the state cannot be saved, with the path and the command; null if it can. */
-  readonly unsaveable: StackError | null
-  restore(parts: readonly Uint8Array[]): void
+  unsaveable: StackError | null = null
+  private readonly machine: StateMachine
+  /** The definition of {@link version}. */
+  private running: StateMachine
+  private readonly onCommand: ((command: RanCommand) => void) | undefined
+  private readonly sessions = new Sessions()
+  private readonly comparison: Comparison
+  /** Set once this member cannot follow the log. */
+  private halt: MachineFault | null = null
+  private nowMs = 0
+  private commandCount = 0
+  private firstSeed = 0
+
+  /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
+  constructor(machine: StateMachine, onCommand?: (command: RanCommand) => void) {
+    this.machine = this.running = machine
+    this.onCommand = onCommand
+    this.state = initialState(machine)
+    this.comparison = new Comparison(machine.name, last => this.digest(last))
+  }
+
+  get fault(): MachineFault | null {
+    return this.halt ?? this.comparison.fault
+  }
+
+  get sessionCount(): number {
+    return this.sessions.count
+  }
+
   /** @returns for a `callsEntry`, the replies of each batch, in the order of its calls; otherwise no batches */
-  apply(index: number, entry: Uint8Array): Uint8Array[][]
+  apply(index: number, bytes: Uint8Array): Uint8Array[][] {
+    const entry = readEntry(bytes)
+    if (entry === null) this.halt ??= newerFormatFault(this.machine.name)
+    else if (this.halt === null) {
+      this.nowMs = Math.max(this.nowMs, entry.nowMs)
+      this.sessions.advance(this.nowMs)
+      if (entry.kind === 'calls') {
+        const replies = entry.batches.map(batch => this.applyBatch(index, batch))
+        if (this.fault === null) return replies
+      } else if (entry.kind === 'lead') this.lead(index, entry.name, entry.version, entry.cluster)
+      else if (entry.kind === 'open') this.sessions.open(index)
+      else if (entry.kind === 'close') this.sessions.close(entry.session)
+      else if (entry.kind === 'checkpoint') this.comparison.checkpoint(index, entry, this.nowMs)
+      else this.comparison.judge(entry)
+    }
+    if (entry?.kind !== 'calls') return []
+    // The other members may have run these calls, with other results.
+    const reply = unknownReply(this.fault!.error)
+    return entry.batches.map(({ calls }) => calls.map(() => reply))
+  }
+
+  private applyBatch(index: number, batch: CallBatch): Uint8Array[] {
+    const session = this.sessions.resume(batch.session, batch.firstOpen)
+    return batch.calls.map(call => {
+      if (session === null) return EXPIRED
+      const known = this.sessions.replyTo(session, call.number)
+      if (known !== null) return known
+      // A refusal is kept too. Otherwise a delayed copy of a refused call could run after an upgrade.
+      const reply = this.versionRefusal(batch.version) ?? this.run(index, batch.session, call)
+      this.sessions.keep(session, call.number, reply)
+      return reply
+    })
+  }
+
+  private run(index: number, session: number, { number, name, argument }: CommandCall): Uint8Array {
+    const { nowMs } = this
+    // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
+    const seed = (this.firstSeed + this.commandCount++) >>> 0
+    const reply = runCommand(this.running, this.state, name, argument, commandContext(nowMs, seed))
+    this.comparison.ran({ name, index }, hashOfReply(reply))
+    this.onCommand?.({ index, session, number, name, argument, nowMs, seed, reply })
+    return reply
+  }
+
   /** @param version - of the client's definition @returns a reply for `readReply` */
-  query(name: string, argument: Uint8Array, version: number): Uint8Array
-  checkpointEntry(nowMs: number): Uint8Array | null
+  query(name: string, argument: Uint8Array, version: number): Uint8Array {
+    const refusal = this.fault === null ? this.versionRefusal(version) : refusalReply(this.fault.error)
+    if (refusal !== null) return refusal
+    if (Object.hasOwn(this.running.queries, name)) this.comparison.queried(name)
+    return runQuery(this.running, this.state, name, argument)
+  }
+
+  /** An older definition would take a newer client's arguments for something else. */
+  private versionRefusal(clientVersion: number): Uint8Array | null {
+    if (clientVersion <= this.version) return null
+    const { name } = this.machine
+    if (this.version === 0)
+      return refusalReply(new StackError('ERR_BUSY', `the state machine ${name} has not started yet`))
+    return refusalReply(
+      new StackError(
+        'ERR_NOT_SUPPORTED',
+        `the state machine ${name} runs version ${this.version}, and this client has version ${clientVersion}`,
+        { hint: 'upgrade all members before their clients' },
+      ),
+    )
+  }
+
+  private lead(index: number, name: string, version: number, cluster: bigint): void {
+    this.comparison.requestCheck()
+    if (version <= this.version) return
+    const target = this.definitionOf(name, version)
+    if (target === null) return
+    const isNew = this.version === 0
+    try {
+      if (isNew && target !== this.machine) this.state = initialState(target)
+      if (!isNew)
+        for (const step of lineageOf(target).reverse())
+          if (step.version > this.version) this.state = migrated(step, this.state)
+    } catch (error) {
+      this.halt = upgradeFault(target, error)
+      return
+    }
+    this.adopt(target, isNew ? cluster : this.cluster)
+    this.comparison.replaced({ name: isNew ? 'initial' : 'upgrade.migrate', index })
+  }
+
+  /** Halts this member if it lacks the definition. */
+  private definitionOf(name: string, version: number): StateMachine | null {
+    const found = lineageOf(this.machine).find(one => one.name === name && one.version === version)
+    if (found === undefined) this.halt = versionFault(this.machine, name, version)
+    return found ?? null
+  }
+
+  private adopt(running: StateMachine, cluster: bigint): void {
+    this.running = running
+    this.version = running.version
+    this.cluster = cluster
+    this.firstSeed = Number(BigInt.asUintN(32, cluster))
+  }
+
+  /** @param last - describes the last command */
+  private digest(last: () => string): Digest | null {
+    try {
+      const digest = digestOf(this.running, this.state)
+      this.unsaveable = null
+      return digest
+    } catch (error) {
+      this.unsaveable ??= unsaveableError(this.running, error, ` after ${last()}`)
+      return null
+    }
+  }
+
+  /** @returns the entry that starts a comparison; null if none is due */
+  checkpointEntry(nowMs: number): Uint8Array | null {
+    const checkpoint = this.halt === null ? this.comparison.due(nowMs) : null
+    return checkpoint && encodeCheckpoint(nowMs, checkpoint)
+  }
+
   /** @returns null unless `index` is the last checkpoint that this member has applied */
-  report(index: number): Uint8Array | null
-  verdictEntry(reports: readonly Uint8Array[], voterCount: number): Uint8Array | null
+  report(index: number): Uint8Array | null {
+    return this.halt === null ? this.comparison.report(index) : null
+  }
+
+  /** @returns null if too few members have reported, and they agree */
+  verdictEntry(reports: readonly Uint8Array[], voterCount: number): Uint8Array | null {
+    const verdict = verdictOf(reports, voterCount)
+    return verdict && encodeVerdict(verdict)
+  }
+
   /** @throws StackError `fault.error`, `unsaveable` */
-  snapshot(): TakenSnapshot
+  snapshot(): TakenSnapshot {
+    if (this.fault !== null) throw this.fault.error
+    const { version, cluster, nowMs, commandCount, running } = this
+    const head: SnapshotHead = {
+      name: running.name,
+      version,
+      cluster,
+      nowMs,
+      commandCount,
+      sessions: this.sessions.save(),
+      comparison: this.comparison.save(),
+    }
+    try {
+      const parts = writeSnapshot(head, version === 0 ? [] : saveState(running, this.state))
+      return { parts, isAgreed: this.comparison.agreementFromNow() }
+    } catch (error) {
+      this.unsaveable ??= unsaveableError(running, error, '')
+      throw this.unsaveable
+    }
+  }
+
+  /** Call it once, before `apply`. @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails */
+  restore(parts: readonly Uint8Array[]): void {
+    const snapshot = readSnapshot(parts)
+    if (snapshot === null) {
+      this.halt = newerFormatFault(this.machine.name)
+      return
+    }
+    const head = snapshot.head as SnapshotHead
+    if (head.version > 0) {
+      const running = this.definitionOf(head.name, head.version)
+      if (running === null) return
+      this.state = restoreState(running, snapshot.stateParts)
+      this.adopt(running, head.cluster)
+    }
+    this.nowMs = head.nowMs
+    this.commandCount = head.commandCount
+    this.sessions.restore(head.sessions, head.nowMs)
+    this.comparison.restore(head.comparison)
+  }
 }

@@ -1,13 +1,141 @@
-/** Arguments and replies as bytes. */
+/** Arguments and replies as bytes. A reply's first byte says how the call ended. */
+import { crc32c } from '../../stack/base/crc32c.ts'
+import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
+import { bytesText } from '../../stack/base/text/size.ts'
 import type { StateMachine } from './definition.ts'
+import { VALUE_BYTES_MAX } from './limits.ts'
+import { type Thrown, thrownOf } from './thrown.ts'
+import { decodeValue } from './values/reader.ts'
+import { CborWriter, NotPlain, TooLarge } from './values/writer.ts'
+
+const RESULT = 0
+const COMMAND_THREW = 1
+const QUERY_THREW = 2
+/** Putnext's own error, for a call that had no effect. */
+const REFUSED = 3
+/** Putnext's own error, for a call that had its effect or may have. */
+const FAILED = 4
+const SESSION_ENDED = 5
+
+export const EXPIRED: Uint8Array = Uint8Array.of(SESSION_ENDED)
+
+/** The messages of these errors often come from V8, and differ between versions of Node.js. */
+const ENGINE_ERRORS = ['TypeError', 'RangeError', 'SyntaxError', 'ReferenceError']
+
+/** Null while in use: a getter of the value may start another call. */
+let idleWriter: CborWriter | null = null
+
+function encode(kind: number | null, value: unknown, codec?: StateMachine['codec']): Uint8Array {
+  const writer = idleWriter ?? new CborWriter(VALUE_BYTES_MAX)
+  idleWriter = null
+  try {
+    if (kind !== null) writer.byte(kind)
+    if (codec === undefined || value === undefined) writer.value(value)
+    else {
+      const bytes = codec.encode(value)
+      if (!ArrayBuffer.isView(bytes) || bytes.BYTES_PER_ELEMENT !== 1)
+        throw new TypeError('codec.encode must return a Uint8Array')
+      writer.byteString(bytes)
+    }
+    return writer.take()
+  } finally {
+    writer.length = 0
+    idleWriter = writer
+  }
+}
+
+/** The value shares no memory with `bytes`. */
+export function decodeArgument({ codec }: StateMachine, bytes: Uint8Array, offset = 0): unknown {
+  const value = decodeValue(bytes, offset)
+  if (codec === undefined || value === undefined) return value
+  if (!Buffer.isBuffer(value)) throw new TypeError('the bytes were written without the codec')
+  return codec.decode(value)
+}
+
+/** @param subject - begins the message @param root - begins the path */
+export function encodingError(error: unknown, subject: string, root: string): StackError {
+  if (error instanceof TooLarge)
+    return new StackError('ERR_MSG_TOO_LONG', `${subject} exceeds ${bytesText(VALUE_BYTES_MAX)}`, {
+      hint: 'split the data over several calls',
+    })
+  const isNotPlain = error instanceof NotPlain
+  const reason = isNotPlain ? error.describe(root) : thrownOf(error).message
+  return new StackError(
+    'ERR_BAD_ARGUMENT',
+    `${subject} cannot be encoded: ${reason}`,
+    isNotPlain ? { hint: 'use plain values, or give the state machine a codec' } : { cause: error },
+  )
+}
 
 /** @throws StackError `ERR_BAD_ARGUMENT` with the path of what is not plain, `ERR_MSG_TOO_LONG` */
-export declare function encodeArgument(machine: StateMachine, name: string, argument: unknown): Uint8Array
+export function encodeArgument(machine: StateMachine, name: string, argument: unknown): Uint8Array {
+  try {
+    return encode(null, argument, machine.codec)
+  } catch (error) {
+    throw encodingError(error, `the argument of ${machine.name}.${name}`, 'argument')
+  }
+}
+
+/** @throws an error for {@link encodingError} */
+export const resultReply = (machine: StateMachine, result: unknown): Uint8Array =>
+  encode(RESULT, result, machine.codec)
+
+export const thrownReply = (thrown: unknown, isCommand: boolean): Uint8Array =>
+  encode(isCommand ? COMMAND_THREW : QUERY_THREW, thrownOf(thrown))
+
+const ownReply = (kind: number, { code, message, hint }: StackError): Uint8Array =>
+  encode(kind, [code, message, hint])
+
+/** The call had no effect. */
+export const refusalReply = (error: StackError): Uint8Array => ownReply(REFUSED, error)
+
+/** The call had its effect, or may have had it, but there is no result. */
+export const unknownReply = (error: StackError): Uint8Array => ownReply(FAILED, error)
+
+/** What members compare of a reply. */
+export function hashOfReply(reply: Uint8Array): number {
+  if (reply[0] === RESULT) return crc32c(reply)
+  // Putnext's own messages may be reworded, and members may run different releases.
+  if (reply[0] !== COMMAND_THREW) return reply[0]!
+  const { name } = decodeValue(reply, 1) as Thrown
+  return crc32c(ENGINE_ERRORS.includes(name) ? encode(null, name) : reply)
+}
+
 /** Whether the session had ended, so that this attempt did not run. An earlier attempt may have. */
-export declare function isExpired(reply: Uint8Array): boolean
+export const isExpired = (reply: Uint8Array): boolean => reply[0] === SESSION_ENDED
+
 /**
  * @returns the result of a command or query
  * @throws what it threw, with the same name, message and code, and `mayHaveRun: true` for a command
  * @throws StackError with `mayHaveRun: false` if it was refused; `ERR_TIMED_OUT` with `true` if {@link isExpired}
  */
-export declare function readReply(machine: StateMachine, reply: Uint8Array): unknown
+export function readReply(machine: StateMachine, reply: Uint8Array): unknown {
+  const kind = reply[0]
+  if (kind === RESULT) return decodeResult(machine, reply)
+  if (kind === COMMAND_THREW || kind === QUERY_THREW) {
+    const { name, message, code } = decodeValue(reply, 1) as Thrown
+    const mayHaveRun = kind === COMMAND_THREW
+    throw Object.assign(new Error(message), { name, mayHaveRun }, code === undefined ? {} : { code })
+  }
+  if (kind === REFUSED || kind === FAILED) {
+    const [code, message, hint] = decodeValue(reply, 1) as [ErrorCode, string, string | undefined]
+    throw new StackError(code, message, { mayHaveRun: kind === FAILED, ...(hint && { hint }) })
+  }
+  throw new StackError(
+    kind === SESSION_ENDED ? 'ERR_TIMED_OUT' : 'ERR_PROTOCOL',
+    kind === SESSION_ENDED
+      ? `the state machine ${machine.name} no longer knows whether this call ran: its session has ended`
+      : `the state machine ${machine.name} sent a reply of an unknown kind`,
+    { mayHaveRun: true, hint: 'find out with a query before you repeat the call' },
+  )
+}
+
+function decodeResult(machine: StateMachine, reply: Uint8Array): unknown {
+  try {
+    return decodeArgument(machine, reply, 1)
+  } catch (cause) {
+    const reason = thrownOf(cause).message
+    const text = `a call of ${machine.name} is done, but its result cannot be decoded: ${reason}`
+    throw new StackError('ERR_PROTOCOL', text, { cause, mayHaveRun: true })
+  }
+}

@@ -81,7 +81,10 @@ type CallParameters<Rest extends readonly unknown[], Options> = Rest extends rea
       : [argument: Rest[0], options?: Options]
 
 type CallMethods<Handlers, Options> = {
-  readonly [Name in keyof Handlers]: Handlers[Name] extends (state: never, ...rest: infer Rest) => infer Result
+  readonly [Name in keyof Handlers]: Handlers[Name] extends (
+    state: never,
+    ...rest: infer Rest
+  ) => infer Result
     ? (...call: CallParameters<Rest, Options>) => Promise<Result>
     : never
 }

@@ -1,4 +1,11 @@
-/** The entries of a state machine's log. Each begins with its format and its kind, and the rest is CBOR. */
+/** The entries of a state machine's log. Each is a sequence of CBOR items: format, kind, time, and the rest. */
+import { ARRAY, UNSIGNED } from './values/cbor.ts'
+import { CborReader } from './values/reader.ts'
+import { CborWriter } from './values/writer.ts'
+
+/** The first byte of each entry. Replication keeps 254 and 255 for its own entries. */
+const FORMAT = 1
+const KINDS = ['lead', 'open', 'close', 'calls', 'checkpoint', 'verdict'] as const
 
 /** One call of a command. */
 export interface CommandCall {
@@ -20,11 +27,109 @@ export interface CallBatch {
   readonly calls: readonly CommandCall[]
 }
 
+/** A point at which all members digest what they have done. */
+export interface Checkpoint {
+  /** Whether the state is digested, besides the results. */
+  readonly hasState: boolean
+  /** The state's size, as the leader last measured it. */
+  readonly sizeBytes: number
+}
+
+/** The outcome of a comparison. */
+export interface Verdict {
+  /** The index of the checkpoint. */
+  readonly checkpoint: number
+  /** The majority's report; or two reports that differ, if there is no majority. */
+  readonly reports: readonly Uint8Array[]
+}
+
+export type MachineEntry = { readonly nowMs: number } & (
+  | { readonly kind: 'lead'; readonly name: string; readonly version: number; readonly cluster: bigint }
+  | { readonly kind: 'open' }
+  | { readonly kind: 'close'; readonly session: number }
+  | { readonly kind: 'calls'; readonly batches: readonly CallBatch[] }
+  | ({ readonly kind: 'checkpoint' } & Checkpoint)
+  | ({ readonly kind: 'verdict' } & Verdict)
+)
+
+/** The log refuses an entry that is too long. */
+const writer = new CborWriter(Number.POSITIVE_INFINITY)
+
+function begin(kind: MachineEntry['kind'], nowMs: number, ...fields: unknown[]): CborWriter {
+  writer.length = 0
+  for (const field of [FORMAT, KINDS.indexOf(kind), nowMs, ...fields]) writer.value(field)
+  return writer
+}
+
 /** Founds the machine if it is the first of its kind, and upgrades it if `version` is higher than the running one. */
-export declare function leadEntry(nowMs: number, name: string, version: number, cluster: bigint): Uint8Array
+export const leadEntry = (nowMs: number, name: string, version: number, cluster: bigint): Uint8Array =>
+  begin('lead', nowMs, name, version, cluster).take()
+
 /** Opens a session, whose id is the index of this entry. */
-export declare function openEntry(nowMs: number): Uint8Array
-export declare function closeEntry(session: number): Uint8Array
-export declare function callsEntry(nowMs: number, batches: readonly CallBatch[]): Uint8Array
+export const openEntry = (nowMs: number): Uint8Array => begin('open', nowMs).take()
+
+export const closeEntry = (session: number): Uint8Array => begin('close', 0, session).take()
+
+export const encodeCheckpoint = (nowMs: number, { hasState, sizeBytes }: Checkpoint): Uint8Array =>
+  begin('checkpoint', nowMs, hasState, sizeBytes).take()
+
+export const encodeVerdict = ({ checkpoint, reports }: Verdict): Uint8Array =>
+  begin('verdict', 0, checkpoint, reports).take()
+
+export function callsEntry(nowMs: number, batches: readonly CallBatch[]): Uint8Array {
+  const out = begin('calls', nowMs)
+  for (const { session, version, firstOpen, calls } of batches) {
+    out.value(session)
+    out.value(version)
+    out.value(firstOpen)
+    out.head(ARRAY, 3 * calls.length)
+    for (const { number, name, argument } of calls) {
+      out.value(number)
+      out.value(name)
+      out.byteString(argument)
+    }
+  }
+  return out.take()
+}
+
+function readBatches(reader: CborReader): CallBatch[] {
+  const batches: CallBatch[] = []
+  const number = (): number => reader.value() as number
+  while (!reader.isAtEnd) {
+    const calls: CommandCall[] = []
+    batches.push({ session: number(), version: number(), firstOpen: number(), calls })
+    for (let left = reader.head(ARRAY); left > 0; left -= 3)
+      calls.push({ number: number(), name: reader.value() as string, argument: reader.byteString() })
+  }
+  return batches
+}
+
+/** @returns null if a later version of Putnext wrote the entry. The arguments of calls are views of `bytes` */
+export function readEntry(bytes: Uint8Array): MachineEntry | null {
+  if (bytes[0] !== FORMAT) return null
+  const reader = new CborReader(bytes, 1)
+  const kind = KINDS[reader.head(UNSIGNED)]
+  if (kind === undefined) return null
+  const next = <Field>(): Field => reader.value() as Field
+  const nowMs = next<number>()
+  switch (kind) {
+    case 'lead':
+      return { kind, nowMs, name: next(), version: next(), cluster: next() }
+    case 'open':
+      return { kind, nowMs }
+    case 'close':
+      return { kind, nowMs, session: next() }
+    case 'calls':
+      return { kind, nowMs, batches: readBatches(reader) }
+    case 'checkpoint':
+      return { kind, nowMs, hasState: next(), sizeBytes: next() }
+    case 'verdict':
+      return { kind, nowMs, checkpoint: next(), reports: next() }
+  }
+}
+
 /** @returns the cluster that an entry of {@link leadEntry} names; 0n for other entries */
-export declare function clusterOf(entry: Uint8Array): bigint
+export function clusterOf(bytes: Uint8Array): bigint {
+  const entry = readEntry(bytes)
+  return entry?.kind === 'lead' ? entry.cluster : 0n
+}

@@ -3,8 +3,16 @@ const MIB = 1024 * 1024
 
 /** Largest encoded argument or result. */
 export const VALUE_BYTES_MAX = MIB
-/** Largest snapshot of a state. */
+/** Largest encoded state that is a plain value. */
 export const STATE_BYTES_MAX = 1024 * MIB
+/** Most objects in such a state. V8's maps hold 2^24 keys. */
+export const STATE_OBJECTS_MAX = 16_000_000
+/** Most bytes that a user's own `snapshot.save` may give. */
+export const OWN_SNAPSHOT_BYTES_MAX = 4096 * MIB
+/** Longest name of a command or query, in characters. */
+export const NAME_LENGTH_MAX = 64
+/** An error's message is cut to this many characters. */
+export const MESSAGE_LENGTH_MAX = 4_096
 /** Deepest nesting of arrays, objects, maps and sets. */
 export const DEPTH_MAX = 256
 /** Most sessions. Opening another one ends the session that was idle longest. */

@@ -5,7 +5,7 @@ import { mustBeName } from '../streams/registry.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import { shown } from './calls/misuse.ts'
 import { isFirstWarning } from './first-warning.ts'
-import type { Hooks, Kind } from './kinds.ts'
+import type { DefinitionRules, Hooks, Kind } from './kinds.ts'
 import {
   codeOf,
   type DefinitionMembers,
@@ -23,10 +23,10 @@ export interface DefinitionFinding extends Pick<UnusedMember, 'path' | 'isMistak
 }
 
 const tagOf = (value: unknown): string => Object.prototype.toString.call(value)
-const knownKeys = (kind: Kind): string[] => ['name', ...kind.settings]
+const knownKeys = (kind: DefinitionRules): string[] => ['name', ...kind.settings]
 
 /** The error for a definition that breaks a rule of its kind. */
-export const refusal = (kind: Kind, name: string, text: string): StackError =>
+export const refusal = (kind: DefinitionRules, name: string, text: string): StackError =>
   new StackError(kind.code, `the ${kind.noun} ${name}: ${text}`)
 
 /** A missing member: its path, its type, and how to write it. */
@@ -47,7 +47,7 @@ export function lacksText(lacks: readonly Lack[]): string {
   return `lacks ${names}; add, for example: ${lacks.map(([, , example]) => example).join(', ')}`
 }
 
-function hookProblem(kind: Kind, hooks: Hooks, definition: object): string | null {
+function hookProblem(kind: DefinitionRules, hooks: Hooks, definition: object): string | null {
   for (const [path, { promise }] of Object.entries(hooks)) {
     const hook = memberAt(definition, path)
     // A module may leave a hook out with `up: isOn && up`.
@@ -96,7 +96,7 @@ export function findingsIn(kind: Kind, definition: object): DefinitionFinding[] 
   })
 }
 
-function strangerProblem(kind: Kind, hooks: Hooks, definition: object): string | null {
+function strangerProblem(kind: DefinitionRules, hooks: Hooks, definition: object): string | null {
   for (const { path, key, near, value } of unusedMembers(definition, hooks, knownKeys(kind), !!kind.isOpen)) {
     const meant = path.slice(0, -key.length) + near
     if (meant in hooks && typeof value === 'function' && key.toLowerCase() === near!.toLowerCase())
@@ -109,7 +109,7 @@ function strangerProblem(kind: Kind, hooks: Hooks, definition: object): string |
 }
 
 /** @throws StackError with the kind's code, or `ERR_BAD_ARGUMENT` for the spelling of its name */
-export function checkDefinition(kind: Kind, definition: unknown): void {
+export function checkDefinition(kind: DefinitionRules, definition: unknown): void {
   if (!isObject(definition) || typeof definition['name'] !== 'string')
     throw new StackError(
       kind.code,

@@ -1,7 +1,7 @@
 /** Sorts the members of a user's definition: hooks and settings of its kind, its own helpers and data, and the rest. */
 import { nearest } from '../base/text/did-you-mean.ts'
 import { synonymsOf } from '../base/text/synonyms.ts'
-import { type Hooks, KINDS, type Kind } from './kinds.ts'
+import { type DefinitionRules, type Hooks, KINDS } from './kinds.ts'
 
 export type DefinitionMembers = Readonly<Record<string, unknown>>
 
@@ -25,7 +25,7 @@ export const isObject = (value: unknown): value is DefinitionMembers =>
 export const memberAt = (definition: unknown, path: string): unknown =>
   path.split('.').reduce((outer, key) => (isObject(outer) ? outer[key] : undefined), definition)
 
-export const hooksOf = (kind: Kind, definition: object): Hooks =>
+export const hooksOf = (kind: DefinitionRules, definition: object): Hooks =>
   (definition as DefinitionMembers)['driver'] === true ? { ...kind.hooks, ...kind.driverHooks } : kind.hooks
 
 /** The members that an object has or inherits. Getters are not run. */

@@ -1,0 +1,257 @@
+/**
+ * Compares a member with the others.
+ *
+ * Each member notes a hash of every result. It also digests its state after a command as often as a budget allows: a
+ * small state after every command, a large one rarely. The budget depends only on the log and the state, so equal
+ * members digest at the same commands. At a checkpoint, the notes become the member's report. The leader puts the
+ * majority's report into the log as the verdict, and each member looks for the first note in which it differs.
+ */
+import { i32, putI32 } from '../../stack/base/bytes.ts'
+import type { Checkpoint, Verdict } from './entries.ts'
+import {
+  commandText,
+  type Difference,
+  differenceFault,
+  type LoggedCommand,
+  type MachineFault,
+} from './faults.ts'
+import { NAME_LENGTH_MAX } from './limits.ts'
+import type { Digest } from './values/state-writers.ts'
+
+/** Bytes of state that may be digested for each checkpoint, each command, and each ms between checkpoints. */
+const CHECKPOINT_BUDGET_BYTES = 32 * 1024
+const COMMAND_BUDGET_BYTES = 16
+const MS_BUDGET_BYTES = 500
+/** A checkpoint is due after this long, or after this many commands. */
+const CHECKPOINT_MS = 500
+const CHECKPOINT_COMMANDS = 8_192
+/** Without verdicts, further commands share the last note. */
+const NOTES_MAX = 65_536
+
+/** In place of a state's hash. */
+const NOT_DIGESTED = 0
+const UNSAVEABLE = 1
+
+/** A report has the checkpoint's index and the state's hash, and then the two hashes of each note. */
+const INDEX_BYTES = 8
+const NOTES_OFFSET = 12
+const NOTE_BYTES = 8
+
+interface Note extends LoggedCommand {
+  result: number
+  state: number
+}
+
+/** The last checkpoint, until its verdict. */
+interface Pending {
+  readonly index: number
+  readonly noteCount: number
+  readonly state: number
+}
+
+export interface SavedComparison {
+  readonly notes: Note[]
+  readonly pending: Pending | null
+  readonly budgetBytes: number
+  readonly sizeBytes: number
+}
+
+const indexOf = (report: Uint8Array): number => i32(report, 0) * 2 ** 32 + (i32(report, 4) >>> 0)
+const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
+
+/** @returns null if the reports agree, but are too few */
+export function verdictOf(reports: readonly Uint8Array[], voterCount: number): Verdict | null {
+  const [first] = reports
+  if (first === undefined) return null
+  const checkpoint = indexOf(first)
+  const common = reports.find(one => 2 * reports.filter(other => isSame(one, other)).length > voterCount)
+  if (common !== undefined) return { checkpoint, reports: [common] }
+  const other = reports.find(one => !isSame(one, first))
+  return other === undefined ? null : { checkpoint, reports: [first, other] }
+}
+
+export class Comparison {
+  fault: MachineFault | null = null
+  private readonly name: string
+  private readonly digest: (last: () => string) => Digest | null
+  /** The commands that no majority has agreed on yet. */
+  private notes: Note[] = []
+  private pending: Pending | null = null
+  private budgetBytes = CHECKPOINT_BUDGET_BYTES
+  private sizeBytes = 0
+
+  // The remaining fields are this member's own, and not replicated.
+
+  /** Counts whatever may have changed the state. */
+  private step = 0
+  private agreedStep = 0
+  private pendingStep = 0
+  private isPendingReported = false
+  /** Whether the fault lasts until a restart. Otherwise code that differs only in its results would soon serve again. */
+  private isFaultFinal = false
+  /** The first command of each name since the states were last equal. */
+  private readonly suspects = new Map<string, LoggedCommand>()
+  /** The step at which each query last ran. */
+  private readonly queries = new Map<string, number>()
+  private isRestored = false
+  private last: LoggedCommand | null = null
+  private costBytes = 0
+  private proposedMs = Number.NEGATIVE_INFINITY
+  private commandsSinceCheckpoint = 0
+  /** When a checkpoint last digested the state, and the number of commands since. */
+  private digestedMs = 0
+  private commandsSinceDigest = 0
+
+  /** @param digest - returns null if the state cannot be saved; its argument describes the last command */
+  constructor(name: string, digest: (last: () => string) => Digest | null) {
+    this.name = name
+    this.digest = digest
+  }
+
+  ran(command: LoggedCommand, resultHash: number): void {
+    this.commandsSinceCheckpoint++
+    this.commandsSinceDigest++
+    this.budgetBytes += COMMAND_BUDGET_BYTES
+    this.note(command, resultHash, this.budgetBytes >= this.sizeBytes)
+  }
+
+  /** Notes that the state was made or migrated. */
+  replaced(command: LoggedCommand): void {
+    this.note(command, 0, true)
+  }
+
+  queried(name: string): void {
+    this.queries.set(name, ++this.step)
+  }
+
+  /** Makes a checkpoint due, although no command ran. */
+  requestCheck(): void {
+    this.step++
+  }
+
+  private note({ name, index }: LoggedCommand, result: number, hasState: boolean): void {
+    this.step++
+    const note = { name: name.slice(0, NAME_LENGTH_MAX), index, result, state: NOT_DIGESTED }
+    this.last = note
+    if (hasState) {
+      note.state = this.hashState()
+      this.budgetBytes -= this.sizeBytes
+    }
+    if (this.notes.length < NOTES_MAX) this.notes.push(note)
+    else {
+      const shared = this.notes[NOTES_MAX - 1]!
+      shared.result = Math.imul(shared.result, 31) ^ result
+    }
+  }
+
+  private hashState(): number {
+    const digest = this.digest(() => (this.last ? commandText(this.last) : 'a restart'))
+    if (digest === null) {
+      // The failed attempt has an unknown cost, so do not repeat it for each command.
+      this.sizeBytes = Math.max(this.sizeBytes, CHECKPOINT_BUDGET_BYTES)
+      return UNSAVEABLE
+    }
+    this.sizeBytes = digest.sizeBytes
+    this.costBytes = digest.costBytes
+    return digest.hash === NOT_DIGESTED ? UNSAVEABLE : digest.hash
+  }
+
+  /** For the leader. @returns the checkpoint to propose now, if any */
+  due(nowMs: number): Checkpoint | null {
+    if (this.step === this.agreedStep && this.fault === null) return null
+    const isRecent = Math.abs(nowMs - this.proposedMs) < CHECKPOINT_MS
+    if (isRecent && this.commandsSinceCheckpoint < CHECKPOINT_COMMANDS) return null
+    const earnedBytes =
+      this.commandsSinceDigest * COMMAND_BUDGET_BYTES + Math.abs(nowMs - this.digestedMs) * MS_BUDGET_BYTES
+    const hasState = CHECKPOINT_BUDGET_BYTES + earnedBytes >= this.costBytes
+    if (!hasState && this.notes.length === 0) return null
+    this.proposedMs = nowMs
+    this.commandsSinceCheckpoint = 0
+    return { hasState, sizeBytes: this.sizeBytes }
+  }
+
+  checkpoint(index: number, { hasState, sizeBytes }: Checkpoint, nowMs: number): void {
+    // Members that once differed must return to one schedule of digests.
+    this.sizeBytes = sizeBytes
+    this.budgetBytes = CHECKPOINT_BUDGET_BYTES
+    const state = hasState ? this.hashState() : NOT_DIGESTED
+    this.pending = { index, state, noteCount: Math.min(this.notes.length, NOTES_MAX - 1) }
+    this.pendingStep = this.step
+    this.isPendingReported = false
+    if (hasState) [this.digestedMs, this.commandsSinceDigest] = [nowMs, 0]
+  }
+
+  report(index: number): Uint8Array | null {
+    if (this.pending?.index !== index) return null
+    this.isPendingReported = true
+    const { state, noteCount } = this.pending
+    const report = new Uint8Array(NOTES_OFFSET + noteCount * NOTE_BYTES)
+    putI32(report, 0, Math.floor(index / 2 ** 32))
+    putI32(report, 4, index | 0)
+    putI32(report, INDEX_BYTES, state)
+    for (let i = 0, at = NOTES_OFFSET; i < noteCount; i++, at += NOTE_BYTES) {
+      putI32(report, at, this.notes[i]!.result)
+      putI32(report, at + 4, this.notes[i]!.state)
+    }
+    return report
+  }
+
+  judge({ checkpoint, reports }: Verdict): void {
+    const { pending } = this
+    if (pending?.index !== checkpoint) return
+    this.pending = null
+    const hasMajority = reports.length === 1
+    const difference = this.firstDifference(pending, reports)
+    // Without a majority the notes stay, and are compared again: an absent member may return, or the code be mended.
+    if (hasMajority) this.notes = this.notes.slice(pending.noteCount)
+    if (difference !== null) {
+      if (this.fault === null) this.isFaultFinal = hasMajority && this.isPendingReported
+      this.fault ??= differenceFault(this.name, hasMajority, difference)
+    } else if (pending.state !== NOT_DIGESTED && !this.isFaultFinal) {
+      this.fault = null
+      this.agreedStep = this.pendingStep
+      this.suspects.clear()
+      // A checkpoint that came with the snapshot says nothing about the restored state.
+      if (this.pendingStep > 0) this.isRestored = false
+    }
+  }
+
+  private firstDifference(pending: Pending, reports: readonly Uint8Array[]): Difference | null {
+    const differs = (offset: number, hash: number): boolean => reports.some(one => i32(one, offset) !== hash)
+    for (let i = 0, at = NOTES_OFFSET; i < pending.noteCount; i++, at += NOTE_BYTES) {
+      const note = this.notes[i]!
+      if (!this.suspects.has(note.name)) this.suspects.set(note.name, note)
+      const isResult = differs(at, note.result)
+      if (isResult || differs(at + 4, note.state)) return this.difference(note, isResult)
+      if (note.state !== NOT_DIGESTED) this.suspects.clear()
+    }
+    const length = NOTES_OFFSET + pending.noteCount * NOTE_BYTES
+    const isEqual = !differs(INDEX_BYTES, pending.state) && reports.every(one => one.length === length)
+    return isEqual ? null : this.difference(null, false)
+  }
+
+  private difference(at: LoggedCommand | null, isResult: boolean): Difference {
+    const queries = [...this.queries].flatMap(([name, step]) => (step > this.agreedStep ? name : []))
+    return { suspects: [...this.suspects.values()], at, isResult, queries, isRestored: this.isRestored }
+  }
+
+  /** @returns a function that says whether a majority has agreed with the present state, or with a later one */
+  agreementFromNow(): () => boolean {
+    const { step } = this
+    return () => this.fault === null && this.agreedStep >= step
+  }
+
+  /** The result is valid until the next change. */
+  save(): SavedComparison {
+    const { notes, pending, budgetBytes, sizeBytes } = this
+    return { notes, pending, budgetBytes, sizeBytes }
+  }
+
+  restore({ notes, pending, budgetBytes, sizeBytes }: SavedComparison): void {
+    this.notes = notes
+    this.pending = pending
+    this.budgetBytes = budgetBytes
+    this.sizeBytes = this.costBytes = sizeBytes
+    this.isRestored = true
+  }
+}

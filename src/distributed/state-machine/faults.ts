@@ -1,0 +1,97 @@
+/** The reasons for which a member stops serving, in words. */
+import { StackError } from '../../stack/base/errors.ts'
+import type { StateMachine } from './definition.ts'
+import { thrownOf } from './thrown.ts'
+
+export interface MachineFault {
+  /**
+   * - `differs`: the majority has another state, or had other results.
+   * - `no-majority`: the members differ, and no majority agrees.
+   * - `version`: the definition cannot run this log, so nothing is applied.
+   */
+  readonly kind: 'differs' | 'no-majority' | 'version'
+  readonly error: StackError
+}
+
+/** A command in the log. `initial` and `upgrade.migrate` count as commands. */
+export interface LoggedCommand {
+  readonly name: string
+  readonly index: number
+}
+
+/** Where a member first differs from a report. */
+export interface Difference {
+  /** The first command of each name since the states were last equal, in the order of the log. */
+  readonly suspects: readonly LoggedCommand[]
+  /** The command after which the difference showed; null if it showed at the checkpoint. */
+  readonly at: LoggedCommand | null
+  readonly isResult: boolean
+  /** The queries that this member has run since the last agreement. */
+  readonly queries: readonly string[]
+  /** Whether this member has restored a snapshot since then. */
+  readonly isRestored: boolean
+}
+
+export const commandText = ({ name, index }: LoggedCommand): string => `"${name}" (entry ${index})`
+
+const listed = (names: readonly string[]): string => names.map(name => `"${name}"`).join(', ')
+
+function causesOf({ suspects, at, isResult, queries, isRestored }: Difference): string[] {
+  const [first, ...later] = suspects
+  const isFirst = at?.index === first?.index && at?.name === first?.name
+  const command = isFirst ? 'it' : at && commandText(at)
+  return [
+    first
+      ? `The first command that may be at fault is ${commandText(first)}`
+      : 'No command ran since they agreed',
+    at && (isResult ? `The result of ${command} differs` : `The state differs after ${command}`),
+    later.length > 0 && `Later commands that may be at fault: ${listed(later.map(({ name }) => name))}`,
+    queries.length > 0 && `A query may have changed the state: this member ran ${listed(queries)}`,
+    isRestored && 'This member has restored a snapshot, which may lack a part of the state',
+  ].filter(sentence => typeof sentence === 'string')
+}
+
+export function differenceFault(name: string, hasMajority: boolean, difference: Difference): MachineFault {
+  const summary = hasMajority
+    ? `this member of the state machine ${name} differs from the majority, and has stopped serving`
+    : `the members of the state machine ${name} differ and no majority agrees, so all have stopped serving`
+  const hint =
+    'a command may use only its state, argument and context (not the clock or Math.random), and a query must not ' +
+    'write. Mend the code, keep its version, and restart every member'
+  return {
+    kind: hasMajority ? 'differs' : 'no-majority',
+    error: new StackError('ERR_MODULE_FAULT', [summary, ...causesOf(difference)].join('. '), { hint }),
+  }
+}
+
+const halted = (text: string, hint: string): MachineFault => ({
+  kind: 'version',
+  error: new StackError('ERR_NOT_SUPPORTED', `${text}, so this member applies nothing`, { hint }),
+})
+
+/** @param name - the name in the log @param version - the version in the log */
+export function versionFault(own: StateMachine, name: string, version: number): MachineFault {
+  if (name !== own.name)
+    return halted(
+      `the log belongs to the state machine ${name}, not to ${own.name}`,
+      'give each state machine its own directory',
+    )
+  return halted(
+    `the log of the state machine ${name} needs version ${version}, and the code has version ${own.version}`,
+    version > own.version
+      ? `start this member with version ${version}`
+      : `add upgrade: { from, migrate } with the definition of version ${version}, or start that version`,
+  )
+}
+
+export const upgradeFault = ({ name, version }: StateMachine, thrown: unknown): MachineFault =>
+  halted(
+    `the state machine ${name} cannot change to version ${version} (${thrownOf(thrown).message})`,
+    'mend "upgrade.migrate", and restart every member',
+  )
+
+export const newerFormatFault = (name: string): MachineFault =>
+  halted(
+    `a later version of Putnext wrote the log of the state machine ${name}`,
+    'start the version of Putnext that the other members run',
+  )

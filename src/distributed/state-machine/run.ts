@@ -1,0 +1,87 @@
+/** Runs one command or query, from the bytes of its argument to those of its reply. Nothing here throws. */
+import { StackError } from '../../stack/base/errors.ts'
+import { Prng } from '../../stack/base/prng.ts'
+import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import {
+  decodeArgument,
+  encodingError,
+  refusalReply,
+  resultReply,
+  thrownReply,
+  unknownReply,
+} from './calls.ts'
+import type { StateMachine, StateMachineContext } from './definition.ts'
+import { NAME_LENGTH_MAX } from './limits.ts'
+import { dismissPromise, thrownOf } from './thrown.ts'
+
+type Handlers = Readonly<Record<string, (state: unknown, argument: unknown, context?: unknown) => unknown>>
+
+/** The numbers that follow from a seed are part of the log's format: a replay must get them again. */
+export function commandContext(nowMs: number, seed: number): StateMachineContext {
+  let prng: Prng | undefined
+  const random = (): number => {
+    prng ??= new Prng(seed)
+    return ((prng.int32() >>> 5) * 2 ** 26 + (prng.int32() >>> 6)) / 2 ** 53
+  }
+  return { nowMs, random }
+}
+
+export const runCommand = (
+  machine: StateMachine,
+  state: unknown,
+  name: string,
+  argument: Uint8Array,
+  context: StateMachineContext,
+): Uint8Array => run(machine, state, name, argument, context)
+
+export const runQuery = (
+  machine: StateMachine,
+  state: unknown,
+  name: string,
+  argument: Uint8Array,
+): Uint8Array => run(machine, state, name, argument, undefined)
+
+function run(
+  machine: StateMachine,
+  state: unknown,
+  name: string,
+  bytes: Uint8Array,
+  context: StateMachineContext | undefined,
+): Uint8Array {
+  const isCommand = context !== undefined
+  const handlers = (isCommand ? machine.commands : machine.queries) as Handlers
+  if (!Object.hasOwn(handlers, name)) return refusalReply(notFound(machine, name, isCommand))
+  let argument: unknown
+  try {
+    argument = decodeArgument(machine, bytes)
+  } catch (error) {
+    const text = `the argument of ${machine.name}.${name} cannot be decoded: ${thrownOf(error).message}`
+    return refusalReply(new StackError('ERR_BAD_ARGUMENT', text))
+  }
+  let result: unknown
+  try {
+    result = handlers[name]!(state, argument, context)
+  } catch (error) {
+    return thrownReply(error, isCommand)
+  }
+  const failureReply = isCommand ? unknownReply : refusalReply
+  try {
+    if (!dismissPromise(result)) return resultReply(machine, result)
+    const hint = 'wait for what you need in the client, and pass it as the argument'
+    return failureReply(
+      new StackError('ERR_BAD_ARGUMENT', `${machine.name}.${name} returned a Promise`, { hint }),
+    )
+  } catch (error) {
+    return failureReply(encodingError(error, `${machine.name}.${name} ran, but its result`, 'result'))
+  }
+}
+
+function notFound(machine: StateMachine, name: string, isCommand: boolean): StackError {
+  const shown = name.slice(0, NAME_LENGTH_MAX)
+  const known = Object.keys(isCommand ? machine.commands : machine.queries)
+  return new StackError(
+    'ERR_NOT_FOUND',
+    `version ${machine.version} of the state machine ${machine.name} has no ${isCommand ? 'command' : 'query'} "${shown}"`,
+    { hint: didYouMean(shown, known) },
+  )
+}

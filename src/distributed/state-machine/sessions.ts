@@ -1,0 +1,111 @@
+/**
+ * Makes each call run once (Ongaro, "Consensus: Bridging Theory and Practice", §6.3). A session keeps the replies that
+ * its client still waits for. Sessions are part of the replicated state, so only the log decides when one ends.
+ */
+import { StackError } from '../../stack/base/errors.ts'
+import { EXPIRED, refusalReply } from './calls.ts'
+import { KEPT_REPLY_BYTES_MAX, OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX } from './limits.ts'
+
+export interface Session {
+  readonly id: number
+  usedMs: number
+  /** The lowest number that the client still waits for. */
+  firstOpen: number
+  readonly replies: Map<number, Uint8Array>
+}
+
+export type SavedSessions = readonly Session[]
+
+/** The memory that a kept reply needs besides its bytes. */
+const REPLY_OVERHEAD_BYTES = 128
+
+const weightOf = (reply: Uint8Array): number => reply.length + REPLY_OVERHEAD_BYTES
+
+export class Sessions {
+  /** The session that was idle longest comes first. */
+  private readonly byId = new Map<number, Session>()
+  private keptBytes = 0
+  private nowMs = 0
+
+  get count(): number {
+    return this.byId.size
+  }
+
+  /** Sets the log's time, and ends the sessions that have been idle too long. */
+  advance(nowMs: number): void {
+    if (nowMs === this.nowMs) return
+    this.nowMs = nowMs
+    for (const { id, usedMs } of this.byId.values()) {
+      if (nowMs - usedMs < SESSION_IDLE_MS) return
+      this.close(id)
+    }
+  }
+
+  open(id: number): void {
+    if (this.byId.size >= SESSIONS_MAX) this.close(this.byId.keys().next().value!)
+    this.byId.set(id, { id, usedMs: this.nowMs, firstOpen: 0, replies: new Map() })
+  }
+
+  close(id: number): void {
+    for (const reply of this.byId.get(id)?.replies.values() ?? []) this.keptBytes -= weightOf(reply)
+    this.byId.delete(id)
+  }
+
+  /** Marks a session as used, and drops the replies below `firstOpen`. @returns null if the session has ended */
+  resume(id: number, firstOpen: number): Session | null {
+    const session = this.byId.get(id)
+    if (session === undefined) return null
+    session.usedMs = this.nowMs
+    this.byId.delete(id)
+    this.byId.set(id, session)
+    if (firstOpen - session.firstOpen > session.replies.size) {
+      for (const number of session.replies.keys()) if (number < firstOpen) this.drop(session, number)
+    } else for (let number = session.firstOpen; number < firstOpen; number++) this.drop(session, number)
+    session.firstOpen = Math.max(session.firstOpen, firstOpen)
+    return session
+  }
+
+  private drop({ replies }: Session, number: number): void {
+    const reply = replies.get(number)
+    if (reply !== undefined) this.keptBytes -= weightOf(reply)
+    replies.delete(number)
+  }
+
+  /** @returns null if the call is new, and must run */
+  replyTo(session: Session, number: number): Uint8Array | null {
+    if (number < session.firstOpen) return EXPIRED
+    if (number - session.firstOpen < OPEN_CALLS_MAX) return session.replies.get(number) ?? null
+    return refusalReply(
+      new StackError(
+        'ERR_BUSY',
+        `a client may be ${OPEN_CALLS_MAX} calls ahead of its oldest open call at most`,
+      ),
+    )
+  }
+
+  /** Makes room by ending idle sessions. If that is not enough, a retry learns only that the outcome is unknown. */
+  keep(session: Session, number: number, reply: Uint8Array): void {
+    const room = KEPT_REPLY_BYTES_MAX - weightOf(reply)
+    if (this.keptBytes > room)
+      for (const other of this.byId.values()) {
+        if (other !== session && other.replies.size > 0) this.close(other.id)
+        if (this.keptBytes <= room) break
+      }
+    const kept = this.keptBytes > room ? EXPIRED : reply
+    session.replies.set(number, kept)
+    this.keptBytes += weightOf(kept)
+  }
+
+  /** The result is valid until the next change. */
+  save(): SavedSessions {
+    return [...this.byId.values()]
+  }
+
+  restore(saved: SavedSessions, nowMs: number): void {
+    this.nowMs = nowMs
+    for (const session of saved) {
+      this.byId.set(session.id, session)
+      for (const reply of session.replies.values()) this.keptBytes += weightOf(reply)
+    }
+  }
+}

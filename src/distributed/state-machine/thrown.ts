@@ -1,0 +1,32 @@
+/** What is kept of an exception from a user's code. The stack trace is not: it differs between members. */
+import { MESSAGE_LENGTH_MAX } from './limits.ts'
+
+export interface Thrown {
+  readonly name: string
+  readonly message: string
+  readonly code: string | number | undefined
+}
+
+const cut = (text: string): string => text.slice(0, MESSAGE_LENGTH_MAX)
+
+/** Accepts any value, and never throws. */
+export function thrownOf(thrown: unknown): Thrown {
+  try {
+    const { name, message, code } = Object(thrown)
+    const text = typeof thrown === 'object' ? JSON.stringify : String
+    return {
+      name: typeof name === 'string' && typeof message === 'string' ? cut(name) : 'Error',
+      message: cut(typeof message === 'string' ? message : text(thrown)),
+      code: typeof code === 'string' ? cut(code) : typeof code === 'number' ? code : undefined,
+    }
+  } catch {
+    return { name: 'Error', message: 'a value was thrown that cannot be shown', code: undefined }
+  }
+}
+
+/** Whether a function returned a Promise. Its rejection is then handled, so that it cannot end the process. */
+export function dismissPromise(result: unknown): boolean {
+  if (typeof (result as PromiseLike<unknown> | null | undefined)?.then !== 'function') return false
+  Promise.resolve(result).catch(() => {})
+  return true
+}

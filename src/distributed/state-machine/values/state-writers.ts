@@ -1,0 +1,108 @@
+/** Writes a whole state. Unlike an argument, a state lives on after it is read back, so less may be lost. */
+import { crc32c } from '../../../stack/base/crc32c.ts'
+import { STATE_BYTES_MAX, STATE_OBJECTS_MAX } from '../limits.ts'
+import * as cbor from './cbor.ts'
+import { CborWriter, NotPlain, TooLarge } from './writer.ts'
+
+export interface Digest {
+  readonly hash: number
+  /** The work that it took, in bytes. */
+  readonly costBytes: number
+  /** The state's size if no object were shared. Like the hash, it is the same for equal states. */
+  readonly sizeBytes: number
+}
+
+/** Visiting an object takes about as long as writing this many bytes. */
+const OBJECT_COST_BYTES = 16
+
+abstract class StateWriter extends CborWriter {
+  /** Each object so far, with its position among them. */
+  protected readonly seen = new Map<object, number>()
+
+  constructor() {
+    super(STATE_BYTES_MAX)
+  }
+
+  protected override object(value: object, depth: number): void {
+    if (this.seen.size >= STATE_OBJECTS_MAX) throw new TooLarge()
+    this.seen.set(value, this.seen.size)
+    super.object(value, depth)
+    const stray = strayKeyOf(value)
+    if (stray !== undefined) throw new NotPlain(`has the property ${String(stray)}, which would be lost`)
+  }
+
+  protected override field(object: object, key: string): unknown {
+    const property = Object.getOwnPropertyDescriptor(object, key)!
+    if (property.get ?? property.set) throw new NotPlain('is a getter or setter')
+    return property.value
+  }
+}
+
+/** Finds a property that CBOR has no place for, as after `map[key] = 1` or `array[-1] = 1`. */
+function strayKeyOf(value: object): string | symbol | undefined {
+  if (ArrayBuffer.isView(value)) return undefined
+  if (Array.isArray(value)) {
+    // Listing the keys of a long array is slow, so count first. `reduce` skips holes.
+    const itemCount = value.reduce((count: number) => count + 1, 0)
+    return Object.values(value).length > itemCount ? Object.keys(value)[itemCount] : undefined
+  }
+  const hasFields = Object.prototype.toString.call(value) === '[object Object]'
+  return (hasFields ? Object.getOwnPropertySymbols(value) : Object.keys(value))[0]
+}
+
+/** Keeps shared references and cycles. */
+class SharingWriter extends StateWriter {
+  protected override object(value: object, depth: number): void {
+    const position = this.seen.get(value)
+    this.head(cbor.TAG, position === undefined ? cbor.TAG_SHAREABLE : cbor.TAG_SHARED)
+    if (position === undefined) super.object(value, depth)
+    else this.head(cbor.UNSIGNED, position)
+  }
+}
+
+/**
+ * Replaces each object by its hash, so a shared object and a copy of it count as equal. They must: a constant of the
+ * user's module that commands put into the state is a copy on a member that has restored a snapshot.
+ */
+class DigestWriter extends StateWriter {
+  costBytes = 0
+  sizeBytes = 0
+  private readonly hashes: number[] = []
+  private readonly sizes: number[] = []
+
+  protected override object(value: object, depth: number): void {
+    const known = this.seen.get(value)
+    const position = known ?? this.seen.size
+    if (known === undefined) {
+      const { length: start, sizeBytes: before } = this
+      // Until the object is complete, a cycle refers to it by its depth.
+      this.hashes.push(depth)
+      this.sizes.push(0)
+      super.object(value, depth)
+      const ownBytes = this.length - start + OBJECT_COST_BYTES
+      this.costBytes += ownBytes
+      this.hashes[position] = crc32c(this.bytes, start, this.length)
+      this.sizes[position] = this.sizeBytes - before + ownBytes
+      this.sizeBytes = before
+      this.length = start
+    }
+    this.sizeBytes = Math.min(STATE_BYTES_MAX, this.sizeBytes + this.sizes[position]!)
+    // CRCs are linear, so without the multiplication, changes in two nested objects could cancel out.
+    this.head(cbor.TAG, Math.imul(this.hashes[position]!, 0x9e37_79b1) >>> 0)
+  }
+}
+
+/** @throws NotPlain, TooLarge */
+export function encodeState(state: unknown): Uint8Array {
+  const writer = new SharingWriter()
+  writer.value(state)
+  return writer.written
+}
+
+/** @throws NotPlain, TooLarge */
+export function digestState(state: unknown): Digest {
+  const writer = new DigestWriter()
+  writer.value(state)
+  const { costBytes, sizeBytes } = writer
+  return { hash: crc32c(writer.written), costBytes, sizeBytes }
+}
