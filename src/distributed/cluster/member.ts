@@ -302,6 +302,11 @@ export class Member {
     return this.leaving
   }
 
+  /** Calls {@link leave}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.leave()
+  }
+
   private look(): void {
     const { view, present } = this.cluster
     // Skip the view of a backup, whose members are gone. Its successor may have a lower number than the last one.

@@ -5,9 +5,17 @@
  * docs/reference/store.md and docs/reference/guarantees.md#stores.
  */
 
+export type { StoreCallOptions } from './client/abortable.ts'
+export type { StoreChangeOptions } from './client/call-options.ts'
 export { type PutOptions, StoreClient, type WatchOptions } from './client/client.ts'
 export { connectStore, type StoreConnectOptions } from './client/remote.ts'
-export { endOfPrefix, type WithKeyBytes, type WithKeys } from './client/text-keys.ts'
+export {
+  connectStoreGroup,
+  type ReplicaGroup,
+  type ReplicaGroupOptions,
+  type ReplicaInfo,
+} from './client/replica-group.ts'
+export { endOfPrefix, type TxnRequest, type WithKeyBytes, type WithKeys } from './client/text-keys.ts'
 export { type ListedKey, Transaction } from './client/transaction.ts'
 export type { Bytes } from './protocol/bytes.ts'
 export { STORE_PORT } from './protocol/port.ts'

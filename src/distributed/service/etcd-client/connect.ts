@@ -1,8 +1,10 @@
 /** Uses an etcd cluster as a store, through the same client as Putnext's own store. */
+
 import { backoff, delay } from '../../../stack/base/delay.ts'
 import { milliseconds } from '../../../stack/base/time.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { abortable, type WithSignal } from '../../store/client/abortable.ts'
 import { checkOptions } from '../../store/client/arguments.ts'
 import { isAway } from '../../store/client/away.ts'
 import { type StoreApi, StoreClient } from '../../store/client/client.ts'
@@ -37,6 +39,8 @@ import { EtcdSession } from './session.ts'
 import { Transactions } from './transactions.ts'
 
 export interface EtcdConnectOptions {
+  /** Gives up connecting. It has no effect on later calls. */
+  readonly signal?: AbortSignal | undefined
   /** Maximum time to keep retrying a change, in ms. Default: 30 seconds. */
   readonly timeoutMs?: number
 }
@@ -55,10 +59,10 @@ export async function connectEtcd(
   url: string,
   options: EtcdConnectOptions = {},
 ): Promise<StoreClient> {
-  checkOptions('connectEtcd()', options, ['timeoutMs'])
+  checkOptions('connectEtcd()', options, ['timeoutMs', 'signal'])
   const api = new EtcdApi(host, url, options.timeoutMs)
   try {
-    await api.link.revision()
+    await abortable(options.signal, false, () => api.link.revision())
   } catch (error) {
     api.link.close()
     throw error
@@ -135,7 +139,10 @@ export class EtcdApi implements StoreApi {
     return (await this.refusalOr(compact)) ?? ''
   }
 
-  async changes(request: ChangesRequest, signal: AbortSignal | null = null): Promise<ChangesReply> {
+  async changes(
+    request: WithSignal<ChangesRequest>,
+    signal: AbortSignal | null = request.signal ?? null,
+  ): Promise<ChangesReply> {
     const reported = await refusalOr(async () =>
       this.watches.answer(await this.queues.limited(request), signal),
     )

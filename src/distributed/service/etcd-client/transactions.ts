@@ -2,6 +2,7 @@
 
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { RpcError } from '../../rpc/index.ts'
+import { stopIfAborted, type WithSignal } from '../../store/client/abortable.ts'
 import { beforeSending, maybeDone } from '../../store/client/unanswered.ts'
 import type { LeaseEntry } from '../../store/protocol/queue.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -38,8 +39,8 @@ export class Transactions {
   }
 
   /** @throws StackError; nothing was changed, unless the error's `mayHaveRun` is true */
-  async do({ txn, holder, request }: Change): Promise<TxnDone> {
-    const change = { txn: await this.withoutPast(txn).catch(beforeSending), holder, request }
+  async do({ txn, holder, request, signal }: WithSignal<Change>): Promise<TxnDone> {
+    const change = { txn: await this.withoutPast(txn).catch(beforeSending), holder, request, signal }
     if (isReadOnly(txn)) return holder === null ? this.read(change.txn) : this.send(change, null)
     // The client may already have sent this change over another connection.
     if (request !== null) return this.send(change, request, true).catch(awayIfUnsure)
@@ -76,7 +77,10 @@ export class Transactions {
   /** @param isCopy - the change may have been sent before */
   private async send(change: Change, request: Request | null, isCopy = false): Promise<TxnDone> {
     const entry = this.entries.get(change.holder?.lease ?? 0n)
-    const requestFor = (isUnsure: boolean) => guarded(change, request, isUnsure || isCopy, entry)
+    const requestFor = (isUnsure: boolean) => {
+      stopIfAborted(change)
+      return guarded(change, request, isUnsure || isCopy, entry)
+    }
     const reply = await this.link.ask(kvMethods.txn, requestFor)
     if (!reply.isDone)
       throw await this.refused(

@@ -118,7 +118,7 @@ export class Names {
    * Registers an instance until it is closed or this program dies. Replaces an earlier instance of the same name.
    * @throws StackError `ERR_BAD_ARGUMENT`, or if the store does not answer
    */
-  async register(service: string, options: InstanceOptions): Promise<Registration> {
+  async register(service: string, options: InstanceOptions): Promise<Registration & AsyncDisposable> {
     need(
       typeof options === 'object' && options !== null,
       'an instance needs a port',
@@ -240,5 +240,10 @@ export class Names {
     const confirmed = [...this.own.values()].flat().map(made => made.close())
     const unconfirmed = [...this.unconfirmed].map(making => making.then(made => made.close()))
     await within(this.time, CLOSE_MS, Promise.allSettled([...confirmed, ...unconfirmed]))
+  }
+
+  /** Calls {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 }

@@ -247,4 +247,9 @@ export class KeptRegistration implements Registration {
     this.closing = this.kept?.release()
     await this.closing
   }
+
+  /** Calls {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
 }

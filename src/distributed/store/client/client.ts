@@ -33,13 +33,16 @@ import {
 } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
 import { doneIn } from '../state/replies.ts'
-import { checkOptions } from './arguments.ts'
+import { abortable, refuseIfAborted, type StoreCallOptions, type WithSignal } from './abortable.ts'
+import { checkOptions, need } from './arguments.ts'
+import { changeOptions, type StoreChangeOptions } from './call-options.ts'
 import type { JointApi } from './joint-api.ts'
 import { type Look, look, lookAsText } from './pages.ts'
 import {
   endOfPrefix,
   storedSpan,
   storedTxn,
+  type TxnRequest,
   textChanges,
   textRange,
   textResult,
@@ -95,7 +98,7 @@ export interface StoreApi {
 }
 
 /** Options of {@link StoreClient.put}. */
-export interface PutOptions {
+export interface PutOptions extends StoreCallOptions {
   /** Lease to attach the key to. The key is deleted when the lease ends. */
   readonly lease?: bigint
   /** Makes the change conditional on a lease: it is refused if the lease has ended. */
@@ -103,7 +106,7 @@ export interface PutOptions {
 }
 
 /** Options of {@link StoreClient.watch}. */
-export interface WatchOptions {
+export interface WatchOptions extends StoreCallOptions {
   /**
    * After this long without a change, 60 seconds at most, the watch yields a revision without changes: all changes up
    * to it have been delivered.
@@ -187,29 +190,44 @@ export class StoreClient {
     await this.api.close?.()
   }
 
+  /** Calls {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   /**
    * Reads one key.
-   * @param revision - the revision to read; 0 for the latest
+   * @param options - or only the revision to read; 0 for the latest
    * @returns null if the key does not exist
    */
-  async get(key: Bytes, revision = 0n): Promise<WithKeyBytes<KeyValue> | null> {
-    const { range } = await look(txn => this.send(txn, null), { key: keyOf(key), revision })
+  async get(
+    key: Bytes,
+    options: bigint | (StoreCallOptions & { readonly revision?: bigint }) = 0n,
+  ): Promise<WithKeyBytes<KeyValue> | null> {
+    const isOptions = typeof options === 'object'
+    if (isOptions) checkOptions('get()', options, ['revision', 'signal'])
+    const revision = isOptions ? (options.revision ?? 0n) : options
+    const signal = isOptions ? options.signal : undefined
+    const { range } = await look(txn => this.send(txn, null, signal), { key: keyOf(key), revision })
     return textRange(range).values[0] ?? null
   }
 
   /** All keys that begin with `prefix`, in the order of their bytes. */
-  async list(prefix: Bytes, more: WithKeys<Partial<Range>> = {}): Promise<WithKeyBytes<RangeResult>> {
+  async list(
+    prefix: Bytes,
+    more: WithKeys<Partial<Range>> & StoreCallOptions = {},
+  ): Promise<WithKeyBytes<RangeResult>> {
     return this.range({ key: prefix, end: endOfPrefix(prefix), ...more })
   }
 
   /** Reads a range of keys. */
-  async range(range: WithKeys<Partial<Range>>): Promise<WithKeyBytes<RangeResult>> {
+  async range(range: WithKeys<Partial<Range>> & StoreCallOptions): Promise<WithKeyBytes<RangeResult>> {
     return (await this.look(range)).range
   }
 
   /** Reads a range, along with the store's revision at that read. */
-  look(range: WithKeys<Partial<Range>>): Promise<WithKeyBytes<Look>> {
-    return lookAsText(txn => this.send(txn, null), range)
+  look(range: WithKeys<Partial<Range>> & StoreCallOptions): Promise<WithKeyBytes<Look>> {
+    return lookAsText(txn => this.send(txn, null, range.signal), range)
   }
 
   /**
@@ -217,8 +235,8 @@ export class StoreClient {
    * @returns the store's revision after the change
    */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint> {
-    checkOptions('put()', options, ['lease', 'holder'])
-    const { lease = 0n, holder } = options
+    checkOptions('put()', options, ['lease', 'holder', 'signal'])
+    const { lease = 0n, holder, signal } = options
     const put = {
       key: keyOf(key),
       value: storedValue(value),
@@ -228,39 +246,49 @@ export class StoreClient {
       keepLease: false,
     }
     const change = changeOf([{ kind: OperationKind.PUT, put }], holder ?? this.holder)
-    return (await this.change(change)).revision
+    return (await this.change(change, signal)).revision
   }
 
   /**
    * Deletes a key.
    * @returns whether the key existed
    */
-  async remove(key: Bytes, holder?: Holder): Promise<boolean> {
+  async remove(key: Bytes, options?: Holder | StoreChangeOptions): Promise<boolean> {
+    const { holder, signal } = changeOptions('remove()', options)
     const remove = { key: keyOf(key), end: '', previous: false }
     const change = changeOf([{ kind: OperationKind.REMOVE, remove }], holder ?? this.holder)
-    const { result } = await this.change(change)
+    const { result } = await this.change(change, signal)
     const [done] = result.results
     return done?.kind === OperationKind.REMOVE && done.remove.removed > 0n
   }
 
   /**
-   * Compares and changes keys atomically, like a transaction in etcd.
+   * Compares and changes keys atomically, like a transaction in etcd. Keys and values are text or bytes.
    * @throws StackError; nothing was changed, unless `mayHaveRun` is true
    */
-  async txn(txn: WithKeys<Txn>, holder: Holder | null = null): Promise<WithKeyBytes<TxnDone>> {
-    const { revision, result } = await this.send(storedTxn(txn), holder ?? this.holder)
+  async txn(
+    txn: TxnRequest,
+    options: Holder | StoreChangeOptions | null = null,
+  ): Promise<WithKeyBytes<TxnDone>> {
+    const { holder, signal } = changeOptions('txn()', options)
+    const { revision, result } = await this.send(storedTxn(txn), holder ?? this.holder, signal)
     return { revision, result: textResult(result) }
   }
 
-  private async send(txn: Txn, holder: Holder | null): Promise<TxnDone> {
+  private async send(txn: Txn, holder: Holder | null, signal: AbortSignal | undefined): Promise<TxnDone> {
     try {
-      return await this.change({ txn, holder, request: null })
+      return await this.change({ txn, holder, request: null }, signal)
     } catch (error) {
       throw isReadOnly(txn) ? notDone(error) : error
     }
   }
 
-  private async change(change: Change): Promise<TxnDone> {
+  private change(change: Change, signal: AbortSignal | undefined): Promise<TxnDone> {
+    if (signal === undefined) return this.execute(change)
+    return abortable(signal, !isReadOnly(change.txn), () => this.execute({ ...change, signal }))
+  }
+
+  private async execute(change: WithSignal<Change>): Promise<TxnDone> {
     const { api, fence } = this
     if (fence === null || change.holder === null) return doneIn(await api.txn(change))
     return sendFenced(fence, change.txn, async txn => doneIn(await api.txn({ ...change, txn })))
@@ -270,17 +298,23 @@ export class StoreClient {
    * Grants an unnamed lease, which the caller must renew. The TTL is rounded up to whole milliseconds.
    * @throws StoreRefusal
    */
-  async grant(request: GrantRequest): Promise<Grant> {
-    const { ttlMs } = request
+  async grant(request: GrantRequest & StoreCallOptions): Promise<Grant> {
+    const { ttlMs, signal } = request
     refuseIf(typeof ttlMs !== 'number' || !(ttlMs >= 1 && ttlMs <= Number.MAX_SAFE_INTEGER), 'ttl-range')
-    const reply = await this.api.grant({ ...request, ttlMs: Math.ceil(ttlMs) })
+    const reply = await abortable(
+      signal,
+      true,
+      () => this.api.grant({ ...request, ttlMs: Math.ceil(ttlMs) }),
+      late => late.isGranted && this.api.release(late.grant),
+    )
     if (reply.isGranted) return reply.grant
     throw new StoreRefusal(reply.refusal)
   }
 
-  /** Begins a transaction of several steps. @param holder - the lease on which the commit is conditional */
-  begin(holder: Holder | null = null): Transaction {
-    return new Transaction((txn, by) => this.send(txn, by), holder ?? this.holder, this.fence)
+  /** Begins a transaction of several steps. The options' signal applies to its reads and its commit. */
+  begin(options: Holder | StoreChangeOptions | null = null): Transaction {
+    const { holder, signal } = changeOptions('begin()', options)
+    return new Transaction((txn, by) => this.send(txn, by, signal), holder ?? this.holder, this.fence, signal)
   }
 
   /**
@@ -289,9 +323,14 @@ export class StoreClient {
    * @param steps - may run several times, so it must have no other side effects
    * @throws StackError `ERR_CONFLICT` after a hundred conflicts
    */
-  async transact<T>(steps: (txn: Transaction) => Awaitable<T>, holder: Holder | null = null): Promise<T> {
+  async transact<T>(
+    steps: (txn: Transaction) => Awaitable<T>,
+    options: Holder | StoreChangeOptions | null = null,
+  ): Promise<T> {
+    const checked = changeOptions('transact()', options)
     for (let attempt = 1; ; attempt++) {
-      const txn = this.begin(holder)
+      refuseIfAborted(checked.signal)
+      const txn = this.begin(checked)
       try {
         const result = await steps(txn)
         await txn.commit()
@@ -304,8 +343,8 @@ export class StoreClient {
   }
 
   /** Makes one request of a {@link watch}. @throws StoreRefusal `compacted`, with the revision */
-  async changes(request: WithKeys<ChangesRequest>): Promise<WithKeyBytes<ChangesTold>> {
-    const reply = await this.api.changes(storedSpan(request))
+  async changes(request: WithKeys<ChangesRequest> & StoreCallOptions): Promise<WithKeyBytes<ChangesTold>> {
+    const reply = await abortable(request.signal, false, () => this.api.changes(storedSpan(request)))
     if (!reply.isTold) throw new StoreRefusal(reply.refusal, false)
     return { ...reply.told, revisions: reply.told.revisions.map(textChanges) }
   }
@@ -320,33 +359,51 @@ export class StoreClient {
    * @param from - the first revision to deliver; 0 for changes from now on
    * @throws StoreRefusal `compacted`, with the revision
    */
-  async *watch(
+  watch(
     prefix: Bytes,
     from: bigint | number = 0n,
     options: WatchOptions = {},
   ): AsyncGenerator<WithKeyBytes<ChangesOfRevision>> {
+    const changes = this.follow(prefix, from, options)
+    // Generators have this method only from Node.js 24 on.
+    const dispose = async (): Promise<void> => void (await changes.return(undefined))
+    return Object.assign(changes, { [Symbol.asyncDispose]: dispose })
+  }
+
+  private async *follow(
+    prefix: Bytes,
+    from: bigint | number,
+    options: WatchOptions,
+  ): AsyncGenerator<WithKeyBytes<ChangesOfRevision>> {
+    need(
+      typeof from !== 'object',
+      'watch() takes a revision before its options',
+      'watch("a/", 0n, { signal })',
+    )
     const since = BigInt(from)
-    checkOptions('watch()', options, ['progressMs', 'fragments'])
-    const { progressMs, fragments = false } = options
+    checkOptions('watch()', options, ['progressMs', 'fragments', 'signal'])
+    const { progressMs, fragments = false, signal } = options
     const key = keyAsText(keyOf(prefix))
     const end = endOfPrefix(key)
     let begun: WithKeyBytes<ChangeOfKey>[] = []
     // Fix the start revision first, so that a repeated request does not skip changes made meanwhile.
     const first =
-      since === 0n ? (await this.look({ key, end, limit: 1n, keysOnly: true })).revision + 1n : since
+      since === 0n ? (await this.look({ key, end, limit: 1n, keysOnly: true, signal })).revision + 1n : since
     for (let place = { since: first, skip: 0 }; ; ) {
       // The first reply gives the start position. From there on no change is missed, even if the store restarts.
       const isFirst = place.since === 0n
       const waitMs = isFirst ? 0 : (progressMs ?? WAIT_MS)
-      const reply = await this.api.changes(storedSpan({ key, end, ...place, waitMs }))
+      const request = storedSpan({ key, end, ...place, waitMs, signal })
+      const reply = await abortable(signal, false, () => this.api.changes(request))
       if (!reply.isTold) {
         const refusal = new StoreRefusal(reply.refusal, false)
         if (this.api.isAway?.(refusal) !== true) throw refusal
-        await this.api.pause?.(AWAY_PAUSE)
+        await abortable(signal, false, () => this.api.pause?.(AWAY_PAUSE))
         continue
       }
       const { next, skip, revisions } = reply.told
       for (const reported of revisions.map(textChanges)) {
+        refuseIfAborted(signal)
         if (!fragments) begun = begun.concat(reported.changes)
         if (fragments) yield reported
         else if (!reported.more) {

@@ -27,6 +27,8 @@ export interface GroupOptions {
   readonly log?: (text: string) => void
   /** What the group replicates, for messages. Default: `the store`. */
   readonly subject?: string
+  /** Called before each request of a group from {@link Group.over}. It ends the operation by throwing. */
+  readonly beforeCall?: () => void
 }
 
 /** A link to the leader, such as {@link LeaderLink}. */
@@ -66,6 +68,7 @@ export class Group {
     const { clock } = host.runtime
     let [answeredAt, mayHaveRun] = [clock.now(), false]
     const call: WayToLeader['call'] = async (waitsFor, act) => {
+      options.beforeCall?.()
       try {
         const answer = await link.call(waitsFor, act)
         answeredAt = clock.now()

@@ -17,6 +17,7 @@ import {
   type StoreV1Client,
   TXN_ID_BYTES,
 } from '../protocol/store-types.ts'
+import { stopIfAborted } from './abortable.ts'
 import { answered, NOT_LEADER } from './away.ts'
 import type { JointApi } from './joint-api.ts'
 import type { LeaderLink, MemberAddress } from './leader-link.ts'
@@ -105,6 +106,7 @@ export class JointCalls implements JointApi {
     const since = await this.introduce(places)
     if (since === null) return null
     for (;;) {
+      stopIfAborted(commit)
       // Each attempt has its own id, since a participant may still receive the abort of the one before.
       const id = Uint8Array.from({ length: TXN_ID_BYTES }, () => host.runtime.identity.below(256))
       const { moves } = link

@@ -15,6 +15,7 @@ import type {
   StoreV1Client,
   Together,
 } from '../protocol/store-types.ts'
+import { abortable, signalOf, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'
 import { answered, isAway } from './away.ts'
 import { StoreClient } from './client.ts'
@@ -36,6 +37,8 @@ export interface StoreConnectOptions {
   readonly port?: number
   /** How long the client retries a call while the store is down, in ms. Default: 30 seconds. */
   readonly timeoutMs?: number
+  /** Gives up connecting. It has no effect on later calls. */
+  readonly signal?: AbortSignal | undefined
 }
 
 const TIMEOUT_MS = 30_000
@@ -50,7 +53,14 @@ const ANSWER_MS = 10_000
  * @throws RpcError if the store cannot be reached in time
  */
 export const connectStore = async (host: SocketHost, options: StoreConnectOptions): Promise<StoreClient> =>
-  (await wayToStore(host, options)).client
+  (
+    await abortable(
+      options?.signal,
+      false,
+      () => wayToStore(host, options),
+      late => late.abandon(),
+    )
+  ).client
 
 /** A store client, plus direct access to the store's leader. */
 export interface WayToStore {
@@ -70,13 +80,13 @@ export async function wayToStore(
   options: StoreConnectOptions,
   only?: bigint,
 ): Promise<WayToStore> {
-  checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs'])
+  checkOptions('connectStore()', options, ['address', 'others', 'port', 'timeoutMs', 'signal'])
   const { address, others = [], port = STORE_PORT, timeoutMs = TIMEOUT_MS } = options
   need(typeof address === 'string', 'connectStore() needs an address', 'as in { address: "10.77.1.2" }')
   const places = [address, ...others].map(one => ({ address: one, port }))
   const link = await LeaderLink.connect(host, places, only === undefined ? {} : { cluster: only })
   const changes: SentChanges = new SentChanges(host, link, milliseconds(timeoutMs), () => client)
-  const { cluster, name } = await firstStatus(host, link, changes, only === undefined)
+  const { cluster, name } = await firstStatus(host, link, changes, only === undefined, options)
   changes.isInEtcd = name === ETCD_STORE
   const sure = <T>(act: (api: StoreV1Client) => Promise<T>, asked?: AskedFor): Promise<T> =>
     changes.untilBack(async () => answered(await link.call('answer', act)), asked)
@@ -86,6 +96,7 @@ export async function wayToStore(
     // Retrying is safe: if a grant's reply was lost, that lease expires by itself.
     grant: (request: GrantRequest) =>
       changes.untilBack(async isUnsure => {
+        stopIfAborted(request)
         const reply = answered(await link.call('answer', api => api.grant(request)))
         if (isUnsure && !reply.isGranted) throw new StoreRefusal(reply.refusal)
         return reply
@@ -106,8 +117,10 @@ export async function wayToStore(
     changePeople: (command: PeopleCommand) => refusable(api => api.changePeople(command), 'change'),
     changes: (request: ChangesRequest) => {
       const { waitMs } = request
-      const ask = (api: StoreV1Client) =>
-        api.changes(request, { timeoutMs: waitMs + ANSWER_MS, stepsAside: true })
+      const ask = (api: StoreV1Client) => {
+        stopIfAborted(request)
+        return api.changes(request, { timeoutMs: waitMs + ANSWER_MS, stepsAside: true, ...signalOf(request) })
+      }
       return changes.reads(async () => answered(await link.call('change', ask)), waitMs)
     },
     status: () => changes.reads(async () => answered(await link.call('answer', api => api.status()))),
@@ -163,9 +176,11 @@ async function firstStatus(
   link: LeaderLink,
   changes: SentChanges,
   comparesGiven: boolean,
+  options: StoreConnectOptions,
 ): Promise<StoreStatus> {
   try {
     const first = await changes.reads(async () => {
+      stopIfAborted(options)
       const status = await link.call('answer', storeStatus)
       if (status.cluster === 0n) throw new StoreRefusal(link.isWaiting ? 'waiting' : 'not-leader')
       link.recognize(status.cluster)

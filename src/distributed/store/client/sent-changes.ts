@@ -10,6 +10,7 @@ import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { writeSeveral } from '../protocol/several.ts'
 import type { Change, StoreV1Client, TxnReply } from '../protocol/store-types.ts'
 import { isReadOnly } from '../state/execute.ts'
+import { signalOf, stopIfAborted, type WithSignal } from './abortable.ts'
 import { answered, isAway, isAwayReply, isLasting, isNotLeading, isOverLimit, NOT_LEADER } from './away.ts'
 import type { StoreClient } from './client.ts'
 import { gatheringWith, metLocks, type Replies } from './gathered.ts'
@@ -91,7 +92,7 @@ export class SentChanges {
   /** @throws RpcError `unknown`: the change may have been done, and the store could not be asked in time */
   do(change: Change): Promise<TxnReply> {
     // A read-only transaction is safe to repeat.
-    if (change.holder === null && isReadOnly(change.txn)) return this.reads(() => this.send(change))
+    if (change.holder === null && isReadOnly(change.txn)) return this.reads(() => this.send(change, change))
     return this.gathered(change)
   }
 
@@ -104,8 +105,11 @@ export class SentChanges {
     }
   }
 
-  private async doSeveral(changes: readonly Change[]): Promise<Replies> {
-    const sending = this.number(this.lease ?? (await this.begin()), changes.length, false)
+  private async doSeveral(changes: readonly WithSignal<Change>[]): Promise<Replies> {
+    const lease = this.lease ?? (await this.begin())
+    // The wait for a session lasts as long as the store is down.
+    if (changes.some(({ signal }) => signal?.aborted)) return changes.map(change => this.doAlone(change))
+    const sending = this.number(lease, changes.length, false)
     const retries: Promise<TxnReply>[] = []
     const last = (reply: TxnReply, at: number) => this.unlessSessionLost(reply, changes[at]!, sending)
     const retry = (at: number, failure: unknown): Promise<TxnReply> => {
@@ -144,7 +148,7 @@ export class SentChanges {
       // A restored store does not know the session. `goOn` comes here then only if no attempt can have run.
       if (this.link.cluster !== sending.cluster)
         return Promise.resolve({ isDone: false, refusal: SESSION_LOST })
-      const sent = this.send(numbered(change, sending, at, this.oldest))
+      const sent = this.send(numbered(change, sending, at, this.oldest), change)
       return isUnsure ? sent.then(reply => this.conclusive(reply, sending)) : sent
     }
     return this.goOn(send, sending.end, mayRepeatChange, failure, sending.moves, 'change', sending.cluster)
@@ -179,8 +183,10 @@ export class SentChanges {
     return this.open.values().next().value!
   }
 
-  private send(change: Change): Promise<TxnReply> {
-    return this.link.call('answer', api => api.txn(change)).then(answered)
+  /** @param asked - the change as its caller gave it */
+  private send(change: Change, asked: WithSignal<Change>): Promise<TxnReply> {
+    stopIfAborted(asked)
+    return this.link.call('answer', api => api.txn(change, signalOf(asked))).then(answered)
   }
 
   /** Makes a call that must not run twice. Retries only if the contacted member is not the leader. */

@@ -1,8 +1,9 @@
 /** Converts the keys of requests from text to the store's form, and those of results back. */
-import { type Bytes, keyOf, prefixEnd } from '../protocol/bytes.ts'
+import { type Bytes, keyOf, prefixEnd, storedValue } from '../protocol/bytes.ts'
 import { encodeKey, keyAsText } from '../protocol/key-text.ts'
 import {
   type ChangesOfRevision,
+  type Compare,
   type KeyValue,
   type Operation,
   OperationKind,
@@ -17,6 +18,13 @@ import {
 export type WithKeys<T> = T extends Uint8Array | string | number | bigint | boolean | null | undefined
   ? T
   : { readonly [K in keyof T]: K extends 'key' | 'end' ? Bytes : WithKeys<T[K]> }
+
+type WithText<T> = T extends Uint8Array | string | number | bigint | boolean | null | undefined
+  ? T
+  : { readonly [K in keyof T]: K extends 'key' | 'end' | 'value' ? Bytes : WithText<T[K]> }
+
+/** A {@link Txn} in which each key and each value is text or bytes. */
+export type TxnRequest = WithText<Txn>
 
 /** A result in which each key is text, and has its bytes beside it. */
 export type WithKeyBytes<T> = T extends KeyValue
@@ -39,18 +47,29 @@ export const storedSpan = <T extends { readonly key: Bytes; readonly end: Bytes 
   end: keyOf(span.end),
 })
 
-export const storedTxn = ({ compares, success, failure }: WithKeys<Txn>): Txn => ({
-  compares: compares.map(storedSpan),
+export const storedTxn = ({ compares, success, failure }: TxnRequest): Txn => ({
+  compares: compares.map(storedCompare),
   success: success.map(storedOperation),
   failure: failure.map(storedOperation),
 })
 
-function storedOperation(operation: WithKeys<Operation>): Operation {
+const bytesOf = (value: Bytes): Uint8Array => (typeof value === 'string' ? storedValue(value) : value)
+
+const storedCompare = (compare: WithText<Compare>): Compare => ({
+  ...compare,
+  key: keyOf(compare.key),
+  end: keyOf(compare.end),
+  value: bytesOf(compare.value),
+})
+
+function storedOperation(operation: WithText<Operation>): Operation {
   switch (operation.kind) {
     case OperationKind.RANGE:
       return { kind: operation.kind, range: storedSpan(operation.range) }
-    case OperationKind.PUT:
-      return { kind: operation.kind, put: { ...operation.put, key: keyOf(operation.put.key) } }
+    case OperationKind.PUT: {
+      const { put } = operation
+      return { kind: operation.kind, put: { ...put, key: keyOf(put.key), value: bytesOf(put.value) } }
+    }
     case OperationKind.REMOVE:
       return { kind: operation.kind, remove: storedSpan(operation.remove) }
     case OperationKind.TXN:

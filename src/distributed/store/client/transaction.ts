@@ -55,9 +55,17 @@ export class Transaction {
   /** New values; null for what is removed. */
   private readonly writes = new Map<string, Uint8Array | null>()
   private isOver = false
+  /** The signal that it was begun with. @internal */
+  readonly signal: AbortSignal | undefined
 
   /** @kept */
-  constructor(execute: Execute, holder: Holder | null, fence: WriteFence | null = null) {
+  constructor(
+    execute: Execute,
+    holder: Holder | null,
+    fence: WriteFence | null = null,
+    signal?: AbortSignal,
+  ) {
+    this.signal = signal
     this.execute = execute
     this.fence = fence
     this.holder = holder
@@ -149,6 +157,11 @@ export class Transaction {
   /** Aborts the transaction. None of its writes take effect. */
   abort(): void {
     this.end()
+  }
+
+  /** Aborts the transaction unless it has ended, for `using` and `await using`. It never commits. */
+  [Symbol.dispose](): void {
+    this.isOver = true
   }
 
   private end(): void {

@@ -3,11 +3,14 @@ import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
+import { abortable, refuseIfAborted, type WithSignal } from '../client/abortable.ts'
 import { isAway } from '../client/away.ts'
+import { changeOptions, type StoreChangeOptions } from '../client/call-options.ts'
 import { ATTEMPTS_MAX, type StoreClient } from '../client/client.ts'
 import type { Transaction } from '../client/transaction.ts'
 import { refuseIf, StoreRefusal } from '../protocol/refusal.ts'
 import {
+  type Change,
   CommitProtocol,
   type Holder,
   type JointCommit,
@@ -24,7 +27,7 @@ export type Share = readonly [store: StoreClient, txn: Transaction]
  * or ask it. Unlike {@link transactTogether}, this function does not retry after a conflict.
  *
  * If the reply to the commit is lost, the client keeps asking the stores for the outcome until the client's `timeoutMs`
- * has passed.
+ * has passed. The signal of any of the transactions ends the wait.
  * @throws StackError `ERR_CONFLICT` if data that was read has changed. Nothing was committed: start over
  * @throws an error with `mayHaveRun` if no store reported the outcome in time
  */
@@ -34,7 +37,9 @@ export async function commitTogether(...shares: readonly [Share, ...Share[]]): P
   const together = { coordinator: own!.store, own: own!.change, parts }
   if (parts.length === 0 && api.joints !== undefined) {
     // A change of one store takes effect once, however often it is sent.
-    return refuseIf(!doneIn(await api.txn(own!.change)).result.succeeded, 'conflict')
+    const change: WithSignal<Change> = { ...own!.change, signal: signalOf(shares) }
+    const reply = await abortable(change.signal, true, () => api.txn(change))
+    return refuseIf(!doneIn(reply).result.succeeded, 'conflict')
   }
   await send(shares, { hasCoordinator: true, together }, async () => {
     const reply = await api.together(together)
@@ -50,9 +55,19 @@ async function send(
 ): Promise<void> {
   const stores = shares.map(([store]) => store)
   const others = stores.slice(1).flatMap(({ api }) => api.joints ?? [])
-  const refusal =
-    (await stores[0]!.api.joints?.commit(commit, membersOf(stores), others)) ?? (await sendPlain())
+  const request: WithSignal<JointCommit> = { ...commit, signal: signalOf(shares) }
+  const refusal = await abortable(
+    request.signal,
+    true,
+    async () => (await stores[0]!.api.joints?.commit(request, membersOf(stores), others)) ?? sendPlain(),
+  )
   if (refusal !== '') throw new StoreRefusal(refusal)
+}
+
+/** A signal that aborts with that of any transaction. */
+function signalOf(shares: readonly Share[]): AbortSignal | undefined {
+  const signals = [...new Set(shares.flatMap(([, { signal }]) => signal ?? []))]
+  return signals.length > 1 ? AbortSignal.any(signals) : signals[0]
 }
 
 /** The addresses of all members of these stores, as far as their clients know them. */
@@ -89,7 +104,7 @@ export async function commitAmong(
  * The protocol is two-phase commit. `steps` may see only part of another client's transaction. In that case `steps`
  * runs again, even if it threw an error.
  * @param steps - gets a transaction for each store. May run several times, so it must have no other side effects
- * @param holder - holder of a lease in the first store, on which the commit is conditional
+ * @param options - its holder is that of a lease in the first store
  * @throws StackError `ERR_CONFLICT` or `ERR_BUSY` after a hundred attempts; any error from {@link commitTogether}
  * @example
  * ```js
@@ -125,11 +140,15 @@ export async function commitAmong(
 export async function transactTogether<T>(
   stores: readonly [StoreClient, ...StoreClient[]],
   steps: (...txns: Transaction[]) => Awaitable<T>,
-  holder: Holder | null = null,
+  options: Holder | StoreChangeOptions | null = null,
 ): Promise<T> {
+  const { holder, signal } = changeOptions('transactTogether()', options)
   const [first] = stores
   for (let attempt = 1; ; attempt++) {
-    const shares = stores.map((store): Share => [store, store.begin(store === first ? holder : null)])
+    refuseIfAborted(signal)
+    const shares = stores.map(
+      (store): Share => [store, store.begin({ holder: store === first ? holder : null, signal })],
+    )
     let isSent = false
     try {
       const result = await runSteps(
@@ -144,7 +163,7 @@ export async function transactTogether<T>(
       // The keys may be locked because a store has lost the address of another.
       if (error.reason === 'locked' && !isSent)
         for (const { api } of stores) api.joints?.introduce(membersOf(stores)).catch(() => {})
-      await first.api.pause?.(attempt)
+      await abortable(signal, false, () => first.api.pause?.(attempt))
     }
   }
 }

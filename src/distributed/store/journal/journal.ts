@@ -455,6 +455,11 @@ export class Journal {
     }
   }
 
+  /** Calls {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   /** Releases the files as if the process had died. */
   async abandon(): Promise<void> {
     this.isClosed = true

@@ -9,6 +9,7 @@ import type { MarkTarget } from '../../../stack/base/mark.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { abortable, aborted, type StoreCallOptions } from '../client/abortable.ts'
 import type { StoreClient } from '../client/client.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { Grant, Holder } from '../protocol/store-types.ts'
@@ -90,11 +91,15 @@ export class Lease {
   /**
    * Releases the lease, so that the next waiter gets it immediately. It waits for the store no longer than the TTL, and
    * a second call gives the same answer. Without a savepoint, it is harmless if the lease has already ended. With one,
-   * it is the commit.
+   * it is the commit. A signal ends only the wait: a release that has begun goes on.
    * @throws StoreRefusal with a savepoint: `rolled-back`, or `release-unknown`, whose `mayHaveRun` is true
    */
-  release(): Promise<void> {
-    return this.end(() => this.kept.commit())
+  release(options?: StoreCallOptions): Promise<void> {
+    const commit = (): Promise<void> => this.end(() => this.kept.commit())
+    const signal = options?.signal
+    // An earlier call may have sent the release, even if this one's signal is aborted already.
+    if (signal?.aborted && this.ending !== null) return Promise.reject(aborted(signal, true))
+    return abortable(signal, true, commit)
   }
 
   /**
@@ -103,6 +108,14 @@ export class Lease {
    */
   async abandon(): Promise<void> {
     await this.end(() => this.kept.rollBack()).catch(() => {})
+  }
+
+  /**
+   * Calls {@link abandon}, for `await using`. A block that ends cannot tell whether it has failed, so call `release()`
+   * in it to commit a savepoint.
+   */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.abandon()
   }
 
   private end(endSavepoint: () => Promise<void>): Promise<void> {

@@ -2,12 +2,13 @@
 import { HostMachine } from '../../../stack/machine/host.ts'
 import type { Machine } from '../../../stack/machine/machine.ts'
 import { timersOf } from '../../../stack/machine/timers.ts'
-import type { RpcCaller, RpcContext, RpcProcedure } from '../../rpc/stub-types.ts'
+import type { RpcCaller, RpcCallOptions, RpcContext, RpcProcedure } from '../../rpc/stub-types.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
+import { signalOf } from '../client/abortable.ts'
 import { StoreClient } from '../client/client.ts'
 import { gathering } from '../client/gathered.ts'
 import { writeSeveral } from '../protocol/several.ts'
-import { StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
+import { type ChangesRequest, StoreV1Client, storeV1Service } from '../protocol/store-types.ts'
 import { StoreService } from './service.ts'
 import { Store } from './store.ts'
 
@@ -61,7 +62,8 @@ export async function openStore(folder: string, options: OpenStoreOptions = {}):
     change => api.txn(change),
     changes => api.changeAll(writeSeveral(changes)),
   )
-  return new StoreClient(Object.assign(new StoreV1Client(caller), { txn, close }))
+  const changes = (request: ChangesRequest) => api.changes(request, signalOf(request))
+  return new StoreClient(Object.assign(new StoreV1Client(caller), { txn, changes, close }))
 }
 
 /**
@@ -88,11 +90,16 @@ class LocalCaller implements RpcCaller {
     this.handlers = new Map(handlers.map(handler => [handler.procedure.procedure, handler]))
   }
 
-  async call<A, R>({ procedure, argument, result }: RpcProcedure<A, R>, value: A): Promise<R> {
+  async call<A, R>(
+    { procedure, argument, result }: RpcProcedure<A, R>,
+    value: A,
+    options?: RpcCallOptions,
+  ): Promise<R> {
+    const context = options?.signal ? { ...this.context, signal: options.signal } : this.context
     const given = this.xdr.decode(argument, this.xdr.encode(argument, value))
     this.count(1)
     try {
-      const answer = (await this.handlers.get(procedure)!.handle(given, this.context)) as R
+      const answer = (await this.handlers.get(procedure)!.handle(given, context)) as R
       return this.xdr.decode(result, this.xdr.encode(result, answer))
     } finally {
       this.count(-1)
