@@ -5,7 +5,7 @@ import { type XdrCodec, xdr } from '../rpc/xdr/index.ts'
 
 export const NAME_BYTES = 255
 export const REASON_BYTES = 4096
-export const BATCH_CALLS = 256
+export const BATCH_CALLS = 1024
 
 export type Refusal = string
 export const refusalXdr: XdrCodec<Refusal> = xdr.string(64)
@@ -102,15 +102,18 @@ export interface MachineTold {
   readonly machineVersion: number
   /** it is the first of the members that it lists, or has yet to find out */
   readonly mayFound: boolean
-  /** why it does not serve, or does not join; empty if nothing is wrong */
-  readonly trouble: string
+  /** why its state or version keeps it from serving; empty if nothing does */
+  readonly fault: string
+  /** what it waits for before its group begins; empty if nothing */
+  readonly founding: string
   readonly group: MembersTold
 }
 export const machineToldXdr: XdrCodec<MachineTold> = xdr.struct(() => ({
   machine: xdr.string(255),
   machineVersion: xdr.uint,
   mayFound: xdr.bool,
-  trouble: xdr.string(4096),
+  fault: xdr.string(4096),
+  founding: xdr.string(4096),
   group: membersToldXdr,
 }))
 
@@ -151,7 +154,7 @@ export const commandsRequestXdr: XdrCodec<CommandsRequest> = xdr.struct(() => ({
   label: machineLabelXdr,
   session: xdr.uhyperNumber,
   firstOpen: xdr.uhyperNumber,
-  calls: xdr.array(numberedCallXdr, 256),
+  calls: xdr.array(numberedCallXdr, 1024),
 }))
 
 export interface QueryCall {
@@ -169,7 +172,7 @@ export interface QueriesRequest {
 }
 export const queriesRequestXdr: XdrCodec<QueriesRequest> = xdr.struct(() => ({
   label: machineLabelXdr,
-  calls: xdr.array(queryCallXdr, 256),
+  calls: xdr.array(queryCallXdr, 1024),
 }))
 
 export interface CloseRequest {
@@ -181,14 +184,16 @@ export const closeRequestXdr: XdrCodec<CloseRequest> = xdr.struct(() => ({
   session: xdr.uhyperNumber,
 }))
 
-/** `reason` is one of a store's refusals, or of those in refusal.ts. */
+/** The reasons are in refusal.ts. */
 export interface MachineRefusal {
   readonly reason: Refusal
   readonly detail: string
+  readonly mayHaveRun: boolean
 }
 export const machineRefusalXdr: XdrCodec<MachineRefusal> = xdr.struct(() => ({
   reason: refusalXdr,
   detail: xdr.string(4096),
+  mayHaveRun: xdr.bool,
 }))
 
 /** - TRUE: of the first calls, as many as fit: the client repeats the others */
@@ -196,7 +201,7 @@ export type CallsReply =
   | { readonly isDone: true; readonly replies: readonly Encoded[] }
   | { readonly isDone: false; readonly refusal: MachineRefusal }
 export const callsReplyXdr: XdrCodec<CallsReply> = xdr.union('isDone', xdr.bool, () => ({
-  true: { replies: xdr.array(encodedXdr, 256) },
+  true: { replies: xdr.array(encodedXdr, 1024) },
   false: { refusal: machineRefusalXdr },
 }))
 

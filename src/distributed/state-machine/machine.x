@@ -5,7 +5,7 @@
 
 const NAME_BYTES = 255;
 const REASON_BYTES = 4096;
-const BATCH_CALLS = 256;
+const BATCH_CALLS = 1024;
 
 typedef string refusal<64>;
 
@@ -41,7 +41,8 @@ struct machine_told {
   string machine<NAME_BYTES>;
   unsigned machine_version;
   bool may_found;                             /* it is the first of the members that it lists, or has yet to find out */
-  string trouble<REASON_BYTES>;               /* why it does not serve, or does not join; empty if nothing is wrong */
+  string fault<REASON_BYTES>;                 /* why its state or version keeps it from serving; empty if nothing does */
+  string founding<REASON_BYTES>;              /* what it waits for before its group begins; empty if nothing */
   members_told group;
 };
 
@@ -68,8 +69,8 @@ struct close_request {
   unsigned hyper session;                     /* @number */
 };
 
-/** `reason` is one of a store's refusals, or of those in refusal.ts. */
-struct machine_refusal { refusal reason; string detail<REASON_BYTES>; };
+/** The reasons are in refusal.ts. */
+struct machine_refusal { refusal reason; string detail<REASON_BYTES>; bool may_have_run; };
 union calls_reply switch (bool is_done) {
 case TRUE: encoded replies<BATCH_CALLS>;      /* of the first calls, as many as fit: the client repeats the others */
 case FALSE: machine_refusal refusal;

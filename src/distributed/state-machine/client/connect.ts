@@ -1,6 +1,23 @@
 /** The typed client of a replicated state machine. */
+import { pause } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import type { StateMachine, StateMachineCalls } from '../definition.ts'
+import { checkOptions, need } from '../../store/client/arguments.ts'
+import type { MemberAddress } from '../../store/client/identity.ts'
+import { encodeArgument, readReply } from '../calls.ts'
+import { isStateMachine, type StateMachine, type StateMachineCalls } from '../definition.ts'
+import { configuredMembers, placesOf } from '../places.ts'
+import { STATE_MACHINE_PORT } from '../port.ts'
+import { CallQueue } from './call-queue.ts'
+import { callError, cancelled, failureOf, timedOut } from './failure.ts'
+import { linkToLeader, type MachineLink, type Search } from './link.ts'
+import { ClientSession } from './session.ts'
+
+const TIMEOUT_MS = 30_000
+/** As for Node's timers. */
+const TIMEOUT_MS_MAX = 2 ** 31 - 1
+const CALL_OPTIONS = ['signal', 'timeoutMs']
+const CONNECT_OPTIONS = ['members', 'port', ...CALL_OPTIONS]
 
 /** Options of {@link connectStateMachine}. */
 export interface StateMachineConnectOptions {
@@ -31,10 +48,104 @@ export type StateMachineClient<Machine extends StateMachine = StateMachine> = St
   StateMachineCallOptions
 > & { close(): Promise<void> } & AsyncDisposable
 
-export function connectStateMachine<Machine extends StateMachine>(
+/**
+ * Connects to a replicated state machine, and waits until it has a leader. The client follows the leader through
+ * failovers, and each command takes effect at most once. See docs/reference/state-machines.md#calls.
+ * @throws RpcError if no leader answers in time, or something else answers at an address
+ */
+export async function connectStateMachine<Machine extends StateMachine>(
   host: SocketHost,
   machine: Machine,
-  options?: StateMachineConnectOptions,
+  options: StateMachineConnectOptions = {},
 ): Promise<StateMachineClient<Machine>> {
-  throw new Error(`${host} ${machine} ${options}`)
+  const call = 'connectStateMachine()'
+  need(isStateMachine(machine), `${call} needs a state machine`, 'pass the result of defineStateMachine()')
+  checkWait(call, options, CONNECT_OPTIONS, "as in { members: ['n1', 'n2', 'n3'] }")
+  const { timeoutMs = TIMEOUT_MS, signal } = options
+  const link = await linkWithin(host, machine.name, membersOf(host, machine.name, options), timeoutMs, signal)
+  return clientOn(host, machine, link, timeoutMs) as StateMachineClient<Machine>
+}
+
+function membersOf({ runtime }: SocketHost, name: string, { members, port }: StateMachineConnectOptions): readonly MemberAddress[] {
+  if (members !== undefined) return placesOf(members, port ?? STATE_MACHINE_PORT)
+  const configured = configuredMembers.get(runtime)?.get(name)
+  if (configured !== undefined && port === undefined) return configured
+  const why = configured === undefined ? `this node's file does not name ${name}` : 'port applies to them'
+  throw new StackError('ERR_BAD_ARGUMENT', `connectStateMachine() needs members: ${why}`, {
+    hint: "as in { members: ['n1', 'n2', 'n3'] }",
+  })
+}
+
+async function linkWithin(
+  host: SocketHost,
+  name: string,
+  places: readonly MemberAddress[],
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<MachineLink> {
+  const search: Search = { isOver: signal?.aborted === true, obstacle: null }
+  const waiting = new AbortController()
+  const stop = (): void => waiting.abort()
+  signal?.addEventListener('abort', stop)
+  const searching = linkToLeader(host, name, places, search)
+  try {
+    const link = await Promise.race([searching, pause(host.runtime, timeoutMs, waiting.signal)])
+    if (link) return link
+  } catch (error) {
+    throw callError(name, failureOf(error), false)
+  } finally {
+    search.isOver = true
+    signal?.removeEventListener('abort', stop)
+    stop()
+  }
+  void searching.then(late => late?.close(), () => {})
+  throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.obstacle), false)
+}
+
+function clientOn({ runtime }: SocketHost, machine: StateMachine, link: MachineLink, usualMs: number): object {
+  const session = new ClientSession(link, { machine: machine.name, machineVersion: machine.version })
+  const commands = new CallQueue(runtime, link, machine.name, (calls, queue) => session.sendCommands(calls, queue))
+  const queries = new CallQueue(runtime, link, machine.name, (calls, queue) => session.sendQueries(calls, queue))
+  const methodFor = (queue: CallQueue) => (name: string) => {
+    const call = `${machine.name}.${name}()`
+    const hint = 'a call has one argument, and then { signal, timeoutMs }: put several values into an object'
+    const method = async (argument?: unknown, options?: StateMachineCallOptions, ...more: unknown[]) => {
+      if (options !== undefined) checkWait(call, options, CALL_OPTIONS, hint)
+      if (more.length > 0) need(false, `${call} got ${more.length + 2} arguments`, hint)
+      const encoded = encodeArgument(machine, name, argument)
+      return readReply(machine, await queue.add(name, encoded, options?.timeoutMs ?? usualMs, options?.signal))
+    }
+    return [name, method]
+  }
+  let closing: Promise<void> | null = null
+  const close = (): Promise<void> => {
+    runtime.ends.delete(abandon)
+    commands.close()
+    queries.close()
+    return (closing ??= session.close().then(() => link.close()))
+  }
+  // A node that has stopped runs no timers, so no call would reach its deadline.
+  const abandon = (): void => {
+    link.close()
+    void close()
+  }
+  runtime.ends.add(abandon)
+  return {
+    ...Object.fromEntries(Object.keys(machine.commands).map(methodFor(commands))),
+    ...Object.fromEntries(Object.keys(machine.queries).map(methodFor(queries))),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` unless `options` is an object with a valid signal and timeout */
+function checkWait(call: string, options: StateMachineCallOptions, known: readonly string[], hint: string): void {
+  const isObject = typeof options === 'object' && options !== null
+  const isPlain = isObject && Object.prototype.toString.call(options) === '[object Object]'
+  need(isPlain, `${call}: the last argument must be options`, hint)
+  checkOptions(call, options, known)
+  const { signal, timeoutMs = TIMEOUT_MS } = options
+  need(signal === undefined || signal instanceof AbortSignal, `${call}: signal must be an AbortSignal`, hint)
+  const isTime = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX
+  need(isTime, `${call}: timeoutMs must be above 0, and at most ${TIMEOUT_MS_MAX}`, 'as in { timeoutMs: 5_000 }')
 }

@@ -1,0 +1,197 @@
+/**
+ * The calls that a client waits for. They leave in batches, in order and one batch at a time, so that the calls of a
+ * turn share an RPC, and no retry overtakes an earlier call. Each call ends by its own deadline or signal.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { RpcError } from '../../rpc/index.ts'
+import { OPEN_CALLS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
+import { BATCH_CALLS } from '../machine-types.ts'
+import { NO_LEADER } from '../refusal.ts'
+import { CLOSED, callError, cancelled, type Failure, failureOf, timedOut } from './failure.ts'
+import { isTemporary, type MachineLink } from './link.ts'
+
+/** Size of the arguments at which a batch takes no further call. */
+const BATCH_BYTES = VALUE_BYTES_MAX
+/** Most bytes of arguments that wait. */
+const QUEUED_BYTES_MAX = 256 * 1024 * 1024
+/** Least time between two searches for calls that have expired, in ms. */
+const EXPIRY_STEP_MS = 10
+const DONE = Promise.resolve()
+
+const TOO_MANY: Failure = {
+  code: 'ERR_BUSY',
+  why: `this client waits for ${OPEN_CALLS_MAX} calls, or for 256 MiB of arguments; await some before you make more`,
+}
+const TOO_SLOW = 'its members reach each other, but too slowly to keep a leader: raise electionMs'
+const OTHER_GROUP = 'only a new group of that name answers, which does not have the state of the first: connect anew'
+
+export interface Call {
+  readonly name: string
+  readonly argument: Uint8Array
+  readonly timeoutMs: number
+  readonly endsAt: Instant
+  readonly resolve: (reply: Uint8Array) => void
+  readonly reject: (error: unknown) => void
+  readonly signal: AbortSignal | undefined
+  /** Whether an attempt that has ended may have run the command. */
+  mayHaveRun: boolean
+  /** Whether an attempt with the command is in progress. */
+  isSent: boolean
+  /** Of a command that was sent; 0 before. */
+  session: number
+  number: number
+}
+
+/** Makes one attempt at a batch, and ends those of its calls that it can. The others are sent again. */
+export type SendBatch = (calls: readonly Call[], queue: CallQueue) => Promise<void>
+
+export class CallQueue {
+  private readonly runtime: Runtime
+  private readonly link: MachineLink
+  private readonly machine: string
+  private readonly send: SendBatch
+  /** In the order in which they were made. */
+  private readonly calls = new Set<Call>()
+  /** One listener for each signal, since many calls may share one. */
+  private readonly bySignal = new Map<AbortSignal, Set<Call>>()
+  private bytes = 0
+  private isSending = false
+  private isClosed = false
+  /** Why the last attempt failed; null if it did not. */
+  private obstacle: StackError | null = null
+  private readonly expiry = new Timer(() => this.expire())
+  private readonly onAbort = ({ target }: Event): void => {
+    const signal = target as AbortSignal
+    for (const call of this.bySignal.get(signal) ?? []) this.fail(call, cancelled(signal))
+  }
+
+  constructor(runtime: Runtime, link: MachineLink, machine: string, send: SendBatch) {
+    this.runtime = runtime
+    this.link = link
+    this.machine = machine
+    this.send = send
+  }
+
+  /** @returns the encoded reply @throws RpcError */
+  add(name: string, argument: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      const refusal = this.refusalFor(argument, signal)
+      if (refusal !== null) throw callError(`${this.machine}.${name}`, refusal, false)
+      const endsAt = after(this.runtime.clock.now(), milliseconds(timeoutMs))
+      const call: Call = {
+        name, argument, timeoutMs, endsAt, resolve, reject, signal,
+        mayHaveRun: false, isSent: false, session: 0, number: 0,
+      }
+      this.calls.add(call)
+      this.bytes += argument.length
+      if (signal !== undefined) this.watch(signal).add(call)
+      if (!this.expiry.armed || endsAt < this.expiry.at) this.runtime.timers.arm(this.expiry, endsAt)
+      if (this.isSending) return
+      this.isSending = true
+      void DONE.then(() => this.sendAll())
+    })
+  }
+
+  private refusalFor(argument: Uint8Array, signal: AbortSignal | undefined): Failure | null {
+    if (this.isClosed) return CLOSED
+    if (signal?.aborted) return cancelled(signal)
+    return this.calls.size >= OPEN_CALLS_MAX || this.bytes + argument.length > QUEUED_BYTES_MAX ? TOO_MANY : null
+  }
+
+  private watch(signal: AbortSignal): Set<Call> {
+    let calls = this.bySignal.get(signal)
+    if (calls === undefined) {
+      this.bySignal.set(signal, (calls = new Set()))
+      signal.addEventListener('abort', this.onAbort)
+    }
+    return calls
+  }
+
+  /** Whether the caller still waits for this call. */
+  has(call: Call): boolean {
+    return this.calls.has(call)
+  }
+
+  answer(call: Call, reply: Uint8Array): void {
+    if (this.remove(call)) call.resolve(reply)
+  }
+
+  fail(call: Call, failure: Failure): void {
+    if (this.remove(call))
+      call.reject(callError(`${this.machine}.${call.name}`, failure, call.mayHaveRun || call.isSent))
+  }
+
+  private remove(call: Call): boolean {
+    if (!this.calls.delete(call)) return false
+    this.bytes -= call.argument.length
+    const { signal } = call
+    const sharing = signal && this.bySignal.get(signal)
+    if (signal && sharing?.delete(call) && sharing.size === 0) {
+      this.bySignal.delete(signal)
+      signal.removeEventListener('abort', this.onAbort)
+    }
+    return true
+  }
+
+  private async sendAll(): Promise<void> {
+    const { link, runtime } = this
+    let answeredAt = runtime.clock.now()
+    while (this.calls.size > 0) {
+      const [batch, { moves }] = [this.nextBatch(), link]
+      try {
+        await this.send(batch, this)
+        this.obstacle = null
+        answeredAt = runtime.clock.now()
+      } catch (error) {
+        const isLost = link.otherStore(answeredAt, false, false) !== null
+        if (!isLost && isTemporary(error) && runtime.gone === null) {
+          this.obstacle = error
+          if (!this.isClosed) await link.backOff(moves)
+        } else
+          for (const call of batch) this.fail(call, isLost ? { code: 'ERR_NOT_FOUND', why: OTHER_GROUP } : failureOf(error))
+      }
+    }
+    this.isSending = false
+  }
+
+  private nextBatch(): Call[] {
+    const batch: Call[] = []
+    let bytes = 0
+    for (const call of this.calls) {
+      if (batch.length === BATCH_CALLS || bytes >= BATCH_BYTES) break
+      batch.push(call)
+      bytes += call.argument.length
+    }
+    return batch
+  }
+
+  private expire(): void {
+    const { clock, timers } = this.runtime
+    const now = clock.now()
+    const cause = this.likelyCause()
+    let next = Number.POSITIVE_INFINITY
+    for (const call of this.calls)
+      if (call.endsAt <= now) this.fail(call, timedOut(call.timeoutMs, cause))
+      else next = Math.min(next, call.endsAt)
+    if (this.calls.size > 0)
+      timers.arm(this.expiry, Math.max(next, after(now, milliseconds(EXPIRY_STEP_MS))) as Instant)
+  }
+
+  /** A member's own refusal says more than a lost connection does. */
+  private likelyCause(): StackError | null {
+    const { obstacle, link } = this
+    const lack = link.leaderLack
+    if (lack === 'too-slow') return new StackError('ERR_BUSY', TOO_SLOW)
+    const isVague = obstacle === null || obstacle instanceof RpcError
+    return isVague && lack !== null ? new StackError('ERR_BUSY', NO_LEADER) : obstacle
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.runtime.timers.cancel(this.expiry)
+    for (const call of this.calls) this.fail(call, CLOSED)
+  }
+}

@@ -1,0 +1,48 @@
+/** The errors of calls that got no reply from their command or query. */
+import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { RpcError } from '../../rpc/index.ts'
+
+export interface Failure {
+  readonly code: ErrorCode
+  readonly why: string
+  readonly cause?: unknown
+}
+
+const NOT_DONE = 'nothing was done'
+const UNKNOWN = 'the command may have been done, but not twice: make a query to find out'
+
+/** @param call - such as `tickets.buy` */
+export function callError(call: string, { code, why, cause }: Failure, mayHaveRun: boolean): RpcError {
+  const remedy = cause instanceof StackError && cause.hint !== undefined && hasOwnRemedy(cause) ? `: ${cause.hint}` : ''
+  return new RpcError(mayHaveRun ? 'unknown' : 'refused', code, `${call}: ${why}`, {
+    mayHaveRun,
+    hint: mayHaveRun ? UNKNOWN : `${NOT_DONE}${remedy}`,
+    ...(cause === undefined ? {} : { cause }),
+  })
+}
+
+/** The usual hints of RPC speak of procedures and interface files. */
+const hasOwnRemedy = (error: StackError): boolean => !(error instanceof RpcError) || error.code === 'ERR_ACCESS'
+
+const withoutProcedure = ({ message }: Error): string => message.replace(/^(?:MACHINE_\w+|connect): /, '')
+
+export const failureOf = (error: unknown): Failure => ({
+  code: error instanceof StackError ? error.code : 'ERR_HOST',
+  why: withoutProcedure(error as Error),
+  cause: error,
+})
+
+export const cancelled = ({ reason }: AbortSignal): Failure => ({
+  code: 'ERR_CONN_ABORTED',
+  why: 'the caller cancelled it',
+  cause: reason,
+})
+
+/** @param obstacle - why the last attempt failed; null if none has */
+export const timedOut = (timeoutMs: number, obstacle: StackError | null): Failure => ({
+  code: 'ERR_TIMED_OUT',
+  why: `no answer within ${timeoutMs} ms${obstacle === null ? '' : `: ${withoutProcedure(obstacle)}`}`,
+  cause: obstacle ?? undefined,
+})
+
+export const CLOSED: Failure = { code: 'ERR_STREAM_CLOSED', why: 'the client is closed' }

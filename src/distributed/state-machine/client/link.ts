@@ -1,0 +1,87 @@
+/** Finds the leader of a state machine. */
+import { backoff, delay } from '../../../stack/base/delay.ts'
+import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
+import { type RpcCaller, RpcError, type SocketHost } from '../../rpc/index.ts'
+import type { MemberAddress } from '../../store/client/identity.ts'
+import { LeaderLink } from '../../store/client/leader-link.ts'
+import { type MachineTold, MachineV1Client, MemberStage, type MembersTold } from '../machine-types.ts'
+import { describeMember, errorOf } from '../refusal.ts'
+
+/** First and longest time for one address to accept a connection, in ms. It doubles with each round. */
+const CONNECT_MS = 1_000
+const CONNECT_MS_MAX = 16_000
+/** Pause between two rounds, in ms. */
+const RETRY_MS = 100
+
+/** A client of the RPC program that accepts only the members of one machine. */
+class MachineApi extends MachineV1Client {
+  readonly describeAt: (place?: MemberAddress) => Promise<MachineTold>
+
+  constructor(rpc: RpcCaller, name: string) {
+    super(rpc)
+    this.describeAt = place => describeMember(rpc, name, place)
+  }
+
+  override async members(): Promise<MembersTold> {
+    return (await this.describeAt()).group
+  }
+}
+
+export type MachineLink = LeaderLink<MachineApi>
+
+const FINAL: readonly ErrorCode[] = ['ERR_BAD_ARGUMENT', 'ERR_ACCESS', 'ERR_MSG_TOO_LONG']
+const PASSING: readonly ErrorCode[] = ['ERR_BUSY', 'ERR_DISK_FULL']
+
+/** Whether another attempt may succeed. A server that sheds load answers SYSTEM_ERR. */
+export const isTemporary = (error: unknown): error is StackError =>
+  error instanceof RpcError
+    ? error.outcome === 'answered'
+      ? error.status === 'SYSTEM_ERR'
+      : !FINAL.includes(error.code)
+    : error instanceof StackError && PASSING.includes(error.code)
+
+/** The wait for a first leader, which its owner ends. */
+export interface Search {
+  isOver: boolean
+  /** Why the last attempt failed. */
+  obstacle: StackError | null
+}
+
+/**
+ * Resolves when a leader has answered, so that the link knows the group's id before it carries a call.
+ * @returns null if the search was ended
+ */
+export async function linkToLeader(
+  host: SocketHost,
+  name: string,
+  places: readonly MemberAddress[],
+  search: Search,
+): Promise<MachineLink | null> {
+  const program = { apiOf: (rpc: RpcCaller) => new MachineApi(rpc, name) }
+  let link: MachineLink | null = null
+  for (let round = 0; !search.isOver; round++)
+    try {
+      const timeoutMs = backoff(CONNECT_MS, CONNECT_MS_MAX, round)
+      link ??= await LeaderLink.connectTo(host, program, places, { timeoutMs, staysWithFirst: true })
+      await recognize(link)
+      if (!search.isOver) return link
+    } catch (error) {
+      if (!isTemporary(error) || host.runtime.gone !== null) {
+        link?.close()
+        throw error
+      }
+      search.obstacle = error
+      await (link?.backOff() ?? delay(host.runtime, RETRY_MS))
+    }
+  link?.close()
+  return null
+}
+
+async function recognize(link: MachineLink): Promise<void> {
+  const { current } = link
+  const { group, founding } = await link.call('answer', api => api.describeAt(current.place))
+  if (group.stage === MemberStage.LEADING && group.cluster !== 0n && founding === '')
+    return link.recognize(group.cluster, current)
+  const reason = group.stage === MemberStage.WAITING ? 'waiting' : 'not-leader'
+  throw errorOf({ reason, detail: founding, mayHaveRun: false })
+}

@@ -1,0 +1,90 @@
+/** Sends a client's batches. Commands are numbered within a session, so that a retry does not run them again. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { isExpired } from '../calls.ts'
+import type { CallsReply, MachineLabel } from '../machine-types.ts'
+import { errorOf } from '../refusal.ts'
+import type { Call, CallQueue } from './call-queue.ts'
+import type { Failure } from './failure.ts'
+import type { MachineLink } from './link.ts'
+
+/** Time after which an attempt is repeated although the leader has not changed. */
+const ATTEMPT = { timeoutMs: 10_000 }
+/** Longest wait to end a session. One that is not ended expires. */
+const FAREWELL = { timeoutMs: 1_000 }
+
+const SESSION_LOST: Failure = {
+  code: 'ERR_TIMED_OUT',
+  why: "its reply was lost, and the group has forgotten this client's session since",
+}
+
+export class ClientSession {
+  private readonly link: MachineLink
+  private readonly label: MachineLabel
+  /** 0 while there is no session. */
+  private id = 0
+  private lastNumber = 0
+
+  constructor(link: MachineLink, label: MachineLabel) {
+    this.link = link
+    this.label = label
+  }
+
+  async sendQueries(calls: readonly Call[], queue: CallQueue): Promise<void> {
+    const request = { label: this.label, calls }
+    const replies = repliesIn(await this.link.call('answer', api => api.queries(request, ATTEMPT)))
+    for (const [at, reply] of replies.entries()) queue.answer(calls[at]!, reply)
+  }
+
+  async sendCommands(batch: readonly Call[], queue: CallQueue): Promise<void> {
+    if (this.id === 0) await this.open()
+    for (const call of batch) if (call.session !== this.id) this.number(call, queue)
+    const calls = batch.filter(call => queue.has(call))
+    if (calls.length === 0) return
+    const replies = await this.attempt(calls)
+    for (const [at, call] of calls.entries()) {
+      const reply = replies[at]
+      // The command ran, but its reply did not fit.
+      if (reply === undefined) call.mayHaveRun = true
+      else if (isExpired(reply)) this.id = 0
+      else queue.answer(call, reply)
+    }
+  }
+
+  /** A command moves to a new session only if it cannot have run in its last one. */
+  private number(call: Call, queue: CallQueue): void {
+    if (call.mayHaveRun) queue.fail(call, SESSION_LOST)
+    if (!queue.has(call)) return
+    call.session = this.id
+    call.number = ++this.lastNumber
+  }
+
+  private async attempt(calls: readonly Call[]): Promise<readonly Uint8Array[]> {
+    const request = { label: this.label, session: this.id, firstOpen: calls[0]!.number, calls }
+    for (const call of calls) call.isSent = true
+    try {
+      return repliesIn(await this.link.call('answer', api => api.commands(request, ATTEMPT)))
+    } catch (error) {
+      if (!(error instanceof StackError) || error.mayHaveRun) for (const call of calls) call.mayHaveRun = true
+      throw error
+    } finally {
+      for (const call of calls) call.isSent = false
+    }
+  }
+
+  private async open(): Promise<void> {
+    const reply = await this.link.call('answer', api => api.openSession(this.label, ATTEMPT))
+    if (!reply.isDone) throw errorOf(reply.refusal)
+    this.id = reply.session
+    this.lastNumber = 0
+  }
+
+  async close(): Promise<void> {
+    const request = { label: this.label, session: this.id }
+    if (this.id !== 0) await this.link.call('answer', api => api.closeSession(request, FAREWELL)).catch(() => {})
+  }
+}
+
+function repliesIn(reply: CallsReply): readonly Uint8Array[] {
+  if (!reply.isDone) throw errorOf(reply.refusal)
+  return reply.replies
+}

@@ -1,0 +1,56 @@
+/** Why a member of a state machine does not answer a call. */
+import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
+import { RpcError, type RpcCaller } from '../rpc/index.ts'
+import type { MemberAddress } from '../store/client/identity.ts'
+import { type MachineRefusal, type MachineTold, MachineV1Client } from './machine-types.ts'
+import { placeText } from './places.ts'
+
+export const NO_LEADER = 'no member leads: that needs a majority of members that can reach each other'
+
+/** A refusal's `detail` takes the place of its text. */
+const REFUSALS = {
+  'not-leader': ['ERR_BUSY', NO_LEADER],
+  'leader-lost': ['ERR_BUSY', 'its leader was replaced, and the next one has not answered'],
+  waiting: ['ERR_BUSY', 'its group is not founded yet: give it "members", or run "putnext cluster found"'],
+  reopening: ['ERR_BUSY', 'its leader reopens its files after a disk error'],
+  'disk-full': ['ERR_DISK_FULL', 'the disk of its leader is full'],
+  'requests-limit': ['ERR_BUSY', 'this address has too many requests in progress'],
+  'bytes-limit': ['ERR_BUSY', 'this address has too many bytes of requests in progress'],
+  'handing-over': ['ERR_BUSY', 'its leader has stopped serving'],
+  'other-machine': ['ERR_BAD_CONFIG', 'another state machine answers'],
+  'state-differs': ['ERR_DAMAGED', 'its members have different states'],
+  'other-version': ['ERR_NOT_SUPPORTED', 'its members have another version than its log'],
+  'too-long': ['ERR_MSG_TOO_LONG', 'the calls do not fit into one entry of the log'],
+} as const satisfies Record<string, readonly [ErrorCode, string]>
+
+export type MachineReason = keyof typeof REFUSALS
+
+export function errorOf({ reason, detail, mayHaveRun }: MachineRefusal): StackError {
+  const [code, text] = Object.hasOwn(REFUSALS, reason)
+    ? REFUSALS[reason as MachineReason]
+    : (['ERR_PROTOCOL', reason] as const)
+  return new StackError(code, detail || text, { mayHaveRun })
+}
+
+/** An error's message and hint, as one text for a log or a peer. */
+export const textOf = ({ message, hint }: { message: string; hint?: string | undefined }): string =>
+  hint === undefined ? message : `${message}; ${hint}`
+
+/**
+ * Asks a server what it runs.
+ * @param place - for the message
+ * @throws StackError `ERR_BAD_CONFIG` unless it is a member of the machine `name`; RpcError
+ */
+export async function describeMember(rpc: RpcCaller, name: string, place?: MemberAddress): Promise<MachineTold> {
+  const where = place === undefined ? 'at the address of a member' : `at ${placeText(place)}`
+  const stranger = (what: string): StackError =>
+    new StackError('ERR_BAD_CONFIG', `${what} answers ${where}`, {
+      hint: `list only the addresses and ports of members of ${name}`,
+    })
+  const told = await new MachineV1Client(rpc).describe().catch(error => {
+    const isOtherProgram = error instanceof RpcError && error.status === 'PROG_UNAVAIL'
+    throw isOtherProgram ? stranger('a store or another service') : error
+  })
+  if (told.machine !== name) throw stranger(`the state machine ${told.machine}`)
+  return told
+}
