@@ -1,0 +1,110 @@
+/**
+ * Brings a member that has no log into the group of its `members`. If one of them leads, the member asks to be added,
+ * and so replaces its former self after the loss of a disk. The first listed member founds a group only if all others
+ * answer that they are in none. The leader accepts no command until all of them vote, so a group that has ever accepted
+ * one is known to all, and an empty disk cannot lead to a second group.
+ */
+import type { MemberAddress } from '../../store/client/identity.ts'
+import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import { type MachineTold, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
+import { placeText } from '../places.ts'
+import { describeMember, textOf } from '../refusal.ts'
+import type { Peers } from './peers.ts'
+
+/** What a listed member has answered, or why it has not. */
+export interface Heard {
+  readonly place: MemberAddress
+  readonly answer: MachineTold | Error
+}
+
+export type FoundingStep =
+  | { readonly kind: 'found' }
+  | { readonly kind: 'join'; readonly leader: MemberAddress }
+  | { readonly kind: 'wait'; readonly why: string }
+
+const wait = (why: string): FoundingStep => ({ kind: 'wait', why })
+
+/** @param others - all listed members but this one, in their order */
+export function nextStep(isFirst: boolean, others: readonly Heard[]): FoundingStep {
+  const answered = others.flatMap(({ place, answer }) => (answer instanceof Error ? [] : [{ place, ...answer }]))
+  const inGroup = answered.filter(({ group }) => group.stage !== MemberStage.WAITING)
+  if (new Set(inGroup.map(({ group }) => group.cluster).filter(id => id !== 0n)).size > 1)
+    return wait('the listed members belong to different groups: list the members of one')
+  const leader =
+    inGroup.find(({ group }) => group.stage === MemberStage.LEADING)?.place ??
+    inGroup.flatMap(({ group }) => group.members).find(({ leads }) => leads)
+  if (leader !== undefined) return { kind: 'join', leader }
+  if (inGroup[0] !== undefined)
+    return wait(`${placeText(inGroup[0].place)} is in a group that has no leader: start a majority of its members`)
+  for (const { place, answer } of others)
+    if (answer instanceof Error) return wait(`a new group needs all listed members. ${placeText(place)}: ${whyNot(answer)}`)
+  const founder = answered.find(({ mayFound }) => mayFound)
+  if (isFirst && founder === undefined) return { kind: 'found' }
+  if (isFirst)
+    return wait(`${placeText(founder!.place)} does not list this member first: give all members the same list`)
+  return wait(`${placeText(others[0]!.place)} is listed first, and has not founded the group: see its log`)
+}
+
+const whyNot = (error: Error & { readonly code?: string }): string =>
+  error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS' ? textOf(error) : error.message.replace(/^MACHINE_\w+: /, '')
+
+export interface FoundingOptions {
+  readonly machine: string
+  readonly listed: readonly MemberAddress[]
+  /** The entry of `listed` that is known to be this member. Without it, the member recognizes its own answer. */
+  readonly own: MemberAddress | undefined
+  readonly peers: Peers
+  readonly found: () => Promise<void>
+}
+
+export class Founding {
+  /** What this member waits for. */
+  obstacle = 'it is asking the listed members'
+  private readonly options: FoundingOptions
+  private own: MemberAddress | undefined
+
+  constructor(options: FoundingOptions) {
+    this.options = options
+    this.own = options.own
+  }
+
+  get mayFound(): boolean {
+    return this.own === undefined || this.own === this.options.listed[0]
+  }
+
+  /** Asks the listed members, and founds or joins if it can. Never rejects. @param self - this member's id */
+  async attempt(self: bigint): Promise<void> {
+    const { listed, found } = this.options
+    const heard = await Promise.all(listed.filter(place => place !== this.own).map(place => this.ask(place)))
+    const isSelf = ({ answer }: Heard): boolean => !(answer instanceof Error) && answer.group.self === self
+    this.own ??= heard.find(isSelf)?.place
+    const others = heard.filter(({ place }) => place !== this.own)
+    try {
+      const step = this.misfit(others.find(isSelf)) ?? nextStep(this.mayFound, others)
+      if (step.kind === 'wait') this.obstacle = step.why
+      else await (step.kind === 'found' ? found() : this.join(step.leader))
+    } catch (error) {
+      this.obstacle = whyNot(error as Error)
+    }
+  }
+
+  private misfit(twin: Heard | undefined): FoundingStep | null {
+    if (this.own === undefined) return wait('it does not answer at any address in members: list it, with its port')
+    return twin ? wait(`members lists it twice, as ${placeText(this.own)} and ${placeText(twin.place)}`) : null
+  }
+
+  private async ask(place: MemberAddress): Promise<Heard> {
+    const { peers, machine } = this.options
+    const answer = await peers.ask(place, rpc => describeMember(rpc, machine)).catch((error: Error) => error)
+    return { place, answer }
+  }
+
+  private async join(leader: MemberAddress): Promise<void> {
+    const request = { wish: MemberWish.ADD_MEMBER, name: '', ...this.own! }
+    const refusal = await this.options.peers.ask(leader, rpc => new MachineV1Client(rpc).changeMembers(request))
+    this.obstacle =
+      refusal === ''
+        ? 'it was added, and waits for the log'
+        : `${placeText(leader)} does not add it: ${textOf(new StoreRefusal(refusal)).replaceAll(/\bstore\b/g, 'group')}`
+  }
+}
