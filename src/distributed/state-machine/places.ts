@@ -32,10 +32,13 @@ function placeOf(member: string, usualPort: number): MemberAddress {
   if (isIP(text) !== 0) return { address: text, port: usualPort }
   const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []
   const place = { address: bracketed ?? plain ?? '', port: digits === undefined ? usualPort : Number(digits) }
-  if (place.address === '' || place.address.length > ADDRESS_MAX || !isPort(place.port))
+  if (!isAddress(place.address) || !isPort(place.port))
     throw badMembers(`has ${JSON.stringify(member)}, which is no name or address`)
   return place
 }
+
+export const isAddress = (text: string): boolean =>
+  typeof text === 'string' && text.length <= ADDRESS_MAX && (isIP(text) !== 0 || /^[\w.-]+$/.test(text))
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port >= 1 && port <= 65_535
 

@@ -20,7 +20,7 @@ const REFUSALS = {
   'other-machine': ['ERR_BAD_CONFIG', 'another state machine answers'],
   'state-differs': ['ERR_DAMAGED', 'its members have different states'],
   'other-version': ['ERR_NOT_SUPPORTED', 'its members have another version than its log'],
-  'too-long': ['ERR_MSG_TOO_LONG', 'the calls do not fit into one entry of the log'],
+  'txn-too-long': ['ERR_MSG_TOO_LONG', 'the calls do not fit into one entry of the log'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>
 
 export type MachineReason = keyof typeof REFUSALS

@@ -1,10 +1,36 @@
 /** One member of a replicated state machine. Nodes and checks use this class; programs use start.ts. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import type { SocketHost } from '../../rpc/index.ts'
+import { type RpcCaller, RpcError, type SocketHost } from '../../rpc/index.ts'
 import type { MembersTold } from '../../store/protocol/store-types.ts'
+import { plainKind } from '../../store/replication/plain-kind.ts'
+import type { PlainReplica } from '../../store/replication/plain-replica.ts'
+import { ELECTION_MS } from '../../store/replication/replica.ts'
+import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
+import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
 import type { RanCommand } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
-import type { StateMachineMemberOptions, StateMachineStatus } from './start.ts'
+import { MachineV1Client, machineV1Service } from '../machine-types.ts'
+import { placesOf } from '../places.ts'
+import { STATE_MACHINE_PORT } from '../port.ts'
+import { describeMember, textOf } from '../refusal.ts'
+import { AppliedMachine } from './applied.ts'
+import { Founding } from './founding.ts'
+import { MachineLeader } from './leader.ts'
+import { ownPlace } from './own-place.ts'
+import { Peers } from './peers.ts'
+import { type MachineKeeper, MachineService, type ServedMember } from './service.ts'
+import type { StateMachineMemberOptions, StateMachineStatus } from './types.ts'
+
+/** Interval of the periodic work, in ms. */
+const TICK_MS = 100
+/** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
+const EAGER_TICKS = 50
+const PATIENT_TICKS = 10
+/** Most concurrent requests of all clients. Most of them wait for the disk. */
+const REQUESTS_MAX = 65_536
 
 export interface MachineMemberOptions extends StateMachineMemberOptions {
   readonly disk: Disk
@@ -18,23 +44,249 @@ export interface MachineMemberOptions extends StateMachineMemberOptions {
 }
 
 /** Log events begin with `machine.`, and their texts with the machine's name. */
-export declare class MachineMember {
+export class MachineMember implements ServedMember {
+  private readonly host: SocketHost
+  private readonly machine: StateMachine
+  private readonly keeper: MachineKeeper
+  private readonly peers: Peers
+  private readonly founding: Founding | null
+  private readonly founders: number
+  private readonly electionMs: number
+  private readonly ticking = new Timer(() => this.tick())
+  private leader: MachineLeader | null = null
+  private isAsking = false
+  /** Ticks for which this member has been in no group. */
+  private waited = 0
+  /** The texts that were last logged, so that each is logged once. */
+  private readonly logged = new Map<string, string | null>()
+  private closing: Promise<void> | null = null
+
+  private constructor(host: SocketHost, machine: StateMachine, options: MachineMemberOptions) {
+    const { directory, members, port = STATE_MACHINE_PORT, electionMs = ELECTION_MS } = options
+    const { disk, name, snapshotBytes, segmentBytes } = options
+    const listed = members === undefined ? [] : placesOf(members, port)
+    const { address, own } = ownPlace(host, listed, { ...options, port })
+    const peers = new Peers(host, electionMs)
+    const settings = { disk, folder: directory, name, address, port, electionMs, snapshotBytes, segmentBytes }
+    const found = (): Promise<void> => this.keeper.membership.found()
+    this.host = host
+    this.machine = machine
+    this.peers = peers
+    this.electionMs = electionMs
+    this.founders = listed.length
+    this.founding = members === undefined ? null : new Founding({ machine: machine.name, listed, own, peers, found })
+    this.keeper = new ReplicaKeeper(host, this.kind(options.onCommand), settings)
+  }
+
   /** Resolves when the member listens. It founds or joins its group later. */
-  static start(host: SocketHost, machine: StateMachine, options: MachineMemberOptions): Promise<MachineMember>
+  static async start(host: SocketHost, machine: StateMachine, options: MachineMemberOptions): Promise<MachineMember> {
+    const member = new MachineMember(host, machine, options)
+    const { keeper } = member
+    try {
+      await keeper.open()
+      const service = new MachineService(host.runtime, machine, keeper, member)
+      keeper.rpc.add(machineV1Service(service), { concurrency: REQUESTS_MAX, concurrencyPerConnection: REQUESTS_MAX })
+      await keeper.listen(options.port ?? STATE_MACHINE_PORT)
+    } catch (error) {
+      await member.close()
+      throw error
+    }
+    member.tick()
+    return member
+  }
+
+  private kind(onCommand: MachineMemberOptions['onCommand']): ReplicatedKind<PlainReplica<AppliedMachine>> {
+    const { machine } = this
+    const { name, version } = machine
+    const events = {
+      onCommand,
+      onApplied: () => this.tend(),
+      onLeads: (applied: AppliedMachine, leads: boolean) => this.leads(applied, leads),
+    }
+    const kind = plainKind<AppliedMachine>({
+      words: { noun: 'state machine', eventPrefix: 'machine', name },
+      identity: `the state machine ${name}`,
+      level: version,
+      tooOld: used => tooOld(machine, used),
+      describe: () => ({ text: `an entry of ${name}` }),
+      apiOf: rpc => new MachineV1Client(rpc),
+      objectionTo: rpc => objectionTo(rpc, name),
+      restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events),
+    })
+    // A definition that cannot run the log must not raise its level, or the former one could not return.
+    const level = (): number => {
+      const { state } = this.keeper
+      return state?.plain.applier.fault?.kind === 'version' ? Math.min(version, state.level) : version
+    }
+    return Object.defineProperty(kind, 'level', { get: level })
+  }
+
+  private leads(applied: AppliedMachine, leads: boolean): void {
+    const { host, machine, keeper, peers, founders, electionMs } = this
+    const raft = keeper.replica?.log
+    this.leader?.end()
+    this.leader =
+      leads && raft !== undefined
+        ? new MachineLeader({ runtime: host.runtime, name: machine.name, applied, raft, peers, founders, electionMs })
+        : null
+    if (!leads) peers.disconnect()
+    this.leader?.tend()
+  }
+
+  private tick(): void {
+    if (this.closing !== null) return
+    const { clock, timers } = this.host.runtime
+    const { state, membership, isWaiting } = this.keeper
+    timers.arm(this.ticking, after(clock.now(), milliseconds(TICK_MS)))
+    if (isWaiting) this.seekGroup()
+    else if (this.waited > 0 && state !== null) {
+      this.waited = 0
+      this.peers.disconnect()
+    }
+    // The founders get their votes sooner than the keeper's own tick would give them.
+    if (state?.isLeading && state.plain.applier.version === 0) membership.tend()
+    this.tend()
+  }
+
+  private seekGroup(): void {
+    const { founding, keeper } = this
+    const isEager = this.waited++ < EAGER_TICKS
+    if (founding === null || this.isAsking || !(isEager || this.waited % PATIENT_TICKS === 0)) return
+    if (!isEager) this.logOnce('warn', 'waiting', founding.obstacle)
+    this.isAsking = true
+    void founding.attempt(keeper.replica!.id).then(() => {
+      this.isAsking = false
+    })
+  }
+
+  private tend(): void {
+    const applier = this.keeper.state?.plain.applier
+    if (applier === undefined) return
+    const { fault, unsaveable } = applier
+    if (fault === null && this.logged.get('fault')) this.keeper.report('info', 'agrees', 'this member serves again')
+    this.logOnce('error', 'fault', fault && textOf(fault.error))
+    this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
+    this.leader?.tend()
+  }
+
+  private logOnce(level: 'warn' | 'error', event: string, text: string | null): void {
+    if (text === this.logged.get(event)) return
+    this.logged.set(event, text)
+    if (text !== null) this.keeper.report(level, event, text)
+  }
+
   /** Accepts calls on one more port, as for `kernel: true`. */
-  listen(port: number): Promise<void>
-  status(): StateMachineStatus
-  health(): string | null
+  listen(port: number): Promise<void> {
+    return this.keeper.listen(port)
+  }
+
+  status(): StateMachineStatus {
+    const { name, version } = this.machine
+    const { state, isWaiting } = this.keeper
+    const { hasLeader, isLeader } = this.leadership
+    const applier = state?.plain.applier
+    const isClosed = state === null || this.closing !== null
+    return {
+      name,
+      version,
+      runningVersion: applier?.version ?? 0,
+      role: isClosed ? 'closed' : isWaiting ? 'waiting' : isLeader ? 'leader' : 'follower',
+      hasLeader: hasLeader && !isClosed,
+      applied: state?.applied.index ?? 0,
+      sessions: applier?.sessionCount ?? 0,
+      fault: applier?.fault?.kind ?? null,
+    }
+  }
+
+  health(): string | null {
+    if (this.closing !== null) return 'it is closed'
+    const applier = this.keeper.state?.plain.applier
+    const error = applier?.fault?.error ?? applier?.unsaveable
+    return error ? textOf(error) : (this.foundingObstacle ?? this.keeper.health())
+  }
+
+  get foundingObstacle(): string | null {
+    const { state, replica, isWaiting } = this.keeper
+    if (isWaiting) return this.founding && `it is in no group yet: ${this.founding.obstacle}`
+    const applier = state?.plain.applier
+    if (!state?.isLeading || applier?.version !== 0 || applier.fault !== null) return null
+    const votes = `${replica!.log.core.members.voters.length} of ${Math.max(1, this.founders)}`
+    return `its group is being founded, and ${votes} listed members have joined: start the others, or see their logs`
+  }
+
+  get isListed(): boolean {
+    return this.founding !== null
+  }
+
+  get mayFound(): boolean {
+    return this.founding?.mayFound === true
+  }
+
+  get hasNoHeir(): boolean {
+    return this.leader?.hasNoHeir === true
+  }
+
   /** Null while the files are reopened. */
-  members(): MembersTold | null
-  readonly leadership: { readonly hasLeader: boolean; readonly isLeader: boolean }
-  readonly hasNoLeader: boolean
-  readonly isWaiting: boolean
-  readonly isDiskFull: boolean
+  members(): MembersTold | null {
+    return this.keeper.state === null ? null : this.keeper.membership.members()
+  }
+
+  get leadership(): { readonly hasLeader: boolean; readonly isLeader: boolean } {
+    return this.keeper.leadership
+  }
+
+  get hasNoLeader(): boolean {
+    return this.keeper.trouble === 'no-leader'
+  }
+
+  get isWaiting(): boolean {
+    return this.keeper.isWaiting
+  }
+
+  get isDiskFull(): boolean {
+    return this.keeper.isDiskFull
+  }
+
   /** This member's copy of the user's state, for checks; undefined while it has none. */
-  readonly state: unknown
-  close(): Promise<void>
+  get state(): unknown {
+    return this.keeper.state?.plain.applier.state
+  }
+
+  close(): Promise<void> {
+    this.stop()
+    return (this.closing ??= this.keeper.close())
+  }
+
   /** Stops as if the process had died. */
-  abandon(): void
-  [Symbol.asyncDispose](): Promise<void>
+  abandon(): void {
+    this.stop()
+    this.closing ??= Promise.resolve()
+    this.keeper.abandon()
+  }
+
+  private stop(): void {
+    this.host.runtime.timers.cancel(this.ticking)
+    this.leader?.end()
+    this.peers.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
 }
+
+/** @returns the refusal for a node that runs something else. It has at most 64 bytes. */
+async function objectionTo(rpc: RpcCaller, name: string): Promise<string | null> {
+  try {
+    await describeMember(rpc, name)
+    return null
+  } catch (error) {
+    if (error instanceof RpcError) throw error
+    return `no member of ${name} runs there`
+  }
+}
+
+const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
+  new StackError('ERR_NOT_SUPPORTED', `the group of ${name} runs version ${used}, and this member has version ${version}`, {
+    hint: `start it with version ${used}: an upgrade cannot be undone`,
+  })

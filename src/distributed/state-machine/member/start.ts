@@ -1,57 +1,64 @@
 /** Starts a member of a replicated state machine from a program. */
+import { currentAddresses } from '../../../node/network/live-addresses.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { HostMachine } from '../../../stack/machine/host.ts'
 import type { SocketHost } from '../../rpc/index.ts'
-import type { StateMachine } from '../definition.ts'
+import { checkOptions, need } from '../../store/client/arguments.ts'
+import { isStateMachine, type StateMachine } from '../definition.ts'
+import { isAddress, placesOf, placeText } from '../places.ts'
+import { STATE_MACHINE_PORT } from '../port.ts'
+import { MachineMember } from './member.ts'
+import { ownPlace } from './own-place.ts'
+import type { StateMachineMember, StateMachineMemberOptions } from './types.ts'
 
-/** Options of {@link startStateMachine}. */
-export interface StateMachineMemberOptions {
-  /** Directory for this member's log and snapshots. It is created if it is missing. */
-  readonly directory: string
-  /**
-   * Names or addresses of the members, this one included, each perhaps with a port. Give all members the same list.
-   * Without it, the member waits for `putnext cluster found` or `putnext cluster add`.
-   */
-  readonly members?: readonly string[] | undefined
-  /** TCP port of this member, and of the members that are listed without one. Default: 7386. */
-  readonly port?: number | undefined
-  /** Name or address at which the others reach this member. Default: its entry in `members`, or the node's address. */
-  readonly address?: string | undefined
-  /** Election timeout in ms, from 10 to 60,000. Default: 500. */
-  readonly electionMs?: number | undefined
-  /** Size of the log that triggers a snapshot, at least 1,024. Default: 64 MiB. */
-  readonly snapshotBytes?: number | undefined
-}
+export type { StateMachineMember, StateMachineMemberOptions, StateMachineStatus } from './types.ts'
 
-/** What a member knows of itself. @sealed */
-export interface StateMachineStatus {
-  readonly name: string
-  /** The version of this member's definition. */
-  readonly version: number
-  /** The version that the group runs; 0 until it is founded. It is lower than `version` during an upgrade. */
-  readonly runningVersion: number
-  /** `waiting`: it belongs to no group yet. `closed`: it has stopped, or reopens its files. */
-  readonly role: 'waiting' | 'leader' | 'follower' | 'closed'
-  readonly hasLeader: boolean
-  /** Index of the last command that this member has applied. */
-  readonly applied: number
-  /** Number of clients whose sessions the state keeps. */
-  readonly sessions: number
-  /** Set while this member does not serve because of its state or its version. `health()` has the details. */
-  readonly fault: 'differs' | 'no-majority' | 'version' | null
-}
+const CALL = 'startStateMachine()'
+/** The same as in a node file. */
+const RANGES = { port: [1, 65_535], electionMs: [10, 60_000], snapshotBytes: [1_024, 2 ** 40] } as const
+const NAME_MAX = 63
 
-/** A running member. @sealed */
-export interface StateMachineMember extends AsyncDisposable {
-  status(): StateMachineStatus
-  /** Returns why this member does not do its job, and what to do; null if it does. */
-  health(): string | null
-  /** Hands the leadership to another member, and stops. The member stays in its group. */
-  close(): Promise<void>
-}
+/** What a `Node` has, and a host with the kernel's sockets lacks. */
+type NodeParts = Partial<{ readonly name: string; readonly disk: Disk } & Parameters<typeof currentAddresses>[0]>
 
-export function startStateMachine(
+/**
+ * Starts one member of a replicated state machine. It resolves when the member listens, and does not wait for the
+ * other members. See docs/reference/state-machines.md#members.
+ * @param host - a node, or `kernelHost()`
+ * @throws StackError `ERR_ADDR_IN_USE`; `ERR_BUSY` if another program has the directory; `ERR_CONFLICT` if it has other
+ * data; `ERR_NOT_SUPPORTED` if the group runs a later version
+ */
+export async function startStateMachine(
   host: SocketHost,
   machine: StateMachine,
   options: StateMachineMemberOptions,
 ): Promise<StateMachineMember> {
-  throw new Error(`${host} ${machine} ${options}`)
+  need(isStateMachine(machine), `${CALL} needs a state machine`, 'pass the result of defineStateMachine()')
+  check(options)
+  const { runtime } = host
+  const { name, disk = new HostMachine().beginLife().disk, network } = host as NodeParts
+  const addresses = network === undefined ? undefined : currentAddresses({ network })
+  const member = await MachineMember.start(host, machine, { ...options, disk, addresses, name: name ?? nameOf(host, options) })
+  const abandon = (): void => member.abandon()
+  runtime.ends.add(abandon)
+  const close = (): Promise<void> => member.close().finally(() => runtime.ends.delete(abandon))
+  return { status: () => member.status(), health: () => member.health(), close, [Symbol.asyncDispose]: close }
+}
+
+/** A member that is on no node is named after its address. */
+function nameOf(host: SocketHost, { members, address, port = STATE_MACHINE_PORT }: StateMachineMemberOptions): string {
+  const listed = members === undefined ? [] : placesOf(members, port)
+  return placeText({ address: ownPlace(host, listed, { address, port }).address, port }).slice(-NAME_MAX)
+}
+
+function check(options: StateMachineMemberOptions): void {
+  const hasDirectory = typeof options?.directory === 'string' && options.directory !== ''
+  need(hasDirectory, `${CALL} needs a directory`, "as in { directory: 'data', members: ['n1', 'n2', 'n3'] }")
+  checkOptions(CALL, options, ['directory', 'members', 'address', ...Object.keys(RANGES)])
+  for (const [key, [min, max]] of Object.entries(RANGES)) {
+    const value = options[key as keyof typeof RANGES] ?? min
+    need(Number.isInteger(value) && value >= min && value <= max, `${CALL}: ${key} is ${value}`, `give a whole number from ${min} to ${max}`)
+  }
+  const { address = 'localhost' } = options
+  need(isAddress(address), `${CALL}: address must be a name or an IP address`, 'give the port as "port"')
 }

@@ -1,0 +1,136 @@
+/**
+ * What the leader of a state machine does besides answering calls: it begins or upgrades the machine, has the members
+ * compare their states, and hands over if its own is not trusted. Each leadership has its own instance.
+ */
+import { delay, pause } from '../../../stack/base/delay.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { MemberLog } from '../../store/raft/member-log.ts'
+import type { Member } from '../../store/raft/raft-types.ts'
+import { leadEntry } from '../entries.ts'
+import { MachineV1Client } from '../machine-types.ts'
+import { describeMember } from '../refusal.ts'
+import type { AppliedMachine } from './applied.ts'
+import type { Peers } from './peers.ts'
+
+/** Pause before a member that has not reached a checkpoint is asked again, in ms. */
+const REPORT_AGAIN_MS = 5
+/** Pause between attempts to hand over, in ms. */
+const HAND_OVER_MS = 500
+
+export interface LeaderOptions {
+  readonly runtime: Runtime
+  readonly name: string
+  readonly applied: AppliedMachine
+  readonly raft: Pick<MemberLog, 'core' | 'transferTo'>
+  readonly peers: Peers
+  /** Number of members that must vote before the machine begins. */
+  readonly founders: number
+  readonly electionMs: number
+}
+
+export class MachineLeader {
+  /** True while this member has a fault, and a majority has one too, so that no other leader would serve. */
+  hasNoHeir = false
+  private readonly options: LeaderOptions
+  /** The level in this leader's last `leadEntry`. */
+  private announced = 0
+  private isComparing = false
+  private handOverAt = 0 as Instant
+  private isOver = false
+
+  constructor(options: LeaderOptions) {
+    this.options = options
+  }
+
+  /** Call it after entries were applied, and a few times a second. */
+  tend(): void {
+    const { runtime, applied, raft, founders } = this.options
+    const { applier, log } = applied
+    if (this.isOver || !log.isLeading || log.cluster === 0n) return
+    if (applied.fault === null) this.hasNoHeir = false
+    else if (runtime.clock.now() >= this.handOverAt) void this.handOver()
+    if (applier.fault?.kind === 'version') return
+    if (applier.version === 0 && raft.core.members.voters.length < founders) return
+    if (log.level > this.announced) {
+      this.announced = log.level
+      void this.propose(leadEntry(runtime.wallMs(), this.options.name, log.level, log.cluster))
+    }
+    const checkpoint = this.isComparing || applier.version === 0 ? null : applier.checkpointEntry(runtime.wallMs())
+    if (checkpoint !== null) void this.compare(checkpoint)
+  }
+
+  /** @returns the entry's index; null if this member has stopped leading, which ends this instance */
+  private async propose(entry: Uint8Array): Promise<number | null> {
+    try {
+      return this.isOver ? null : (await this.options.applied.log.propose(entry)).index
+    } catch {
+      // A leader refuses entries while it tries to hand over, and may stay the leader.
+      this.announced = 0
+      return null
+    }
+  }
+
+  private get voters(): readonly Member[] {
+    const { all, voters } = this.options.raft.core.members
+    return all.filter(({ id }) => voters.includes(id))
+  }
+
+  private async compare(checkpoint: Uint8Array): Promise<void> {
+    const { runtime, applied, electionMs } = this.options
+    this.isComparing = true
+    const index = await this.propose(checkpoint)
+    if (index !== null) {
+      applied.log.announceCommit()
+      const { voters } = this
+      const reports: Uint8Array[] = []
+      const round = new AbortController()
+      const asked = voters.map(async voter => {
+        const report = await this.reportOf(voter, index, round.signal)
+        if (report !== null) reports.push(report)
+      })
+      await Promise.race([Promise.all(asked), pause(runtime, electionMs, round.signal)])
+      round.abort()
+      const verdict = applied.applier.verdictEntry(reports, voters.length)
+      if (verdict !== null && (await this.propose(verdict)) !== null) applied.log.announceCommit()
+    }
+    this.isComparing = false
+  }
+
+  /** @returns null if the member does not answer in time */
+  private async reportOf(member: Member, index: number, round: AbortSignal): Promise<Uint8Array | null> {
+    const { runtime, applied, raft, peers } = this.options
+    if (member.id === raft.core.id) return applied.applier.report(index)
+    const request = { cluster: applied.log.cluster, member: member.id, index }
+    while (!round.aborted && !this.isOver) {
+      const report = await peers.ask(member, rpc => new MachineV1Client(rpc).report(request)).catch(() => null)
+      if (report === null || report.length > 0) return report
+      await delay(runtime, REPORT_AGAIN_MS)
+    }
+    return null
+  }
+
+  private async handOver(): Promise<void> {
+    const { runtime, name, raft, peers } = this.options
+    this.handOverAt = Number.POSITIVE_INFINITY as Instant
+    const { voters } = this
+    const ready = raft.core.successors(runtime.clock.now())
+    let [faulty, isOffered] = [1, false]
+    const consider = async (member: Member): Promise<void> => {
+      const told = await peers.ask(member, rpc => describeMember(rpc, name)).catch(() => null)
+      if (told?.group.self !== member.id || this.isOver) return
+      if (told.fault !== '') faulty++
+      else if (!isOffered && ready.includes(member.id)) {
+        isOffered = true
+        raft.transferTo(member.id)
+      }
+    }
+    await Promise.all(voters.filter(({ id }) => id !== raft.core.id).map(consider))
+    this.hasNoHeir = !isOffered && 2 * faulty > voters.length
+    this.handOverAt = after(runtime.clock.now(), milliseconds(HAND_OVER_MS))
+  }
+
+  end(): void {
+    this.isOver = true
+  }
+}

@@ -1,0 +1,210 @@
+/** Answers the calls of a state machine's clients, and the questions of its other members. */
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { trustOf } from '../../../stack/transport/trust.ts'
+import type { RpcContext } from '../../rpc/stub-types.ts'
+import { ROOT } from '../../store/people/rights.ts'
+import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
+import { type GroupService, groupService } from '../../store/replication/group-service.ts'
+import type { PlainReplica } from '../../store/replication/plain-replica.ts'
+import type { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
+import { CLIENT_LIMITS } from '../../store/server/client-limits.ts'
+import { ClientQuotas } from '../../store/server/client-quotas.ts'
+import type { StateMachine } from '../definition.ts'
+import { callsEntry, closeEntry, openEntry } from '../entries.ts'
+import { VALUE_BYTES_MAX } from '../limits.ts'
+import {
+  type CallsReply,
+  type CloseRequest,
+  type CommandsRequest,
+  type MachineLabel,
+  type MachineRefusal,
+  type MachineTold,
+  type MachineV1Service,
+  type MemberRequest,
+  type OpenReply,
+  type QueriesRequest,
+  REASON_BYTES,
+  type ReportRequest,
+} from '../machine-types.ts'
+import { type MachineReason, textOf } from '../refusal.ts'
+import type { AppliedMachine } from './applied.ts'
+
+export type MachineKeeper = ReplicaKeeper<PlainReplica<AppliedMachine>>
+
+/** Size of replies at which an answer takes no further one. An RPC message has at most 4 MiB. */
+const REPLY_BYTES = 2 * VALUE_BYTES_MAX
+/** Bytes counted for a call, in addition to its argument. */
+const CALL_BYTES = 100
+const NO_REPORT = new Uint8Array(0)
+const NOT_ADMINISTRATOR = 'not-administrator' satisfies RefusalReason
+/** A group that is founded by hand beside the listed one would split the clients. */
+const FOUNDS_ITSELF = 'this member founds or joins a group by its list of members'
+
+/** What the service needs to know of its member. */
+export interface ServedMember {
+  readonly isListed: boolean
+  readonly mayFound: boolean
+  /** What the member waits for before its group begins; null if nothing. */
+  readonly foundingObstacle: string | null
+  readonly hasNoHeir: boolean
+}
+
+type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
+
+/** UTF-8 has at most three bytes for each code unit. */
+const fitted = (text: string): string => text.slice(0, Math.floor(REASON_BYTES / 3))
+
+/** Carries a refusal to the reply. */
+class Refusal extends Error {
+  readonly reply: Refused
+
+  constructor(reason: MachineReason, detail = '', mayHaveRun = false) {
+    super(reason)
+    this.reply = { isDone: false, refusal: { reason, detail: fitted(detail), mayHaveRun } }
+  }
+}
+
+function refusedFor(error: unknown): Refused {
+  if (error instanceof Refusal) return error.reply
+  if (!(error instanceof StoreRefusal)) throw error
+  return { isDone: false, refusal: { reason: error.reason, detail: '', mayHaveRun: error.mayHaveRun } }
+}
+
+export class MachineService implements MachineV1Service {
+  readonly leader: GroupService['leader']
+  readonly members: GroupService['members']
+  private readonly runtime: Runtime
+  private readonly machine: StateMachine
+  private readonly keeper: MachineKeeper
+  private readonly member: ServedMember
+  private readonly group: GroupService
+  private readonly quotas = new ClientQuotas(CLIENT_LIMITS)
+
+  constructor(runtime: Runtime, machine: StateMachine, keeper: MachineKeeper, member: ServedMember) {
+    this.runtime = runtime
+    this.machine = machine
+    this.keeper = keeper
+    this.member = member
+    this.group = groupService(keeper.membership)
+    this.leader = this.group.leader
+    this.members = this.group.members
+  }
+
+  async describe(): Promise<MachineTold> {
+    const group = await this.group.members()
+    const { machine, member, keeper } = this
+    const fault = keeper.state?.plain.fault
+    return {
+      machine: machine.name,
+      machineVersion: machine.version,
+      mayFound: member.mayFound,
+      fault: fitted(fault ? textOf(fault) : (keeper.state?.distrust ?? '')),
+      founding: fitted(member.foundingObstacle ?? ''),
+      group,
+    }
+  }
+
+  openSession(label: MachineLabel, context: RpcContext): Promise<OpenReply> {
+    return this.within(context, [], async () => {
+      const { index } = await this.serving(label).log.propose(openEntry(this.runtime.wallMs()))
+      return { isDone: true, session: index }
+    })
+  }
+
+  commands({ label, session, firstOpen, calls }: CommandsRequest, context: RpcContext): Promise<CallsReply> {
+    return this.within(context, calls, async () => {
+      const applied = this.serving(label)
+      const batch = { session, version: label.machineVersion, firstOpen, calls }
+      const { replies } = await applied.log.propose(callsEntry(this.runtime.wallMs(), [batch]))
+      this.refuseOnFault(applied, true)
+      return firstReplies(replies[0]!, reply => reply)
+    })
+  }
+
+  queries({ label, calls }: QueriesRequest, context: RpcContext): Promise<CallsReply> {
+    return this.within(context, calls, async () => {
+      const applied = this.serving(label)
+      await applied.log.confirm()
+      this.refuseOnFault(applied, false)
+      return firstReplies(calls, ({ name, argument }) => applied.applier.query(name, argument, label.machineVersion))
+    })
+  }
+
+  async closeSession({ label, session }: CloseRequest, context: RpcContext): Promise<void> {
+    await this.within(context, [], () => this.serving(label).log.propose(closeEntry(session)))
+  }
+
+  report({ cluster, member, index }: ReportRequest, context: RpcContext): Uint8Array {
+    const { state, replica } = this.keeper
+    const isAsked = state?.cluster === cluster && replica?.id === member && this.isNode(context)
+    return (isAsked ? state.plain.applier.report(index) : null) ?? NO_REPORT
+  }
+
+  found(context: RpcContext): Promise<string> | string {
+    if (!this.mayManage(context)) return NOT_ADMINISTRATOR
+    return this.member.isListed && this.keeper.isWaiting ? FOUNDS_ITSELF : this.group.found()
+  }
+
+  changeMembers(request: MemberRequest, context: RpcContext): Promise<string> | string {
+    return this.mayManage(context) ? this.group.changeMembers(request) : NOT_ADMINISTRATOR
+  }
+
+  /** Without `trust`, every caller counts as one. */
+  private isNode({ principal }: RpcContext): boolean {
+    return trustOf(this.runtime) === null || principal.identity?.kind === 'node'
+  }
+
+  private mayManage(context: RpcContext): boolean {
+    return this.isNode(context) || context.principal.identity?.groups.includes(ROOT) === true
+  }
+
+  /** @throws unless this member answers the calls of that machine now */
+  private serving(label: MachineLabel): AppliedMachine {
+    const { machine, keeper, member } = this
+    if (label.machine !== machine.name)
+      throw new Refusal('other-machine', `the state machine ${machine.name} answers at the address of its leader`)
+    // A member that reopens its files has not seen this call.
+    if (keeper.state === null) throw new Refusal(keeper.isDiskFull ? 'disk-full' : 'reopening')
+    if (!keeper.state.isLeading && keeper.state.distrust !== null)
+      throw new Refusal('handing-over', keeper.state.distrust)
+    const { plain } = keeper.current()
+    this.refuseOnFault(plain, false)
+    if (plain.applier.version === 0) throw new Refusal('waiting', member.foundingObstacle ?? '')
+    return plain
+  }
+
+  private refuseOnFault({ applier: { fault } }: AppliedMachine, mayHaveRun: boolean): void {
+    if (fault === null) return
+    const lasting = fault.kind === 'version' ? 'other-version' : 'state-differs'
+    throw new Refusal(this.member.hasNoHeir ? lasting : 'handing-over', textOf(fault.error), mayHaveRun)
+  }
+
+  /** Counts a request against the limits of its caller's address. */
+  private async within<T>(
+    { peer }: RpcContext,
+    calls: readonly { readonly argument: Uint8Array }[],
+    act: () => Promise<T>,
+  ): Promise<T | Refused> {
+    const client = peer.slice(0, peer.lastIndexOf(':'))
+    let bytes = 0
+    for (const { argument } of calls) bytes += CALL_BYTES + argument.length
+    const limit = this.quotas.takeRequest(client, bytes)
+    if (limit !== null) return refusedFor(new StoreRefusal(limit))
+    try {
+      return await act()
+    } catch (error) {
+      return refusedFor(error)
+    } finally {
+      this.quotas.giveRequest(client, bytes)
+    }
+  }
+}
+
+function firstReplies<T>(calls: readonly T[], replyTo: (call: T) => Uint8Array): CallsReply {
+  const replies: Uint8Array[] = []
+  for (let at = 0, bytes = 0; at < calls.length && bytes < REPLY_BYTES; at++) {
+    replies.push(replyTo(calls[at]!))
+    bytes += replies[at]!.length
+  }
+  return { isDone: true, replies }
+}
