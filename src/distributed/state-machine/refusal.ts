@@ -1,6 +1,6 @@
 /** Why a member of a state machine does not answer a call. */
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
-import { RpcError, type RpcCaller } from '../rpc/index.ts'
+import { type RpcCaller, RpcError } from '../rpc/index.ts'
 import type { MemberAddress } from '../store/client/identity.ts'
 import { type MachineRefusal, type MachineTold, MachineV1Client } from './machine-types.ts'
 import { placeText } from './places.ts'
@@ -41,7 +41,11 @@ export const textOf = ({ message, hint }: { message: string; hint?: string | und
  * @param place - for the message
  * @throws StackError `ERR_BAD_CONFIG` unless it is a member of the machine `name`; RpcError
  */
-export async function describeMember(rpc: RpcCaller, name: string, place?: MemberAddress): Promise<MachineTold> {
+export async function describeMember(
+  rpc: RpcCaller,
+  name: string,
+  place?: MemberAddress,
+): Promise<MachineTold> {
   const where = place === undefined ? 'at the address of a member' : `at ${placeText(place)}`
   const stranger = (what: string): StackError =>
     new StackError('ERR_BAD_CONFIG', `${what} answers ${where}`, {

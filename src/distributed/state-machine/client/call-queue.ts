@@ -26,7 +26,8 @@ const TOO_MANY: Failure = {
   why: `this client waits for ${OPEN_CALLS_MAX} calls, or for 256 MiB of arguments; await some before you make more`,
 }
 const TOO_SLOW = 'its members reach each other, but too slowly to keep a leader: raise electionMs'
-const OTHER_GROUP = 'only a new group of that name answers, which does not have the state of the first: connect anew'
+const OTHER_GROUP =
+  'only a new group of that name answers, which does not have the state of the first: connect anew'
 
 export interface Call {
   readonly name: string
@@ -82,8 +83,17 @@ export class CallQueue {
       if (refusal !== null) throw callError(`${this.machine}.${name}`, refusal, false)
       const endsAt = after(this.runtime.clock.now(), milliseconds(timeoutMs))
       const call: Call = {
-        name, argument, timeoutMs, endsAt, resolve, reject, signal,
-        mayHaveRun: false, isSent: false, session: 0, number: 0,
+        name,
+        argument,
+        timeoutMs,
+        endsAt,
+        resolve,
+        reject,
+        signal,
+        mayHaveRun: false,
+        isSent: false,
+        session: 0,
+        number: 0,
       }
       this.calls.add(call)
       this.bytes += argument.length
@@ -98,7 +108,9 @@ export class CallQueue {
   private refusalFor(argument: Uint8Array, signal: AbortSignal | undefined): Failure | null {
     if (this.isClosed) return CLOSED
     if (signal?.aborted) return cancelled(signal)
-    return this.calls.size >= OPEN_CALLS_MAX || this.bytes + argument.length > QUEUED_BYTES_MAX ? TOO_MANY : null
+    return this.calls.size >= OPEN_CALLS_MAX || this.bytes + argument.length > QUEUED_BYTES_MAX
+      ? TOO_MANY
+      : null
   }
 
   private watch(signal: AbortSignal): Set<Call> {
@@ -151,7 +163,8 @@ export class CallQueue {
           this.obstacle = error
           if (!this.isClosed) await link.backOff(moves)
         } else
-          for (const call of batch) this.fail(call, isLost ? { code: 'ERR_NOT_FOUND', why: OTHER_GROUP } : failureOf(error))
+          for (const call of batch)
+            this.fail(call, isLost ? { code: 'ERR_NOT_FOUND', why: OTHER_GROUP } : failureOf(error))
       }
     }
     this.isSending = false

@@ -66,7 +66,11 @@ export async function connectStateMachine<Machine extends StateMachine>(
   return clientOn(host, machine, link, timeoutMs) as StateMachineClient<Machine>
 }
 
-function membersOf({ runtime }: SocketHost, name: string, { members, port }: StateMachineConnectOptions): readonly MemberAddress[] {
+function membersOf(
+  { runtime }: SocketHost,
+  name: string,
+  { members, port }: StateMachineConnectOptions,
+): readonly MemberAddress[] {
   if (members !== undefined) return placesOf(members, port ?? STATE_MACHINE_PORT)
   const configured = configuredMembers.get(runtime)?.get(name)
   if (configured !== undefined && port === undefined) return configured
@@ -98,14 +102,26 @@ async function linkWithin(
     signal?.removeEventListener('abort', stop)
     stop()
   }
-  void searching.then(late => late?.close(), () => {})
+  void searching.then(
+    late => late?.close(),
+    () => {},
+  )
   throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.obstacle), false)
 }
 
-function clientOn({ runtime }: SocketHost, machine: StateMachine, link: MachineLink, usualMs: number): object {
+function clientOn(
+  { runtime }: SocketHost,
+  machine: StateMachine,
+  link: MachineLink,
+  usualMs: number,
+): object {
   const session = new ClientSession(link, { machine: machine.name, machineVersion: machine.version })
-  const commands = new CallQueue(runtime, link, machine.name, (calls, queue) => session.sendCommands(calls, queue))
-  const queries = new CallQueue(runtime, link, machine.name, (calls, queue) => session.sendQueries(calls, queue))
+  const commands = new CallQueue(runtime, link, machine.name, (calls, queue) =>
+    session.sendCommands(calls, queue),
+  )
+  const queries = new CallQueue(runtime, link, machine.name, (calls, queue) =>
+    session.sendQueries(calls, queue),
+  )
   const methodFor = (queue: CallQueue) => (name: string) => {
     const call = `${machine.name}.${name}()`
     const hint = 'a call has one argument, and then { signal, timeoutMs }: put several values into an object'
@@ -113,7 +129,10 @@ function clientOn({ runtime }: SocketHost, machine: StateMachine, link: MachineL
       if (options !== undefined) checkWait(call, options, CALL_OPTIONS, hint)
       if (more.length > 0) need(false, `${call} got ${more.length + 2} arguments`, hint)
       const encoded = encodeArgument(machine, name, argument)
-      return readReply(machine, await queue.add(name, encoded, options?.timeoutMs ?? usualMs, options?.signal))
+      return readReply(
+        machine,
+        await queue.add(name, encoded, options?.timeoutMs ?? usualMs, options?.signal),
+      )
     }
     return [name, method]
   }
@@ -139,7 +158,12 @@ function clientOn({ runtime }: SocketHost, machine: StateMachine, link: MachineL
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` unless `options` is an object with a valid signal and timeout */
-function checkWait(call: string, options: StateMachineCallOptions, known: readonly string[], hint: string): void {
+function checkWait(
+  call: string,
+  options: StateMachineCallOptions,
+  known: readonly string[],
+  hint: string,
+): void {
   const isObject = typeof options === 'object' && options !== null
   const isPlain = isObject && Object.prototype.toString.call(options) === '[object Object]'
   need(isPlain, `${call}: the last argument must be options`, hint)
@@ -147,5 +171,9 @@ function checkWait(call: string, options: StateMachineCallOptions, known: readon
   const { signal, timeoutMs = TIMEOUT_MS } = options
   need(signal === undefined || signal instanceof AbortSignal, `${call}: signal must be an AbortSignal`, hint)
   const isTime = typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX
-  need(isTime, `${call}: timeoutMs must be above 0, and at most ${TIMEOUT_MS_MAX}`, 'as in { timeoutMs: 5_000 }')
+  need(
+    isTime,
+    `${call}: timeoutMs must be above 0, and at most ${TIMEOUT_MS_MAX}`,
+    'as in { timeoutMs: 5_000 }',
+  )
 }

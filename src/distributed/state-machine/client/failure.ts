@@ -13,7 +13,8 @@ const UNKNOWN = 'the command may have been done, but not twice: make a query to 
 
 /** @param call - such as `tickets.buy` */
 export function callError(call: string, { code, why, cause }: Failure, mayHaveRun: boolean): RpcError {
-  const remedy = cause instanceof StackError && cause.hint !== undefined && hasOwnRemedy(cause) ? `: ${cause.hint}` : ''
+  const remedy =
+    cause instanceof StackError && cause.hint !== undefined && hasOwnRemedy(cause) ? `: ${cause.hint}` : ''
   return new RpcError(mayHaveRun ? 'unknown' : 'refused', code, `${call}: ${why}`, {
     mayHaveRun,
     hint: mayHaveRun ? UNKNOWN : `${NOT_DONE}${remedy}`,
@@ -22,7 +23,8 @@ export function callError(call: string, { code, why, cause }: Failure, mayHaveRu
 }
 
 /** The usual hints of RPC speak of procedures and interface files. */
-const hasOwnRemedy = (error: StackError): boolean => !(error instanceof RpcError) || error.code === 'ERR_ACCESS'
+const hasOwnRemedy = (error: StackError): boolean =>
+  !(error instanceof RpcError) || error.code === 'ERR_ACCESS'
 
 const withoutProcedure = ({ message }: Error): string => message.replace(/^(?:MACHINE_\w+|connect): /, '')
 

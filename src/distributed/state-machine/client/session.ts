@@ -80,7 +80,8 @@ export class ClientSession {
 
   async close(): Promise<void> {
     const request = { label: this.label, session: this.id }
-    if (this.id !== 0) await this.link.call('answer', api => api.closeSession(request, FAREWELL)).catch(() => {})
+    if (this.id !== 0)
+      await this.link.call('answer', api => api.closeSession(request, FAREWELL)).catch(() => {})
   }
 }
 

@@ -69,6 +69,11 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     held.decide(fault === null)
   }
 
+  stopSaving(): void {
+    this.held?.decide(false)
+    this.held = null
+  }
+
   onApplied(): void {
     this.decideOnSnapshot()
     this.events.onApplied(this)

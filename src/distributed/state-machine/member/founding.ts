@@ -26,7 +26,9 @@ const wait = (why: string): FoundingStep => ({ kind: 'wait', why })
 
 /** @param others - all listed members but this one, in their order */
 export function nextStep(isFirst: boolean, others: readonly Heard[]): FoundingStep {
-  const answered = others.flatMap(({ place, answer }) => (answer instanceof Error ? [] : [{ place, ...answer }]))
+  const answered = others.flatMap(({ place, answer }) =>
+    answer instanceof Error ? [] : [{ place, ...answer }],
+  )
   const inGroup = answered.filter(({ group }) => group.stage !== MemberStage.WAITING)
   if (new Set(inGroup.map(({ group }) => group.cluster).filter(id => id !== 0n)).size > 1)
     return wait('the listed members belong to different groups: list the members of one')
@@ -35,18 +37,25 @@ export function nextStep(isFirst: boolean, others: readonly Heard[]): FoundingSt
     inGroup.flatMap(({ group }) => group.members).find(({ leads }) => leads)
   if (leader !== undefined) return { kind: 'join', leader }
   if (inGroup[0] !== undefined)
-    return wait(`${placeText(inGroup[0].place)} is in a group that has no leader: start a majority of its members`)
+    return wait(
+      `${placeText(inGroup[0].place)} is in a group that has no leader: start a majority of its members`,
+    )
   for (const { place, answer } of others)
-    if (answer instanceof Error) return wait(`a new group needs all listed members. ${placeText(place)}: ${whyNot(answer)}`)
+    if (answer instanceof Error)
+      return wait(`a new group needs all listed members. ${placeText(place)}: ${whyNot(answer)}`)
   const founder = answered.find(({ mayFound }) => mayFound)
   if (isFirst && founder === undefined) return { kind: 'found' }
   if (isFirst)
-    return wait(`${placeText(founder!.place)} does not list this member first: give all members the same list`)
+    return wait(
+      `${placeText(founder!.place)} does not list this member first: give all members the same list`,
+    )
   return wait(`${placeText(others[0]!.place)} is listed first, and has not founded the group: see its log`)
 }
 
 const whyNot = (error: Error & { readonly code?: string }): string =>
-  error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS' ? textOf(error) : error.message.replace(/^MACHINE_\w+: /, '')
+  error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS'
+    ? textOf(error)
+    : error.message.replace(/^MACHINE_\w+: /, '')
 
 export interface FoundingOptions {
   readonly machine: string
@@ -89,8 +98,11 @@ export class Founding {
   }
 
   private misfit(twin: Heard | undefined): FoundingStep | null {
-    if (this.own === undefined) return wait('it does not answer at any address in members: list it, with its port')
-    return twin ? wait(`members lists it twice, as ${placeText(this.own)} and ${placeText(twin.place)}`) : null
+    if (this.own === undefined)
+      return wait('it does not answer at any address in members: list it, with its port')
+    return twin
+      ? wait(`members lists it twice, as ${placeText(this.own)} and ${placeText(twin.place)}`)
+      : null
   }
 
   private async ask(place: MemberAddress): Promise<Heard> {
@@ -101,7 +113,9 @@ export class Founding {
 
   private async join(leader: MemberAddress): Promise<void> {
     const request = { wish: MemberWish.ADD_MEMBER, name: '', ...this.own! }
-    const refusal = await this.options.peers.ask(leader, rpc => new MachineV1Client(rpc).changeMembers(request))
+    const refusal = await this.options.peers.ask(leader, rpc =>
+      new MachineV1Client(rpc).changeMembers(request),
+    )
     this.obstacle =
       refusal === ''
         ? 'it was added, and waits for the log'

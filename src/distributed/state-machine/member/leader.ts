@@ -56,7 +56,8 @@ export class MachineLeader {
       this.announced = log.level
       void this.propose(leadEntry(runtime.wallMs(), this.options.name, log.level, log.cluster))
     }
-    const checkpoint = this.isComparing || applier.version === 0 ? null : applier.checkpointEntry(runtime.wallMs())
+    const checkpoint =
+      this.isComparing || applier.version === 0 ? null : applier.checkpointEntry(runtime.wallMs())
     if (checkpoint !== null) void this.compare(checkpoint)
   }
 
@@ -103,7 +104,9 @@ export class MachineLeader {
     if (member.id === raft.core.id) return applied.applier.report(index)
     const request = { cluster: applied.log.cluster, member: member.id, index }
     while (!round.aborted && !this.isOver) {
-      const report = await peers.ask(member, rpc => new MachineV1Client(rpc).report(request)).catch(() => null)
+      const report = await peers
+        .ask(member, rpc => new MachineV1Client(rpc).report(request))
+        .catch(() => null)
       if (report === null || report.length > 0) return report
       await delay(runtime, REPORT_AGAIN_MS)
     }

@@ -74,18 +74,26 @@ export class MachineMember implements ServedMember {
     this.peers = peers
     this.electionMs = electionMs
     this.founders = listed.length
-    this.founding = members === undefined ? null : new Founding({ machine: machine.name, listed, own, peers, found })
+    this.founding =
+      members === undefined ? null : new Founding({ machine: machine.name, listed, own, peers, found })
     this.keeper = new ReplicaKeeper(host, this.kind(options.onCommand), settings)
   }
 
   /** Resolves when the member listens. It founds or joins its group later. */
-  static async start(host: SocketHost, machine: StateMachine, options: MachineMemberOptions): Promise<MachineMember> {
+  static async start(
+    host: SocketHost,
+    machine: StateMachine,
+    options: MachineMemberOptions,
+  ): Promise<MachineMember> {
     const member = new MachineMember(host, machine, options)
     const { keeper } = member
     try {
       await keeper.open()
       const service = new MachineService(host.runtime, machine, keeper, member)
-      keeper.rpc.add(machineV1Service(service), { concurrency: REQUESTS_MAX, concurrencyPerConnection: REQUESTS_MAX })
+      keeper.rpc.add(machineV1Service(service), {
+        concurrency: REQUESTS_MAX,
+        concurrencyPerConnection: REQUESTS_MAX,
+      })
       await keeper.listen(options.port ?? STATE_MACHINE_PORT)
     } catch (error) {
       await member.close()
@@ -116,7 +124,8 @@ export class MachineMember implements ServedMember {
     // A definition that cannot run the log must not raise its level, or the former one could not return.
     const level = (): number => {
       const { state } = this.keeper
-      return state?.plain.applier.fault?.kind === 'version' ? Math.min(version, state.level) : version
+      const fault = state?.plain.applier.fault
+      return fault && (fault.kind === 'version' || state.isLeading) ? Math.min(version, state.level) : version
     }
     return Object.defineProperty(kind, 'level', { get: level })
   }
@@ -127,7 +136,15 @@ export class MachineMember implements ServedMember {
     this.leader?.end()
     this.leader =
       leads && raft !== undefined
-        ? new MachineLeader({ runtime: host.runtime, name: machine.name, applied, raft, peers, founders, electionMs })
+        ? new MachineLeader({
+            runtime: host.runtime,
+            name: machine.name,
+            applied,
+            raft,
+            peers,
+            founders,
+            electionMs,
+          })
         : null
     if (!leads) peers.disconnect()
     this.leader?.tend()
@@ -163,7 +180,8 @@ export class MachineMember implements ServedMember {
     const applier = this.keeper.state?.plain.applier
     if (applier === undefined) return
     const { fault, unsaveable } = applier
-    if (fault === null && this.logged.get('fault')) this.keeper.report('info', 'agrees', 'this member serves again')
+    if (fault === null && this.logged.get('fault'))
+      this.keeper.report('info', 'agrees', 'this member serves again')
     this.logOnce('error', 'fault', fault && textOf(fault.error))
     this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
     this.leader?.tend()
@@ -287,6 +305,10 @@ async function objectionTo(rpc: RpcCaller, name: string): Promise<string | null>
 }
 
 const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
-  new StackError('ERR_NOT_SUPPORTED', `the group of ${name} runs version ${used}, and this member has version ${version}`, {
-    hint: `start it with version ${used}: an upgrade cannot be undone`,
-  })
+  new StackError(
+    'ERR_NOT_SUPPORTED',
+    `the group of ${name} runs version ${used}, and this member has version ${version}`,
+    {
+      hint: `start it with version ${used}: an upgrade cannot be undone`,
+    },
+  )

@@ -29,7 +29,11 @@ export function ownPlace(
   const usual = addresses !== undefined || listed.length === 0 ? (addresses?.[0] ?? '127.0.0.1') : undefined
   const known = address ?? own?.address ?? usual ?? (onPort.length === 1 ? onPort[0]!.address : undefined)
   if (known !== undefined) return { address: known, own }
-  throw new StackError('ERR_BAD_ARGUMENT', `members has ${onPort.length} entries with this member's port ${port}`, {
-    hint: 'say which member this is, with the options "address" and "port"',
-  })
+  throw new StackError(
+    'ERR_BAD_ARGUMENT',
+    `members has ${onPort.length} entries with this member's port ${port}`,
+    {
+      hint: 'say which member this is, with the options "address" and "port"',
+    },
+  )
 }

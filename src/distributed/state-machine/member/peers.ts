@@ -38,13 +38,24 @@ export class Peers {
   private connect(key: string, { address, port }: MemberAddress): Promise<RpcClient> {
     if (this.clients.size >= CONNECTIONS_MAX) this.disconnect()
     const { host, timeoutMs } = this
-    const client = RpcClient.connect(host, { address, port, timeoutMs, transport: 'tcp', serverRule: RAFT_RULE, lazy: true, persistent: false })
+    const client = RpcClient.connect(host, {
+      address,
+      port,
+      timeoutMs,
+      transport: 'tcp',
+      serverRule: RAFT_RULE,
+      lazy: true,
+      persistent: false,
+    })
     this.clients.set(key, client)
     return client
   }
 
   private drop(key: string): void {
-    this.clients.get(key)?.then(rpc => rpc.close(), () => {})
+    this.clients.get(key)?.then(
+      rpc => rpc.close(),
+      () => {},
+    )
     this.clients.delete(key)
   }
 

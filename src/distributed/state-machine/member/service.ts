@@ -2,7 +2,7 @@
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
-import { ROOT } from '../../store/people/rights.ts'
+import { ROOT } from '../../store/people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { type GroupService, groupService } from '../../store/replication/group-service.ts'
 import type { PlainReplica } from '../../store/replication/plain-replica.ts'
@@ -126,7 +126,9 @@ export class MachineService implements MachineV1Service {
       const applied = this.serving(label)
       await applied.log.confirm()
       this.refuseOnFault(applied, false)
-      return firstReplies(calls, ({ name, argument }) => applied.applier.query(name, argument, label.machineVersion))
+      return firstReplies(calls, ({ name, argument }) =>
+        applied.applier.query(name, argument, label.machineVersion),
+      )
     })
   }
 
@@ -162,7 +164,10 @@ export class MachineService implements MachineV1Service {
   private serving(label: MachineLabel): AppliedMachine {
     const { machine, keeper, member } = this
     if (label.machine !== machine.name)
-      throw new Refusal('other-machine', `the state machine ${machine.name} answers at the address of its leader`)
+      throw new Refusal(
+        'other-machine',
+        `the state machine ${machine.name} answers at the address of its leader`,
+      )
     // A member that reopens its files has not seen this call.
     if (keeper.state === null) throw new Refusal(keeper.isDiskFull ? 'disk-full' : 'reopening')
     if (!keeper.state.isLeading && keeper.state.distrust !== null)

@@ -19,7 +19,9 @@ const RANGES = { port: [1, 65_535], electionMs: [10, 60_000], snapshotBytes: [1_
 const NAME_MAX = 63
 
 /** What a `Node` has, and a host with the kernel's sockets lacks. */
-type NodeParts = Partial<{ readonly name: string; readonly disk: Disk } & Parameters<typeof currentAddresses>[0]>
+type NodeParts = Partial<
+  { readonly name: string; readonly disk: Disk } & Parameters<typeof currentAddresses>[0]
+>
 
 /**
  * Starts one member of a replicated state machine. It resolves when the member listens, and does not wait for the
@@ -38,7 +40,12 @@ export async function startStateMachine(
   const { runtime } = host
   const { name, disk = new HostMachine().beginLife().disk, network } = host as NodeParts
   const addresses = network === undefined ? undefined : currentAddresses({ network })
-  const member = await MachineMember.start(host, machine, { ...options, disk, addresses, name: name ?? nameOf(host, options) })
+  const member = await MachineMember.start(host, machine, {
+    ...options,
+    disk,
+    addresses,
+    name: name ?? nameOf(host, options),
+  })
   const abandon = (): void => member.abandon()
   runtime.ends.add(abandon)
   const close = (): Promise<void> => member.close().finally(() => runtime.ends.delete(abandon))
@@ -46,7 +53,10 @@ export async function startStateMachine(
 }
 
 /** A member that is on no node is named after its address. */
-function nameOf(host: SocketHost, { members, address, port = STATE_MACHINE_PORT }: StateMachineMemberOptions): string {
+function nameOf(
+  host: SocketHost,
+  { members, address, port = STATE_MACHINE_PORT }: StateMachineMemberOptions,
+): string {
   const listed = members === undefined ? [] : placesOf(members, port)
   return placeText({ address: ownPlace(host, listed, { address, port }).address, port }).slice(-NAME_MAX)
 }
@@ -57,7 +67,11 @@ function check(options: StateMachineMemberOptions): void {
   checkOptions(CALL, options, ['directory', 'members', 'address', ...Object.keys(RANGES)])
   for (const [key, [min, max]] of Object.entries(RANGES)) {
     const value = options[key as keyof typeof RANGES] ?? min
-    need(Number.isInteger(value) && value >= min && value <= max, `${CALL}: ${key} is ${value}`, `give a whole number from ${min} to ${max}`)
+    need(
+      Number.isInteger(value) && value >= min && value <= max,
+      `${CALL}: ${key} is ${value}`,
+      `give a whole number from ${min} to ${max}`,
+    )
   }
   const { address = 'localhost' } = options
   need(isAddress(address), `${CALL}: address must be a name or an IP address`, 'give the port as "port"')

@@ -45,4 +45,3 @@ export interface StateMachineMember extends AsyncDisposable {
   /** Hands the leadership to another member, and stops. The member stays in its group. */
   close(): Promise<void>
 }
-

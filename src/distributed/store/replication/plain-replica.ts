@@ -8,7 +8,7 @@ import { COMMAND_BYTES_MAX, type Proposal, Proposals, refuseToAnswer } from './p
 import { randomId } from './random-id.ts'
 import type { PlainLog, PlainState, ReplicatedState, StateOptions } from './replicated-state.ts'
 import type { Pause } from './scrubber.ts'
-import { Snapshots } from './snapshots.ts'
+import { Snapshots, type Taken } from './snapshots.ts'
 
 export type ResultOf<State extends PlainState<unknown>> = ReturnType<State['apply']>
 
@@ -94,8 +94,7 @@ export class PlainReplica<State extends PlainState<unknown>>
         log,
         savedBytes: parts.savedBytes,
         applied: () => this.proposals.applied,
-        take: members =>
-          this.distrust === null ? { parts: withHead(this.record(members), this.plain.save()) } : null,
+        take: members => (this.distrust === null && !this.isEnded ? this.take(members) : null),
         touch: () => (this.isLeading ? this.proposals.propose(this.record(null)) : null),
       },
       options,
@@ -168,6 +167,12 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.snapshots.look()
   }
 
+  private async take(members: Uint8Array | null): Promise<Taken | null> {
+    const head = this.record(members)
+    const parts = await this.plain.save()
+    return parts && { parts: withHead(head, parts) }
+  }
+
   private record(members: Uint8Array | null, cluster = this.cluster): Uint8Array {
     return writeRecord({ cluster, identity: this.parts.identity, members })
   }
@@ -215,6 +220,7 @@ export class PlainReplica<State extends PlainState<unknown>>
 
   async close(): Promise<void> {
     this.isEnded = true
+    this.plain.stopSaving?.()
     await this.snapshots.end()
     await this.log.close().finally(() => this.plain.end?.())
   }

@@ -128,8 +128,13 @@ export interface PlainState<Result> {
    * @returns what `propose` resolves with, on the member that proposed the command
    */
   apply(command: Uint8Array, index: number): Result
-  /** The parts of a snapshot of the state as it is now. They are read later, while further commands are applied. */
-  save(): Iterable<Uint8Array>
+  /**
+   * The parts of a snapshot of the state as it is now. They are read later, while further commands are applied. A
+   * promise holds the snapshot back; with null it is given up.
+   */
+  save(): Iterable<Uint8Array> | Promise<Iterable<Uint8Array> | null>
+  /** Called before the state is closed, which waits for the promise of {@link save}. */
+  stopSaving?(): void
   /** This member answers clients from now on, and may propose. */
   lead?(): void
   follow?(): void

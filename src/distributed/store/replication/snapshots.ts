@@ -18,6 +18,11 @@ export interface SnapshotOptions {
   readonly onUpkeepFailed?: ((error: Error) => void) | undefined
 }
 
+export interface Taken {
+  readonly parts: Iterable<Uint8Array>
+  readonly release?: () => void
+}
+
 export interface Saved {
   readonly log: CommandLog
   /** Size of the snapshot that the state was read from, in bytes. */
@@ -29,9 +34,7 @@ export interface Saved {
    * @param members - as `CommandLog.membersAt`
    * @returns null if the state must not be saved
    */
-  take(
-    members: Uint8Array | null,
-  ): { readonly parts: Iterable<Uint8Array>; readonly release?: () => void } | null
+  take(members: Uint8Array | null): Taken | null | Promise<Taken | null>
   /** Adds an entry that changes nothing. @returns null if this member does not lead */
   touch(): Promise<unknown> | null
 }
@@ -77,7 +80,8 @@ export class Snapshots {
       const info = { index, term: log.journal.termAt(index)! }
       // Before `take`, which may throw.
       this.loggedBytes = this.savedBytes = 0
-      const taken = this.saved.take(log.membersAt(index))
+      const taking = this.saved.take(log.membersAt(index))
+      const taken = taking instanceof Promise ? await taking : taking
       if (taken === null) return
       try {
         await log.journal.saveSnapshot(info, this.counted(taken.parts))
