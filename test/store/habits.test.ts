@@ -12,7 +12,7 @@ import {
   OperationKind,
   openStore,
   type StoreClient,
-  type TxnRequest,
+  type TextTxn,
 } from '../../src/distributed/store/index.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
 import { World } from '../../src/lab/sim/world.ts'
@@ -39,7 +39,7 @@ async function found(member: number): Promise<void> {
   await group.found()
 }
 
-const swap = (from: string, value: string): TxnRequest => ({
+const swap = (from: string, value: string): TextTxn => ({
   compares: [
     {
       key: 'a',

@@ -15,7 +15,7 @@ export {
   type ReplicaGroupOptions,
   type ReplicaInfo,
 } from './client/replica-group.ts'
-export { endOfPrefix, type TxnRequest, type WithKeyBytes, type WithKeys } from './client/text-keys.ts'
+export { endOfPrefix, type TextTxn, type WithKeyBytes, type WithKeys } from './client/text-keys.ts'
 export { type ListedKey, Transaction } from './client/transaction.ts'
 export type { Bytes } from './protocol/bytes.ts'
 export { STORE_PORT } from './protocol/port.ts'

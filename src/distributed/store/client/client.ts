@@ -42,7 +42,7 @@ import {
   endOfPrefix,
   storedSpan,
   storedTxn,
-  type TxnRequest,
+  type TextTxn,
   textChanges,
   textRange,
   textResult,
@@ -267,7 +267,7 @@ export class StoreClient {
    * @throws StackError; nothing was changed, unless `mayHaveRun` is true
    */
   async txn(
-    txn: TxnRequest,
+    txn: TextTxn,
     options: Holder | StoreChangeOptions | null = null,
   ): Promise<WithKeyBytes<TxnDone>> {
     const { holder, signal } = changeOptions('txn()', options)

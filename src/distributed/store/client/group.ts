@@ -42,7 +42,7 @@ export interface WayToLeader {
 }
 
 /** The part of a {@link LeaderLink}, for any RPC program, that a {@link Group} uses. */
-export type GroupLink = Pick<WayToLeader, 'call' | 'backOff' | 'close'> &
+export type LinkToGroup = Pick<WayToLeader, 'call' | 'backOff' | 'close'> &
   Pick<LeaderLink, 'otherStore' | 'leaderLack'>
 
 /**
@@ -64,7 +64,7 @@ export class Group {
   }
 
   /** @param link - owned from now on; made with `staysWithFirst` */
-  static over(host: SocketHost, link: GroupLink, options: GroupOptions = {}): Group {
+  static over(host: SocketHost, link: LinkToGroup, options: GroupOptions = {}): Group {
     const { clock } = host.runtime
     let [answeredAt, mayHaveRun] = [clock.now(), false]
     const call: WayToLeader['call'] = async (waitsFor, act) => {

@@ -4,7 +4,7 @@ import type { SocketHost } from '../../rpc/index.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { abortable, type StoreCallOptions, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'
-import { Group, type GroupLink } from './group.ts'
+import { Group, type LinkToGroup } from './group.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { maybeDone } from './unanswered.ts'
 
@@ -39,7 +39,7 @@ export interface GroupAccess {
   readonly call: string
   readonly subject: string
   readonly port: number
-  connect(place: MemberAddress): Promise<GroupLink>
+  connect(place: MemberAddress): Promise<LinkToGroup>
   /** Adapts an error that speaks of a store. */
   reword?(error: unknown): unknown
 }
@@ -51,11 +51,11 @@ export interface GroupAccess {
  */
 export class ReplicaGroup {
   private readonly host: SocketHost
-  private readonly link: GroupLink
+  private readonly link: LinkToGroup
   private readonly kind: GroupAccess
   private isClosed = false
 
-  private constructor(host: SocketHost, link: GroupLink, kind: GroupAccess) {
+  private constructor(host: SocketHost, link: LinkToGroup, kind: GroupAccess) {
     this.host = host
     this.link = link
     this.kind = kind

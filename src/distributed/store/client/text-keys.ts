@@ -24,7 +24,7 @@ type WithText<T> = T extends Uint8Array | string | number | bigint | boolean | n
   : { readonly [K in keyof T]: K extends 'key' | 'end' | 'value' ? Bytes : WithText<T[K]> }
 
 /** A {@link Txn} in which each key and each value is text or bytes. */
-export type TxnRequest = WithText<Txn>
+export type TextTxn = WithText<Txn>
 
 /** A result in which each key is text, and has its bytes beside it. */
 export type WithKeyBytes<T> = T extends KeyValue
@@ -47,7 +47,7 @@ export const storedSpan = <T extends { readonly key: Bytes; readonly end: Bytes 
   end: keyOf(span.end),
 })
 
-export const storedTxn = ({ compares, success, failure }: TxnRequest): Txn => ({
+export const storedTxn = ({ compares, success, failure }: TextTxn): Txn => ({
   compares: compares.map(storedCompare),
   success: success.map(storedOperation),
   failure: failure.map(storedOperation),
