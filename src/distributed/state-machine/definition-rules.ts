@@ -63,9 +63,10 @@ function* handlerProblems({ commands, queries = {} }: DefinitionMembers): Genera
 function* partProblems(name: string, keys: readonly string[], part: unknown): Generator<string | null> {
   if (part === undefined) return
   if (!isObject(part)) return yield `"${name}" must be an object: { ${keys.join(', ')} }`
+  const others = Object.keys(part).filter(key => !keys.includes(key))
   for (const key of keys) {
-    const near = part[key] === undefined ? nearest(key, Object.keys(part)) : null
-    if (near !== null && near !== key) yield `unknown key "${name}.${near}"; did you mean "${key}"?`
+    const near = part[key] === undefined ? nearest(key, others) : null
+    if (near !== null) yield `unknown key "${name}.${near}"; did you mean "${key}"?`
     if (key !== 'from') yield functionProblem(`${name}.${key}`, part[key])
   }
 }

@@ -23,6 +23,8 @@ export function initialState(machine: StateMachine): unknown {
   let state: unknown
   try {
     state = mustBeState(machine.initial(), 'it')
+    if (machine.snapshot !== undefined && state === machine.initial())
+      throw new TypeError('it must return a new object each time, or members in one process would share it')
   } catch (cause) {
     const text = `the state machine ${machine.name}: "initial" failed: ${thrownOf(cause).message}`
     throw new StackError('ERR_BAD_ARGUMENT', text, { cause })
