@@ -39,7 +39,7 @@ const LAB = on(
   'base topology player plugin.ts flows/plan.ts file state inproc netns cable tunnel machines inspect kinds flows sim',
 )
 const CORE = [...STACK, ...NODE, ...LAB]
-const LAYER = on('distributed', 'rpc store cluster trust lecture service plugins')
+const LAYER = on('distributed', 'rpc store state-machine cluster trust lecture service plugins')
 /** A service sees sockets, and not the protocols behind them. */
 const FOR_SERVICES = on('stack', 'base host machine streams checks transport socket')
 
@@ -73,6 +73,7 @@ export const ALLOWED = {
 
   'distributed/rpc': on('stack', 'base streams checks transport socket'),
   'distributed/store': [...on('stack', 'base machine'), 'distributed/rpc'],
+  'distributed/state-machine': [...FOR_SERVICES, 'node/network', ...on('distributed', 'rpc store')],
   'distributed/cluster': ['stack/base', ...on('distributed', 'rpc store')],
   'distributed/trust': [...FOR_SERVICES, ...NODE_WITHOUT_SERVICES, ...on('distributed', 'rpc store')],
   'distributed/lecture': [...FOR_SERVICES, 'stack/packet', ...on('distributed', 'rpc store trust')],

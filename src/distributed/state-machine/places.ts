@@ -1,5 +1,5 @@
 /** The addresses of a state machine's members, as a user lists them. */
-import { isIP } from 'node:net'
+import { parseAddress } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { MemberAddress } from '../store/client/identity.ts'
@@ -11,7 +11,7 @@ const ADDRESS_MAX = 64
 export const configuredMembers = new WeakMap<Runtime, Map<string, readonly MemberAddress[]>>()
 
 export const placeText = ({ address, port }: MemberAddress): string =>
-  isIP(address) === 6 ? `[${address}]:${port}` : `${address}:${port}`
+  address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 
 /**
  * @param members - each is a name or an address, perhaps with a port: `n1`, `10.0.0.1:7000`, `[fd00::1]:7000`
@@ -29,7 +29,7 @@ export function placesOf(members: readonly string[], port: number): MemberAddres
 
 function placeOf(member: string, usualPort: number): MemberAddress {
   const text = typeof member === 'string' ? member : ''
-  if (isIP(text) !== 0) return { address: text, port: usualPort }
+  if (parseAddress(text) !== null) return { address: text, port: usualPort }
   const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []
   const place = { address: bracketed ?? plain ?? '', port: digits === undefined ? usualPort : Number(digits) }
   if (!isAddress(place.address) || !isPort(place.port))
@@ -38,7 +38,7 @@ function placeOf(member: string, usualPort: number): MemberAddress {
 }
 
 export const isAddress = (text: string): boolean =>
-  typeof text === 'string' && text.length <= ADDRESS_MAX && (isIP(text) !== 0 || /^[\w.-]+$/.test(text))
+  typeof text === 'string' && text.length <= ADDRESS_MAX && (parseAddress(text) !== null || /^[\w.-]+$/.test(text))
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port >= 1 && port <= 65_535
 

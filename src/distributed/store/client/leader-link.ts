@@ -306,7 +306,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   }
 
   /** Fixes the link's store, unless it has one. @param line - where that store has just answered */
-  recognize(cluster: bigint, line = this.current): void {
+  recognize(cluster: bigint, line: MemberLine<Api> = this.current): void {
     if (this.used.length > 0) return
     this.used = [cluster]
     // The current connection was not checked.
