@@ -401,9 +401,11 @@ describe('a snapshot', () => {
     const group = new Group(blobs(false))
     group.call('add', 1)
     group.members[1] = group.restored()
+    group.lead(1)
+    group.compare()
     group.call('add', 1)
     group.compare()
-    expect(group.members[1].fault!.error.message).toMatch(/"add" \(entry 4\).*has restored a snapshot/)
+    expect(group.members[1].fault!.error.message).toMatch(/"add" \(entry 7\).*has restored a snapshot/)
   })
 
   it('is impossible from the command on that stores what is not plain, until another removes it', () => {

@@ -93,6 +93,7 @@ export class Comparison {
   private readonly suspects = new Map<string, LoggedCommand>()
   /** The step at which each query last ran. */
   private readonly queries = new Map<string, number>()
+  /** It stays set: what a snapshot lacks is not digested either, so it may show long after an agreement. */
   private isRestored = false
   private last: LoggedCommand | null = null
   private costBytes = 0
@@ -211,8 +212,6 @@ export class Comparison {
       this.fault = null
       this.agreedStep = this.pendingStep
       this.suspects.clear()
-      // A checkpoint that came with the snapshot says nothing about the restored state.
-      if (this.pendingStep > 0) this.isRestored = false
     }
   }
 

@@ -28,7 +28,7 @@ export interface Difference {
   readonly isResult: boolean
   /** The queries that this member has run since the last agreement. */
   readonly queries: readonly string[]
-  /** Whether this member has restored a snapshot since then. */
+  /** Whether this member began with a snapshot. */
   readonly isRestored: boolean
 }
 
@@ -43,11 +43,12 @@ function causesOf({ suspects, at, isResult, queries, isRestored }: Difference): 
   return [
     first
       ? `The first command that may be at fault is ${commandText(first)}`
-      : 'No command ran since they agreed',
+      : 'No command ran since the states were last equal',
     at && (isResult ? `The result of ${command} differs` : `The state differs after ${command}`),
     later.length > 0 && `Later commands that may be at fault: ${listed(later.map(({ name }) => name))}`,
     queries.length > 0 && `A query may have changed the state: this member ran ${listed(queries)}`,
-    isRestored && 'This member has restored a snapshot, which may lack a part of the state',
+    isRestored &&
+      'This member has restored a snapshot, which lacks any data that is kept outside the state or not saved',
   ].filter(sentence => typeof sentence === 'string')
 }
 
