@@ -12,13 +12,13 @@
  *    during a comparison. If it gets an entry, it proposes it. Once that is applied at index `i`, it asks every voter,
  *    itself too, for `report(i)`, and asks again while the answer is null. When all have answered, or after an election
  *    timeout, it proposes `verdictEntry(reports, voterCount)`, unless that is null. A failed round needs no cleanup.
- * 5. **Stop.** Read `fault` after `restore` and `apply`. While it is set, log it, refuse calls and queries with it, send
- *    no snapshot, and hand the leadership to a member without a fault if there is one. Go on applying, voting,
- *    reporting and comparing: a fault clears when a majority agrees with this member, as after a restart with mended
- *    code. `unsaveable` is only logged and shown.
+ * 5. **Stop.** Read `fault` after `restore` and `apply`. While it is set, log it, refuse calls and queries with it, and
+ *    hand the leadership to a member without a fault if there is one. Go on applying, voting, reporting and comparing:
+ *    a fault clears when a majority agrees with this member, as after a restart with mended code. `unsaveable` is only
+ *    logged and shown.
  * 6. **Save.** `snapshot` copies the state at once, so commands may go on while the parts are written. Complete the file
  *    only when `isAgreed()` is true, and give it up on a fault. So no file holds a state that a majority did not have,
- *    and mended code can always start from the files.
+ *    and mended code, or another member, can always start from the files.
  */
 import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
