@@ -4,12 +4,14 @@
  * See docs/reference/state-machines.md.
  */
 
+export type { ReplicaGroup, ReplicaGroupOptions, ReplicaInfo } from '../store/client/replica-group.ts'
 export {
   connectStateMachine,
   type StateMachineCallOptions,
   type StateMachineClient,
   type StateMachineConnectOptions,
 } from './client/connect.ts'
+export { connectStateMachineGroup } from './client/group.ts'
 export {
   defineStateMachine,
   type StateMachine,

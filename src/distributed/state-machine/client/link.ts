@@ -29,6 +29,25 @@ class MachineApi extends MachineV1Client {
 
 export type MachineLink = LeaderLink<MachineApi>
 
+const programOf = (name: string) => ({ apiOf: (rpc: RpcCaller) => new MachineApi(rpc, name) })
+
+/** Connects to one member, which need not be in a group yet. */
+export async function linkToMember(
+  host: SocketHost,
+  name: string,
+  place: MemberAddress,
+): Promise<MachineLink> {
+  const link = await LeaderLink.connectTo(host, programOf(name), [place], { staysWithFirst: true })
+  try {
+    // A link checks its connections only once it knows a group.
+    await link.call('answer', api => api.describeAt(link.place))
+    return link
+  } catch (error) {
+    link.close()
+    throw error
+  }
+}
+
 const FINAL: readonly ErrorCode[] = ['ERR_BAD_ARGUMENT', 'ERR_ACCESS', 'ERR_MSG_TOO_LONG']
 const PASSING: readonly ErrorCode[] = ['ERR_BUSY', 'ERR_DISK_FULL']
 
@@ -57,7 +76,7 @@ export async function linkToLeader(
   places: readonly MemberAddress[],
   search: Search,
 ): Promise<MachineLink | null> {
-  const program = { apiOf: (rpc: RpcCaller) => new MachineApi(rpc, name) }
+  const program = programOf(name)
   let link: MachineLink | null = null
   for (let round = 0; !search.isOver; round++)
     try {

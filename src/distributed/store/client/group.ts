@@ -25,8 +25,6 @@ export interface GroupOptions {
   readonly signal?: AbortSignal
   /** Receives a line for each finished step, and every few seconds while an operation waits. */
   readonly log?: (text: string) => void
-  /** What the group replicates, for messages. Default: `the store`. */
-  readonly subject?: string
   /** Called before each request of a group from {@link Group.over}. It ends the operation by throwing. */
   readonly beforeCall?: () => void
 }
@@ -85,10 +83,6 @@ export class Group {
     return new Group({ call, backOff, nowMs: () => clock.now() / 1_000, close: () => link.close() }, options)
   }
 
-  private get subject(): string {
-    return this.options.subject ?? 'the store'
-  }
-
   /** Returns the members as seen by the node that was contacted first. */
   here(): Promise<MembersTold> {
     return this.link.call('answer', api => api.members())
@@ -109,7 +103,7 @@ export class Group {
 
   /** Founds a new store with the contacted node as its first member. */
   found(): Promise<void> {
-    const wait = this.waitFor(`${this.subject} to be founded`)
+    const wait = this.waitFor('the store to be founded')
     return Effects.of(async effects => {
       const refusal = await this.retry(wait, api => effects.note(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
@@ -136,7 +130,7 @@ export class Group {
 
   /** Adds a node. The leader gives it a vote when it has caught up. */
   async addLearner({ address, port }: MemberAddress): Promise<MemberTold> {
-    const wait = this.waitFor(`${this.subject} to add ${address}`)
+    const wait = this.waitFor(`the store to add ${address}`)
     let added: MemberTold | undefined
     await Effects.of(async effects => {
       await this.change(wait, effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })

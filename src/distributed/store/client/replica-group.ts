@@ -37,7 +37,6 @@ export interface ReplicaInfo {
 export interface GroupAccess {
   /** The public function, for messages. */
   readonly call: string
-  readonly subject: string
   readonly port: number
   connect(place: MemberAddress): Promise<LinkToGroup>
   /** Adapts an error that speaks of a store. */
@@ -160,7 +159,7 @@ export class ReplicaGroup {
       stopIfAborted(options)
       if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'the connection to the group is closed')
     }
-    const group = Group.over(this.host, this.link, { subject: this.kind.subject, beforeCall })
+    const group = Group.over(this.host, this.link, { beforeCall })
     return abortable(options.signal, changes, () =>
       act(group).catch(error => {
         throw this.kind.reword?.(error) ?? error
@@ -183,7 +182,6 @@ export const connectStoreGroup = (host: SocketHost, options: ReplicaGroupOptions
     host,
     {
       call: 'connectStoreGroup()',
-      subject: 'the store',
       port: STORE_PORT,
       connect: place => LeaderLink.connect(host, [place], { staysWithFirst: true }),
     },
