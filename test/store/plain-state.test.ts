@@ -33,7 +33,7 @@ class List {
 const LIST: PlainKindOptions<List> = {
   words: { noun: 'list', eventPrefix: 'list', name: 'todo' },
   identity: 'the list todo',
-  level: 1,
+  level: () => 1,
   describe: () => ({ text: 'an item' }),
   apiOf: rpc => new StoreV1Client(rpc),
   async restore(parts) {

@@ -117,13 +117,12 @@ export class MachineLeader {
     const { runtime, name, raft, peers } = this.options
     this.handOverAt = Number.POSITIVE_INFINITY as Instant
     const { voters } = this
-    const ready = raft.core.successors(runtime.clock.now())
     let [faulty, isOffered] = [1, false]
     const consider = async (member: Member): Promise<void> => {
       const told = await peers.ask(member, rpc => describeMember(rpc, name)).catch(() => null)
       if (told?.group.self !== member.id || this.isOver) return
       if (told.fault !== '') faulty++
-      else if (!isOffered && ready.includes(member.id)) {
+      else if (!isOffered && raft.core.successors(runtime.clock.now()).includes(member.id)) {
         isOffered = true
         raft.transferTo(member.id)
       }

@@ -105,29 +105,30 @@ export class MachineMember implements ServedMember {
 
   private kind(onCommand: MachineMemberOptions['onCommand']): ReplicatedKind<PlainReplica<AppliedMachine>> {
     const { machine } = this
-    const { name, version } = machine
+    const { name } = machine
     const events = {
       onCommand,
       onApplied: () => this.tend(),
       onLeads: (applied: AppliedMachine, leads: boolean) => this.leads(applied, leads),
     }
-    const kind = plainKind<AppliedMachine>({
+    return plainKind<AppliedMachine>({
       words: { noun: 'state machine', eventPrefix: 'machine', name },
       identity: `the state machine ${name}`,
-      level: version,
+      level: () => this.level,
       tooOld: used => tooOld(machine, used),
       describe: () => ({ text: `an entry of ${name}` }),
       apiOf: rpc => new MachineV1Client(rpc),
       objectionTo: rpc => objectionTo(rpc, name),
       restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events),
     })
-    // A definition that cannot run the log must not raise its level, or the former one could not return.
-    const level = (): number => {
-      const { state } = this.keeper
-      const fault = state?.plain.applier.fault
-      return fault && (fault.kind === 'version' || state.isLeading) ? Math.min(version, state.level) : version
-    }
-    return Object.defineProperty(kind, 'level', { get: level })
+  }
+
+  /** A definition that cannot run the log must not raise its level, or the former one could not return. */
+  private get level(): number {
+    const { version } = this.machine
+    const { state } = this.keeper
+    const fault = state?.plain.applier.fault
+    return fault && (fault.kind === 'version' || state.isLeading) ? Math.min(version, state.level) : version
   }
 
   private leads(applied: AppliedMachine, leads: boolean): void {

@@ -2,11 +2,9 @@
 import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
+import { askTimeoutMs } from '../../store/replication/ask-timeout.ts'
 import { placeText } from '../places.ts'
 
-/** Least timeout of a question, in ms and in election timeouts. With TLS, a new connection takes four round trips. */
-const ASK_MS = 3_000
-const ASK_TIMEOUTS = 2
 /** Most connections. Only members that have come and gone make more. */
 const CONNECTIONS_MAX = 128
 
@@ -18,7 +16,7 @@ export class Peers {
 
   constructor(host: SocketHost, electionMs: number) {
     this.host = host
-    this.timeoutMs = Math.max(ASK_MS, ASK_TIMEOUTS * electionMs)
+    this.timeoutMs = askTimeoutMs(electionMs)
   }
 
   /** After a failure, the next question resolves the name again, and takes a new connection. */

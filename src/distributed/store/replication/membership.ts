@@ -17,17 +17,12 @@ import {
 } from '../protocol/store-types.ts'
 import type { MembersChange } from '../raft/core-types.ts'
 import { type Member, RaftV1Client } from '../raft/raft-types.ts'
+import { askTimeoutMs } from './ask-timeout.ts'
 import { reporterOf } from './events.ts'
 import { formerSelves, inWayOf, learnersOf, roomFor } from './learners.ts'
 import type { Replica } from './replica.ts'
 import type { GroupKind } from './replicated-state.ts'
 
-/**
- * Timeout for contacting another node, in ms; and in election timeouts, if that is longer: with TLS, a new connection
- * takes four round trips.
- */
-const ASK_MS = 3_000
-const ASK_TIMEOUTS = 2
 /** Longest wait for a near quorum device to learn the members, and the time between two looks, in ms. */
 const DEVICE_MS = 2_000
 const LOOK_MS = 10
@@ -209,7 +204,7 @@ export class ReplicaMembership {
         address,
         port,
         transport: 'tcp',
-        timeoutMs: Math.max(ASK_MS, ASK_TIMEOUTS * this.electionMs),
+        timeoutMs: askTimeoutMs(this.electionMs),
         serverRule: RAFT_RULE,
       })
       return await question(rpc)

@@ -77,11 +77,7 @@ const logOf = <State extends PlainState<unknown>>(
   get isLeading() {
     return replica().isLeading
   },
-  get distrust() {
-    return replica().distrust
-  },
   propose: command => replica().propose(command),
   confirm: () => replica().confirm(),
   announceCommit: () => replica().announceCommit(),
-  stopTrusting: reason => replica().stopTrusting(reason),
 })

@@ -131,6 +131,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.log.announceCommit()
   }
 
+  /** From now on, no command is applied or answered, and no snapshot is made. */
   stopTrusting(reason: string): void {
     if (this.distrust !== null) return
     this.distrust = reason

@@ -184,7 +184,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       onRival: () => report('error', 'two-leaders', TWO_LEADERS),
     })
     const used = log.core.members.level
-    if (used > kind.level) throw kind.tooOld?.(used) ?? tooOld(kind, used)
+    if (used > kind.level()) throw kind.tooOld?.(used) ?? tooOld(kind, used)
     const state = restored.join(log, reason => {
       report('error', 'not-trusted', reason)
       replica.passLead()
@@ -256,7 +256,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       })
     journal.append(
       TERM,
-      writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.kind.level }),
+      writeMembers({ ...NO_MEMBERS, all: [this.self], voters: [this.self.id], level: this.kind.level() }),
     )
     await journal.flush()
     this.events.onOver(null)
@@ -268,7 +268,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 
   level(): number {
-    return this.kind.level
+    return this.kind.level()
   }
 
   get id(): bigint {
@@ -405,7 +405,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
 const tooOld = ({ words, level }: GroupKind, used: number): StackError =>
   new StackError(
     'ERR_NOT_SUPPORTED',
-    `the ${words.noun} uses commands of level ${used}, and this version knows ${level}`,
+    `the ${words.noun} uses commands of level ${used}, and this version knows ${level()}`,
     {
       hint: 'start the version that the other members run, or a later one',
     },

@@ -46,7 +46,7 @@ export interface StateWords {
 export interface GroupKind {
   readonly words: StateWords
   /** The highest level that this member supports, from 1. The leader raises the log's level to what all support. */
-  readonly level: number
+  readonly level: () => number
   /** The error for a log whose level is above {@link level}. The default speaks of versions of Putnext. */
   readonly tooOld?: (used: number) => StackError
   /** Words for a command on the timeline. Never throws. */
@@ -90,7 +90,10 @@ export interface ReplicatedState {
   readonly isLeading: boolean
   /** Number of times this member has become the leader. */
   readonly leadership: number
-  /** See {@link PlainLog.stopTrusting}. */
+  /**
+   * Why the state is not trusted until it is restored again; null if it is. Its member then sends no snapshot, and hands
+   * leadership on. It still votes and keeps the log.
+   */
   readonly distrust?: string | null
   /** Applies newly committed entries. @returns the last applied index */
   apply(): number
@@ -123,7 +126,7 @@ export interface ReplicatedKind<State extends ReplicatedState> extends GroupKind
 /** A state that changes only by commands, and knows nothing of members. */
 export interface PlainState<Result> {
   /**
-   * Applies a committed command, on every member. If it throws, the state is no longer trusted.
+   * Applies a committed command, on every member. If it throws, the member applies nothing more, and stops serving.
    * @param command - never changes. A state that keeps a part of it must copy that part
    * @returns what `propose` resolves with, on the member that proposed the command
    */
@@ -164,13 +167,6 @@ export interface PlainLog<Result> {
   confirm(): Promise<void> | null
   /** Sends the commit index to the followers now. */
   announceCommit(): void
-  /** Why the state is not trusted; null if it is. */
-  readonly distrust: string | null
-  /**
-   * Stops this member from serving, until its state is restored again. It applies no further command, makes and sends
-   * no snapshot, and hands leadership on. It still votes and keeps the log. `health()` gives the reason.
-   */
-  stopTrusting(reason: string): void
 }
 
 export interface PlainKindOptions<State extends PlainState<unknown>> extends GroupKind {

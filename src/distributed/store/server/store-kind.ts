@@ -11,7 +11,7 @@ export type OwnStoreOptions = Omit<StoreOptions, keyof StateOptions>
 
 export const storeKind = (own: OwnStoreOptions, level = LEVEL): ReplicatedKind<Store> => ({
   words: STORE_WORDS,
-  level,
+  level: () => level,
   describe: describeCommand,
   apiOf: rpc => new StoreV1Client(rpc),
   membersIn,
