@@ -14,6 +14,7 @@ export const PURE_FOLDERS = [
   'stack/inet',
   'distributed/rpc',
   'distributed/store',
+  'distributed/state-machine',
   'distributed/cluster',
   'distributed/lecture',
   'lab/sim/soak',
@@ -98,6 +99,7 @@ export const EXCEPTIONS = [
     name: 'crypto',
     reason: 'identities that no other run gets again; a simulation gives a generator of its own',
   },
+  { path: 'src/distributed/state-machine/values/reader.ts', name: 'Date', reason: 'it decodes a given time' },
   { path: 'src/stack/base/text/timestamp.ts', name: 'Date', reason: 'it formats a given time' },
   {
     path: 'src/stack/streams/runtime.ts',

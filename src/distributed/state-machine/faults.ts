@@ -58,7 +58,7 @@ export function differenceFault(name: string, hasMajority: boolean, difference: 
     : `the members of the state machine ${name} differ and no majority agrees, so all have stopped serving`
   const hint =
     'a command may use only its state, argument and context (not the clock or Math.random), and a query must not ' +
-    'write. Mend the code, keep its version, and restart every member'
+    'write. Mend the code, keep its version, and restart every member. If one still differs, empty its directory'
   return {
     kind: hasMajority ? 'differs' : 'no-majority',
     error: new StackError('ERR_MODULE_FAULT', [summary, ...causesOf(difference)].join('. '), { hint }),
