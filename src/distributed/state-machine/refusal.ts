@@ -18,7 +18,7 @@ const REFUSALS = {
   'bytes-limit': ['ERR_BUSY', 'this address has too many bytes of requests in progress'],
   'handing-over': ['ERR_BUSY', 'its leader has stopped serving'],
   'other-machine': ['ERR_BAD_CONFIG', 'another state machine answers'],
-  'state-differs': ['ERR_DAMAGED', 'its members have different states'],
+  'state-differs': ['ERR_MODULE_FAULT', 'its members have different states'],
   'other-version': ['ERR_NOT_SUPPORTED', 'its members have another version than its log'],
   'txn-too-long': ['ERR_MSG_TOO_LONG', 'the calls do not fit into one entry of the log'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>
