@@ -1,9 +1,13 @@
 /** How the calls of a state machine's client end, in virtual time. */
 import { getEventListeners } from 'node:events'
 import { beforeEach, describe, expect, it } from 'vitest'
-import { connectStateMachine, defineStateMachine, type StateMachineClient } from '../../src/distributed/state-machine/index.ts'
-import { MachineV1Client } from '../../src/distributed/state-machine/machine-types.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import {
+  connectStateMachine,
+  defineStateMachine,
+  type StateMachineClient,
+} from '../../src/distributed/state-machine/index.ts'
+import { MachineV1Client } from '../../src/distributed/state-machine/machine-types.ts'
 import type { World } from '../../src/lab/sim/world.ts'
 import { endGroupsAfterEach, ledger, MachineGroup, MEMBERS, trap, upTo } from './group.ts'
 
@@ -77,7 +81,10 @@ describe('a client of three members', () => {
     const began = world.nowMs
     const sent = client.add(1, { timeoutMs: 2_000 }).catch(error => error)
     await world.run(100)
-    const [unsent, query] = [client.add(2, { timeoutMs: 1_000 }), client.items(undefined, { timeoutMs: 1_500 })]
+    const [unsent, query] = [
+      client.add(2, { timeoutMs: 1_000 }),
+      client.items(undefined, { timeoutMs: 1_500 }),
+    ]
     expect(await group.failure(unsent)).toMatchObject({ ...NOT_DONE, code: 'ERR_TIMED_OUT' })
     expect(await group.failure(query)).toMatchObject({ ...NOT_DONE, code: 'ERR_TIMED_OUT' })
     expect(await world.until(sent)).toMatchObject({ ...UNKNOWN, code: 'ERR_TIMED_OUT' })
@@ -131,7 +138,16 @@ describe('a client of three members', () => {
 
   it('refuses what is no option, and a call too many', async () => {
     const add = client.add as (...all: unknown[]) => Promise<unknown>
-    for (const rest of [[2], ['a'], [null], [[1]], [{ count: 2 }], [{ signal: 1 }], [{ timeoutMs: 0 }], [{}, 3]])
+    for (const rest of [
+      [2],
+      ['a'],
+      [null],
+      [[1]],
+      [{ count: 2 }],
+      [{ signal: 1 }],
+      [{ timeoutMs: 0 }],
+      [{}, 3],
+    ])
       await expect(add(1, ...rest)).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT', mayHaveRun: false })
     const waiting = Promise.all(upTo(65_536).map(() => client.items()))
     await expect(client.items()).rejects.toMatchObject({ ...NOT_DONE, code: 'ERR_BUSY' })
@@ -163,12 +179,22 @@ describe('a client of three members', () => {
 
 it('connects to nothing but its machine, and says what answers instead', async () => {
   const group = await MachineGroup.empty({ n4: { services: { store: { directory: '/store' } } } })
-  const connect = (options: object) => group.failure(connectStateMachine(group.lab.node('desk'), ledger, options))
+  const connect = (options: object) =>
+    group.failure(connectStateMachine(group.lab.node('desk'), ledger, options))
   await group.start('n1', defineStateMachine({ ...ledger, name: 'other' }), { members: ['n1'] })
-  expect((await connect({ members: ['n1'] })).message).toBe('ledger: the state machine other answers at n1:7386')
-  expect((await connect({ members: ['n4:7379'] })).message).toBe('ledger: a store or another service answers at n4:7379')
-  expect(await connect({ members: ['n2'], timeoutMs: 500 })).toMatchObject({ ...NOT_DONE, code: 'ERR_TIMED_OUT' })
-  expect(await connect({ members: ['n2'], signal: AbortSignal.abort() })).toMatchObject({ code: 'ERR_CONN_ABORTED' })
+  expect((await connect({ members: ['n1'] })).message).toBe(
+    'ledger: the state machine other answers at n1:7386',
+  )
+  expect((await connect({ members: ['n4:7379'] })).message).toBe(
+    'ledger: a store or another service answers at n4:7379',
+  )
+  expect(await connect({ members: ['n2'], timeoutMs: 500 })).toMatchObject({
+    ...NOT_DONE,
+    code: 'ERR_TIMED_OUT',
+  })
+  expect(await connect({ members: ['n2'], signal: AbortSignal.abort() })).toMatchObject({
+    code: 'ERR_CONN_ABORTED',
+  })
   for (const wrong of [{}, { members: [] }, { members: 'n1' }, { members: ['n1:0'] }, { member: ['n1'] }])
     expect(await connect(wrong)).toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
 })

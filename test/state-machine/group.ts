@@ -103,7 +103,9 @@ export class MachineGroup {
     options: StateMachineConnectOptions = {},
     from = 'desk',
   ): Promise<StateMachineClient<Machine>> {
-    return this.world.until(connectStateMachine(this.lab.node(from), machine, { members: MEMBERS, ...options }))
+    return this.world.until(
+      connectStateMachine(this.lab.node(from), machine, { members: MEMBERS, ...options }),
+    )
   }
 
   get leader(): string {
@@ -116,7 +118,11 @@ export class MachineGroup {
 
   /** The texts of a node's log events of one name. */
   events(node: string, name: string): string[] {
-    return this.lab.node(node).events.since(0).filter(event => event.name === name).map(({ text }) => text)
+    return this.lab
+      .node(node)
+      .events.since(0)
+      .filter(event => event.name === name)
+      .map(({ text }) => text)
   }
 
   /** The error of a call that must fail. */

@@ -1,7 +1,11 @@
 /** Founding, replacing, upgrading and comparing the members of a state machine, in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
-import { connectStateMachine, defineStateMachine, startStateMachine } from '../../src/distributed/state-machine/index.ts'
+import {
+  connectStateMachine,
+  defineStateMachine,
+  startStateMachine,
+} from '../../src/distributed/state-machine/index.ts'
 import { MachineV1Client, MemberWish } from '../../src/distributed/state-machine/machine-types.ts'
 import { endGroupsAfterEach, ledger, MachineGroup, MEMBERS, upTo } from './group.ts'
 
@@ -11,22 +15,37 @@ const HEALTHY = [null, null, null]
 const healths = (group: MachineGroup) => MEMBERS.map(name => group.healthOf(name))
 const roles = (group: MachineGroup) => [...group.members.values()].map(member => member.status().role)
 
-async function ask<T>({ world, lab }: MachineGroup, address: string, question: (api: MachineV1Client) => Promise<T>): Promise<T> {
-  const rpc = await world.until(RpcClient.connect(lab.node('desk'), { address, port: 7386, transport: 'tcp' }))
+async function ask<T>(
+  { world, lab }: MachineGroup,
+  address: string,
+  question: (api: MachineV1Client) => Promise<T>,
+): Promise<T> {
+  const rpc = await world.until(
+    RpcClient.connect(lab.node('desk'), { address, port: 7386, transport: 'tcp' }),
+  )
   return world.until(question(new MachineV1Client(rpc)).finally(() => rpc.close()))
 }
 
 const votersOf = async (group: MachineGroup): Promise<string[]> =>
-  (await ask(group, group.leader, api => api.members())).members.map(({ name, votes }) => (votes ? name : `(${name})`)).sort()
+  (await ask(group, group.leader, api => api.members())).members
+    .map(({ name, votes }) => (votes ? name : `(${name})`))
+    .sort()
 
-const snapshotsOf = async ({ world, lab }: MachineGroup, name: string, directory = '/data'): Promise<string[]> =>
+const snapshotsOf = async (
+  { world, lab }: MachineGroup,
+  name: string,
+  directory = '/data',
+): Promise<string[]> =>
   (await world.until(lab.node(name).disk.list(directory))).filter(file => file.includes('snap'))
 
 describe('founding', () => {
   it('waits for all listed members, and says for which', async () => {
     const group = await MachineGroup.empty()
     for (const name of ['n1', 'n2']) await group.start(name, ledger)
-    const connecting = connectStateMachine(group.lab.node('desk'), ledger, { members: MEMBERS, timeoutMs: 7_000 })
+    const connecting = connectStateMachine(group.lab.node('desk'), ledger, {
+      members: MEMBERS,
+      timeoutMs: 7_000,
+    })
     const why = 'a new group needs all listed members. n3:7386'
     expect((await group.failure(connecting)).message).toContain(why)
     expect(group.healthOf('n2')).toContain(why)
@@ -44,7 +63,9 @@ describe('founding', () => {
     await group.kill('n3')
     await group.world.run(2_000)
     const label = { machine: 'ledger', machineVersion: 1 }
-    expect(await ask(group, 'n1', api => api.openSession(label))).toMatchObject({ refusal: { reason: 'waiting' } })
+    expect(await ask(group, 'n1', api => api.openSession(label))).toMatchObject({
+      refusal: { reason: 'waiting' },
+    })
     expect(group.healthOf('n1')).toContain('2 of 3 listed members have joined')
     await group.kill('n1', 'power-off')
     for (const name of ['n1', 'n3']) await group.start(name, ledger)
@@ -68,7 +89,9 @@ describe('founding', () => {
   })
 
   it('without a list waits for an operator, who cannot add a store or another machine', async () => {
-    const group = await MachineGroup.empty({ n4: { services: { store: { directory: '/s', replicated: true } } } })
+    const group = await MachineGroup.empty({
+      n4: { services: { store: { directory: '/s', replicated: true } } },
+    })
     for (const name of ['n1', 'n2']) await group.start(name, ledger, { members: undefined })
     await group.start('n3', defineStateMachine({ ...ledger, name: 'other' }), { members: undefined })
     expect(group.healthOf('n1')).toContain('putnext cluster found')
@@ -89,35 +112,60 @@ describe('founding', () => {
     await group.world.until(group.members.get('n1')!.close())
     const start = (options: object, machine = ledger) =>
       group.failure(startStateMachine(group.lab.node('n1'), machine, { directory: '/data', ...options }))
-    const wrong = [{ directory: '' }, { electionMs: 1 }, { port: '1' }, { members: ['n1', 'n1'] }, { address: 'a:1' }, { peers: [] }]
+    const wrong = [
+      { directory: '' },
+      { electionMs: 1 },
+      { port: '1' },
+      { members: ['n1', 'n1'] },
+      { address: 'a:1' },
+      { peers: [] },
+    ]
     for (const options of wrong) expect(await start(options)).toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
-    expect(await start({}, defineStateMachine({ ...ledger, name: 'other' }))).toMatchObject({ code: 'ERR_CONFLICT' })
+    expect(await start({}, defineStateMachine({ ...ledger, name: 'other' }))).toMatchObject({
+      code: 'ERR_CONFLICT',
+    })
   })
 })
 
 describe('a first member with an empty disk', () => {
-  it('founds no second group, and replaces its former self from a snapshot', async () => {
-    const small = { snapshotBytes: 1_024 }
-    const group = await MachineGroup.of(ledger, small)
+  it('replaces its former self from a snapshot', async () => {
+    const group = await MachineGroup.of(ledger, { snapshotBytes: 1_024, electionMs: 1_000 })
     const { world } = group
     const client = await group.connect(ledger)
-    for (const item of upTo(200)) await world.until(client.add(item).then(() => world.delay(10)))
-    await world.run(1_000)
-    for (const name of MEMBERS) await group.kill(name, 'power-off')
+    await group.kill('n1')
+    for (const round of upTo(4)) {
+      await world.until(Promise.all(upTo(500).map(at => client.add(500 * round + at))))
+      await world.run(600)
+    }
     await group.start('n1', ledger, { directory: '/new' })
-    await group.start('n2', ledger, small)
-    await world.run(3_000)
-    expect(group.healthOf('n1')).toContain('n2:7386 is in a group that has no leader')
-    await group.start('n3', ledger, small)
-    await world.run(6_000)
+    await world.run(4_000)
     expect(healths(group)).toEqual(HEALTHY)
     expect(await votersOf(group)).toEqual(MEMBERS)
     expect(await snapshotsOf(group, 'n1', '/new')).not.toEqual([])
-    await ask(group, group.leader, api => api.changeMembers({ wish: MemberWish.LEAD_NEXT, name: 'n1', address: '', port: 0 }))
-    await world.run(1_000)
+    const lead = { wish: MemberWish.LEAD_NEXT, name: 'n1', address: '', port: 0 }
+    await ask(group, group.leader, api => api.changeMembers(lead))
+    await world.run(500)
     expect(group.leader).toBe('n1')
-    expect(await world.until(client.add(200))).toBe(201)
-    expect(await world.until(client.items())).toEqual(upTo(201))
+    expect(await world.until(client.add(2_000))).toBe(2_001)
+    expect(await world.until(client.items())).toEqual(upTo(2_001))
+  })
+
+  it('founds no second group while the first has no leader', async () => {
+    const group = await MachineGroup.of(ledger)
+    const { world } = group
+    const client = await group.connect(ledger)
+    await world.until(client.add(1))
+    await world.run(100)
+    for (const name of MEMBERS) await group.kill(name, 'power-off')
+    await group.start('n1', ledger, { directory: '/new' })
+    await group.start('n2', ledger, { directory: '/new' })
+    await group.start('n3', ledger)
+    await world.run(2_000)
+    expect(group.healthOf('n1')).toContain('n3:7386 is in a group that has no leader')
+    await group.restart('n2', ledger)
+    expect(await world.until(client.items())).toEqual([1])
+    await world.run(4_000)
+    expect(healths(group)).toEqual(HEALTHY)
   })
 })
 
@@ -189,7 +237,10 @@ describe('members that differ', () => {
     expect(group.events('n1', 'machine.fault')).toEqual([why])
     expect(group.leader).not.toBe('n1')
     expect(await world.until(client.items())).toEqual(upTo(300))
-    expect([await snapshotsOf(group, 'n1'), await snapshotsOf(group, 'n2')]).toEqual([[], [expect.any(String)]])
+    expect([await snapshotsOf(group, 'n1'), await snapshotsOf(group, 'n2')]).toEqual([
+      [],
+      [expect.any(String)],
+    ])
     await group.restart('n1', ledger, small)
     await world.run(3_000)
     expect(healths(group)).toEqual(HEALTHY)

@@ -38,7 +38,9 @@ function placeOf(member: string, usualPort: number): MemberAddress {
 }
 
 export const isAddress = (text: string): boolean =>
-  typeof text === 'string' && text.length <= ADDRESS_MAX && (parseAddress(text) !== null || /^[\w.-]+$/.test(text))
+  typeof text === 'string' &&
+  text.length <= ADDRESS_MAX &&
+  (parseAddress(text) !== null || /^[\w.-]+$/.test(text))
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port >= 1 && port <= 65_535
 

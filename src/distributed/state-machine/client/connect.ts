@@ -91,6 +91,7 @@ async function linkWithin(
   const waiting = new AbortController()
   const stop = (): void => waiting.abort()
   signal?.addEventListener('abort', stop)
+  host.runtime.ends.add(stop)
   const searching = linkToLeader(host, name, places, search)
   try {
     const link = await Promise.race([searching, pause(host.runtime, timeoutMs, waiting.signal)])
@@ -100,12 +101,14 @@ async function linkWithin(
   } finally {
     search.isOver = true
     signal?.removeEventListener('abort', stop)
+    host.runtime.ends.delete(stop)
     stop()
   }
   void searching.then(
     late => late?.close(),
     () => {},
   )
+  if (host.runtime.gone !== null) throw callError(name, failureOf(host.runtime.gone), false)
   throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.obstacle), false)
 }
 

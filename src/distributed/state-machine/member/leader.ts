@@ -127,7 +127,8 @@ export class MachineLeader {
         raft.transferTo(member.id)
       }
     }
-    await Promise.all(voters.filter(({ id }) => id !== raft.core.id).map(consider))
+    // The transfer throws if the leadership or the members have changed meanwhile.
+    await Promise.allSettled(voters.filter(({ id }) => id !== raft.core.id).map(consider))
     this.hasNoHeir = !isOffered && 2 * faulty > voters.length
     this.handOverAt = after(runtime.clock.now(), milliseconds(HAND_OVER_MS))
   }

@@ -19,6 +19,7 @@ import { describeMember, textOf } from '../refusal.ts'
 import { AppliedMachine } from './applied.ts'
 import { Founding } from './founding.ts'
 import { MachineLeader } from './leader.ts'
+import { entryText } from './marks.ts'
 import { ownPlace } from './own-place.ts'
 import { Peers } from './peers.ts'
 import { type MachineKeeper, MachineService, type ServedMember } from './service.ts'
@@ -116,7 +117,7 @@ export class MachineMember implements ServedMember {
       identity: `the state machine ${name}`,
       level: () => this.level,
       tooOld: used => tooOld(machine, used),
-      describe: () => ({ text: `an entry of ${name}` }),
+      describe: entry => ({ text: entryText(name, entry) }),
       apiOf: rpc => new MachineV1Client(rpc),
       objectionTo: rpc => objectionTo(rpc, name),
       restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events),

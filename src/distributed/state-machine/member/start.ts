@@ -29,6 +29,34 @@ type NodeParts = Partial<
  * @param host - a node, or `kernelHost()`
  * @throws StackError `ERR_ADDR_IN_USE`; `ERR_BUSY` if another program has the directory; `ERR_CONFLICT` if it has other
  * data; `ERR_NOT_SUPPORTED` if the group runs a later version
+ * @example
+ * ```js
+ * import { mkdtempSync, rmSync } from 'node:fs'
+ * import { Node, checkNodeConfig } from 'putnext/node'
+ * import { connectStateMachine, defineStateMachine, startStateMachine } from 'putnext/state-machine'
+ *
+ * const machine = defineStateMachine({
+ *   name: 'tickets',
+ *   initial: () => ({ sold: 0 }),
+ *   commands: { buy: (state, count) => (state.sold += count) },
+ *   queries: { sold: state => state.sold },
+ * })
+ * const folder = mkdtempSync('/tmp/tickets-')
+ * const node = await Node.start(checkNodeConfig({ version: 1, name: 'n1' }))
+ * const members = ['127.0.0.1'] // A real group has three or five.
+ * const member = await startStateMachine(node, machine, { directory: `${folder}/data`, members })
+ * const tickets = await connectStateMachine(node, machine, { members })
+ * await Promise.all([tickets.buy(2), tickets.buy(3)])
+ * console.log(await tickets.sold())
+ * await tickets.close()
+ * await member.close()
+ * await node.close()
+ * rmSync(folder, { recursive: true })
+ * ```
+ * Output:
+ * ```text
+ * 5
+ * ```
  */
 export async function startStateMachine(
   host: SocketHost,

@@ -2,7 +2,10 @@
 
 /** Options of `startStateMachine`. */
 export interface StateMachineMemberOptions {
-  /** Directory for this member's log and snapshots. It is created if it is missing. */
+  /**
+   * Directory for this member's log and snapshots. It is created if it is missing. An empty one is refused, since it may
+   * be the mount point of a missing disk.
+   */
   readonly directory: string
   /**
    * Names or addresses of the members, this one included, each perhaps with a port. Give all members the same list.

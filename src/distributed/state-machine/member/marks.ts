@@ -1,0 +1,22 @@
+/** Words for a state machine's entries on the timeline. They name commands, and never show arguments. */
+import { readEntry } from '../entries.ts'
+
+const OTHERS = {
+  open: 'a new session',
+  close: 'the end of a session',
+  checkpoint: 'a comparison of states',
+  verdict: 'the result of a comparison',
+} as const
+
+/** Never throws. */
+export function entryText(machine: string, bytes: Uint8Array): string {
+  try {
+    const entry = readEntry(bytes)!
+    if (entry.kind === 'lead') return `version ${entry.version} of ${machine}`
+    if (entry.kind !== 'calls') return `${OTHERS[entry.kind]} in ${machine}`
+    const [first, ...others] = entry.batches.flatMap(({ calls }) => calls)
+    return `${machine}.${first!.name}${others.length === 0 ? '' : ` and ${others.length} more`}`
+  } catch {
+    return `an unreadable entry of ${machine}`
+  }
+}
