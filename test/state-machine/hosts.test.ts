@@ -84,10 +84,14 @@ it("runs on the kernel's sockets, and goes on when its leader closes", { timeout
   const start = (port: number) =>
     startStateMachine(host, ledger, { directory: `${folder}/${port}`, members, port })
   await expect(start(7386)).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
+  const ref = vi.spyOn(host.keepalive, 'ref')
+  const connecting = connectStateMachine(host, ledger, { members, timeoutMs: HANG_MS })
+  // No socket is open yet, and the program must not exit.
+  expect(ref).toHaveBeenCalled()
   await using first = await start(ports[0]!)
   await using _second = await start(ports[1]!)
   await using _third = await start(ports[2]!)
-  await using client = await connectStateMachine(host, ledger, { members, timeoutMs: HANG_MS })
+  await using client = await connecting
   expect(await client.add(1)).toBe(1)
   await first.close()
   expect(await client.add(2)).toBe(2)

@@ -1,7 +1,7 @@
 /** The typed client of a replicated state machine. */
 import { pause } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { SocketHost } from '../../rpc/index.ts'
+import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { encodeArgument, readReply } from '../calls.ts'
@@ -42,7 +42,10 @@ export interface StateMachineCallOptions {
   readonly timeoutMs?: number
 }
 
-/** A method for each command and query of a machine. `close` ends the calls in progress, and disconnects. */
+/**
+ * A method for each command and query of a machine. The client keeps its program running until `close`, which ends the
+ * calls in progress.
+ */
 export type StateMachineClient<Machine extends StateMachine = StateMachine> = StateMachineCalls<
   Machine,
   StateMachineCallOptions
@@ -92,6 +95,7 @@ async function linkWithin(
   const stop = (): void => waiting.abort()
   signal?.addEventListener('abort', stop)
   host.runtime.ends.add(stop)
+  keepaliveOf(host)?.ref()
   const searching = linkToLeader(host, name, places, search)
   try {
     const link = await Promise.race([searching, pause(host.runtime, timeoutMs, waiting.signal)])
@@ -102,6 +106,7 @@ async function linkWithin(
     search.isOver = true
     signal?.removeEventListener('abort', stop)
     host.runtime.ends.delete(stop)
+    keepaliveOf(host)?.unref()
     stop()
   }
   void searching.then(
@@ -112,12 +117,8 @@ async function linkWithin(
   throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.obstacle), false)
 }
 
-function clientOn(
-  { runtime }: SocketHost,
-  machine: StateMachine,
-  link: MachineLink,
-  usualMs: number,
-): object {
+function clientOn(host: SocketHost, machine: StateMachine, link: MachineLink, usualMs: number): object {
+  const { runtime } = host
   const session = new ClientSession(link, { machine: machine.name, machineVersion: machine.version })
   const commands = new CallQueue(runtime, link, machine.name, (calls, queue) =>
     session.sendCommands(calls, queue),
@@ -139,12 +140,18 @@ function clientOn(
     }
     return [name, method]
   }
+  // While no member answers, the client has no socket that would keep its program running.
+  keepaliveOf(host)?.ref()
+  const disconnect = (): void => {
+    link.close()
+    keepaliveOf(host)?.unref()
+  }
   let closing: Promise<void> | null = null
   const close = (): Promise<void> => {
     runtime.ends.delete(abandon)
     commands.close()
     queries.close()
-    return (closing ??= session.close().then(() => link.close()))
+    return (closing ??= session.close().then(disconnect))
   }
   // A node that has stopped runs no timers, so no call would reach its deadline.
   const abandon = (): void => {
