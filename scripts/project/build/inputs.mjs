@@ -50,6 +50,7 @@ export const CACHED_PROGRAMS = [
   'lab/shared',
   'lab/uplink',
   'node/guard/main',
+  'view/kernel-probe',
 ]
 
 /**
