@@ -24,6 +24,8 @@ import { StackError } from '../../src/stack/base/errors.ts'
 
 const key = newSigningKey()
 const DESK = 'desk'
+/** Members restart often, and read their whole segment each time. */
+const SEGMENT_BYTES = 1024 * 1024
 
 export interface StoreSiteOptions {
   /** Number of members, called s1, s2, … (3). */
@@ -114,7 +116,7 @@ export class StoreSite {
       ...(centres.includes(name) && { centre: true }),
       services: {
         ...(this.members.includes(name) && {
-          store: { directory: '/store', replicated: true, electionMs },
+          store: { directory: '/store', replicated: true, electionMs, segmentBytes: SEGMENT_BYTES },
         }),
         ...(centres.includes(name) && { centre: { leaseMs } }),
         ...(name === 'device' && { witness: { directory: '/device' } }),

@@ -11,7 +11,8 @@ export class SparseBytes {
   read(into: Uint8Array, position: number): void {
     const stored = this.head.subarray(position, position + into.length)
     into.set(stored)
-    into.fill(0, stored.length)
+    // The pages of a new buffer take no memory until they are written.
+    if (!isAllZeros(into.subarray(stored.length))) into.fill(0, stored.length)
   }
 
   /** Leaves out what lies beyond the length. */
