@@ -49,9 +49,10 @@ const effectTable = fromPlugins(() => {
   return table
 })
 
+const optionsOf = (effect: keyof OptionEffects): readonly TreePath[] => effectTable()[effect] ?? []
+
 /** The options that have one of these effects. */
-export const optionsWith = (...effects: (keyof OptionEffects)[]): TreePath[] =>
-  effects.flatMap(effect => effectTable()[effect] ?? [])
+export const optionsWith = (...effects: (keyof OptionEffects)[]): TreePath[] => effects.flatMap(optionsOf)
 
 const SECRET_WORD = '(?:secret|password|passphrase|token|ticket|(?<!public.?)key)'
 const SECRET_NAME = new RegExp(`${SECRET_WORD}s?$`, 'i')
@@ -65,9 +66,9 @@ const isBelow = (path: TreePath, key: TreePath): boolean =>
   key.every((word, at) => word === '*' || word === path[at])
 
 const isSecretPlace = (path: TreePath): boolean =>
-  optionsWith('secret').some(key => isBelow(path, key)) ||
-  optionsWith('commands').some(key => isBelow(path, key) && path[key.length] !== '0') ||
-  optionsWith('foreign').some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
+  optionsOf('secret').some(key => isBelow(path, key)) ||
+  optionsOf('commands').some(key => isBelow(path, key) && path[key.length] !== '0') ||
+  optionsOf('foreign').some(key => isBelow(path, key) && path.slice(key.length).some(isSecretName))
 
 /** A checked link has its driver's options under `options`, which is no key of a node file. */
 const asWritten = (path: TreePath): TreePath =>
