@@ -176,7 +176,7 @@ describe.skipIf(withoutEngine('ssh') !== '')(titled('on ssh, as root', withoutEn
 
   it("lists a kernel's connection to another machine, and captures there", async () => {
     const said = await head.sh(`putnext lab exec h1 -- nc -l 9001 </dev/null >/dev/null & server=$!
-      putnext lab exec h2 -- sh -c 'until yes | nc h1 9001; do sleep 0.2; done' </dev/null & client=$!
+      putnext lab exec h2 -- sh -c 'until while echo; do sleep 0.1; done | nc h1 9001; do sleep 0.2; done' </dev/null & client=$!
       putnext capture h2 --filter 'tcp port 9001' --count 1 -w h2.pcapng
       until putnext connections h1 | grep -q '^ESTABLISHED .*:9001 '; do kill -0 $server; done
       kill $client $server; wait
