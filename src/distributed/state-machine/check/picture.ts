@@ -1,0 +1,80 @@
+/**
+ * Pictures of values: deep copies that serve only for comparison. They rely neither on a machine's codec nor on its
+ * snapshot, since those are under test.
+ */
+import { inspect, types } from 'node:util'
+
+export interface Picture {
+  /** Such as `a number` or `a Map`. */
+  readonly type: string
+  /** The value, unless it has parts. */
+  readonly text: string
+  /** By their step in a path, such as `.sold` or `[0]`. */
+  readonly parts?: ReadonlyMap<string, Picture>
+}
+
+const TEXT_MAX = 80
+
+/** A value on one short line. */
+export function shown(value: unknown): string {
+  return shortened(inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true, depth: 3 }))
+}
+
+const shortened = (text: string): string => (text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text)
+const withArticle = (noun: string): string => `${/^[aeio]/i.test(noun) ? 'an' : 'a'} ${noun}`
+
+/** @param above - the objects that contain the value */
+export function pictureOf(value: unknown, above: object[] = []): Picture {
+  if (value === null || value === undefined) return { type: `${value}`, text: `${value}` }
+  if (typeof value !== 'object') return { type: withArticle(typeof value), text: textOf(value) }
+  const type = withArticle(Object.getPrototypeOf(value)?.constructor?.name || 'Object')
+  if (above.includes(value)) return { type, text: `the object ${above.length - above.indexOf(value)} levels up` }
+  if (types.isDate(value)) return { type, text: inspect(value) }
+  if (types.isRegExp(value)) return { type, text: `${value}` }
+  if (types.isAnyArrayBuffer(value)) return { type, text: Buffer.from(value).toString('hex') }
+  if (ArrayBuffer.isView(value))
+    return { type, text: Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('hex') }
+  above.push(value)
+  const parts = new Map<string, Picture>()
+  for (const [step, part] of partsOf(value, above)) parts.set(step, pictureOf(part, above))
+  above.pop()
+  return { type, text: '', parts }
+}
+
+function textOf(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value)
+  if (typeof value === 'function') return 'a function'
+  return Object.is(value, -0) ? '-0' : String(value)
+}
+
+function partsOf(value: object, above: object[]): (readonly [step: string, part: unknown])[] {
+  if (Array.isArray(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
+  if (types.isSet(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
+  if (types.isMap(value))
+    return Array.from(value).flatMap(([key, part], at) =>
+      typeof key === 'object' && key !== null
+        ? [[`.keys()[${at}]`, key] as const, [`.values()[${at}]`, part] as const]
+        : [[`.get(${pictureOf(key, above).text})`, part] as const],
+    )
+  return Object.entries(value).map(([key, part]) => [
+    /^[a-z_$][\w$]*$/i.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`,
+    part,
+  ])
+}
+
+/**
+ * Finds the first difference. The order of keys does not count: where it matters, later behaviour shows it.
+ * @param path - the value's name
+ * @returns a clause such as `state.sold is 2 instead of 3`; null if they are equal
+ */
+export function differenceOf(due: Picture, found: Picture, path: string): string | null {
+  if (due.type !== found.type) return `${path} is ${found.type} instead of ${due.type}`
+  if (due.text !== found.text) return `${path} is ${shortened(found.text)} instead of ${shortened(due.text)}`
+  for (const [step, part] of due.parts ?? []) {
+    const other = found.parts?.get(step)
+    const difference = other ? differenceOf(part, other, path + step) : `${path}${step} is missing`
+    if (difference !== null) return difference
+  }
+  for (const step of found.parts?.keys() ?? []) if (!due.parts?.has(step)) return `${path}${step} is new`
+  return null
+}
