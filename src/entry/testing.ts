@@ -6,10 +6,13 @@
  * It also records the operations of your clients, and checks that they were linearizable or serializable: see
  * docs/reference/histories.md.
  *
+ * `checkStateMachine` tests a replicated state machine: see docs/reference/state-machines.md#check-it.
+ *
  * The type `BenchArm` describes a variant for `putnext bench copies`: see
  * docs/guides/copy-avoidance.md#compare-your-own-variant.
  */
 
+export type { StateMachineArguments } from '../distributed/state-machine/check/options.ts'
 export {
   formatHistory,
   type HistoryEvent,
@@ -62,6 +65,7 @@ export {
   type TestRuntimeOptions,
 } from '../stack/checks/testing/runtime.ts'
 export type { BenchArm } from '../tools/bench/copies/arm-format.ts'
+export { checkStateMachine } from './distributed/check-state-machine.ts'
 
 // @kept A part of the compliance suites.
 

@@ -24,10 +24,21 @@ export const TEMPLATES = {
   congestion: ['vegas.ts', 'congestion.md', 'give a node `tcp: { congestion: %NAME% }`'],
   queue: ['red.ts', 'queues.md', 'give a link `impair: { rate: 10mbit, queue: %NAME% }`'],
   driver: ['bond.ts', 'drivers.md', 'give a link `driver: %NAME%` and `lower: [LINK, LINK]`'],
+  'state-machine': [
+    'templates/state-machine.ts',
+    'state-machines.md',
+    'name three of its nodes as the members',
+  ],
 }
 
-/** @param {string} file @param {string} page @param {string} use */
-const readme = (file, page, use) => `# %NAME%
+/** The entry of a lab file that loads a file. @param {string} kind @param {string} file */
+const labEntry = (kind, file) =>
+  kind === 'state-machine'
+    ? `stateMachines: { %NAME%: { module: ./${file}, members: [n1, n2, n3] } }`
+    : `modules: [./${file}]`
+
+/** @param {string} kind @param {string} file @param {string} page @param {string} use */
+const readme = (kind, file, page, use) => `# %NAME%
 
 A module for Putnext. Its interface is in \`docs/reference/${page}\` of the package \`putnext\`.
 
@@ -37,13 +48,15 @@ npm test
 putnext module check ${file}
 \`\`\`
 
-To use it, put \`modules: [./${file}]\` at the top of a lab file, and ${use}.
+To use it, put \`${labEntry(kind, file)}\` at the top of a lab file, and ${use}.
 
 \`npm pack\` makes a package of it. Where that is installed, its name stands for the file.
 `
 
 /** Renames the first definition of a file, and drops its variants of one line. @param {string} text */
 function asTemplate(text) {
+  // A definition that other exports refer to keeps its variable.
+  if (/^export default \w+$/m.test(text)) return text.replace(/(\(\{\s+name: )'[\w-]+'/, "$1'%NAME%'")
   const definition = /^export (?:const \w+ =|default) ((?:define\w+(?:<.*>)?\()?\{\s+name: )'[\w-]+'/m
   if (!definition.test(text)) throw new Error('a template must export define…({ name: … })')
   return text
@@ -70,7 +83,7 @@ export function buildTemplates(root) {
         test: inLanguage(
           test.replace(/\{ \w+ as (\w+) \}(?= from '\.)/, '$1').replace(/from '\..*'/, `from './${file}'`),
         ),
-        readme: readme(file, page, use),
+        readme: readme(kind, file, page, use),
         tools: ending === 'ts' ? { '@types/node': nodeTypes, typescript, vitest } : { vitest },
       }
     }

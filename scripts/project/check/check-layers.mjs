@@ -73,6 +73,7 @@ export const ALLOWED = {
 
   'distributed/rpc': on('stack', 'base streams checks transport socket'),
   'distributed/store': [...on('stack', 'base machine'), 'distributed/rpc'],
+  'distributed/state-machine/check': [...CORE, ...on('distributed', 'rpc store state-machine')],
   'distributed/state-machine': [...FOR_SERVICES, 'node/network', ...on('distributed', 'rpc store')],
   'distributed/cluster': ['stack/base', ...on('distributed', 'rpc store')],
   'distributed/trust': [...FOR_SERVICES, ...NODE_WITHOUT_SERVICES, ...on('distributed', 'rpc store')],
@@ -89,7 +90,12 @@ export const ALLOWED = {
   'tools/bench': [...CORE, ...on('tools', 'plot timeline view copies')],
   'tools/sweep': [...CORE, ...on('tools', 'plot timeline')],
   'tools/cli': [...CORE, ...on('tools', 'timeline view copies bench sweep')],
-  'tools/distributed': [...CORE, ...LAYER, ...on('tools', 'timeline view bench cli')],
+  'tools/distributed': [
+    ...CORE,
+    ...LAYER,
+    'distributed/state-machine/check',
+    ...on('tools', 'timeline view bench cli'),
+  ],
   // All that it imported would be loaded without the compile cache.
   'entry/start': [],
 }
@@ -133,6 +139,7 @@ const BUILTINS = {
   'node/services': OF_SERVICES,
   lab: ANY_BUILTIN,
   'lab/sim': /^node:(path|async_hooks)$/,
+  'distributed/state-machine/check': ANY_BUILTIN,
   'distributed/trust': ANY_BUILTIN,
   'distributed/service': OF_SERVICES,
   'distributed/plugins': ANY_BUILTIN,
@@ -206,10 +213,12 @@ function placeOf(path) {
   const parts = path.split('/')
   const [floor = 'src', folder] = parts.slice(1, -1)
   const file = parts.slice(1).join('/')
-  const inner = file in ALLOWED ? file : `${floor}/${parts[2]}`
+  const inner = [file, parts.slice(1, 4).join('/')].find(name => name in ALLOWED) ?? `${floor}/${parts[2]}`
+  // The parts of entry points that are deleted with the distributed layer.
+  const isOfEntry = inner === 'entry/distributed'
   return {
     path,
-    folder: inner in ALLOWED || folder !== undefined ? inner : floor,
+    folder: inner in ALLOWED || (folder !== undefined && !isOfEntry) ? inner : floor,
     floor,
     isTest: TEST_FILE.test(path),
     isTesting: parts.slice(0, -1).includes('testing'),

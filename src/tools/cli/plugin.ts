@@ -4,6 +4,7 @@ import { type Plugin, pluginList } from '../../node/given-plugins.ts'
 import type { NodeStatus } from '../../node/status/node-status.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { CommandSpec, Invocation, Topic } from './command.ts'
+import type { CaseResult } from './module/check-report.ts'
 
 export interface ToolPlugin extends Plugin {
   /** Headings of the help. A topic with the title of one of the core adds its words to that. */
@@ -14,9 +15,14 @@ export interface ToolPlugin extends Plugin {
   dryRun?(config: NodeConfig): Promise<DryRun>
   /** For `node status`. */
   statusText?(status: NodeStatus): Promise<StatusText>
+  /** For `module check`: the checks of those exports of a file whose kind belongs to the plug-in. */
+  moduleChecks?(exported: Readonly<Record<string, unknown>>): Promise<readonly SeededCheck[]>
   /** For `doctor`: further fields of its JSON, and lines at the end of its text. */
   doctor?(invocation: Invocation): Promise<{ readonly fields: object; readonly lines: readonly string[] }>
 }
+
+/** Tests one export with the seeds of the command line, and prints its results. */
+export type SeededCheck = (invocation: Invocation) => Promise<CaseResult[]>
 
 export interface DryRun {
   /** The configuration without what the plug-in would need other machines for. */

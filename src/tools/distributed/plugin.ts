@@ -14,5 +14,6 @@ export const distributedTools: ToolPlugin = {
   commands: async () => (await import('./cli/commands.ts')).DISTRIBUTED_COMMANDS,
   dryRun: async config => (await import('./cli/node/dry-run.ts')).dryRun(config),
   statusText: async status => (await import('./cli/node/status-text.ts')).statusText(status),
+  moduleChecks: async exported => (await import('./cli/module/machine-checks.ts')).machineChecks(exported),
   doctor: async invocation => (await import('./cli/node/open-ports.ts')).openPorts(invocation),
 }

@@ -27,8 +27,8 @@ const COPIED = [
   'tsconfig.json',
   'tsconfig.build.json',
 ]
-/** The files that name the plug-ins, one to a line. */
-const LISTS = ['plugins', 'client-plugins', 'tool-plugins', 'lab-hooks']
+/** The files that name the plug-ins and other parts of the layer, one to a line. */
+const LISTS = ['plugins', 'client-plugins', 'tool-plugins', 'lab-hooks', 'testing']
 const TSC = 'node_modules/typescript/bin/tsc'
 
 const MODULE = `import { writeFileSync } from 'node:fs'

@@ -1,14 +1,14 @@
 /** Notices when a machine's code reads the host's clock or random numbers, which differ between members. */
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
-import { traceFrames } from '../../../stack/base/stack-trace.ts'
+import { stackOf, traceFrames } from '../../../stack/base/stack-trace.ts'
 
 export interface HostRead {
   /** As it is written, such as `Date.now()`. */
   readonly call: string
   readonly gives: 'time' | 'random'
-  /** The stack trace, from the caller on. */
-  readonly stack: string
+  /** Its stack trace begins at the caller. */
+  readonly trace: Error
 }
 
 type Source = readonly [owner: object, key: string, call: string, gives: HostRead['gives']]
@@ -21,7 +21,9 @@ const sources = (): Source[] => [
   [process, 'hrtime', 'process.hrtime()', 'time'],
   [process, 'uptime', 'process.uptime()', 'time'],
   [Math, 'random', 'Math.random()', 'random'],
-  ...['randomUUID', 'getRandomValues'].map((key): Source => [crypto.webcrypto, key, `crypto.${key}()`, 'random']),
+  ...['randomUUID', 'getRandomValues'].map(
+    (key): Source => [crypto.webcrypto, key, `crypto.${key}()`, 'random'],
+  ),
   ...['randomUUID', 'randomBytes', 'randomInt', 'randomFillSync'].map(
     (key): Source => [crypto, key, `crypto.${key}()`, 'random'],
   ),
@@ -30,7 +32,12 @@ const sources = (): Source[] => [
 /** @returns a function that undoes it */
 function replace(owner: object, key: string, value: unknown): () => void {
   const former = Object.getOwnPropertyDescriptor(owner, key)
-  Object.defineProperty(owner, key, { value, configurable: true, writable: true, enumerable: !!former?.enumerable })
+  Object.defineProperty(owner, key, {
+    value,
+    configurable: true,
+    writable: true,
+    enumerable: !!former?.enumerable,
+  })
   return () => (former ? Object.defineProperty(owner, key, former) : Reflect.deleteProperty(owner, key))
 }
 
@@ -40,10 +47,10 @@ function replace(owner: object, key: string, value: unknown): () => void {
  */
 export function watchHostReads<T>(onRead: (read: HostRead) => void, work: () => T): T {
   const report = (call: string, gives: HostRead['gives'], spy: Callable): void => {
-    const trace = { stack: '' }
+    const trace = new Error()
     Error.captureStackTrace(trace, spy)
     // Node reads its clock for its own ends, as in `console.time`.
-    if (!traceFrames(trace.stack)[0]?.file.startsWith('node:')) onRead({ call, gives, stack: trace.stack })
+    if (!traceFrames(stackOf(trace))[0]?.file.startsWith('node:')) onRead({ call, gives, trace })
   }
   const undos = sources().map(([owner, key, call, gives]) => {
     const apply = (real: Callable, self: unknown, args: unknown[]): unknown => {

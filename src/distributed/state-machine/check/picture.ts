@@ -23,22 +23,21 @@ export function shown(value: unknown): string {
 const shortened = (text: string): string => (text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text)
 const withArticle = (noun: string): string => `${/^[aeio]/i.test(noun) ? 'an' : 'a'} ${noun}`
 
-/** @param above - the objects that contain the value */
-export function pictureOf(value: unknown, above: object[] = []): Picture {
+/** @param made - the pictures of the objects met so far, so that a cycle stays a cycle */
+export function pictureOf(value: unknown, made = new Map<object, Picture>()): Picture {
   if (value === null || value === undefined) return { type: `${value}`, text: `${value}` }
   if (typeof value !== 'object') return { type: withArticle(typeof value), text: textOf(value) }
+  if (made.has(value)) return made.get(value)!
   const type = withArticle(Object.getPrototypeOf(value)?.constructor?.name || 'Object')
-  if (above.includes(value)) return { type, text: `the object ${above.length - above.indexOf(value)} levels up` }
   if (types.isDate(value)) return { type, text: inspect(value) }
   if (types.isRegExp(value)) return { type, text: `${value}` }
   if (types.isAnyArrayBuffer(value)) return { type, text: Buffer.from(value).toString('hex') }
   if (ArrayBuffer.isView(value))
     return { type, text: Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('hex') }
-  above.push(value)
-  const parts = new Map<string, Picture>()
-  for (const [step, part] of partsOf(value, above)) parts.set(step, pictureOf(part, above))
-  above.pop()
-  return { type, text: '', parts }
+  const picture = { type, text: '', parts: new Map<string, Picture>() }
+  made.set(value, picture)
+  for (const [step, part] of partsOf(value)) picture.parts.set(step, pictureOf(part, made))
+  return picture
 }
 
 function textOf(value: unknown): string {
@@ -47,14 +46,17 @@ function textOf(value: unknown): string {
   return Object.is(value, -0) ? '-0' : String(value)
 }
 
-function partsOf(value: object, above: object[]): (readonly [step: string, part: unknown])[] {
+function partsOf(value: object): (readonly [step: string, part: unknown])[] {
   if (Array.isArray(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
   if (types.isSet(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
   if (types.isMap(value))
-    return Array.from(value).flatMap(([key, part], at) =>
+    return Array.from(value).flatMap(([key, part], at): (readonly [string, unknown])[] =>
       typeof key === 'object' && key !== null
-        ? [[`.keys()[${at}]`, key] as const, [`.values()[${at}]`, part] as const]
-        : [[`.get(${pictureOf(key, above).text})`, part] as const],
+        ? [
+            [`.keys()[${at}]`, key],
+            [`.values()[${at}]`, part],
+          ]
+        : [[`.get(${textOf(key)})`, part]],
     )
   return Object.entries(value).map(([key, part]) => [
     /^[a-z_$][\w$]*$/i.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`,
@@ -67,14 +69,33 @@ function partsOf(value: object, above: object[]): (readonly [step: string, part:
  * @param path - the value's name
  * @returns a clause such as `state.sold is 2 instead of 3`; null if they are equal
  */
-export function differenceOf(due: Picture, found: Picture, path: string): string | null {
+export function differenceOf(
+  due: Picture,
+  found: Picture,
+  path: string,
+  met = new Map<Picture, Set<Picture>>(),
+): string | null {
   if (due.type !== found.type) return `${path} is ${found.type} instead of ${due.type}`
   if (due.text !== found.text) return `${path} is ${shortened(found.text)} instead of ${shortened(due.text)}`
-  for (const [step, part] of due.parts ?? []) {
+  if (due.parts === undefined || met.get(due)?.has(found)) return null
+  met.set(due, (met.get(due) ?? new Set<Picture>()).add(found))
+  for (const [step, part] of due.parts) {
     const other = found.parts?.get(step)
-    const difference = other ? differenceOf(part, other, path + step) : `${path}${step} is missing`
+    const difference = other ? differenceOf(part, other, path + step, met) : `${path}${step} is missing`
     if (difference !== null) return difference
   }
-  for (const step of found.parts?.keys() ?? []) if (!due.parts?.has(step)) return `${path}${step} is new`
+  for (const step of found.parts?.keys() ?? []) if (!due.parts.has(step)) return `${path}${step} is new`
+  return null
+}
+
+/** @returns the path of the first NaN; null if there is none */
+export function pathOfNaN(picture: Picture, path: string, met = new Set<Picture>()): string | null {
+  if (picture.type === 'a number' && picture.text === 'NaN') return path
+  if (met.has(picture)) return null
+  met.add(picture)
+  for (const [step, part] of picture.parts ?? []) {
+    const found = pathOfNaN(part, path + step, met)
+    if (found !== null) return found
+  }
   return null
 }

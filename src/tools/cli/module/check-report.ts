@@ -14,6 +14,8 @@ export interface CaseResult {
   readonly note?: string
   /** Present if the rule could not be exercised, and says why. `ok` then means only that nothing broke. */
   readonly skipped?: string
+  /** Present if a run with this seed has broken the rule. */
+  readonly seed?: number
   /** Present if the suite has found the mistake in the module's code. `place` is its file and line. */
   readonly cause?: { readonly text: string; readonly place: string | null }
 }

@@ -8,7 +8,13 @@ import { type AnyProtocol, protocolCompliance } from '../../../lab/sim/testing/p
 import { queueCompliance } from '../../../lab/sim/testing/queue-compliance.ts'
 import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
 import { incompleteModules } from '../../../node/modules/load-errors.ts'
-import { controlsOf, loadModuleFile, modulesOf, queuesOf } from '../../../node/modules/module-loader.ts'
+import {
+  controlsOf,
+  importFile,
+  loadModuleFile,
+  modulesOf,
+  queuesOf,
+} from '../../../node/modules/module-loader.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { readerMistakes } from '../../../stack/base/module-options.ts'
 import { withOptions } from '../../../stack/base/named-options.ts'
@@ -22,6 +28,7 @@ import type { ComplianceOptions } from '../../../stack/checks/testing/compliance
 import { connectionRules } from '../../../stack/checks/testing/compliance-connection.ts'
 import { packetRules } from '../../../stack/checks/testing/compliance-packets.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
+import { monitorStalls } from '../../../stack/host/process/own-process.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import type { AnyDriver, AnyModule } from '../../../stack/streams/module.ts'
@@ -29,6 +36,7 @@ import type { CongestionControl } from '../../../stack/transport/congestion/cont
 import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
+import { toolPlugins } from '../plugin.ts'
 import { type CaseResult, keptText, printResults } from './check-report.ts'
 import { hostClockWarnings } from './host-clock.ts'
 import { trialImport } from './trial-import.ts'
@@ -187,12 +195,33 @@ function memberRules({ out }: Invocation, one: { name: string }): ComplianceCase
   })
 }
 
+async function checkFile(invocation: Invocation, file: string): Promise<CaseResult[]> {
+  const { args } = invocation
+  await monitorStalls()
+  const { exported } = await importFile(file, process.cwd())
+  const seeded = (
+    await Promise.all(toolPlugins.get().map(plugin => plugin.moduleChecks?.(exported) ?? []))
+  ).flat()
+  const refuseAny = (options: readonly string[], what: string): void => {
+    const given = options.find(name => [args.string(name) ?? []].flat().length > 0)
+    if (given !== undefined) throw new UsageError(`--${given} is only for ${what}, and ${file} exports none`)
+  }
+  if (seeded.length === 0) refuseAny(['seed', 'seeds'], 'state machines')
+  const results: CaseResult[] = []
+  if (seeded.length > 0 && !hasRules(exported)) refuseAny(['options', 'address', 'port'], 'modules')
+  else {
+    const { exported, names } = await loadModuleFile(file)
+    results.push(...checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8')))
+  }
+  for (const check of seeded) results.push(...(await check(invocation)))
+  return results
+}
+
 export const moduleCheck: CommandRun = async invocation => {
   const { args, out } = invocation
   const file = args.required('FILE')
   await tryImport(invocation, file)
-  const { exported, names } = await loadModuleFile(file)
-  const results = checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8'))
+  const results = await checkFile(invocation, file)
   const broken = results.filter(({ ok }) => !ok).length
   const skipped = results.filter(one => one.skipped !== undefined).length
   out.report(

@@ -21,7 +21,10 @@ const moduleNew: CommandSpec = {
     kind: {
       type: 'string',
       value: 'KIND',
-      choices: Object.entries(KINDS).flatMap(([name, { hasTemplate }]) => (hasTemplate ? name : [])),
+      choices: [
+        ...Object.entries(KINDS).flatMap(([name, { hasTemplate }]) => (hasTemplate ? name : [])),
+        'state-machine',
+      ],
       summary: 'kind of module to create',
       fallback: 'a plain STREAMS module',
     },
@@ -52,7 +55,40 @@ const moduleNew: CommandSpec = {
   load: async () => (await import('./module-new.ts')).moduleNew,
 }
 
-export const moduleCheck: CommandSpec = {
+/** The options of every command that runs the compliance tests. */
+export const RULE_OPTIONS: NonNullable<CommandSpec['options']> = {
+  options: {
+    type: 'string',
+    value: 'JSON',
+    summary: 'options to pass to the module during "module check", as JSON',
+    fallback: 'the value of compliance.open, if the module\'s file exports an object named "compliance"',
+  },
+  address: {
+    type: 'string',
+    value: 'ADDRESS',
+    repeat: true,
+    summary: 'also test the module with packets from and to this address',
+  },
+  port: {
+    type: 'string',
+    value: 'PORT',
+    repeat: true,
+    summary: 'also test the module with packets from and to this port',
+  },
+  timeout: {
+    type: 'duration',
+    value: 'TIME',
+    min: 100,
+    max: 86_400_000,
+    summary:
+      'maximum time for each test of "module check". A test that takes longer fails, because the ' +
+      'module is assumed to be in an endless loop',
+    fallback:
+      '10s. For modules of the kinds connection, transport and congestion, and for state machines, the default is 60s',
+  },
+}
+
+const moduleCheck: CommandSpec = {
   name: 'module check',
   summary: 'run the compliance tests on the modules in a file',
   description:
@@ -68,7 +104,9 @@ export const moduleCheck: CommandSpec = {
     '- A protocol must survive a reload, arbitrary input, ICMP errors and lack of memory.\n' +
     '- A congestion control algorithm must not stall a transfer. It also must not fail, which ' +
     'would make TCP fall back to CUBIC.\n' +
-    '- A queue must either send or drop each packet, exactly once.\n\n' +
+    '- A queue must either send or drop each packet, exactly once.\n' +
+    '- A state machine must be deterministic, and its group must stay linearizable through random ' +
+    'faults. Export an object named "calls" from FILE to say how to draw the arguments.\n\n' +
     'If rules are broken, the command prints each reason once, and counts the rules that it breaks. ' +
     "Mistakes that it can locate in the module's code come first, with their file and line. With " +
     '--json, the result lists every rule. A rule that cannot be exercised is shown as skipped.\n\n' +
@@ -98,36 +136,23 @@ export const moduleCheck: CommandSpec = {
     },
   ],
   options: {
-    options: {
+    ...RULE_OPTIONS,
+    seed: {
       type: 'string',
-      value: 'JSON',
-      summary: 'options to pass to the module during "module check", as JSON',
-      fallback: 'the value of compliance.open, if the module\'s file exports an object named "compliance"',
+      value: 'N',
+      summary: 'for a state machine, run only this seed, to repeat a failure',
     },
-    address: {
+    seeds: {
       type: 'string',
-      value: 'ADDRESS',
-      repeat: true,
-      summary: 'also test the module with packets from and to this address',
-    },
-    port: {
-      type: 'string',
-      value: 'PORT',
-      repeat: true,
-      summary: 'also test the module with packets from and to this port',
-    },
-    timeout: {
-      type: 'duration',
-      value: 'TIME',
-      min: 100,
-      max: 86_400_000,
-      summary:
-        'maximum time for each test of "module check". A test that takes longer fails, because the ' +
-        'module is assumed to be in an endless loop',
-      fallback: '10s. For modules of the kinds connection, transport and congestion, the default is 60s',
+      value: 'N[-M],...',
+      summary: 'for a state machine, the seeds to run, such as 1-500',
+      fallback: 'the environment variable PUTNEXT_SEED, or 1-10',
     },
   },
-  examples: [{ command: 'module check hop/hop.mjs', text: 'Check a module before you push it onto a link' }],
+  examples: [
+    { command: 'module check hop/hop.mjs', text: 'Check a module before you push it onto a link' },
+    { command: 'module check tickets.ts --seeds 1-500', text: 'Test a state machine with 500 seeds' },
+  ],
   load: async () => (await import('./module-check.ts')).moduleCheck,
 }
 

@@ -1,6 +1,6 @@
 /** Declarations of the commands that sign user modules; see {@link CommandSpec}. */
 import type { CommandSpec } from '../../../cli/command.ts'
-import { moduleCheck } from '../../../cli/module/module-commands.ts'
+import { RULE_OPTIONS } from '../../../cli/module/module-commands.ts'
 
 const KEY = {
   type: 'string',
@@ -11,7 +11,7 @@ const KEY = {
 } as const
 
 /** Options of the commands that check code and sign it. */
-export const SIGNING_OPTIONS = { key: KEY, ...moduleCheck.options }
+export const SIGNING_OPTIONS = { key: KEY, ...RULE_OPTIONS }
 
 const moduleKeygen: CommandSpec = {
   name: 'module keygen',
@@ -80,7 +80,7 @@ const moduleSign: CommandSpec = {
       type: 'flag',
       summary: 'sign FILE without importing or checking it; the signature records that the check was skipped',
     },
-    ...moduleCheck.options,
+    ...RULE_OPTIONS,
   },
   examples: [
     { command: 'module sign hop/hop.mjs', text: 'Sign a module with your personal key' },

@@ -1,0 +1,136 @@
+/** One run of a real group and its clients in virtual time: faults, recovery, and the history that it leaves. */
+import { parseLab } from '../../../lab/file/lab-file.ts'
+import type { HistoryEvent } from '../../../lab/sim/checkers/history.ts'
+import { Recorder } from '../../../lab/sim/checkers/recorder.ts'
+import { judgeRecovery, type Survivor } from '../../../lab/sim/checkers/recovery.ts'
+import { drawPassingFaults } from '../../../lab/sim/draw-faults.ts'
+import { pick } from '../../../lab/sim/fault-kinds.ts'
+import { Simulation } from '../../../lab/sim/lab.ts'
+import { World } from '../../../lab/sim/world.ts'
+import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
+import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
+import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
+import { textOf } from '../../../stack/base/user-code.ts'
+import { Callers } from './callers.ts'
+import { groupMistake } from './judge.ts'
+import { type Closing, LedgeredMachine } from './ledger.ts'
+import { MEMBERS, SimulatedMembers } from './members.ts'
+import type { Subject } from './subject.ts'
+
+export interface GroupRun {
+  readonly history: readonly HistoryEvent[]
+  readonly closing: Closing
+  readonly faults: number
+  /** Equal for equal runs. */
+  readonly trace: string
+}
+
+/** It also changes the members, so it is never ended. */
+const OPERATOR = 'c1'
+const CLIENT_NODES = [OPERATOR, 'c2']
+/** Time in ms to found the group before the faults, and the time in which they occur. */
+const CALM_MS = 300
+const FAULTS_MS = 4_000
+/** Faults that aim at the leader, each in its own part of the time. They outlast an election. */
+const BLOWS = 2
+const BLOW_MS_MIN = 700
+const RECOVERY = { withinMs: 120_000, pauseMs: 50 }
+
+let parsed: Topology | undefined
+
+function theLab(): Topology {
+  const links = [...MEMBERS, ...CLIENT_NODES].flatMap((one, at) =>
+    MEMBERS.slice(0, at).map(other => `${other} -- ${one}`),
+  )
+  const nodes = Object.fromEntries([...MEMBERS, ...CLIENT_NODES].map(name => [name, {}]))
+  const lab = { version: 1, name: 'check', defaults: { link: { impair: { delay: '2ms' } } }, nodes, links }
+  parsed ??= parseLab('check', JSON.stringify(lab), { mode: 'sim' })
+  return parsed
+}
+
+const endsOperator = ({ action, targets }: LabEvent): boolean =>
+  (action === 'kill' || action === 'power-off') && targets[0] === OPERATOR
+
+/** @throws Mistake if the group does not recover */
+export async function runGroup(subject: Subject, seed: number): Promise<GroupRun> {
+  const lab = theLab()
+  const addressOf = (name: string): string => cidrAddress(nodeOf(lab, name).addresses[0]!)
+  const randomFor = (part: string): Random => new Prng(seedOf(seed, part))
+  const world = new World({ seed })
+  const recorder = new Recorder(() => Math.round(world.nowMs * 1_000))
+  const ledgered = new LedgeredMachine(subject)
+  const members = new SimulatedMembers(ledgered.machine, addressOf)
+  const callers = new Callers({
+    subject,
+    ledgered,
+    recorder,
+    random: randomFor('calls'),
+    members: MEMBERS.map(addressOf),
+  })
+  const events = drawPassingFaults(lab, seed, FAULTS_MS)
+    .filter(fault => !endsOperator(fault))
+    .map(fault => ({ ...fault, atMs: fault.atMs + CALM_MS }))
+  const simulation = await Simulation.start(
+    { ...lab, seed, events },
+    {
+      world,
+      say: () => {},
+      isSilent: true,
+      onStarted: node => void (MEMBERS.includes(node.name) ? members.begin(node) : callers.begin(node)),
+    },
+  )
+  members.change(world.node(OPERATOR), randomFor('members'), CALM_MS + FAULTS_MS / 2)
+  const blows = await strikeLeaders(simulation, members, randomFor('blows'))
+  await simulation.runTo(CALM_MS + FAULTS_MS)
+  await simulation.mend()
+  const ending = await recover(world, callers, members).then(
+    closing => ({ closing }),
+    (error: unknown) => ({ problem: textOf(error) }),
+  )
+  const end = await world
+    .until(members.close())
+    .then(() => simulation.end())
+    .catch(textOf)
+  if (ledgered.mistake !== null) throw ledgered.mistake
+  if ('problem' in ending) throw groupMistake('recovery', `after the faults, ${ending.problem}`)
+  if (typeof end === 'string') throw groupMistake('recovery', `the nodes do not stop cleanly: ${end}`)
+  return {
+    history: recorder.events,
+    closing: ending.closing,
+    faults: events.length + blows,
+    trace: end.trace,
+  }
+}
+
+/** Random faults seldom meet the leader for long enough. @returns how many did */
+async function strikeLeaders(
+  simulation: Simulation,
+  members: SimulatedMembers,
+  random: Random,
+): Promise<number> {
+  const partMs = Math.floor(FAULTS_MS / BLOWS / 2)
+  let count = 0
+  for (let blow = 0; blow < BLOWS; blow++) {
+    const atMs = CALM_MS + 2 * blow * partMs + random.below(partMs)
+    await simulation.runTo(atMs)
+    const leader = members.leaders.find(name => simulation.lab.isRunning(name))
+    if (leader === undefined) continue
+    const action = pick(random, ['pause', 'partition', 'power-off'] as const)
+    const target = action === 'partition' ? `${leader},${pick(random, CLIENT_NODES)}` : leader
+    const forMs = BLOW_MS_MIN + random.below(partMs - BLOW_MS_MIN)
+    simulation.plan({ atMs, action, targets: [target], options: {}, forMs })
+    count++
+  }
+  return count
+}
+
+/** @throws Error with the first problem that remains */
+async function recover(world: World, callers: Callers, members: SimulatedMembers): Promise<Closing> {
+  const judge = async (survivors: readonly Survivor[]): Promise<void> => {
+    const [problem] = await judgeRecovery(world, survivors, RECOVERY)
+    if (problem !== undefined) throw new Error(problem)
+  }
+  await judge([...callers.stop(), members.operator])
+  await judge(members.survivors())
+  return world.until(callers.finish(), RECOVERY.withinMs)
+}

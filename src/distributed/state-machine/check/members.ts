@@ -1,0 +1,131 @@
+/** The members of a simulated group: it starts them with their nodes, and changes who belongs to the group. */
+import type { Survivor } from '../../../lab/sim/checkers/recovery.ts'
+import { chance, pick } from '../../../lab/sim/fault-kinds.ts'
+import type { Node } from '../../../node/node.ts'
+import { delay } from '../../../stack/base/delay.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import { Group } from '../../store/client/group.ts'
+import { linkToLeader } from '../client/link.ts'
+import type { StateMachine } from '../definition.ts'
+import type { MemberTold } from '../machine-types.ts'
+import { type StateMachineMember, startStateMachine } from '../member/start.ts'
+import { STATE_MACHINE_PORT } from '../port.ts'
+
+export const FOUNDERS = ['n1', 'n2', 'n3']
+/** It joins during the run, and so gets its state from a snapshot. */
+export const NEWCOMER = 'n4'
+export const MEMBERS = [...FOUNDERS, NEWCOMER]
+
+/** Small, so that a run of seconds has many elections and snapshots. */
+const SETTINGS = { directory: '/machine', electionMs: 300, snapshotBytes: 2_048 }
+const RETRY_MS = 200
+
+export class SimulatedMembers {
+  private readonly machine: StateMachine
+  private readonly addressOf: (name: string) => string
+  /** By node. A member is missing until its node's latest life has started it. */
+  private readonly running = new Map<string, StateMachineMember>()
+  private readonly startErrors = new Map<string, unknown>()
+  private removed: string | null = null
+  private changed: Promise<void> = Promise.resolve()
+  private changeError: unknown = null
+
+  constructor(machine: StateMachine, addressOf: (name: string) => string) {
+    this.machine = machine
+    this.addressOf = addressOf
+  }
+
+  /** Call it each time a node starts. */
+  async begin(node: Node): Promise<void> {
+    const { name } = node
+    const members = name === NEWCOMER ? undefined : FOUNDERS.map(this.addressOf)
+    this.running.delete(name)
+    for (;;)
+      try {
+        return void this.running.set(
+          name,
+          await startStateMachine(node, this.machine, { ...SETTINGS, members }),
+        )
+      } catch (error) {
+        // Its disk may be failing.
+        this.startErrors.set(name, error)
+        await delay(node.runtime, RETRY_MS)
+      }
+  }
+
+  /** The nodes that believe that they lead. */
+  get leaders(): string[] {
+    return MEMBERS.filter(name => this.running.get(name)?.status().role === 'leader')
+  }
+
+  /** Adds the newcomer at some time within `ms`, and then mostly removes a founder. */
+  change(operator: Node, random: Random, ms: number): void {
+    this.removed = chance(random, 0.75) ? pick(random, FOUNDERS) : null
+    const { removed, addressOf } = this
+    this.changed = delay(operator.runtime, random.below(ms)).then(async () => {
+      const address = addressOf(NEWCOMER)
+      await this.insist(operator, async (group, members) => {
+        if (!members.some(one => one.address === address && one.votes))
+          await group.add({ address, port: STATE_MACHINE_PORT })
+      })
+      if (removed === null) return
+      await this.insist(operator, async (group, members) => {
+        for (const { id, address } of members) if (address === addressOf(removed)) await group.remove(id)
+      })
+    })
+  }
+
+  /** Tries a change until it is done. */
+  private async insist(
+    operator: Node,
+    change: (group: Group, members: readonly MemberTold[]) => Promise<void>,
+  ): Promise<void> {
+    const places = MEMBERS.map(name => ({ address: this.addressOf(name), port: STATE_MACHINE_PORT }))
+    for (;;) {
+      let group: Group | undefined
+      try {
+        const link = await linkToLeader(operator, this.machine.name, places, {
+          isOver: false,
+          obstacle: null,
+        })
+        group = Group.over(operator, link!)
+        await change(group, (await group.leadersMembers()).members)
+        this.changeError = null
+        return
+      } catch (error) {
+        this.changeError = error
+      } finally {
+        group?.close()
+      }
+      await delay(operator.runtime, RETRY_MS)
+    }
+  }
+
+  /** The changes must be complete. */
+  get operator(): Survivor {
+    return {
+      name: 'the change of members',
+      use: () => (this.changeError === null ? this.changed : Promise.reject(this.changeError)),
+    }
+  }
+
+  /** Each member must be healthy, and have all commands that any member had when it was first asked. */
+  survivors(): Survivor[] {
+    const due = Math.max(...[...this.running.values()].map(member => member.status().applied))
+    const check = (name: string): void => {
+      const member = this.running.get(name)
+      if (member === undefined) throw this.startErrors.get(name) ?? new Error('it does not start')
+      const problem = member.health()
+      if (problem !== null) throw new Error(problem)
+      if (member.status().applied < due) throw new Error('it lacks commands that others have applied')
+    }
+    return MEMBERS.filter(name => name !== this.removed).map(name => ({
+      name: `the member ${name}`,
+      use: () => check(name),
+    }))
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.running.values()].map(member => member.close()))
+  }
+}

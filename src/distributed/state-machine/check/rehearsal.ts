@@ -1,0 +1,245 @@
+/**
+ * Runs a machine without a network, on several copies of its state, and names what would make members differ. All copies
+ * share the variables of the machine's module, as the members of a simulated group do. So two things are tested: that
+ * copies in step agree, and that a call repeated much later does what it did.
+ */
+
+import { chance, logarithmic, pick } from '../../../lab/sim/fault-kinds.ts'
+import { START_WALL_MS } from '../../../lab/sim/machine.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import type { Mistake } from './mistake.ts'
+import { differenceOf, type Picture, pictureOf } from './picture.ts'
+import {
+  type CallerOutcome,
+  type CommandMoment,
+  type DrawnCall,
+  isSameOutcome,
+  type Subject,
+} from './subject.ts'
+
+const STEPS_MIN = 100
+const STEPS_PER_NAME = 20
+/** Chance that the restored copy is replaced after a step. Until then, it must behave as the original. */
+const RESTORE_CHANCE = 0.15
+const DAY_MS = 86_400_000
+
+const OUTSIDE_HINT = 'keep it in the state, and use no variable of the module that changes'
+
+/** What a call did. */
+export interface Effect {
+  readonly outcome: CallerOutcome
+  readonly state: Picture
+}
+
+/** A call, with all that is needed to repeat it. */
+interface Scene {
+  readonly before: readonly Uint8Array[]
+  readonly call: DrawnCall
+  readonly moment: CommandMoment
+  readonly effect: Effect
+}
+
+/** The function that gives the first state. */
+export interface FirstState {
+  readonly hook: 'initial' | 'migrate'
+  make(): unknown
+}
+
+const isSameBytes = (one: readonly Uint8Array[], other: readonly Uint8Array[]): boolean =>
+  Buffer.concat(one).equals(Buffer.concat(other))
+
+export class Rehearsal {
+  readonly state: unknown
+  private readonly subject: Subject
+  private readonly random: Random
+  private readonly beginning: FirstState
+  private readonly first: Picture
+  /** A second member, which gets the same calls. */
+  private readonly twin: unknown
+  /** A member that began from a snapshot. */
+  private restored: unknown
+  private picture: Picture
+  private saved: readonly Uint8Array[] = []
+  private readonly scenes: Scene[] = []
+  private nowMs = START_WALL_MS
+
+  /** @throws Mistake */
+  constructor(subject: Subject, random: Random, beginning: FirstState) {
+    this.subject = subject
+    this.random = random
+    this.beginning = beginning
+    this.state = beginning.make()
+    this.first = this.picture = pictureOf(this.state)
+    this.twin = this.beginAgain()
+    this.restored = this.checkSnapshot(`from ${beginning.hook}`, beginning.hook)
+  }
+
+  /** @throws Mistake */
+  run(onStep: (call: DrawnCall, effect: Effect) => void): void {
+    const { subject, random } = this
+    const { names, queries } = subject
+    const count = names.length === 0 ? 0 : Math.max(STEPS_MIN, STEPS_PER_NAME * names.length)
+    for (let step = 0; step < count; step++) {
+      // Queries come first, to see the module's variables before any command has set one for good.
+      const call = this.draw(queries[step] ?? pick(random, names))
+      onStep(call, this.step(call))
+    }
+    this.beginAgain()
+    for (const scene of this.scenes.toReversed()) this.checkRepeats(scene)
+  }
+
+  private beginAgain(): unknown {
+    const { hook, make } = this.beginning
+    const state = make()
+    const change = differenceOf(this.first, pictureOf(state), 'state')
+    if (change === null) return state
+    throw this.subject.mistake(
+      'outside',
+      hook,
+      `${hook} depends on something outside the state: when it is called again, ${change}`,
+      OUTSIDE_HINT,
+    )
+  }
+
+  private draw(name: string): DrawnCall {
+    const call = this.subject.draw(name, this.random, this.state)
+    const change = differenceOf(this.picture, pictureOf(this.state), 'state')
+    if (change === null) return call
+    throw this.subject.mistake(
+      'calls',
+      name,
+      `drawing an argument for ${name} changes the state: ${change}`,
+      'only read the state there',
+    )
+  }
+
+  private step(call: DrawnCall): Effect {
+    const { subject, random } = this
+    const { name } = call
+    // Commands of one entry have the same time.
+    if (chance(random, 0.8)) this.nowMs += logarithmic(random, 1, DAY_MS)
+    const moment = { nowMs: this.nowMs, seed: random.int32() }
+    const effect = this.effectOn(this.state, call, moment)
+    this.checkChange(call, effect)
+    const shared = differenceOf(this.picture, pictureOf(this.twin), 'state')
+    if (shared !== null)
+      throw subject.mistake(
+        'outside',
+        name,
+        `${subject.callText(call)} changes an object that all copies of the state share: in another copy, ${shared}`,
+        `make the object anew in ${this.beginning.hook}, or in the command that puts it into the state`,
+      )
+    const ofTwin = this.contrast(effect, this.effectOn(this.twin, call, moment))
+    if (ofTwin !== null) throw this.outside(call, ofTwin)
+    const ofRestored = this.contrast(effect, this.effectOn(this.restored, call, moment))
+    const scene = { before: this.saved, call, moment, effect }
+    if (ofRestored !== null) throw this.restoredDiffers(scene, ofRestored)
+    this.scenes.push({ ...scene, effect: this.repeat(scene) })
+    this.picture = effect.state
+    const restored = this.checkSnapshot(`after ${subject.callText(call)}`, name)
+    if (chance(random, RESTORE_CHANCE)) this.restored = restored
+    return effect
+  }
+
+  private effectOn(state: unknown, call: DrawnCall, moment: CommandMoment): Effect {
+    return { outcome: this.subject.perform(state, call, moment), state: pictureOf(state) }
+  }
+
+  /** @returns a clause; null if the effects are equal */
+  private contrast(due: Effect, found: Effect): string | null {
+    const { subject } = this
+    if (isSameOutcome(due.outcome, found.outcome)) return differenceOf(due.state, found.state, 'state')
+    return `it ${subject.outcomeText(found.outcome)}, where it first ${subject
+      .outcomeText(due.outcome)
+      .replace(/^returns/, 'returned')
+      .replace(/^throws/, 'threw')}`
+  }
+
+  private checkChange(call: DrawnCall, { outcome, state }: Effect): void {
+    const { subject } = this
+    const isCommand = subject.isCommand(call.name)
+    if (isCommand && typeof outcome !== 'string') return
+    const change = differenceOf(this.picture, state, 'state')
+    if (change === null) return
+    const text = `${subject.callText(call)} changes the state`
+    throw isCommand
+      ? subject.mistake(
+          'throws',
+          call.name,
+          `${text} and then throws ${outcome}; the change stays: ${change}`,
+          'test all conditions before the first change',
+          subject.thrown,
+        )
+      : subject.mistake(
+          'query',
+          call.name,
+          `${text}, though it runs on one member only: ${change}`,
+          'make it a command, or let it work on a copy',
+        )
+  }
+
+  /** @returns a restored copy of the state */
+  private checkSnapshot(after: string, hook: string): unknown {
+    const { subject, picture } = this
+    const broken = (at: string, text: string, hint: string): Mistake =>
+      subject.mistake('snapshot', subject.machine.snapshot ? at : hook, text, hint)
+    this.saved = subject.save(this.state, after, hook)
+    const change = differenceOf(picture, pictureOf(this.state), 'state')
+    if (change !== null)
+      throw broken('save', `saving the state ${after} changes it: ${change}`, 'let save only read the state')
+    const restored = subject.restore(this.saved, after)
+    const loss = differenceOf(picture, pictureOf(restored), 'state')
+    if (loss !== null)
+      throw broken(
+        'save',
+        `a snapshot does not restore the state ${after}: ${loss}`,
+        'save and restore every field, with its type',
+      )
+    if (!isSameBytes(this.saved, subject.save(restored, after, hook)))
+      throw broken(
+        'save',
+        `the state ${after} and its restored copy are saved as different bytes, so members would seem to differ`,
+        'let save write equal states as equal bytes: keep the order of keys, or sort them',
+      )
+    return restored
+  }
+
+  private repeat({ before, call, moment }: Scene): Effect {
+    return this.effectOn(this.subject.restore(before, `before ${call.name}`), call, moment)
+  }
+
+  private checkRepeats(scene: Scene): void {
+    const again = this.repeat(scene)
+    const change = this.contrast(scene.effect, again)
+    if (change === null) return
+    const writer = this.scenes.find(other => {
+      this.repeat(other)
+      return this.contrast(again, this.repeat(scene)) !== null
+    })
+    throw this.outside(scene.call, change, writer?.call.name)
+  }
+
+  private outside(call: DrawnCall, change: string, writer = call.name): Mistake {
+    const { subject } = this
+    const changed = writer === call.name ? '' : ` that ${writer} changes`
+    return subject.mistake(
+      'outside',
+      writer,
+      `${subject.callText(call)} depends on something outside the state, such as a variable of the module${changed}: on an equal state, ${change}`,
+      OUTSIDE_HINT,
+    )
+  }
+
+  /** The snapshot is at fault, unless the call does not even repeat on one and the same snapshot. */
+  private restoredDiffers(scene: Scene, change: string): Mistake {
+    const { subject } = this
+    const unsteady = this.contrast(this.repeat(scene), this.repeat(scene))
+    if (unsteady !== null) return this.outside(scene.call, unsteady)
+    return subject.mistake(
+      'snapshot',
+      subject.machine.snapshot ? 'save' : scene.call.name,
+      `${subject.callText(scene.call)} behaves differently on a state that was restored from a snapshot: ${change}`,
+      'a snapshot must also keep private fields, the order of keys, and objects that the state refers to twice',
+    )
+  }
+}

@@ -1,0 +1,293 @@
+/** A machine under test. All calls of its code go through here, so that each mistake gets the name of its function. */
+import { runInNewContext } from 'node:vm'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+import { placeIn, textOf } from '../../../stack/base/user-code.ts'
+import { decodeArgument, encodingError, resultReply } from '../calls.ts'
+import type { StateMachine } from '../definition.ts'
+import { commandContext } from '../run.ts'
+import { initialState, restoreState, saveState, unsaveableError } from '../state.ts'
+import { dismissPromise } from '../thrown.ts'
+import { type HostRead, watchHostReads } from './host-reads.ts'
+import { type MachineRule, Mistake, placeOfHook } from './mistake.ts'
+import { differenceOf, pictureOf, shown } from './picture.ts'
+
+/** Draws an argument. With null, the command or query is left out. */
+export type ArgumentMakers = Readonly<
+  Record<string, ((random: Random, state: never) => unknown) | null | undefined>
+>
+
+export interface DrawnCall {
+  readonly name: string
+  readonly argument: Uint8Array
+}
+
+/** The context of a command, as values. */
+export interface CommandMoment {
+  readonly nowMs: number
+  readonly seed: number
+}
+
+/** What the caller gets: the encoded result, or the text of an error. */
+export type CallerOutcome = Uint8Array | string
+
+export const NO_MOMENT: CommandMoment = { nowMs: 0, seed: 0 }
+
+export const isSameOutcome = (one: CallerOutcome, other: CallerOutcome): boolean =>
+  typeof one === 'string' || typeof other === 'string' ? one === other : Buffer.compare(one, other) === 0
+
+const SAVE_HINT = 'keep only plain values in the state, or give the definition a snapshot that can save it'
+const HOST_HINTS = {
+  time: 'take the time from the third parameter of a command: (state, argument, { nowMs })',
+  random: 'take random numbers from the third parameter of a command: (state, argument, { random })',
+  query: 'pass the value as the argument, or let a command put it into the state',
+  other: 'use a constant here, and let a command set the value from its third parameter',
+  calls: 'draw from the first parameter, so that a seed repeats: random => random.below(10)',
+}
+
+export class Subject {
+  readonly machine: StateMachine
+  /** The commands and queries that are called. */
+  readonly commands: readonly string[]
+  readonly queries: readonly string[]
+  /** What the last command or query threw. */
+  thrown: unknown
+  private readonly makers: ArgumentMakers
+  /** The option that the makers come from. */
+  private readonly option: string
+
+  /** @throws Mistake if a command or query needs an argument, and has no maker */
+  constructor(machine: StateMachine, makers: ArgumentMakers, option = 'calls') {
+    this.machine = machine
+    this.makers = Object.assign(Object.create(null), makers)
+    this.option = option
+    this.commands = Object.keys(machine.commands).filter(name => this.makers[name] !== null)
+    this.queries = Object.keys(machine.queries).filter(name => this.makers[name] !== null)
+    const lacking = this.names.filter(name => !this.makers[name] && this.handler(name).length > 1)
+    if (lacking.length === 0) return
+    const example = `${option}: { ${lacking[0]}: random => random.below(10) }`
+    throw this.mistake(
+      'calls',
+      lacking[0]!,
+      `no arguments are given for ${lacking.join(', ')}, which would never be called`,
+      `say how to draw them, as in ${example}. For no argument, write () => undefined`,
+    )
+  }
+
+  get names(): string[] {
+    return [...this.commands, ...this.queries]
+  }
+
+  isCommand(name: string): boolean {
+    return Object.hasOwn(this.machine.commands, name)
+  }
+
+  private handler(name: string): (state: unknown, argument: unknown, context?: object) => unknown {
+    return (this.isCommand(name) ? this.machine.commands : this.machine.queries)[name] as never
+  }
+
+  /** @param hook - the function whose line is given, unless `error` has a better one */
+  mistake(rule: MachineRule, hook: string, text: string, hint: string, error?: unknown): Mistake {
+    const { machine } = this
+    const site = placeIn(machine, null)
+    const thrownAt = error instanceof Error ? placeIn(machine, error) : null
+    const isInFile = thrownAt?.replace(/\d+$/, '') === site?.replace(/\d+$/, '')
+    return new Mistake(rule, text, { hint, place: isInFile ? thrownAt : placeOfHook(machine, hook) })
+  }
+
+  /** Such as `the command buy(2)`. */
+  callText({ name, argument }: DrawnCall): string {
+    const value = decodeArgument(this.machine, argument)
+    return `the ${this.isCommand(name) ? 'command' : 'query'} ${name}(${value === undefined ? '' : shown(value)})`
+  }
+
+  /** Such as `returns 2`. */
+  outcomeText(outcome: CallerOutcome): string {
+    return typeof outcome === 'string'
+      ? `throws ${outcome}`
+      : `returns ${shown(decodeArgument(this.machine, outcome))}`
+  }
+
+  /**
+   * Runs a function of the definition that must not throw.
+   * @param explain - words what it threw
+   */
+  run<T>(
+    rule: MachineRule,
+    hook: string,
+    hint: string,
+    work: () => T,
+    explain: (error: unknown) => unknown = error => error,
+  ): T {
+    try {
+      return this.enter(hook, HOST_HINTS.other, work)
+    } catch (error) {
+      if (error instanceof Mistake) throw error
+      const thrown = error instanceof StackError ? error.cause : error
+      throw this.mistake(rule, hook, textOf(explain(error)), hint, thrown)
+    }
+  }
+
+  private enter<T>(who: string, hostHint: string | null, work: () => T): T {
+    running = { subject: this, who, hostHint }
+    try {
+      return work()
+    } finally {
+      running = null
+      throwHostRead()
+    }
+  }
+
+  initial(): unknown {
+    return this.run('snapshot', 'initial', SAVE_HINT, () => initialState(this.machine))
+  }
+
+  /** @param after - the words that say which state it is */
+  save(state: unknown, after: string, hook = 'save'): readonly Uint8Array[] {
+    const { machine } = this
+    return this.run(
+      'snapshot',
+      machine.snapshot ? 'save' : hook,
+      SAVE_HINT,
+      () => Array.from(saveState(machine, state), part => Buffer.from(part)),
+      error => unsaveableError(machine, error, ` ${after}`),
+    )
+  }
+
+  restore(parts: readonly Uint8Array[], after: string): unknown {
+    const copies = parts.map(part => Buffer.from(part))
+    return this.run(
+      'snapshot',
+      'restore',
+      'let restore read what save writes',
+      () => restoreState(this.machine, copies),
+      error => `${textOf(error)}; it has the state ${after}`,
+    )
+  }
+
+  draw(name: string, random: Random, state: unknown): DrawnCall {
+    const who = `${this.option}.${name}`
+    let value: unknown
+    try {
+      value = this.enter(who, HOST_HINTS.calls, () => this.makers[name]?.(random, state as never))
+    } catch (error) {
+      if (error instanceof Mistake) throw error
+      const hint = 'it must return an argument in every state, also in the first'
+      throw new Mistake('calls', `${who} throws: ${textOf(error)}`, {
+        hint,
+        place: placeIn(this.machine, error),
+      })
+    }
+    return { name, argument: this.encode(value, 'argument', name) }
+  }
+
+  /** Runs a command or query as a member does. */
+  perform(state: unknown, { name, argument }: DrawnCall, { nowMs, seed }: CommandMoment): CallerOutcome {
+    const handler = this.handler(name)
+    const value = this.decode(argument, `the argument of ${name}`)
+    let result: unknown
+    try {
+      result = this.isCommand(name)
+        ? this.enter(name, null, () => handler(state, value, commandContext(nowMs, seed)))
+        : this.enter(name, HOST_HINTS.query, () => handler(state, value))
+    } catch (error) {
+      if (error instanceof Mistake) throw error
+      this.thrown = error
+      return error instanceof Error ? `${error.name}: ${error.message}` : shown(error)
+    }
+    if (!dismissPromise(result)) return this.encode(result, 'result', name)
+    throw this.mistake(
+      'values',
+      name,
+      `${name} returns a Promise`,
+      'wait in the client, and pass the value as the argument',
+    )
+  }
+
+  private encode(value: unknown, role: 'argument' | 'result', name: string): Uint8Array {
+    const { machine } = this
+    const what = `the ${role} of ${name}`
+    const hook = machine.codec ? 'encode' : name
+    const hint = 'use plain values, or give the definition a codec that can encode this one'
+    // Arguments and results are encoded alike, after the first byte of a reply.
+    const bytes = this.run(
+      'values',
+      hook,
+      hint,
+      () => resultReply(machine, value).subarray(1),
+      error => encodingError(error, what, role),
+    )
+    const change = machine.codec && differenceOf(pictureOf(value), pictureOf(this.decode(bytes, what)), role)
+    if (!change) return bytes
+    throw this.mistake(
+      'values',
+      'decode',
+      `the codec changes ${what}: ${change}`,
+      'let decode return what encode was given',
+    )
+  }
+
+  private decode(bytes: Uint8Array, what: string): unknown {
+    return this.run(
+      'values',
+      'decode',
+      'let decode read what encode writes',
+      () => decodeArgument(this.machine, bytes),
+      error => `${what} cannot be decoded: ${textOf(error)}`,
+    )
+  }
+}
+
+/** The user's function that runs now. A command has no `hostHint`, since its hint depends on what it reads. */
+let running: { readonly subject: Subject; readonly who: string; readonly hostHint: string | null } | null =
+  null
+/** It is not thrown at once, since the user's code might catch it. */
+let hostRead: Mistake | null = null
+
+function noteHostRead({ call, gives, trace }: HostRead): void {
+  if (running === null) return
+  const { subject, who, hostHint } = running
+  const text = `${whoText(subject, who)} calls ${call}, which gives another value on each member and in each run`
+  hostRead ??= new Mistake('host', text, {
+    hint: hostHint ?? HOST_HINTS[gives],
+    place: placeIn(subject.machine, trace),
+  })
+}
+
+function throwHostRead(): void {
+  const mistake = hostRead
+  hostRead = null
+  if (mistake !== null) throw mistake
+}
+
+function whoText(subject: Subject, who: string): string {
+  if (subject.isCommand(who)) return `the command ${who}`
+  return Object.hasOwn(subject.machine.queries, who) ? `the query ${who}` : who
+}
+
+/**
+ * Runs synchronous work with subjects, and watches their code.
+ * @throws Mistake if it reads the host's clock or random numbers, or does not end
+ */
+export function watched(timeoutMs: number, work: () => void): void {
+  watchHostReads(noteHostRead, () => {
+    try {
+      // On timeout V8 ends all that the script called, and no `catch` or `finally` in it runs.
+      runInNewContext('work()', { work }, { timeout: timeoutMs })
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException | null)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error
+      const last = running
+      running = null
+      throwHostRead()
+      const text = `the calls of one seed do not end within ${timeoutMs / 1_000} s`
+      const hint = 'look for a loop; if the machine is only slow, raise the timeout'
+      if (last === null) throw new Mistake('ends', text, { hint })
+      throw last.subject.mistake(
+        'ends',
+        last.who,
+        `${text}: ${whoText(last.subject, last.who)} still runs`,
+        hint,
+      )
+    }
+  })
+}

@@ -1,0 +1,41 @@
+/** The check on real groups: correct machines pass, and faults planted in the replication are caught. */
+import { afterEach, expect, it, vi } from 'vitest'
+import { runGroup } from '../../src/distributed/state-machine/check/group-run.ts'
+import { Subject } from '../../src/distributed/state-machine/check/subject.ts'
+import { Sessions } from '../../src/distributed/state-machine/sessions.ts'
+import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
+import { PlainReplica } from '../../src/distributed/store/replication/plain-replica.ts'
+import { checkStateMachine } from '../../src/entry/testing.ts'
+import '../../src/entry/with-plugins.ts'
+import { seedsOf } from '../support/run-size.ts'
+import { raffle, raffleCalls, till, tillCalls } from './machines.ts'
+
+afterEach(() => void vi.restoreAllMocks())
+
+it('a seed repeats its run, also the first of a process', async () => {
+  const run = () => runGroup(new Subject(raffle, raffleCalls), 2)
+  expect(await run()).toEqual(await run())
+})
+
+it.each(seedsOf(4))('correct machines pass seed %i', async seed => {
+  const report = await checkStateMachine(raffle, { calls: raffleCalls, seeds: [seed] })
+  expect(report.answered).toBeGreaterThan(20)
+  expect(report.faults).toBeGreaterThan(3)
+  await checkStateMachine(till, {
+    calls: tillCalls,
+    formerCalls: { pay: random => random.below(9) },
+    seeds: [seed],
+  })
+})
+
+it('catches members that do not remember their replies', async () => {
+  vi.spyOn(Sessions.prototype, 'keep').mockImplementation(() => {})
+  await expect(checkStateMachine(raffle, { calls: raffleCalls })).rejects.toThrow('ran twice')
+})
+
+it('catches a leader that answers queries without confirming that it still leads', async () => {
+  vi.spyOn(PlainReplica.prototype, 'confirm').mockImplementation(function (this: { isLeading: boolean }) {
+    return this.isLeading ? null : Promise.reject(new StoreRefusal('not-leader'))
+  })
+  await expect(checkStateMachine(raffle, { calls: raffleCalls })).rejects.toThrow('not linearizable')
+})
