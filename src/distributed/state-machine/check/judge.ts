@@ -12,7 +12,8 @@ import { type CommandMoment, isSameOutcome, NO_MOMENT, type Subject } from './su
 /** Most steps of the search. A run needs a few thousand. */
 const SEARCH_STEPS_MAX = 1_000_000
 
-const OUR_FAULT = 'this is most likely a fault of Putnext: please report it, with the definition and the seed'
+const OUR_FAULT =
+  'unless the message names a mistake of the machine, this is a fault of Putnext: report it, with the definition and the seed'
 
 export const groupMistake = (rule: MachineRule, text: string): Mistake =>
   new Mistake(rule, text, { hint: OUR_FAULT })

@@ -66,7 +66,10 @@ export class LedgeredMachine {
       return given
     }
     const query = (own: Ledgered, call: DrawnCall): LedgerAnswer => answer(own, call, NO_MOMENT)
-    const closing = ({ ledger, state }: Ledgered): Closing => ({ ledger, digest: digestOf(subject, state) })
+    const closing = ({ ledger, state }: Ledgered): Closing => ({
+      ledger,
+      digest: this.noting(() => digestOf(subject, state)),
+    })
     const snapshot = {
       save: ({ ledger, state }: Ledgered) => [
         Buffer.from(JSON.stringify(ledger)),

@@ -44,6 +44,28 @@ describe.skipIf(!compiled)(`cli/module${why}`, () => {
     expect(checked.stdout).toMatch(/all \d+ rules kept\n$/)
   })
 
+  it('new and check: a state machine passes, and a mistake in it is named with a seed that repeats it', () => {
+    expect(putnext('module', 'new', 'shop', '--kind', 'state-machine').code).toBe(0)
+    expect(putnext('module', 'check', 'shop/shop.ts', '--seed', '3').stdout).toMatch(
+      /1 seed\n.*all 11 rules kept/s,
+    )
+    const text = readFileSync(join(directory, 'shop/shop.ts'), 'utf8').replace('= nowMs', '= Date.now()')
+    writeFileSync(join(directory, 'shop/bad.ts'), text)
+    const { code, stdout } = putnext('module', 'check', 'shop/bad.ts', '--seeds', '5-9', '--json')
+    expect(code).toBe(3)
+    const line = text.split('\n').findIndex(one => one.includes('Date.now()')) + 1
+    expect(JSON.parse(stdout).result.results[0]).toMatchObject({
+      ok: false,
+      seed: 5,
+      hint: expect.stringContaining('putnext module check shop/bad.ts --seed 5'),
+      cause: {
+        text: expect.stringContaining('buy calls Date.now()'),
+        place: expect.stringContaining(`bad.ts:${line}`),
+      },
+    })
+    expect(putnext('module', 'check', 'shop/bad.ts', '--port', '80').stderr).toContain('only for modules')
+  })
+
   it("check: warns of the host's clock, and does not ask for options if a default is wrong", () => {
     writeFileSync(
       join(directory, 'rate.mjs'),
