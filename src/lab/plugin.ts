@@ -45,6 +45,8 @@ export interface LabHooks {
   readonly certifier?: LabCertifier
   /** Starts and restarts some nodes in place of the lab. The role of the plug-in `centre`. */
   readonly supervision?: LabSupervision
+  /** Modes `inproc` and `sim`: returns the keys that name folders which end with the lab. Called before each start. */
+  inHome?(file: NodeConfigInput, home: NodeHome): NodeKeys | undefined
   /** Mode `netns`: resolves when the plug-in's services on a node are ready. Called once all nodes run. */
   untilServing?(node: LabNode, control: ControlClient): Promise<unknown> | undefined
   /** Mode `sim`: services that every node has, unless its file says otherwise. */

@@ -30,6 +30,7 @@ import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
 import { startFilter } from './config/filter.ts'
 import { upperOf } from './config/own-link.ts'
 import { processorCount } from './config/processors.ts'
+import { placedServices } from './config/services.ts'
 import { DnsResolver } from './dns/resolver.ts'
 import type { NodeGuard } from './guard/node-guard.ts'
 import { givenAddresses, waitsForAddresses } from './links/given-addresses.ts'
@@ -252,12 +253,12 @@ export class Node {
 
   private async startServices(signal?: AbortSignal): Promise<void> {
     const { config, services } = this
-    if (Object.values(config.services).some(options => kernelAddressOf(options) !== null)) {
+    if (placedServices(config.services).some(({ entry }) => kernelAddressOf(entry) !== null)) {
       const { KernelServices } = await import('./running/kernel-services.ts')
       this.kernel = new KernelServices(this.runtime, this.machine, config)
     }
     await services.start(config.services, this.directory, signal, this.own.signed).catch(this.kernel?.rethrow)
-    await this.kernel?.opened(services.find)
+    await this.kernel?.opened(services)
   }
 
   /**

@@ -13,6 +13,9 @@ groups:
       - alert: StoreHasNoLeader
         expr: putnext_store_has_leader == 0
         for: 1m
+      - alert: StateMachineDoesNotServe
+        expr: putnext_state_machine_has_leader == 0 or putnext_state_machine_fault == 1
+        for: 1m
       - alert: DiskFull
         expr: putnext_disk_full == 1
       - alert: NoActiveCentre

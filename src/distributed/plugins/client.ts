@@ -4,6 +4,7 @@ import type { BalancerStatus } from '../service/balancer/service.ts'
 import type { FarmRequest } from './balancer/control-farm.ts'
 import type { RpcOptions } from './rpc/control-rpc.ts'
 import type { RpcCallLine } from './rpc/rpc-calls.ts'
+import type { MachineCallAnswer, MachineCallRequest } from './state-machine/control-call.ts'
 import { placeWithTicket } from './trust/ticket/ticket-place.ts'
 
 declare module '../../node/control/client.ts' {
@@ -18,6 +19,8 @@ declare module '../../node/control/client.ts' {
     /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
     farm(): Promise<BalancerStatus>
     changeFarm(request: FarmRequest): Promise<BalancerStatus>
+    /** @internal */
+    callStateMachine(request: MachineCallRequest, signal?: AbortSignal): AsyncGenerator<MachineCallAnswer>
   }
 }
 
@@ -31,6 +34,9 @@ export const distributedClient: ClientPart = {
     },
     announced() {
       return this.json('GET', '/names/announced')
+    },
+    callStateMachine(request, signal) {
+      return this.follow('POST', '/state-machines/call', request, signal)
     },
     farm() {
       return this.json('GET', '/farm')

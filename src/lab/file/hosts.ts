@@ -29,8 +29,8 @@ const OWN = `127.0.0.1 localhost
 export const hostsText = ({ name: lab, nodes }: Topology): string =>
   OWN +
   nodes
-    .flatMap(({ name, addresses }) =>
-      addresses.map(address => `${cidrAddress(address)} ${name} ${name}.${lab}\n`),
+    .flatMap(({ name, addresses, aliases = [] }) =>
+      addresses.map(address => `${[cidrAddress(address), name, `${name}.${lab}`, ...aliases].join(' ')}\n`),
     )
     .join('')
 

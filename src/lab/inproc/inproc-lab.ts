@@ -195,7 +195,8 @@ export class InprocLab implements LiveLab {
       folder: (name: string) => this.folderFor(name, sockets?.control),
     }
     Object.assign(file, this.certifier?.keysOf(node, home))
-    for (const { supervision } of labPlugins()) Object.assign(file, supervision?.keysOf(node, home))
+    for (const plugin of labPlugins())
+      Object.assign(file, plugin.inHome?.(file, home), plugin.supervision?.keysOf(node, home))
     const { hosts } = this
     const attach = async (started: Node): Promise<ControlPort | null> => {
       this.running.set(node.name, { node: started, port: null })

@@ -91,7 +91,7 @@ export class Launcher {
     for (const { name } of stacks)
       await this.passOn(directory.socket(name), agents[machineOf(topology, name)]!, `socket ${name}`)
     // A service may need nodes of a machine that came up later than its own.
-    await this.waitFor('services to be found by name', untilServing(directory, topology.nodes))
+    await this.waitFor('services to be ready', untilServing(directory, topology.nodes))
     this.journal.write({ kind: 'up' })
     for (const machine of agents.keys()) void this.followLogs(machine)
     return { result: 'up', roundTrips, grants }

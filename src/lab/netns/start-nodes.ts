@@ -78,7 +78,7 @@ export async function startNodes(place: LabPlace, journal: Journal, options: Sta
   await settleSharing(place, options.say)
   // Commands may have changed MAC addresses, or taken interfaces down and up.
   if (nodes.some(({ exec }) => exec.length > 0)) reserveNeighbours(place, namesOf(place.topology.nodes))
-  await reportIfSlow(options.say, 'services to be found by name', untilServing(place.directory, nodes))
+  await reportIfSlow(options.say, 'services to be ready', untilServing(place.directory, nodes))
 }
 
 /** @returns a function that starts a stack in its turn, waits until it is healthy, and says where it runs */

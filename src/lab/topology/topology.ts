@@ -37,7 +37,7 @@ export interface LabNode {
   readonly kind: NodeKind
   /** Its addresses, as `10.77.1.2/24`: at most one of each family, except on an Ethernet. */
   readonly addresses: readonly string[]
-  /** Further DNS names in lower case, which several nodes may share. Only simulated tests have them. */
+  /** Further DNS names in lower case, which several nodes may share. Simulated tests and plug-ins give them. */
   readonly aliases?: readonly string[]
   /** The addresses that are on its links; absent for none. */
   readonly onLinks?: readonly string[]

@@ -9,7 +9,7 @@ import { checkOwnLinks, upperOf } from './own-link.ts'
 import { checkProcessors } from './processors.ts'
 import { checkReplaced } from './replace.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
-import { configured, type ServiceName, servicePlaces } from './services.ts'
+import { configured, keysOfService, type ServiceName, servicePlaces } from './services.ts'
 
 export interface Contradiction {
   readonly path: ConfigPath
@@ -89,7 +89,7 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
     if (problem === null) return []
     return [
       {
-        path: ['services', name, ...(problem.key === undefined ? [] : [problem.key])],
+        path: ['services', name, ...(problem.key === undefined ? [] : problem.key.split('.'))],
         message: problem.message,
       },
     ]
@@ -100,11 +100,11 @@ function servicePorts(config: NodeConfig): Contradiction[] {
   const hasTrust = securityProvider()?.protects(config)
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
-  for (const { service, protocol, port } of servicePlaces(config.services, hasTrust)) {
+  for (const { service, owner, protocol, port } of servicePlaces(config.services, hasTrust)) {
     const place = `${protocol} ${port}`
     const other = taken.get(place)
-    if (other !== undefined && !found.some(({ path }) => path[1] === service))
-      found.push({ path: ['services', service], message: `port ${port} is ${other}'s already` })
+    if (other !== undefined && !found.some(({ path }) => path.at(-1) === service))
+      found.push({ path: keysOfService(owner), message: `port ${port} is ${other}'s already` })
     taken.set(place, service)
   }
   return found

@@ -64,6 +64,33 @@ export const configured = (services: ServicesConfig) =>
     return options === null ? [] : [{ name, info, options }]
   })
 
+/** A service that has its own ports and folder. */
+export interface PlacedService {
+  /** Its key under `services`. */
+  readonly name: ServiceName
+  /** Its key below that, if the declaration has `entryOf`. */
+  readonly hosted: string | null
+  readonly info: ServiceInfo
+  /** The options for the hooks of `info`. */
+  readonly options: unknown
+  /** The options that have the keys `port`, `directory`, `kernel` and `address`. */
+  readonly entry: unknown
+}
+
+/** As {@link configured}, but with each entry of a declaration that has `entryOf` by itself. */
+export const placedServices = (services: ServicesConfig): PlacedService[] =>
+  configured(services).flatMap(({ name, info, options }): PlacedService[] =>
+    info.entryOf === undefined
+      ? [{ name, hosted: null, info, options, entry: options }]
+      : Object.entries(info.split!(options)).map(([hosted, own]) => {
+          return { name, hosted, info, options: own, entry: info.entryOf!(own) }
+        }),
+  )
+
+/** The keys that lead to a service's entry in a node file. */
+export const keysOfService = ({ name, hosted }: PlacedService): string[] =>
+  hosted === null ? ['services', name] : ['services', name, hosted]
+
 /** The ports of a service, on a node with or without `trust`. */
 export const portsOf = (info: ServiceInfo, options: unknown, hasTrust: boolean): readonly ServicePort[] =>
   (hasTrust ? info.underTrust?.ports?.(options) : undefined) ?? info.ports?.(options) ?? []
@@ -71,7 +98,11 @@ export const portsOf = (info: ServiceInfo, options: unknown, hasTrust: boolean):
 export const servicePlaces = (
   services: ServicesConfig,
   hasTrust = false,
-): (ServicePort & { readonly service: ServiceName })[] =>
-  configured(services).flatMap(({ name, info, options }) =>
-    portsOf(info, options, hasTrust).map(port => ({ service: name, ...port })),
+): (ServicePort & { readonly service: string; readonly owner: PlacedService })[] =>
+  placedServices(services).flatMap(owner =>
+    portsOf(owner.info, owner.options, hasTrust).map(port => ({
+      service: owner.hosted ?? owner.name,
+      owner,
+      ...port,
+    })),
   )

@@ -70,6 +70,7 @@ function servicesOf({ services = [] }: NodeConfigInput): [name: string, options:
 
 function reasonOfService(name: string, options: unknown): string | null {
   const info = declaredServices().find(([known]) => known === name)?.[1]
+  if (info?.entryOf !== undefined && Object.keys(info.split!(options)).length === 0) return null
   if (info?.sharesProcess !== true) return `it runs the service ${name}`
   return kernelAddressOf(options) === null ? null : `its service ${name} uses the kernel's sockets`
 }

@@ -17,10 +17,10 @@ import type { AnyDriver } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { trustOf } from '../../stack/transport/trust.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { configured, portsOf } from '../config/services.ts'
+import { type PlacedService, placedServices, portsOf } from '../config/services.ts'
 import { hostPortInUse, rethrowKernelError } from '../network/port-in-use.ts'
-import type { ServiceContext } from '../services/declaration.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
+import type { RunningServices } from './running-services.ts'
 
 /** A socket loop with empty hooks, because a node's loop wakes by itself when a callback queues work. */
 const loopOf = (runtime: Runtime): SocketLoop => ({
@@ -31,8 +31,6 @@ const loopOf = (runtime: Runtime): SocketLoop => ({
   gathers: gatherer => queueMicrotask(() => gatherer.flush()),
 })
 
-type Configured = ReturnType<typeof configured>[number]
-
 export class KernelServices {
   /** For errors from the start of the services. */
   readonly rethrow = rethrowKernelError
@@ -40,7 +38,7 @@ export class KernelServices {
   private readonly drivers: Readonly<Record<'tcp' | 'udp', AnyDriver>>
   private readonly machine: Machine
   private readonly hasTrust: boolean
-  private readonly services: readonly Configured[]
+  private readonly services: readonly PlacedService[]
 
   /** Create it before the services start. @throws StackError `ERR_NOT_SUPPORTED` in a simulation */
   constructor(runtime: Runtime, machine: Machine, { services }: NodeConfig) {
@@ -50,7 +48,7 @@ export class KernelServices {
       })
     this.machine = machine
     this.hasTrust = trustOf(runtime) !== null
-    this.services = configured(services).filter(({ options }) => kernelAddressOf(options) !== null)
+    this.services = placedServices(services).filter(({ entry }) => kernelAddressOf(entry) !== null)
     this.sockets = new KernelSockets(loopOf(runtime))
     this.drivers = {
       tcp: builtIn({ ...tcpDriver(this.sockets), name: 'kernel-tcp' }),
@@ -59,8 +57,8 @@ export class KernelServices {
     for (const service of this.services) if (service.info.listenAgain === undefined) this.lead(service)
   }
 
-  private lead({ info, options }: Configured): void {
-    const address = kernelAddressOf(options)!
+  private lead({ info, options, entry }: PlacedService): void {
+    const address = kernelAddressOf(entry)!
     for (const { protocol, port } of portsOf(info, options, this.hasTrust))
       for (const each of info.usesUdpToo === true ? (['tcp', 'udp'] as const) : [protocol])
         setListenDriver(this.sockets.runtime, each, port, { driver: this.drivers[each], address })
@@ -70,12 +68,13 @@ export class KernelServices {
    * After the services have started: waits until all listen.
    * @throws StackError `ERR_ADDR_IN_USE`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_ACCESS`
    */
-  async opened(find: ServiceContext['find']): Promise<void> {
+  async opened(started: Pick<RunningServices, 'hostedBy' | 'find'>): Promise<void> {
     for (const service of this.services) {
-      const { info, options } = service
+      const { info, hosted, options } = service
       if (info.listenAgain === undefined) continue
       this.lead(service)
-      await info.listenAgain(options, find(info)!.running).catch(rethrowKernelError)
+      const running = hosted === null ? started.find(info)!.running : started.hostedBy(info).get(hosted)!
+      await info.listenAgain(options, running).catch(rethrowKernelError)
     }
     for (const { driverState: end } of [...this.sockets.runtime.streams]) {
       if (!(end instanceof KernelListening)) continue

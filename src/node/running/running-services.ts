@@ -280,6 +280,14 @@ export class RunningServices {
       | { options: Options; running: Running }
       | undefined) ?? null
 
+  /** The users' services that a declaration runs, by name. @internal */
+  hostedBy<Options, Running extends RunningService>(
+    service: ServiceInfo<Options, Running>,
+  ): Map<string, Running> {
+    const hosts = this.started.filter(({ info, hosted }) => info === (service as object) && hosted !== null)
+    return new Map(hosts.map(({ hosted, running }) => [hosted!, running as Running]))
+  }
+
   get counters(): PartCounters {
     const parts: Record<string, Record<string, number>> = {}
     for (const { name, hosted, info, running } of this.started) {

@@ -238,6 +238,12 @@ export interface ServiceInfo<
   readonly loadsCode?: boolean
   /** Divides the options among users' services, by name. Each is started, and restarted, by itself. */
   split?(options: NoInfer<Options>): Readonly<Record<string, NoInfer<Options>>>
+  /**
+   * Returns the entry of one result of `split`, if users' services have the keys of a built-in one: `port`, `directory`,
+   * `kernel` and `address`. Each then has its ports and its rule under its own name.
+   * @internal
+   */
+  entryOf?(options: NoInfer<Options>): object
   /** Applies new options, or a change of the services that it found, in place of a restart. @throws StackError */
   change?(options: NoInfer<Options>, running: NoInfer<Running>): void
   readonly underTrust?: ServiceTrust<NoInfer<Options>>

@@ -13,6 +13,8 @@ import { type ProbedStack, type ProbeReading, StackProbe } from './stack-probe.t
 const MARKED_EVENTS: ReadonlySet<string> = new Set([
   'store.leads',
   'store.follows',
+  'machine.leads',
+  'machine.follows',
   'election.won',
   'member.out',
   'farm.well',

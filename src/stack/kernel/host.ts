@@ -1,4 +1,6 @@
 /** `putnext/kernel`: a socket host backed by the kernel's sockets. */
+import dns from 'node:dns'
+import type { LookupFunction } from 'node:net'
 import type { Keepalive, SocketHost } from '../socket/host.ts'
 import { ProgramHold } from '../socket/program-hold.ts'
 import { makeHangup } from '../streams/condition.ts'
@@ -47,6 +49,7 @@ export interface KernelHost extends SocketHost, AsyncDisposable {
 class Host implements KernelHost {
   readonly runtime: Runtime
   readonly keepalive: Keepalive
+  readonly systemLookup: LookupFunction = (name, options, callback) => dns.lookup(name, options, callback)
   private readonly loop: KernelLoop
   private readonly sockets: KernelSockets
   private readonly holds = new ProgramHold()

@@ -60,6 +60,8 @@ export interface SocketHost {
   whyNoName?(name: string): string
   /** Resolves names like `dns.lookup`, for sockets without their own lookup. Default: `lookup.ts`. */
   readonly lookup?: LookupFunction | undefined
+  /** The machine's resolver, on the kernel's sockets. Sockets do not use it by themselves. @internal */
+  readonly systemLookup?: LookupFunction
   /** Only for `putnext/simulate`. */
   readonly program?: HostedProgram
 }

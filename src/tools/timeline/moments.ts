@@ -32,7 +32,9 @@ export function momentOf(
 
   const nodeState = (name: string): NodeState => {
     const roles = (byTarget.get(name) ?? []).filter(one => one.kind === 'role')
-    const term = roles.find(one => one.term !== undefined)?.term
+    // A node may be in several groups. The map shows the role of a leader first, so the term must be of that group.
+    const terms = roles.filter(one => one.term !== undefined)
+    const term = (terms.find(one => one.role === 'leader') ?? terms[0])?.term
     return {
       ...ratesOf(name),
       ...pingsOf(name),

@@ -47,6 +47,7 @@ const SERVER_RULES = new Map([
   [0x20706e05, 'jobs'],
   [0x20706e08, 'mapreduce'],
   [0x20706e11, 'centre-nodes'],
+  [0x20706e12, RAFT_RULE], // state machine
 ])
 
 /** RFC 5531 §8.3: lower numbers are assigned to standard programs, such as NFS. */

@@ -1,5 +1,5 @@
 /** Makes a node's RPC use the transport that its file names. */
-import { declaredServices } from '../../../node/config/services.ts'
+import { declaredServices, placedServices } from '../../../node/config/services.ts'
 import { loadModuleFile, trialCode } from '../../../node/modules/module-loader.ts'
 import type { Node } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -9,10 +9,11 @@ import { type ChosenTransport, chooseTransport } from '../../../stack/transport/
 
 /** The usual ports of the services, and those that the file names. Any other is checked when it is first called. */
 function calledPorts({ config }: Node): Set<number> {
-  const ports = declaredServices().flatMap(([name, { rpcPort }]) =>
-    rpcPort === undefined ? [] : [rpcPort, (config.services[name] as { port?: number } | null)?.port],
-  )
-  return new Set([config.cluster?.port, ...ports].filter(port => port !== undefined))
+  const usual = declaredServices().map(([, { rpcPort }]) => rpcPort)
+  const named = placedServices(config.services)
+    .filter(({ info }) => info.rpcPort !== undefined)
+    .map(({ entry }) => (entry as { port?: number }).port)
+  return new Set([config.cluster?.port, ...usual, ...named].filter(port => port !== undefined))
 }
 
 function unknownTransport(name: string, reliable: readonly { readonly name: string }[]): StackError {

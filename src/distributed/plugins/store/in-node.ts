@@ -5,6 +5,7 @@ import type { NodePlugin } from '../../../node/plugin.ts'
 import { gauge } from '../../../node/status/metrics.ts'
 import { auditOf } from '../../../stack/transport/audit.ts'
 import { store } from '../../service/store/declaration.ts'
+import { machineMembersOf } from '../state-machine/in-node.ts'
 
 export type DiskUser = 'store' | 'audit'
 
@@ -45,8 +46,8 @@ export const storeInNode: Partial<NodePlugin> = {
     return [
       gauge(
         'putnext_disk_full',
-        'Whether the store or the audit log has no room.',
-        fullDisks(node).length > 0,
+        'Whether the store, a state machine or the audit log has no room.',
+        fullDisks(node).length > 0 || machineMembersOf(node).some(([, { isDiskFull }]) => isDiskFull),
       ),
       gauge('putnext_store_has_leader', 'Whether this member knows a leader.', member?.hasLeader),
       gauge('putnext_store_is_leader', 'Whether this member leads.', member?.isLeader),

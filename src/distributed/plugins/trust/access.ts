@@ -1,9 +1,8 @@
 /** GET /access: the ports of a running node, and the callers that each admits. */
 
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { configured, portsOf } from '../../../node/config/services.ts'
+import { type PlacedService, placedServices, portsOf } from '../../../node/config/services.ts'
 import type { Node } from '../../../node/node.ts'
-import type { ServiceInfo } from '../../../node/services/declaration.ts'
 import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
 import { ANYONE, listeningPorts, type PortAccess } from '../../../node/status/port-access.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
@@ -53,8 +52,8 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
   }
 }
 
-function placesOf(info: ServiceInfo, options: unknown, { trust, transport = 'tcp' }: NodeConfig) {
-  const address = kernelAddressOf(options)
+function placesOf({ info, options, entry }: PlacedService, { trust, transport = 'tcp' }: NodeConfig) {
+  const address = kernelAddressOf(entry)
   // A service that listens again on the kernel's sockets also stays on the node's links.
   const places = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
   const carrier = info.rpcPort === undefined || transport === 'tcp' ? {} : { transport }
@@ -69,8 +68,9 @@ function placesOf(info: ServiceInfo, options: unknown, { trust, transport = 'tcp
 
 function declaredPorts(config: NodeConfig): PortAccess[] {
   const hasTrust = config.trust !== undefined
-  return configured(config.services).flatMap(({ name, info, options }) =>
-    placesOf(info, options, config).flatMap(({ plain = false, ...place }): PortAccess[] => {
+  return placedServices(config.services).flatMap(owner =>
+    placesOf(owner, config).flatMap(({ plain = false, ...place }): PortAccess[] => {
+      const [name, info] = [owner.hosted ?? owner.name, owner.info]
       const callers = hasTrust && info.underTrust?.hasOwnTls !== true ? callersOf(config, name) : ANYONE
       if (hasTrust && place.protocol === 'tcp' && !plain) {
         const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)

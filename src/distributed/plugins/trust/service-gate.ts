@@ -1,6 +1,6 @@
 /** Puts a node's services behind its `trust`. Only a node that has the key loads this file. */
 
-import { configured, portsOf, type ServicesConfig } from '../../../node/config/services.ts'
+import { placedServices, portsOf, type ServicesConfig } from '../../../node/config/services.ts'
 import { setPlainPeers } from '../../../stack/socket/trusted.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { setGate } from '../../../stack/transport/gate.ts'
@@ -18,9 +18,12 @@ export function startGate(
   plain: readonly string[],
   gate = new NodeGate(runtime, trust),
 ): NodeGate {
-  gate.services = configured(services).flatMap(({ name, info, options }): GatedService[] => {
+  gate.services = placedServices(services).flatMap(({ info, options, ...keys }): GatedService[] => {
+    const name = keys.hosted ?? keys.name
     const { protocols, checksCalls, hosted, hasOwnTls = false } = info.underTrust ?? {}
-    const users = (hosted?.(options) ?? []).map(each => ({ name: each, ports: [], isUsers: true }))
+    // A service that has an entry declares its ports, and opens no others.
+    const names = keys.hosted === null ? (hosted?.(options) ?? []) : []
+    const users = names.map(each => ({ name: each, ports: [], isUsers: true }))
     return [{ name, ports: portsOf(info, options, true), protocols, checksCalls, hasOwnTls }, ...users]
   })
   setPlainPeers(runtime, plain)

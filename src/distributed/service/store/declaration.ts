@@ -3,12 +3,13 @@
 import * as v from 'valibot'
 import { declareService, onTcp, type ServiceContext } from '../../../node/services/declaration.ts'
 import { addressNeedsKernel, type KernelPlace, kernelKeys } from '../../../node/services/kernel-options.ts'
-import { directoryOption, portOption, size, wholeNumber } from '../../../node/services/options.ts'
+import { directoryOption, portOption, size } from '../../../node/services/options.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { RAFT_RULE, STORE_PORT } from '../../store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../store/server/client-limits.ts'
 import type { StoreServer } from '../../store/server/server.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'
+import { electionMsOption, snapshotBytesOption } from './group-options.ts'
 
 const STORE_NAME_MAX = 63
 /** Smallest segment of a store's log, in bytes: with less, each transaction would have its own file. */
@@ -76,14 +77,6 @@ const clientLimits = v.pipe(
   v.transform(given => given as Partial<ClientLimits> | undefined),
 )
 
-/**
- * Range of the election timeout, in ms. Below it, members mistake a busy machine for a dead one; above it, a dead
- * machine would go unnoticed.
- */
-const ELECTION_MS_MIN = 10
-const ELECTION_MS_MAX = 60_000
-const ELECTION = `must be a whole number of milliseconds, ${ELECTION_MS_MIN} to ${ELECTION_MS_MAX}`
-
 const options = v.pipe(
   v.optional(
     v.union(
@@ -114,13 +107,10 @@ const options = v.pipe(
             v.optional(size(SEGMENT_BYTES_MIN, 2 ** 30)),
             v.description('Size of each log file (16MiB)'),
           ),
-          snapshotBytes: v.pipe(
-            v.optional(size(1_024, 2 ** 40)),
-            v.description(
-              'Log size that triggers a snapshot (64MiB). If the last snapshot was larger, its size ' +
-                'applies instead. Members of a replicated store take snapshots up to 30 % earlier, so that ' +
-                'they do not all do so at once',
-            ),
+          snapshotBytes: snapshotBytesOption(
+            'Log size that triggers a snapshot (64MiB). If the last snapshot was larger, its size ' +
+              'applies instead. Members of a replicated store take snapshots up to 30 % earlier, so that ' +
+              'they do not all do so at once',
           ),
           replicated: v.pipe(
             v.optional(v.boolean()),
@@ -129,15 +119,7 @@ const options = v.pipe(
                 'on it or adds it to an existing store',
             ),
           ),
-          electionMs: v.pipe(
-            v.optional(wholeNumber(ELECTION_MS_MIN, ELECTION_MS_MAX, ELECTION)),
-            v.description(
-              `Election timeout in milliseconds, ${ELECTION_MS_MIN} to ${ELECTION_MS_MAX} (500). Members ` +
-                "wait up to twice this time for a silent leader. They wait less if the leader's guard " +
-                '(watchdog) or a router refuses their connections. Raise the timeout for slow machines or ' +
-                'links',
-            ),
-          ),
+          electionMs: electionMsOption,
           limits: clientLimits,
           ...kernelKeys,
         }),

@@ -11,7 +11,7 @@ import { OPEN_CALLS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import { BATCH_CALLS } from '../machine-types.ts'
 import { NO_LEADER } from '../refusal.ts'
 import { CLOSED, callError, cancelled, type Failure, failureOf, timedOut } from './failure.ts'
-import { isTemporary, type MachineLink } from './link.ts'
+import { type CallLink, isTemporary } from './link.ts'
 
 /** Size of the arguments at which a batch takes no further call. */
 const BATCH_BYTES = VALUE_BYTES_MAX
@@ -51,7 +51,7 @@ export type SendBatch = (calls: readonly Call[], queue: CallQueue) => Promise<vo
 
 export class CallQueue {
   private readonly runtime: Runtime
-  private readonly link: MachineLink
+  private readonly link: CallLink
   private readonly machine: string
   private readonly send: SendBatch
   /** In the order in which they were made. */
@@ -69,7 +69,7 @@ export class CallQueue {
     for (const call of this.bySignal.get(signal) ?? []) this.fail(call, cancelled(signal))
   }
 
-  constructor(runtime: Runtime, link: MachineLink, machine: string, send: SendBatch) {
+  constructor(runtime: Runtime, link: CallLink, machine: string, send: SendBatch) {
     this.runtime = runtime
     this.link = link
     this.machine = machine

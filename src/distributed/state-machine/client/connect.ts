@@ -2,6 +2,7 @@
 import { pause } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
+import { lookupOf } from '../../../stack/socket/lookup.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { encodeArgument, readReply } from '../calls.ts'
@@ -10,7 +11,8 @@ import { configuredMembers, placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
 import { callError, cancelled, failureOf, timedOut } from './failure.ts'
-import { linkToLeader, type MachineLink, type Search } from './link.ts'
+import { LateLink } from './late-link.ts'
+import { type CallLink, linkToLeader, type MachineLink, type Search } from './link.ts'
 import { ClientSession } from './session.ts'
 
 const TIMEOUT_MS = 30_000
@@ -23,7 +25,7 @@ const CONNECT_OPTIONS = ['members', 'port', ...CALL_OPTIONS]
 export interface StateMachineConnectOptions {
   /**
    * Names or addresses of some members, each perhaps with a port. The client learns the others from them. Default: the
-   * members that the node's file lists for this machine.
+   * members that the node's file lists for this machine, or else the hosts that have the machine's name.
    */
   readonly members?: readonly string[]
   /** Port of the members that are listed without one. Default: 7386. */
@@ -54,6 +56,7 @@ export type StateMachineClient<Machine extends StateMachine = StateMachine> = St
 /**
  * Connects to a replicated state machine, and waits until it has a leader. The client follows the leader through
  * failovers, and each command takes effect at most once. See docs/reference/state-machines.md#calls.
+ * If the members come from the node's file, it returns at once and the calls wait, so a service can connect in `start`.
  * @throws RpcError if no leader answers in time, or something else answers at an address
  */
 export async function connectStateMachine<Machine extends StateMachine>(
@@ -65,23 +68,36 @@ export async function connectStateMachine<Machine extends StateMachine>(
   need(isStateMachine(machine), `${call} needs a state machine`, 'pass the result of defineStateMachine()')
   checkWait(call, options, CONNECT_OPTIONS, "as in { members: ['n1', 'n2', 'n3'] }")
   const { timeoutMs = TIMEOUT_MS, signal } = options
-  const link = await linkWithin(host, machine.name, membersOf(host, machine.name, options), timeoutMs, signal)
+  const { name } = machine
+  const isFromFile = options.members === undefined && options.port === undefined && !signal?.aborted
+  const configured = isFromFile ? configuredMembers.get(host.runtime)?.get(name) : undefined
+  const link =
+    configured === undefined
+      ? await linkWithin(host, name, await membersOf(host, name, options), timeoutMs, signal)
+      : new LateLink(host, name, configured)
   return clientOn(host, machine, link, timeoutMs) as StateMachineClient<Machine>
 }
 
-function membersOf(
-  { runtime }: SocketHost,
+async function membersOf(
+  host: SocketHost,
   name: string,
-  { members, port }: StateMachineConnectOptions,
-): readonly MemberAddress[] {
-  if (members !== undefined) return placesOf(members, port ?? STATE_MACHINE_PORT)
-  const configured = configuredMembers.get(runtime)?.get(name)
-  if (configured !== undefined && port === undefined) return configured
-  const why = configured === undefined ? `this node's file does not name ${name}` : 'port applies to them'
+  { members, port = STATE_MACHINE_PORT }: StateMachineConnectOptions,
+): Promise<readonly MemberAddress[]> {
+  const listed = members ?? (await addressesOf(host, name))
+  if (members !== undefined || listed.length > 0) return placesOf(listed, port)
+  const why = `this node's file does not name ${name}, and no host has that name`
   throw new StackError('ERR_BAD_ARGUMENT', `connectStateMachine() needs members: ${why}`, {
     hint: "as in { members: ['n1', 'n2', 'n3'] }",
   })
 }
+
+/** Nodes and labs give their programs the machine's name as a host name of all members. */
+const addressesOf = (host: SocketHost, name: string): Promise<string[]> =>
+  new Promise(resolve =>
+    (host.systemLookup ?? lookupOf(host))(name, { all: true }, (error, found) =>
+      resolve(error || typeof found === 'string' ? [] : [...new Set(found.map(one => one.address))]),
+    ),
+  )
 
 async function linkWithin(
   host: SocketHost,
@@ -117,7 +133,7 @@ async function linkWithin(
   throw callError(name, signal?.aborted ? cancelled(signal) : timedOut(timeoutMs, search.obstacle), false)
 }
 
-function clientOn(host: SocketHost, machine: StateMachine, link: MachineLink, usualMs: number): object {
+function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usualMs: number): object {
   const { runtime } = host
   const session = new ClientSession(link, { machine: machine.name, machineVersion: machine.version })
   const commands = new CallQueue(runtime, link, machine.name, (calls, queue) =>

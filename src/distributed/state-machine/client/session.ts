@@ -5,7 +5,7 @@ import type { CallsReply, MachineLabel } from '../machine-types.ts'
 import { errorOf } from '../refusal.ts'
 import type { Call, CallQueue } from './call-queue.ts'
 import type { Failure } from './failure.ts'
-import type { MachineLink } from './link.ts'
+import type { CallLink } from './link.ts'
 
 /** Time after which an attempt is repeated although the leader has not changed. */
 const ATTEMPT = { timeoutMs: 10_000 }
@@ -18,13 +18,13 @@ const SESSION_LOST: Failure = {
 }
 
 export class ClientSession {
-  private readonly link: MachineLink
+  private readonly link: CallLink
   private readonly label: MachineLabel
   /** 0 while there is no session. */
   private id = 0
   private lastNumber = 0
 
-  constructor(link: MachineLink, label: MachineLabel) {
+  constructor(link: CallLink, label: MachineLabel) {
     this.link = link
     this.label = label
   }

@@ -93,6 +93,7 @@ function inputsOf({ args, out }: Invocation): SweepInputs {
 async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invocation): Promise<Topology> {
   const { args, out, signal } = invocation
   let first: Topology | undefined
+  const warnings = new Set<string>()
   for (const combination of plan.combinations) {
     const done = out.waiting(`checking ${combinationText(combination)}`)
     try {
@@ -102,7 +103,10 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
         throw new UsageError('the mode differs', 'run a separate sweep for each mode')
       await checkOwnOptions(args.required('FILE'), topology)
       await checkModuleFiles(topology, topology.nodes)
-      await tryStartAll(trialConfigs(topology))
+      for (const text of await tryStartAll(trialConfigs(topology))) {
+        if (!warnings.has(text)) out.warn(text)
+        warnings.add(text)
+      }
       if (topology.mode !== 'sim') checkPlayable(topology)
     } catch (error) {
       if (error instanceof Error && plan.combinations.length > 1)

@@ -224,7 +224,8 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
 async function dryRun(topology: Topology, { args, out, host }: Invocation): Promise<undefined> {
   const { name, mode, nodes, links } = topology
   await checkModuleFiles(topology, nodes)
-  await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
+  const warnings = await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
+  for (const text of warnings) out.warn(text)
   const isChange = args.flag('reconfigure') && mode === 'netns'
   const isUp = isChange && new LabDirectory(name).exists
   const change = isUp ? previewChange(new RunningLab(name, loadShim()), topology) : null
@@ -234,7 +235,9 @@ async function dryRun(topology: Topology, { args, out, host }: Invocation): Prom
   const sizes = `${counted(nodes.length, 'node')}, ${counted(links.length, 'link')}`
   const result = { ...describe(topology), ...(change === null ? {} : { change: change.nodes }) }
   const table = tableText([['NODE', 'KIND', ...(machines ? ['MACHINE'] : []), 'ADDRESSES'], ...rows])
-  const text = `${table}\nlab ${name} (${mode}), ${sizes}: nothing wrong`
+  const found =
+    warnings.length === 0 ? 'nothing wrong' : `it can start, with ${counted(warnings.length, 'warning')}`
+  const text = `${table}\nlab ${name} (${mode}), ${sizes}: ${found}`
   // Released scripts read JSON here, also without --json.
   out.report(result, host.stdout.isTTY === true ? text : JSON.stringify(result, null, 2))
   if (isChange)

@@ -1,7 +1,7 @@
 /** `--dry-run` and a start agree on each file, and the dry run changes nothing. */
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { dryRunFolder, pushing, serving, tunnel, wire } from '../../../../test/support/cli/dry-run.ts'
 
@@ -46,6 +46,18 @@ describe('--dry-run', () => {
     expect(said.code).toBe(0)
     expect(said.stderr).toContain('no driver is named "serial"')
     expect(said.stdout).toContain('it can start, with 1 warning')
+  })
+
+  it('warns of them in a lab too, with the name of the node', async () => {
+    const lab = {
+      mode: 'inproc',
+      modules: ['mini-tcp', 'plain-udp'].map(name => resolve(`docs/examples/modules/${name}.ts`)),
+      nodes: { a: { replace: { udp: 'plain-udp' } }, b: null },
+      links: ['a -- b'],
+    }
+    const said = await run(['lab', 'up', write(lab), '--dry-run'])
+    expect(said.code).toBe(0)
+    expect(said.stderr).toMatch(/node a: .*uses the built-in TCP/)
   })
 
   it('opens no device, writes no file and runs no program', async () => {

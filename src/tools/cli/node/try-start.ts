@@ -5,7 +5,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { World } from '../../../lab/sim/world.ts'
 import type { NodeConfig } from '../../../node/config/config.ts'
-import { configured } from '../../../node/config/services.ts'
+import { keysOfService, placedServices } from '../../../node/config/services.ts'
 import { isGiven } from '../../../node/links/given-addresses.ts'
 import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
 import { withContext } from '../../../node/links/links.ts'
@@ -31,24 +31,24 @@ const dryCapture = makeCaptureModule(path => {
 /** Leaves out the settings that depend on the host or a DHCP server. */
 function onItsOwn({ ipc, ...config }: NodeConfig): NodeConfig {
   const learns = config.links.some(isGiven)
-  const services = Object.entries(config.services).map(([name, options]) => {
-    const { kernel, address } = kernelPlaceOf(options)
-    return [
-      name,
-      kernel || (learns && address)
-        ? { ...(options as object), kernel: undefined, address: undefined }
-        : options,
-    ]
-  })
+  const services: Record<string, unknown> = { ...config.services }
+  for (const { name, hosted, entry } of placedServices(config.services)) {
+    const { kernel, address } = kernelPlaceOf(entry)
+    if (!kernel && !(learns && address)) continue
+    const onNode = { ...(entry as object), kernel: undefined, address: undefined }
+    services[name] = hosted === null ? onNode : { ...(services[name] as object), [hosted]: onNode }
+  }
   const routes = config.routes.filter(({ link }) => link !== undefined || !learns)
-  return { ...config, arena: { size: ARENA_BYTES }, routes, services: Object.fromEntries(services) }
+  return { ...config, arena: { size: ARENA_BYTES }, routes, services: services as NodeConfig['services'] }
 }
 
 /** The simulated disk is empty, so look at the host's for a file where the node will make a folder. */
 function folderMistakes({ services }: NodeConfig, dryRuns: readonly DryRun[], directory: string): string[] {
-  const folders = configured(services)
-    .filter(({ info }) => info.inLab?.['directory'] === 'own-folder')
-    .map(({ name, options }) => [`services.${name}`, (options as { directory?: string }).directory])
+  const folders = placedServices(services)
+    .filter(
+      ({ info, hosted }) => info.inLab?.[hosted === null ? 'directory' : '*.directory'] === 'own-folder',
+    )
+    .map(one => [keysOfService(one).join('.'), (one.entry as { directory?: string }).directory])
   return [...folders, ...dryRuns.flatMap(one => Object.entries(one.folders))].flatMap(([key, folder]) => {
     let path = resolve(directory, folder ?? '/')
     while (!existsSync(path) && path !== dirname(path)) path = dirname(path)
@@ -95,8 +95,16 @@ export async function tryStart(config: NodeConfig, directory: string): Promise<s
   return warnings
 }
 
-/** @param configs - the nodes of a lab, whose paths are absolute */
-export async function tryStartAll(configs: Iterable<NodeConfig>): Promise<void> {
-  for (const config of configs)
-    await tryStart(config, '/').catch(error => Promise.reject(withContext(`node ${config.name}`, error)))
+/**
+ * @param configs - the nodes of a lab, whose paths are absolute
+ * @returns warnings, each with the name of its node
+ */
+export async function tryStartAll(configs: Iterable<NodeConfig>): Promise<string[]> {
+  const warnings: string[] = []
+  for (const config of configs) {
+    const node = `node ${config.name}`
+    const texts = await tryStart(config, '/').catch(error => Promise.reject(withContext(node, error)))
+    warnings.push(...texts.map(text => `${node}: ${text}`))
+  }
+  return warnings
 }

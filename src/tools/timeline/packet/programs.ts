@@ -14,6 +14,7 @@ const program = (name: string, procedures: string): ProgramNames => ({
 
 export const RAFT_PROGRAM = 0x2070_6e02
 export const ELECTION_PROGRAM = 0x2070_6e03
+export const MACHINE_PROGRAM = 0x2070_6e12
 const RPCBIND_PROGRAM = 100_000
 
 const PORTMAP = program('rpcbind', 'set unset getport dump callit')
@@ -60,6 +61,13 @@ const PROGRAMS: ReadonlyMap<number, ProgramNames> = new Map([
   [0x2070_6e0c, program('objects', 'hold release')],
   [0x2070_6e10, program('centre', 'follow fetch')],
   [0x2070_6e11, program('commands', 'ask change')],
+  [
+    MACHINE_PROGRAM,
+    program(
+      'state machine',
+      'describe open_session commands queries close_session report - - - - - - - - - - - leader members found change_members',
+    ),
+  ],
 ])
 
 /** Numbers stand for names that are not known. */

@@ -1,11 +1,14 @@
 /** ONC RPC (RFC 5531) at the beginning of a packet's payload, and the messages of `raft.x` and `election.x` in it. */
 import { i32 } from '../../../stack/base/bytes.ts'
 import type { PacketHead } from './head.ts'
-import { ELECTION_PROGRAM, procedureNames, RAFT_PROGRAM } from './programs.ts'
-import type { PayloadWords } from './words.ts'
+import { ELECTION_PROGRAM, MACHINE_PROGRAM, procedureNames, RAFT_PROGRAM } from './programs.ts'
+import { type PayloadWords, printable } from './words.ts'
 
 /** The procedure that carries the messages, in both programs. */
 const SAY = 1
+/** The procedures of `machine.x` that carry calls. */
+const COMMANDS = 3
+const QUERIES = 4
 const REFUSALS = [
   '',
   'no such program',
@@ -37,6 +40,14 @@ class Words {
   skip(words: number): this {
     this.at += words * 4
     return this
+  }
+
+  /** Null if the head ends before the text does. */
+  text(): string | null {
+    const length = this.word()
+    const bytes = this.bytes.subarray(this.at, this.at + length)
+    this.skip(Math.ceil(length / 4))
+    return bytes.length === length ? printable(bytes) : null
   }
 
   skipOpaque(): this {
@@ -129,6 +140,16 @@ function electionMessage(words: Words): Message {
   return messages[kind] ?? ['message']
 }
 
+/** Names the machine and the first call, and never shows an argument. @returns null if the head is too short */
+function machineCalls(words: Words, isCommand: boolean): string | null {
+  const machine = words.text()
+  // The version; for commands also the session and the first open number, and then the number of the call.
+  const count = words.skip(isCommand ? 5 : 1).word()
+  const name = words.skip(isCommand ? 2 : 0).text()
+  if (machine === null || name === null) return null
+  return `${isCommand ? 'command' : 'query'} ${name} of ${machine}${count > 1 ? `, and ${count - 1} more` : ''}`
+}
+
 /**
  * A reply does not name its program, and few of its bytes are fixed. So it is one only if its call was seen.
  * @param call - the packet with the call that `head` answers
@@ -159,7 +180,9 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
     // Credentials and verifier.
     asked.skip(1).skipOpaque().skip(1).skipOpaque()
     if (isOfElection) return describe(...electionMessage(asked))
-    if (!isSay) return describe(`${names.procedure} call`)
+    const hasCalls = program === MACHINE_PROGRAM && (procedure === COMMANDS || procedure === QUERIES)
+    const calls = hasCalls ? machineCalls(asked, procedure === COMMANDS) : null
+    if (!isSay) return describe(calls ?? `${names.procedure} call`)
     // The cluster, and the sender's id, name, address and port.
     asked.skip(4).skipOpaque().skipOpaque().skip(1)
     return describe(...raftMessages(asked, 'greeting'))

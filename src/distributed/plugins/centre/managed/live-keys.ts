@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeConfig } from '../../../../node/config/config.ts'
 import { contradictions } from '../../../../node/config/meaning.ts'
-import { configured, declaredServices } from '../../../../node/config/services.ts'
+import { configured, declaredServices, placedServices } from '../../../../node/config/services.ts'
 import { isGiven } from '../../../../node/links/given-addresses.ts'
 import { isSameButModules } from '../../../../node/links/link-modules.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
@@ -90,7 +90,10 @@ function isLiveService(name: string, ...configs: NodeConfig[]): boolean {
     const isFixed = declaredServices().some(
       ([other, { fixes = [] }]) => fixes.includes(name) && optionsOf(other) !== null,
     )
-    return !isFixed && kernelAddressOf(optionsOf(name)) === null
+    const isOnKernel = placedServices(services).some(
+      one => one.name === name && kernelAddressOf(one.entry) !== null,
+    )
+    return !isFixed && !isOnKernel
   })
 }
 

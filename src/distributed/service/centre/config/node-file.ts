@@ -42,7 +42,7 @@ export function ownKeysOf(own: NodeFile, values: NodeFile): readonly TreePath[] 
 }
 
 /** Services whose entries name a module. */
-const HOSTING_SERVICES = ['own', 'programs']
+const HOSTING_SERVICES = ['own', 'programs', 'stateMachines']
 const PACKAGE_PREFIX = 'package:'
 
 const mapValues = (tree: unknown, change: (value: unknown) => unknown): unknown =>

@@ -1,7 +1,13 @@
 /** Declarations of the commands for state that several nodes share; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE, portOption } from '../../../cli/command.ts'
+import { type CommandSpec, light, NODE, type OptionSpec, portOption } from '../../../cli/command.ts'
 
-const options = { port: portOption('port on which the stores listen', '7379') }
+const machine: OptionSpec = {
+  type: 'string',
+  value: 'NAME',
+  summary: 'manage the group of this state machine',
+  fallback: "the node's store, or its only state machine if it has no store",
+}
+const options = { machine, port: portOption('port on which the members listen', "7379, or the machine's") }
 
 const WAITS =
   'While it waits, the command says every 5 seconds what it waits for. It fails after 30 seconds without progress.'
@@ -10,7 +16,8 @@ const MEMBER =
 
 const found: CommandSpec = {
   name: 'cluster found',
-  groupSummary: 'Manage key-value stores replicated with Raft, and clusters of nodes that share work.',
+  groupSummary:
+    'Manage stores and state machines replicated with Raft, and clusters of nodes that share work.',
   summary: 'bootstrap a replicated store (Raft) on a set of nodes',
   description:
     'The first node creates ("founds") the store. The other nodes then join one at a time: each ' +
@@ -113,8 +120,25 @@ const members: CommandSpec = {
       command: 'cluster members n1',
       text: 'List the members (as the leader sees them, if there is a leader)',
     },
+    { command: 'cluster members n1 --machine tickets', text: 'List the members of a state machine' },
   ],
   load: async () => (await import('./cluster-store.ts')).clusterMembers,
 }
 
-export const CLUSTER_COMMANDS = light([found, members, add, remove, transfer, witness])
+const call: CommandSpec = {
+  name: 'cluster call',
+  summary: 'run a command or query of a replicated state machine',
+  description:
+    'NODE must run the machine, and calls its leader. The result is printed as JavaScript. With --json, ' +
+    'the field "result" has it too, if JSON can hold it.',
+  arguments: [
+    NODE,
+    { name: 'MACHINE', summary: 'name of the state machine' },
+    { name: 'CALL', summary: 'name of the command or query' },
+    { name: 'ARGUMENT', summary: 'its argument, as JSON or a plain word', optional: true },
+  ],
+  examples: [{ command: 'cluster call n1 tickets buy 2', text: 'Run the command "buy" with the argument 2' }],
+  load: async () => (await import('./cluster-call.ts')).clusterCall,
+}
+
+export const CLUSTER_COMMANDS = light([found, members, add, remove, transfer, witness, call])

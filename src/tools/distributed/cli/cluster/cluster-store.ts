@@ -1,18 +1,18 @@
-/** `putnext cluster`: manages which nodes share a store. */
+/** `putnext cluster`: manages which nodes share a store or a state machine. */
 import { isIP } from 'node:net'
 import { ETCD_CLUSTER } from '../../../../distributed/service/etcd-client/store-server.ts'
 import { Group } from '../../../../distributed/store/client/group.ts'
 import { memberIdText } from '../../../../distributed/store/protocol/member-names.ts'
-import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import {
   MemberStage,
   type MembersTold,
   type MemberTold,
 } from '../../../../distributed/store/protocol/store-types.ts'
-import type { CommandRun, Invocation } from '../../../cli/command.ts'
+import type { Invocation } from '../../../cli/command.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
 import { storeCallerOf } from '../remote/node-store.ts'
 import { NodeStoreCaller } from '../remote/node-store-caller.ts'
+import { type GroupInvocation, onGroup } from './chosen-group.ts'
 import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofTolerance } from './cluster-founders.ts'
 import { placeOfDevice, refusedAt } from './quorum-device.ts'
 
@@ -23,16 +23,19 @@ const STAGES: Readonly<Record<MemberStage, string>> = {
   [MemberStage.LEADING]: 'leads',
 }
 
-function groupOf(invocation: Invocation, node?: string): Group {
-  const { out, signal } = invocation
-  return new Group(storeCallerOf(invocation, signal, node).way, { signal, log: text => out.note(text) })
+function groupOf(invocation: GroupInvocation, node?: string): Group {
+  const { out, signal, called } = invocation
+  return new Group(storeCallerOf(invocation, signal, node, called).way, {
+    signal,
+    log: text => out.note(text),
+  })
 }
 
 /** A node on another machine is named by its address, and reached through a local node. */
-function groupAt(invocation: Invocation, node: string, via: string): Group {
+function groupAt(invocation: GroupInvocation, node: string, via: string): Group {
   if (isIP(node) === 0) return groupOf(invocation, node)
-  const { args, out, signal } = invocation
-  const place = { addresses: [node], port: args.number('port') ?? STORE_PORT, hint: OTHER_HINT }
+  const { out, signal, called } = invocation
+  const place = { addresses: [node], ...called, hint: OTHER_HINT }
   const { way } = new NodeStoreCaller(nodeClient(invocation, via), place, signal)
   return new Group(way, { signal, log: text => out.note(text) })
 }
@@ -40,7 +43,9 @@ function groupAt(invocation: Invocation, node: string, via: string): Group {
 const OTHER_HINT =
   'a node there waits for others if its file has services: {store: {directory: DIRECTORY, replicated: true}}'
 
-export const clusterFound: CommandRun = async invocation => {
+export const clusterFound = onGroup(found, args => args.list('NODE')[0]!)
+
+async function found(invocation: GroupInvocation): Promise<void> {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
   const places: MembersTold[] = []
   // Founding a store cannot be undone, so run all checks first.
@@ -63,19 +68,21 @@ export const clusterFound: CommandRun = async invocation => {
   report(invocation, await group.members())
 }
 
-export const clusterAdd: CommandRun = async invocation => {
+export const clusterAdd = onGroup(async invocation => {
   const node = invocation.args.required('NEW')
   const place = await groupAt(invocation, node, invocation.args.required('NODE')).here()
   if (place.stage === MemberStage.ALONE) throw hasItAlone(node)
   checkHasAddress(node, place)
   await changed(invocation, group => group.add(place))
-}
+})
 
-export const clusterRemove: CommandRun = invocation =>
-  changed(invocation, group => group.remove(memberOf(invocation)))
+export const clusterRemove = onGroup(invocation =>
+  changed(invocation, group => group.remove(memberOf(invocation))),
+)
 
-export const clusterTransfer: CommandRun = invocation =>
-  changed(invocation, group => group.lead(memberOf(invocation)))
+export const clusterTransfer = onGroup(invocation =>
+  changed(invocation, group => group.lead(memberOf(invocation))),
+)
 
 /** Returns the MEMBER argument. If NODE was given as LAB/NODE, MEMBER may have the same prefix, which is removed. */
 function memberOf({ args }: Invocation): string {
@@ -85,17 +92,17 @@ function memberOf({ args }: Invocation): string {
   return member.startsWith(lab) ? member.slice(lab.length) : member
 }
 
-export const clusterWitness: CommandRun = async invocation => {
+export const clusterWitness = onGroup(async invocation => {
   const statusOf = (node: string) => nodeClient(invocation, node).status()
   const place = await placeOfDevice(invocation.args.required('PLACE'), statusOf)
   await changed(invocation, group => group.setWitness(place).catch(error => refusedAt(place, error)))
-}
+})
 
-export const clusterMembers: CommandRun = async invocation => {
+export const clusterMembers = onGroup(async invocation => {
   const reported = await groupOf(invocation).members()
   if (reported.stage !== MemberStage.FOLLOWING) return report(invocation, reported)
   // Only a leader hears all members, so ask each of them.
-  const caller = storeCallerOf(invocation)
+  const caller = storeCallerOf(invocation, invocation.signal, undefined, invocation.called)
   const members = await Promise.all(
     reported.members.map(async one =>
       one.id === reported.self || (await caller.answers(one))
@@ -105,22 +112,23 @@ export const clusterMembers: CommandRun = async invocation => {
   )
   invocation.signal.throwIfAborted()
   report(invocation, { ...reported, members })
-}
+})
 
-async function changed(invocation: Invocation, act: (group: Group) => Promise<void>): Promise<void> {
+async function changed(invocation: GroupInvocation, act: (group: Group) => Promise<void>): Promise<void> {
   const group = groupOf(invocation)
   await act(group)
   report(invocation, await group.members())
 }
 
-function report({ out }: Invocation, reported: MembersTold): void {
+function report({ out, machine }: GroupInvocation, reported: MembersTold): void {
   const { self, name, stage, term, cluster, members, witness, witnessSilent } = reported
   const shown = members.map(member => ({ ...member, id: memberIdText(member.id) }))
   const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
   const state =
     name === ETCD_CLUSTER ? 'keeps the store: "etcdctl member list" shows its members' : STAGES[stage]
   const isLed = shown.some(({ leads }) => leads)
-  out.report({ cluster: `${cluster}`, name, state, term, members: shown, witness, witnessSilent }, () =>
+  const result = { cluster: `${cluster}`, name, state, term, members: shown, witness, witnessSilent }
+  out.report({ ...(machine !== null && { machine }), ...result }, () =>
     shown.length === 0
       ? `${name} ${state}`
       : [...shown.map(member => lineOf(member, isLed)), ...device].join('\n'),

@@ -1,17 +1,36 @@
-/** The lines on certificates, the store and the centre in `putnext node status`. */
+/** The lines on certificates, the store, state machines and the centre in `putnext node status`. */
+import type { StateMachineStatus } from '../../../../distributed/state-machine/member/start.ts'
 import type { NodeStatus } from '../../../../node/status/node-status.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import type { StatusText } from '../../../cli/plugin.ts'
 
 export function statusText(status: NodeStatus): StatusText {
-  const { certificateProblem, overdueRevocation, fullDisks = [], centre } = status
+  const { certificateProblem, overdueRevocation, fullDisks = [], stateMachines = {}, centre } = status
   return {
     warnings: [
       ...[certificateProblem, overdueRevocation].filter(one => one !== undefined),
       ...fullDisks.map(part => ({ message: `the ${part} disk is full: its last write failed` })),
     ],
-    lines: centre === undefined ? [] : centreLines(centre),
+    lines: [
+      ...Object.values(stateMachines).map(machineLine),
+      ...(centre === undefined ? [] : centreLines(centre)),
+    ],
   }
+}
+
+const ROLES = {
+  waiting: 'waits to be founded or added',
+  leader: 'leads',
+  follower: 'follows',
+  closed: 'reopens its files',
+}
+
+function machineLine(status: StateMachineStatus): string {
+  const { name, version, runningVersion, role, hasLeader, applied, sessions } = status
+  const running = [0, version].includes(runningVersion) ? '' : ` (the group runs ${runningVersion})`
+  const state = role === 'follower' && !hasLeader ? 'has no leader' : ROLES[role]
+  const counts = role === 'waiting' ? '' : `, applied entry ${applied}, ${counted(sessions, 'session')}`
+  return `  state machine ${name}, version ${version}${running}: ${state}${counts}`
 }
 
 function centreLines(centre: NonNullable<NodeStatus['centre']>): string[] {

@@ -77,7 +77,7 @@ export class UnansweredCall extends StackError {
 }
 
 /** Whether the node that made the call went away. An error that the node reports itself has no cause. */
-const isBrokenOff = (error: unknown): error is StackError =>
+export const isBrokenOff = (error: unknown): error is StackError =>
   error instanceof StackError && error.cause !== undefined && ['ERR_HANGUP', 'ERR_HOST'].includes(error.code)
 
 function withoutService(error: unknown, { name, node = 'this node', port, hint }: NodeService): unknown {

@@ -1,6 +1,6 @@
 /**
  * Sends a command's calls to a store, or to its leader if it is replicated. Uses a node's stack or this machine's
- * sockets.
+ * sockets. The procedures for members can go to the group of a state machine instead.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RpcCaller, RpcProcedure } from '../../../../distributed/rpc/stub-types.ts'
@@ -13,6 +13,7 @@ import {
   StoreV1Client,
   storeV1Procedures,
 } from '../../../../distributed/store/protocol/store-types.ts'
+import type { GroupApiOf } from '../../../../distributed/store/replication/group-api.ts'
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -33,14 +34,22 @@ const SILENT_MS = 3_000
 /** Shorter timeout in ms for a renewal if other members are known, so that a ten-second lease survives the failover. */
 const SILENT_RENEWAL_MS = 1_000
 
-const STORE = {
+/** What differs between the groups that a command can call. */
+export interface CalledGroup extends Pick<NodeService, 'name' | 'hint' | 'timeoutMs'> {
+  readonly leader: typeof storeV1Procedures.leader
+  readonly apiOf: GroupApiOf
+}
+
+const STORE: CalledGroup = {
+  leader: storeV1Procedures.leader,
+  apiOf: rpc => new StoreV1Client(rpc),
   name: 'store',
   hint: 'a node has a store if its file has services: {store: {directory: DIRECTORY}}; with "replicated: true" there, several nodes replicate one',
   timeoutMs: (procedure: string) => (procedure === storeV1Procedures.changes.name ? WATCH_MS : undefined),
 }
 
 /** Where to reach the store: through a named node, or at member addresses, some of which may be down. */
-export type StorePlace = { readonly port: number } & (
+export type StorePlace = { readonly port: number; readonly group?: CalledGroup | undefined } & (
   | { readonly node: string; readonly hint?: string }
   | { readonly addresses: readonly (string | StoreAddress)[]; readonly hint: string }
 )
@@ -56,6 +65,7 @@ export class NodeStoreCaller implements RpcCaller {
   private isFound: boolean
   /** The leader as of the last query; null means `home`. */
   private leader: NodeService | null = null
+  private readonly group: CalledGroup
   private readonly own = new OwnStore()
   /** Duration of a call with its connection, in ms. One slow call at most doubles it. */
   private callMs = 0
@@ -73,14 +83,15 @@ export class NodeStoreCaller implements RpcCaller {
     this.env = env
     this.control = control
     this.signal = signal
+    this.group = place.group ?? STORE
     this.places =
       'addresses' in place
         ? place.addresses.map(one => ({
-            ...STORE,
-            hint: place.hint,
+            ...this.group,
+            hint: place.group?.hint ?? place.hint,
             ...(typeof one === 'string' ? { address: one, port: place.port } : one),
           }))
-        : [{ ...STORE, ...place }]
+        : [{ ...this.group, ...place }]
     this.home = this.places[0]!
     this.isFound = this.places.length === 1
   }
@@ -127,7 +138,7 @@ export class NodeStoreCaller implements RpcCaller {
 
   /** For callers that follow the leader themselves. */
   get way(): WayToLeader {
-    const api = new StoreV1Client({ call: this.once.bind(this) })
+    const api = this.group.apiOf({ call: this.once.bind(this) })
     return {
       call: (_, act) => act(api),
       backOff: () => this.backOff(),
@@ -141,8 +152,8 @@ export class NodeStoreCaller implements RpcCaller {
    * their round trip, finds it silent.
    */
   answers({ address, port, silent }: MemberTold): Promise<boolean> {
-    return this.at({ ...STORE, address, port }, this.silence(silent ? SILENT_MS : CALL_MS))
-      .call(storeV1Procedures.leader, undefined)
+    return this.at({ ...this.group, address, port }, this.silence(silent ? SILENT_MS : CALL_MS))
+      .call(this.group.leader, undefined)
       .then(
         () => true,
         error => error instanceof StackError && error.code === 'ERR_ACCESS',
@@ -150,13 +161,13 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   private async backOff(): Promise<void> {
-    const leader = () => this.once(storeV1Procedures.leader, undefined)
+    const leader = () => this.once(this.group.leader, undefined)
     const { address, port } = await leader().catch(error => {
       this.goOn(error, true, true)
       return leader()
     })
     if (address !== '' && address !== this.leader?.address) {
-      this.leader = { ...STORE, address, port }
+      this.leader = { ...this.group, address, port }
       return
     }
     // Forget the cached leader and ask `home` next: a member that was removed never learns the new leader.
@@ -170,7 +181,7 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   private at(place: NodeService, until: AbortSignal): RpcCaller {
-    return this.through(this.own.checked(place), until)
+    return this.through(this.group === STORE ? this.own.checked(place) : place, until)
   }
 
   private through(place: NodeService, until: AbortSignal): RpcCaller {
@@ -205,7 +216,7 @@ export class NodeStoreCaller implements RpcCaller {
     const found = new AbortController()
     const answers = this.places.map(async (place, index) => {
       await delay(index * STAGGER_MS, undefined, { signal: found.signal })
-      await this.at(place, found.signal).call(storeV1Procedures.leader, undefined)
+      await this.at(place, found.signal).call(this.group.leader, undefined)
       return place
     })
     try {
@@ -241,7 +252,7 @@ export class NodeStoreCaller implements RpcCaller {
   }
 
   private async send<A, R>(procedure: RpcProcedure<A, R>, value: A): Promise<R> {
-    if (!this.isFound) await (this.own.isKnown ? this.find() : this.choose())
+    if (!this.isFound) await (this.own.isKnown || this.group !== STORE ? this.find() : this.choose())
     const place = this.leader ?? this.home
     const leave = new AbortController()
     const caller = this.at(place, leave.signal)

@@ -10,7 +10,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import type { Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { NodeStoreCaller } from './node-store-caller.ts'
+import { NodeStoreCaller, type StorePlace } from './node-store-caller.ts'
 import { patiently } from './patient-store.ts'
 import { storeAddresses } from './store-address.ts'
 
@@ -22,20 +22,29 @@ export function storeApi(invocation: Invocation, signal = invocation.signal): St
   return new StoreV1Client(storeCallerOf(invocation, signal))
 }
 
-/** @param node - the node to call; defaults to the NODE argument */
+/**
+ * @param node - the node to call; defaults to the NODE argument
+ * @param called - the port, and the group if it is not a store
+ */
 export function storeCallerOf(
   invocation: Invocation,
   signal = invocation.signal,
   node = invocation.args.required('NODE'),
+  called: Pick<StorePlace, 'port' | 'group'> = { port: invocation.args.number('port') ?? STORE_PORT },
 ): NodeStoreCaller {
-  const port = invocation.args.number('port') ?? STORE_PORT
-  const addresses = storeAddresses(node, port, invocation.host.env)
+  const addresses = storeAddresses(node, called.port, invocation.host.env)
   const through = invocation.args.string('node')
   if (addresses === null && through !== undefined)
     throw new UsageError(`${node} is not an address`, '--node goes with the address of a store')
-  if (addresses === null) return new NodeStoreCaller(nodeClient(invocation, node), { node, port }, signal)
+  if (addresses === null)
+    return new NodeStoreCaller(nodeClient(invocation, node), { node, ...called }, signal)
   const control = through === undefined ? null : nodeClient(invocation, through)
-  return new NodeStoreCaller(control, { addresses, port, hint: ADDRESS_HINT }, signal, invocation.host.env)
+  return new NodeStoreCaller(
+    control,
+    { addresses, ...called, hint: ADDRESS_HINT },
+    signal,
+    invocation.host.env,
+  )
 }
 
 /** Returns a client whose calls go to the leader, for requests that a follower cannot answer. */

@@ -1,0 +1,70 @@
+/** A link that searches for the leader when a call needs it, so that a node's start never waits for other nodes. */
+import { backoff } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import type { SocketHost } from '../../rpc/index.ts'
+import type { MemberAddress } from '../../store/client/identity.ts'
+import { NO_LEADER } from '../refusal.ts'
+import { type CallLink, linkToLeader, type MachineLink } from './link.ts'
+
+/** First and longest time of one search, in ms. After each, the waiting calls learn why it failed. */
+const SEARCH_MS = 1_000
+const SEARCH_MS_MAX = 30_000
+
+export class LateLink implements CallLink {
+  private readonly host: SocketHost
+  private readonly name: string
+  private readonly places: readonly MemberAddress[]
+  private link: MachineLink | null = null
+  private searching: Promise<MachineLink> | null = null
+  private searches = 0
+  private isClosed = false
+
+  constructor(host: SocketHost, name: string, places: readonly MemberAddress[]) {
+    this.host = host
+    this.name = name
+    this.places = places
+  }
+
+  readonly call: CallLink['call'] = (waitsFor, act) => {
+    if (this.link !== null) return this.link.call(waitsFor, act)
+    this.searching ??= this.search().finally(() => {
+      this.searching = null
+    })
+    return this.searching.then(link => link.call(waitsFor, act))
+  }
+
+  private async search(): Promise<MachineLink> {
+    const { clock } = this.host.runtime
+    const end = after(clock.now(), milliseconds(backoff(SEARCH_MS, SEARCH_MS_MAX, this.searches++)))
+    const isOver = (): boolean => this.isClosed || clock.now() >= end
+    const search = {
+      get isOver() {
+        return isOver()
+      },
+      obstacle: null as StackError | null,
+    }
+    this.link = await linkToLeader(this.host, this.name, this.places, search)
+    if (this.link === null) throw search.obstacle ?? new StackError('ERR_BUSY', NO_LEADER)
+    if (this.isClosed) this.link.close()
+    return this.link
+  }
+
+  get moves(): MachineLink['moves'] {
+    return this.link?.moves ?? 0
+  }
+
+  get leaderLack(): MachineLink['leaderLack'] {
+    return this.link?.leaderLack ?? null
+  }
+
+  readonly otherStore: CallLink['otherStore'] = (...given) => this.link?.otherStore(...given) ?? null
+
+  /** A search pauses by itself. */
+  readonly backOff: CallLink['backOff'] = async (...given) => this.link?.backOff(...given)
+
+  close(): void {
+    this.isClosed = true
+    this.link?.close()
+  }
+}
