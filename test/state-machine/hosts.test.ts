@@ -84,6 +84,7 @@ it("runs on the kernel's sockets, and goes on when its leader closes", { timeout
   const start = (port: number) =>
     startStateMachine(host, ledger, { directory: `${folder}/${port}`, members, port })
   await expect(start(7386)).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
+  await expect(connectStateMachine(host, ledger, { members: ['n1'] })).rejects.toThrow('resolves none')
   const ref = vi.spyOn(host.keepalive, 'ref')
   const connecting = connectStateMachine(host, ledger, { members, timeoutMs: HANG_MS })
   // No socket is open yet, and the program must not exit.

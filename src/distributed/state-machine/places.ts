@@ -1,6 +1,7 @@
 /** The addresses of a state machine's members, as a user lists them. */
 import { parseAddress } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { SocketHost } from '../../stack/socket/host.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { MemberAddress } from '../store/client/identity.ts'
 
@@ -25,6 +26,15 @@ export function placesOf(members: readonly string[], port: number): MemberAddres
   const twice = places.map(placeText).find((text, at, all) => all.indexOf(text) !== at)
   if (twice !== undefined) throw badMembers(`lists ${twice} twice`)
   return places
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` for a name that the host can never resolve */
+export function checkNames(host: SocketHost, places: readonly MemberAddress[]): void {
+  const named = places.find(({ address }) => parseAddress(address) === null)
+  if (named !== undefined && host.findName === undefined)
+    throw new StackError('ERR_BAD_ARGUMENT', `"${named.address}" is a name, and this host resolves none`, {
+      hint: "on the kernel's sockets, give IP addresses",
+    })
 }
 
 function placeOf(member: string, usualPort: number): MemberAddress {

@@ -7,7 +7,7 @@ import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { encodeArgument, readReply } from '../calls.ts'
 import { isStateMachine, type StateMachine, type StateMachineCalls } from '../definition.ts'
-import { configuredMembers, placesOf } from '../places.ts'
+import { checkNames, configuredMembers, placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
 import { callError, cancelled, failureOf, timedOut } from './failure.ts'
@@ -106,6 +106,7 @@ async function linkWithin(
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<MachineLink> {
+  checkNames(host, places)
   const search: Search = { isOver: signal?.aborted === true, obstacle: null }
   const waiting = new AbortController()
   const stop = (): void => waiting.abort()

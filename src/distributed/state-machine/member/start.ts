@@ -5,7 +5,7 @@ import { HostMachine } from '../../../stack/machine/host.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import { isStateMachine, type StateMachine } from '../definition.ts'
-import { isAddress, placesOf, placeText } from '../places.ts'
+import { checkNames, isAddress, placesOf, placeText } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { MachineMember } from './member.ts'
 import { ownPlace } from './own-place.ts'
@@ -65,6 +65,8 @@ export async function startStateMachine(
 ): Promise<StateMachineMember> {
   need(isStateMachine(machine), `${CALL} needs a state machine`, 'pass the result of defineStateMachine()')
   check(options)
+  if (options.members !== undefined)
+    checkNames(host, placesOf(options.members, options.port ?? STATE_MACHINE_PORT))
   const { runtime } = host
   const { name, disk = new HostMachine().beginLife().disk, network } = host as NodeParts
   const addresses = network === undefined ? undefined : currentAddresses({ network })
