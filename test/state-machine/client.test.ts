@@ -102,6 +102,11 @@ describe('a client of three members', () => {
     )
   })
 
+  it('knows that a command is not done while all members are stopped', async () => {
+    for (const member of group.members.values()) await world.until(member.close())
+    expect(await group.failure(client.add(1, { timeoutMs: 500 }))).toMatchObject(NOT_DONE)
+  })
+
   it('ends calls at a signal, and leaves no listener on it', async () => {
     const stop = new AbortController()
     const { signal } = stop

@@ -86,6 +86,8 @@ export async function linkToLeader(
       const timeoutMs = backoff(CONNECT_MS, CONNECT_MS_MAX, round)
       link ??= await LeaderLink.connectTo(host, program, places, { timeoutMs, staysWithFirst: true })
       await recognize(link)
+      // The first connection holds calls back while its server is down, which would hide that they are not done.
+      link.current.drop()
       if (!search.isOver) return link
     } catch (error) {
       if (!isTemporary(error) || host.runtime.gone !== null) {
