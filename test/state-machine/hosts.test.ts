@@ -10,6 +10,7 @@ import { RaftV1Client } from '../../src/distributed/store/raft/raft-types.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
+import { delay } from '../../src/stack/base/delay.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
 import { routerConfig } from '../store/site.ts'
 import { freePort } from '../support/free-port.ts'
@@ -85,10 +86,11 @@ it("runs on the kernel's sockets, and goes on when its leader closes", { timeout
     startStateMachine(host, ledger, { directory: `${folder}/${port}`, members, port })
   await expect(start(7386)).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
   await expect(connectStateMachine(host, ledger, { members: ['n1'] })).rejects.toThrow('resolves none')
-  const ref = vi.spyOn(host.keepalive, 'ref')
+  const [ref, unref] = [vi.spyOn(host.keepalive, 'ref'), vi.spyOn(host.keepalive, 'unref')]
   const connecting = connectStateMachine(host, ledger, { members, timeoutMs: HANG_MS })
-  // No socket is open yet, and the program must not exit.
-  expect(ref).toHaveBeenCalled()
+  // Between two attempts no socket is open, and the program must not exit.
+  await delay(host.runtime, 50)
+  expect(ref.mock.calls.length).toBeGreaterThan(unref.mock.calls.length)
   await using first = await start(ports[0]!)
   await using _second = await start(ports[1]!)
   await using _third = await start(ports[2]!)
