@@ -4,6 +4,7 @@ import { runGroup } from '../../src/distributed/state-machine/check/group-run.ts
 import { Subject } from '../../src/distributed/state-machine/check/subject.ts'
 import { Sessions } from '../../src/distributed/state-machine/sessions.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
+import { SnapshotIntake } from '../../src/distributed/store/raft/snapshot-transfer.ts'
 import { PlainReplica } from '../../src/distributed/store/replication/plain-replica.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
 import '../../src/entry/with-plugins.ts'
@@ -38,4 +39,15 @@ it('catches a leader that answers queries without confirming that it still leads
     return this.isLeading ? null : Promise.reject(new StoreRefusal('not-leader'))
   })
   await expect(checkStateMachine(raffle, { calls: raffleCalls })).rejects.toThrow('not linearizable')
+})
+
+it('a member recovers if its disk fails after the last piece of a snapshot from the leader', async () => {
+  const { parts } = SnapshotIntake.prototype
+  const spy = vi.spyOn(SnapshotIntake.prototype, 'parts')
+  spy.mockImplementationOnce(async function* (this: SnapshotIntake) {
+    yield* parts.call(this)
+    throw new Error('EIO')
+  })
+  await checkStateMachine(raffle, { calls: raffleCalls, seeds: 1 })
+  expect(spy.mock.calls.length).toBeGreaterThan(1)
 })

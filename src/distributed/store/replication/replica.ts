@@ -371,11 +371,18 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   private take(piece: Piece): void {
     this.intake?.giveUp()
     const before = this.saved.catch(() => {})
+    let isPaused = false
     // The snapshot's last piece invalidates the old log, so this member stays inactive until it is reopened.
-    const intake = new SnapshotIntake(piece, () => this.log.pause())
+    const intake = new SnapshotIntake(piece, () => {
+      isPaused = true
+      this.log.pause()
+    })
     this.intake = intake
     this.saved = before.then(() => this.save(intake))
-    this.saved.catch(() => {})
+    this.saved.catch(error => {
+      // A paused log reports no failure, and nothing else would reopen it.
+      if (isPaused && !this.isClosed) this.events.onOver(error)
+    })
   }
 
   private async save(intake: SnapshotIntake): Promise<void> {
