@@ -1,25 +1,28 @@
 import { expect, it } from 'vitest'
 import { connectStateMachineGroup } from '../../src/distributed/state-machine/index.ts'
-import { addressOf, ledger, MachineGroup } from './group.ts'
+import { endGroupsAfterEach, ledger, MachineGroup } from './group.ts'
+
+endGroupsAfterEach()
 
 it("a program founds a machine's group and changes its members, but never those of another machine", async () => {
   const site = await MachineGroup.of(ledger, { members: undefined })
-  const { world, router } = site
-  const first = { address: addressOf(1) }
-  expect(await site.failure(connectStateMachineGroup(router, 'other', first))).toMatchObject({
+  const { world } = site
+  const desk = site.lab.node('desk')
+  const first = { address: 'n1' }
+  expect(await site.failure(connectStateMachineGroup(desk, 'other', first))).toMatchObject({
     code: 'ERR_BAD_CONFIG',
   })
 
-  await using group = await world.until(connectStateMachineGroup(router, ledger, first))
-  await world.until(group.found([addressOf(2)]))
+  await using group = await world.until(connectStateMachineGroup(desk, ledger, first))
+  await world.until(group.found(['n2']))
   const client = await site.connect(ledger)
   await world.until(client.add(7))
-  await world.until(group.add(addressOf(3)))
-  await world.until(group.transferTo(addressOf(3)))
-  await world.until(group.remove(addressOf(1)))
+  await world.until(group.add('n3'))
+  await world.until(group.transferTo('n3'))
+  await world.until(group.remove('n1'))
   expect(await world.until(group.members())).toMatchObject([
-    { address: addressOf(2), votes: true, leads: false },
-    { address: addressOf(3), votes: true, leads: true },
+    { name: 'n2', votes: true, leads: false },
+    { name: 'n3', votes: true, leads: true },
   ])
   expect(await world.until(client.items())).toEqual([7])
 
@@ -30,5 +33,4 @@ it("a program founds a machine's group and changes its members, but never those 
   })
   await world.until(client.close())
   await group.close()
-  await world.end()
 })
