@@ -51,3 +51,8 @@ it('a member recovers if its disk fails after the last piece of a snapshot from 
   await checkStateMachine(raffle, { calls: raffleCalls, seeds: 1 })
   expect(spy.mock.calls.length).toBeGreaterThan(1)
 })
+
+it('a node can be added again after its leader fell before the addition was committed', async () => {
+  // This seed powers the leader off at that moment.
+  await checkStateMachine(raffle, { calls: raffleCalls, seeds: [346] })
+})

@@ -154,10 +154,14 @@ export class ReplicaMembership {
       name,
       stage,
       cluster,
+      members,
     } = await this.ask(address, port, rpc => this.kind.apiOf(rpc).members())
     if (stage === MemberStage.ALONE) refuse('one-node')
     const isMember = replica.log.core.members.all.some(one => one.id === id)
-    if (!isMember && stage !== MemberStage.WAITING) refuse('member-taken')
+    // A leader may add a node, send it the log, and fall before the change is committed.
+    const isLeftOver =
+      cluster !== 0n && cluster === replica.state.cluster && members.some(one => one.id === id && !one.votes)
+    if (!isMember && !isLeftOver && stage !== MemberStage.WAITING) refuse('member-taken')
     if (isMember && cluster !== 0n && cluster !== replica.state.cluster) refuse('member-taken')
     const level = await this.levelOf({ id, address, port })
     if (level < replica.log.core.members.level) refuse('member-older')
