@@ -134,7 +134,7 @@ const BUILTINS = {
   'stack/driver': /^node:(crypto|dgram|dns|fs|stream)(\/|$)/,
   'stack/socket': ANY_BUILTIN,
   'stack/ipc': ANY_BUILTIN,
-  'stack/kernel': /^node:(crypto|dgram|net|os)$/,
+  'stack/kernel': /^node:(crypto|dgram|dns|net|os)$/,
   node: ANY_BUILTIN,
   'node/services': OF_SERVICES,
   lab: ANY_BUILTIN,

@@ -1,4 +1,5 @@
 /** The layer's half of `ControlClient`: the methods for its routes, and the signatures that an audit log wants. */
+import { setTimeout as delay } from 'node:timers/promises'
 import type { ClientPart } from '../../node/control/client.ts'
 import type { BalancerStatus } from '../service/balancer/service.ts'
 import type { FarmRequest } from './balancer/control-farm.ts'
@@ -6,6 +7,10 @@ import type { RpcOptions } from './rpc/control-rpc.ts'
 import type { RpcCallLine } from './rpc/rpc-calls.ts'
 import type { MachineCallAnswer, MachineCallRequest } from './state-machine/control-call.ts'
 import { placeWithTicket } from './trust/ticket/ticket-place.ts'
+
+/** Longest wait for the group of a state machine, and the pause between two looks, in ms. Calls wait by themselves. */
+const READY_MS = 5_000
+const POLL_MS = 25
 
 declare module '../../node/control/client.ts' {
   interface ControlClient {
@@ -19,6 +24,8 @@ declare module '../../node/control/client.ts' {
     /** @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer */
     farm(): Promise<BalancerStatus>
     changeFarm(request: FarmRequest): Promise<BalancerStatus>
+    /** Resolves when the node's members of these machines see groups that take calls, or after 5 s. @internal */
+    stateMachinesReady(names: readonly string[]): Promise<void>
     /** @internal */
     callStateMachine(request: MachineCallRequest, signal?: AbortSignal): AsyncGenerator<MachineCallAnswer>
   }
@@ -34,6 +41,13 @@ export const distributedClient: ClientPart = {
     },
     announced() {
       return this.json('GET', '/names/announced')
+    },
+    async stateMachinesReady(names) {
+      for (const end = performance.now() + READY_MS; performance.now() < end; await delay(POLL_MS)) {
+        const { stateMachines = {} } = await this.status()
+        const listed = names.flatMap(name => stateMachines[name] ?? [])
+        if (listed.every(({ hasLeader, runningVersion }) => hasLeader && runningVersion > 0)) return
+      }
     },
     callStateMachine(request, signal) {
       return this.follow('POST', '/state-machines/call', request, signal)

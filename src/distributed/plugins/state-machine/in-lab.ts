@@ -1,12 +1,10 @@
 /** The key `stateMachines` of lab files, which gives every node its entry of `services.stateMachines`. */
 import { isAbsolute, resolve } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import * as v from 'valibot'
 import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
 import type { LabKeyPath } from '../../../lab/topology/complaints.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import { declaredServices } from '../../../node/config/services.ts'
-import type { ControlClient } from '../../../node/control/client.ts'
 import { noModuleFile } from '../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../node/modules/module-path.ts'
 import { addressNeedsKernel } from '../../../node/services/kernel-options.ts'
@@ -21,10 +19,6 @@ import {
   runHere,
   type StateMachineEntries,
 } from '../../service/state-machine/options.ts'
-
-/** Longest time for which `lab up` waits for a group, and the pause between two looks, in ms. Calls wait by themselves. */
-const READY_MS = 5_000
-const POLL_MS = 25
 
 const labMachine = v.strictObject({
   module: moduleOption,
@@ -132,15 +126,6 @@ function withMachine(
   })
 }
 
-/** Resolves when a member's groups take calls, or after {@link READY_MS}. */
-async function untilReady(names: readonly string[], control: ControlClient): Promise<void> {
-  for (const end = performance.now() + READY_MS; performance.now() < end; await delay(POLL_MS)) {
-    const { stateMachines = {} } = await control.status()
-    const listed = names.flatMap(name => stateMachines[name] ?? [])
-    if (listed.every(({ hasLeader, runningVersion }) => hasLeader && runningVersion > 0)) return
-  }
-}
-
 export const stateMachinesInLab: LabHooks = {
   labKeys: { keys: { stateMachines: labMachines }, keysBefore: 'addressing' },
   placeInLab: (nodes, file) =>
@@ -161,7 +146,7 @@ export const stateMachinesInLab: LabHooks = {
     const names = runHere(entriesOf(node)).flatMap(([name, { members }]) =>
       members?.some(isListed) ? name : [],
     )
-    return names.length === 0 ? undefined : untilReady(names, control)
+    return names.length === 0 ? undefined : control.stateMachinesReady(names)
   },
   // A client closes its session, for which it needs the group.
   endingTurn(node) {
