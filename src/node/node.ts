@@ -544,6 +544,8 @@ export class Node {
     for (const stream of [...runtime.streams]) stream.close()
     for (const ends of [...runtime.ends]) ends()
     if (this.kernel !== null) await this.kernel.close()
+    // A dead process holds no locks, so a node that restarts in this one must find none. A simulated disk sees to that.
+    if (this.machine.still === undefined && this.services.unlocked !== null) await this.services.unlocked
     // Programs that wait for a callback from the stack get it before the loop ends.
     await turnOf(this.machine)
     while (runtime.turn());

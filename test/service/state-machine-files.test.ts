@@ -7,6 +7,7 @@ import { connectStateMachine } from '../../src/distributed/state-machine/index.t
 import { hostsText } from '../../src/lab/file/hosts.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { nodeConfigOf } from '../../src/lab/file/node-file.ts'
+import { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { servicesText } from '../../src/node/config/services-text.ts'
@@ -90,6 +91,19 @@ describe('a lab file', () => {
       reasonForOwnProcess(nodeConfigOf(lab, node, { control: 'c', ipc: 'i' })),
     )
     expect(reasons.slice(2)).toEqual(['it runs the service stateMachines', null])
+  })
+})
+
+describe('a lab in one process', () => {
+  it('restarts a member at once, which has the state in a folder of the lab', async () => {
+    const nodes = { n1: { services: { store: { directory: folder } } }, n2: null }
+    const lab = await InprocLab.start(labOf({ members: ['n1'] }, { nodes, links: ['n1 -- n2'] }, 'inproc'))
+    onTestFinished(async () => void (await lab.close()))
+    await using client = await connectStateMachine(lab.node('n2'), tickets)
+    for (let seat = 1; seat <= 5; seat++) {
+      expect(await client.buy(1)).toBe(seat)
+      await lab.happen('restart n1')
+    }
   })
 })
 

@@ -68,6 +68,8 @@ export class RunningServices {
   spread: ServiceSpread | null = null
   /** Set on the other processors: the services that the first has given this one. */
   keys: readonly string[] | null = null
+  /** Resolves when the abandoned services have released their files; null if none had any. @internal */
+  unlocked: Promise<unknown> | null = null
   private readonly node: ServicesHost
   private readonly machine: Partial<Machine>
   /** In the order of the declarations. */
@@ -346,7 +348,10 @@ export class RunningServices {
 
   abandon(): void {
     this.isEnded = true
-    for (const { running } of this.lastFirst()) running.abandon?.()
+    for (const { info, running } of this.lastFirst()) {
+      const released = running.abandon?.()
+      if (info.locksFiles) this.unlocked = Promise.allSettled([this.unlocked, released])
+    }
   }
 
   release(): void {

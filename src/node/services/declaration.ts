@@ -234,6 +234,8 @@ export interface ServiceInfo<
    * no state in variables of a module, start no program or thread, and never block on the disk.
    */
   readonly sharesProcess?: boolean
+  /** True if the service's `abandon` resolves when it has released the locks on its files. @internal */
+  readonly locksFiles?: boolean
   /** True if the service runs a user's code. */
   readonly loadsCode?: boolean
   /** Divides the options among users' services, by name. Each is started, and restarted, by itself. */

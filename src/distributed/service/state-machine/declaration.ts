@@ -64,6 +64,7 @@ export const stateMachines = declareService({
   ports: all => runHere(all).flatMap(([, entry]) => onTcp(entry)),
   rpcPort: STATE_MACHINE_PORT,
   usesUdpToo: true,
+  locksFiles: true,
   underTrust: { hosted: Object.keys, rules: { [RAFT_RULE]: ['node:*'] } },
   loadsCode: true,
   check(all, { services }) {

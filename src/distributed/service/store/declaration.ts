@@ -151,6 +151,7 @@ export const store = declareService({
         : null,
   },
   usesUdpToo: true,
+  locksFiles: true,
   check: addressNeedsKernel,
   async start(given, context) {
     const server = await open(given, context)

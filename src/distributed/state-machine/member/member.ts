@@ -278,10 +278,10 @@ export class MachineMember implements ServedMember {
   }
 
   /** Stops as if the process had died. */
-  abandon(): void {
+  abandon(): Promise<void> {
     this.stop()
     this.closing ??= Promise.resolve()
-    this.keeper.abandon()
+    return this.keeper.abandon()
   }
 
   private stop(): void {

@@ -249,11 +249,11 @@ export abstract class Keeper<State extends ReplicatedState> {
   }
 
   /** Stops as if the process had died. */
-  abandon(): void {
+  async abandon(): Promise<void> {
     this.stop()
     void this.rpc.close()
     this.options.onStopped?.()
-    this.opened?.abandon()
+    await this.opened?.abandon()
   }
 
   private stop(): void {

@@ -213,10 +213,11 @@ export class PlainReplica<State extends PlainState<unknown>>
     return this.snapshots.scrub(pause)
   }
 
-  abandon(): void {
+  abandon(): Promise<void> {
     this.isEnded = true
-    void this.log.abandon()
+    const released = this.log.abandon()
     this.plain.end?.()
+    return released
   }
 
   async close(): Promise<void> {

@@ -396,9 +396,9 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     await this.state.close()
   }
 
-  abandon(): void {
+  abandon(): Promise<void> {
     this.end()
-    this.state.abandon()
+    return this.state.abandon()
   }
 
   private end(): void {

@@ -104,7 +104,7 @@ export interface ReplicatedState {
   scrub(pause: Pause): Promise<void>
   close(): Promise<void>
   /** Stops as if the process had died. */
-  abandon(): void
+  abandon(): Promise<void>
 }
 
 /** A state as the last snapshot has it. */

@@ -243,7 +243,7 @@ export class StoreServer {
   }
 
   /** Stops as if the process had died. */
-  abandon(): void {
-    this.keeper.abandon()
+  abandon(): Promise<void> {
+    return this.keeper.abandon()
   }
 }

@@ -520,9 +520,9 @@ export class Store implements ReplicatedState {
   }
 
   /** Stops as if the process had died. */
-  abandon(): void {
+  abandon(): Promise<void> {
     this.stop()
-    void this.log.abandon()
+    return this.log.abandon()
   }
 
   async close(): Promise<void> {
