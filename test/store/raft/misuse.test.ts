@@ -123,7 +123,6 @@ describe('a command', () => {
     ['text', 'add', /not the text/],
     ['another typed array', new Uint16Array([300]), /class Uint16Array/],
     ['an ArrayBuffer', new ArrayBuffer(4), /class ArrayBuffer/],
-    ['more than a message holds', new Uint8Array(8 * 1024 * 1024 + 1), /8388608 bytes at most/],
   ])('is refused by every member if it is %s', (_, data, reason) => {
     const { group, log } = three()
     for (const { raft } of group.all.values())
@@ -138,6 +137,29 @@ describe('a command', () => {
     data.write('two')
     group.run(50)
     expect(group.commands).toEqual([['one'], ['one'], ['one']])
+  })
+
+  it('may be as long, and IDs as large, as the caller can store and send', () => {
+    const group = new Members()
+    const ids = [2n ** 63n, 2n ** 64n - 1n, -5n]
+    for (const id of ids) group.start(id, groupOf(...ids))
+    group.run(600)
+    const proposal = group.leaders[0]!.raft.submit(new Uint8Array(9 * 1024 * 1024))!
+    group.run(50)
+    for (const { raft } of group.all.values()) expect(raft.outcomeOf(proposal)).toBe('committed')
+  })
+
+  it('gets no place in a term that a crash would let a lone member lead again', () => {
+    const group = new Members()
+    const unflushed = Object.defineProperties(new MemoryLog(), {
+      durableTerm: { value: 0 },
+      durableIndex: { value: 0 },
+    })
+    const { raft } = group.start(1n, groupOf(1n), unflushed)
+    const again = group.start(1n, groupOf(1n)).raft
+    expect([raft.role, raft.term]).toEqual([again.role, again.term])
+    expect(raft.submit(bytes('lost in the crash'))).toBeNull()
+    expect(again.submit(bytes('another'))).toEqual({ index: 2, term: 1 })
   })
 
   it('of a leader that is cut off is lost, although commitIndex reaches its index', () => {

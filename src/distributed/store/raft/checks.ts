@@ -6,7 +6,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
 import type { MembersAt, MembersChange, RaftLog, RaftOptions, RaftSettings } from './core-types.ts'
 import { MEMBERS_MARK } from './members.ts'
-import { ENTRY_BYTES, type Entry, RaftKind, type RaftMessage } from './raft-types.ts'
+import { type Entry, RaftKind, type RaftMessage } from './raft-types.ts'
 import { FORGOTTEN } from './standing.ts'
 
 const LOG_NUMBERS = ['lastIndex', 'baseIndex', 'durableIndex', 'durableTerm'] as const
@@ -30,8 +30,11 @@ const isBytes = (value: unknown): value is Uint8Array =>
   ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array'
 
 export function checkId(id: unknown, what = 'the ID of a member'): void {
-  if (typeof id !== 'bigint' || id <= 0n || id >= FORGOTTEN)
-    throw misuse(`${what} is a bigint from 1n to 2n ** 63n - 2n, not ${shown(id)}`, 'write IDs as 1n, 2n, 3n')
+  if (typeof id !== 'bigint' || id === 0n || id === FORGOTTEN)
+    throw misuse(
+      `${what} is a bigint other than 0n and 2n ** 63n - 1n, not ${shown(id)}`,
+      'write IDs as 1n, 2n, 3n',
+    )
 }
 
 export function checkIndex(index: unknown, what: string): void {
@@ -56,12 +59,6 @@ export function checkCommand(data: unknown): void {
     throw misuse(
       `a command ${data.length === 0 ? 'is not empty' : 'does not begin with the byte 255'}: Raft's own entries look like that, and are not applied`,
       'put a byte of your own first, such as the version of your format; all output of v8.serialize() needs one',
-    )
-  if (data.length > ENTRY_BYTES)
-    throw new StackError(
-      'ERR_MSG_TOO_LONG',
-      `a command has ${ENTRY_BYTES} bytes at most, and this one ${data.length}`,
-      { hint: 'split it into several commands' },
     )
 }
 

@@ -534,14 +534,15 @@ export class Raft {
 
   /**
    * Appends a copy of a command to the log. Commands of one turn are sent in one message per member.
-   * @param data - 1 byte to 8 MiB, and the first byte is not 255: see {@link isCommand}
-   * @returns what {@link outcomeOf} needs; null if this member is not the leader or is handing over
-   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_MSG_TOO_LONG`
+   * @param data - not empty, and its first byte is not 255: see {@link isCommand}
+   * @returns what {@link outcomeOf} needs; null if this member is not the leader, is handing over, or its term is not
+   * durable yet
+   * @throws StackError `ERR_BAD_ARGUMENT`
    */
   submit(data: Uint8Array): RaftProposal | null {
     checkCommand(data)
-    // This copy keeps the class. A Buffer's own `slice` would share the memory.
-    const index = this.role === 'leader' ? this.appendOwned(Uint8Array.prototype.slice.call(data)) : null
+    // A lone voter leads before its term is durable. After a crash, it would give the same place to another command.
+    const index = this.self.log.durableTerm < this.term ? null : this.appendCopy(data)
     return index === null ? null : { index, term: this.term }
   }
 
@@ -550,7 +551,13 @@ export class Raft {
    * leader's command, so the index alone never shows that this one is committed.
    */
   propose(data: Uint8Array, _now: Instant): number | null {
-    return this.submit(data)?.index ?? null
+    checkCommand(data)
+    return this.appendCopy(data)
+  }
+
+  private appendCopy(data: Uint8Array): number | null {
+    // This copy keeps the class. A Buffer's own `slice` would share the memory.
+    return this.part.role === 'leader' ? this.part.propose(Uint8Array.prototype.slice.call(data)) : null
   }
 
   /** Like {@link propose}, without the copy. @param data - never changes again @internal */
