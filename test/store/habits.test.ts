@@ -1,8 +1,10 @@
 /** The store's clients follow TypeScript's habits: signals, `await using`, text as values, and a program's own group. */
 import { getEventListeners } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { Member } from '../../src/distributed/cluster/member.ts'
 import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
 import { connectEtcd } from '../../src/distributed/service/etcd-client/connect.ts'
+import { Names } from '../../src/distributed/service/naming/names.ts'
 import { commitTogether, transactTogether } from '../../src/distributed/store/commit/index.ts'
 import {
   CompareTarget,
@@ -14,9 +16,11 @@ import {
   type StoreClient,
   type TextTxn,
 } from '../../src/distributed/store/index.ts'
+import { Journal } from '../../src/distributed/store/journal/journal.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
+import { delay } from '../../src/stack/base/delay.ts'
 import { memberConfig, place, routerConfig, text } from './site.ts'
 
 const NOT_DONE = { code: 'ERR_CONN_ABORTED', mayHaveRun: false, cause: 'enough' }
@@ -129,6 +133,16 @@ describe.each(['remote', 'etcd', 'local'] as const)('a %s store', kind => {
     expect(getEventListeners(stop.signal, 'abort')).toEqual([])
   })
 
+  it.each([0, 100])('closes a watch that has waited for %i ms at the end of its block', async ms => {
+    const watch = store.watch('a')
+    const next = watch.next()
+    await world.run(ms)
+    const ended = Promise.all([next, watch[Symbol.asyncDispose]()])
+    const late = world.run(100).then(() => 'late')
+    expect(await Promise.race([ended, late])).toEqual([{ done: true, value: undefined }, undefined])
+    await late
+  })
+
   it('compares with text, and puts text, in a transaction', async () => {
     expect((await until(store.txn(swap('öld', 'x')))).result.succeeded).toBe(false)
     expect((await until(store.txn(swap('old', 'nëw')))).result.succeeded).toBe(true)
@@ -140,6 +154,7 @@ describe.each(['remote', 'etcd', 'local'] as const)('a %s store', kind => {
     const wrong = (value: unknown) => value as never
     for (const call of [
       () => store.get('a', wrong(signal)),
+      () => store.list('a', wrong(signal)),
       () => store.remove('a', wrong(signal)),
       () => store.remove('a', wrong({ singal: signal })),
       () => store.put('a', '', { signal: wrong(new AbortController()) }),
@@ -227,6 +242,7 @@ it('the end of a block frees a lease, and commits only what was released', async
       await using lease = await leases.acquire('job', { savepoint: true, waitMs: 0 })
       await lease.store.put('a', value)
       await expect(lease.release(ABORTED)).rejects.toMatchObject(NOT_DONE)
+      await expect(lease.release(ABORTED.signal as never)).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT' })
       if (value === 'released') await lease.release()
     }
     await using _ = await leases.acquire('job', { waitMs: 0 })
@@ -241,6 +257,33 @@ it('the end of a block frees a lease, and commits only what was released', async
   const { store, value } = await until(work())
   expect(value).toBe('released')
   await expect(until(store.get('a'))).rejects.toMatchObject({ code: 'ERR_STREAM_CLOSED' })
+})
+
+it('the end of a block closes a journal, ends registrations, and leaves a cluster', async () => {
+  const store = await until(CLIENTS.local())
+  const { disk, runtime } = router
+  const options = { disk, folder: '/journal', owner: 'r', random: runtime.identity, found: true }
+  const leased = async () => (await store.list('')).values.filter(({ lease }) => lease !== 0n).length
+  const work = async () => {
+    {
+      await using journal = await Journal.open(options)
+      journal.append(1, Uint8Array.of(7))
+      await journal.flush()
+      await using names = new Names(store, runtime)
+      await names.register('web', { name: 'w1', addresses: ['10.0.0.5'], port: 80 })
+      const registered = await leased()
+      await using _ = new Member(store, runtime, { cluster: 'school', name: 'anna' })
+      await delay(runtime, 1_000)
+      expect(registered).toBeGreaterThan(0)
+      expect(await leased()).toBeGreaterThan(registered)
+    }
+    expect(await leased()).toBe(0)
+    // An open journal would still have the folder's lock.
+    await using again = await Journal.open(options)
+    expect(again.lastIndex).toBe(1)
+  }
+  await until(work())
+  await until(store.close())
 })
 
 it('a program founds a group, and changes its members', async () => {

@@ -8,10 +8,14 @@ import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
 
 /** @throws StackError `ERR_BAD_ARGUMENT` for an option that `call` does not know */
 export function checkOptions(call: string, options: object, known: readonly string[]): void {
-  // A signal has no keys, and would pass for empty options.
+  refuseBareSignal(call, options)
+  checkKnownKeys(call, options, known, 'ERR_BAD_ARGUMENT')
+}
+
+/** A signal has no keys, and would pass for empty options. @throws StackError `ERR_BAD_ARGUMENT` */
+export function refuseBareSignal(call: string, options: unknown): void {
   if (options instanceof AbortSignal)
     need(false, `${call} takes a signal among its options`, 'as in { signal }')
-  checkKnownKeys(call, options, known, 'ERR_BAD_ARGUMENT')
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` that says what is missing, unless `isGiven` */

@@ -34,7 +34,7 @@ import {
 import { isReadOnly } from '../state/execute.ts'
 import { doneIn } from '../state/replies.ts'
 import { abortable, refuseIfAborted, type StoreCallOptions, type WithSignal } from './abortable.ts'
-import { checkOptions, need } from './arguments.ts'
+import { checkOptions, need, refuseBareSignal } from './arguments.ts'
 import { changeOptions, type StoreChangeOptions } from './call-options.ts'
 import type { JointApi } from './joint-api.ts'
 import { type Look, look, lookAsText } from './pages.ts'
@@ -217,6 +217,7 @@ export class StoreClient {
     prefix: Bytes,
     more: WithKeys<Partial<Range>> & StoreCallOptions = {},
   ): Promise<WithKeyBytes<RangeResult>> {
+    refuseBareSignal('list()', more)
     return this.range({ key: prefix, end: endOfPrefix(prefix), ...more })
   }
 
@@ -364,10 +365,30 @@ export class StoreClient {
     from: bigint | number = 0n,
     options: WatchOptions = {},
   ): AsyncGenerator<WithKeyBytes<ChangesOfRevision>> {
-    const changes = this.follow(prefix, from, options)
-    // Generators have this method only from Node.js 24 on.
-    const dispose = async (): Promise<void> => void (await changes.return(undefined))
+    const closing = new AbortController()
+    const changes = this.followUntil(closing.signal, prefix, from, options)
+    // `return` alone would queue behind a `next` that waits for a change.
+    const dispose = async (): Promise<void> => {
+      closing.abort()
+      await changes.return(undefined)
+    }
     return Object.assign(changes, { [Symbol.asyncDispose]: dispose })
+  }
+
+  private async *followUntil(
+    closed: AbortSignal,
+    prefix: Bytes,
+    from: bigint | number,
+    options: WatchOptions,
+  ): AsyncGenerator<WithKeyBytes<ChangesOfRevision>> {
+    checkOptions('watch()', options, ['progressMs', 'fragments', 'signal'])
+    refuseIfAborted(options.signal)
+    const signal = options.signal === undefined ? closed : AbortSignal.any([options.signal, closed])
+    try {
+      yield* this.follow(prefix, from, { ...options, signal })
+    } catch (error) {
+      if (!closed.aborted) throw error
+    }
   }
 
   private async *follow(
@@ -381,7 +402,6 @@ export class StoreClient {
       'watch("a/", 0n, { signal })',
     )
     const since = BigInt(from)
-    checkOptions('watch()', options, ['progressMs', 'fragments', 'signal'])
     const { progressMs, fragments = false, signal } = options
     const key = keyAsText(keyOf(prefix))
     const end = endOfPrefix(key)

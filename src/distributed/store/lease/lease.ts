@@ -10,6 +10,7 @@ import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import { abortable, aborted, type StoreCallOptions } from '../client/abortable.ts'
+import { refuseBareSignal } from '../client/arguments.ts'
 import type { StoreClient } from '../client/client.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { Grant, Holder } from '../protocol/store-types.ts'
@@ -95,10 +96,16 @@ export class Lease {
    * @throws StoreRefusal with a savepoint: `rolled-back`, or `release-unknown`, whose `mayHaveRun` is true
    */
   release(options?: StoreCallOptions): Promise<void> {
+    if (options === undefined) return this.end(() => this.kept.commit())
+    return this.releaseUnder(options)
+  }
+
+  private async releaseUnder(options: StoreCallOptions): Promise<void> {
+    refuseBareSignal('release()', options)
     const commit = (): Promise<void> => this.end(() => this.kept.commit())
     const signal = options?.signal
     // An earlier call may have sent the release, even if this one's signal is aborted already.
-    if (signal?.aborted && this.ending !== null) return Promise.reject(aborted(signal, true))
+    if (signal?.aborted && this.ending !== null) throw aborted(signal, true)
     return abortable(signal, true, commit)
   }
 

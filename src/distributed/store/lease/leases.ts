@@ -23,7 +23,7 @@ export interface LeaseOptions {
   readonly waitMs?: number
   /** Aborts the wait. */
   readonly signal?: AbortSignal
-  /** If the lease ends without being released, roll back all changes made under it. */
+  /** Roll back all changes made under the lease unless `release()` commits them. `await using` does not commit. */
   readonly savepoint?: boolean
 }
 
