@@ -18,7 +18,10 @@ import { StoreProcess } from '../store/store-process.ts'
 import { type SuspendedProcess, takingTurns } from './taking-turns.ts'
 
 const MEMBERS = 3
+const NUMBERS = Array.from({ length: MEMBERS }, (_, i) => i + 1)
+const ADDRESSES = NUMBERS.map(number => `10.78.${number}.2`)
 const CLIENTS = [1, 256, 1_000] as const
+const MACHINE_CLIENTS = [1, 256] as const
 export const ETCD_PORT = 23_790
 const ETCD_PEER_PORT = 23_800
 /** Trials per round. In each, a client commits, and the leader is stopped after `BEFORE_MS`. */
@@ -34,6 +37,7 @@ const READY_MS = 20_000
 
 export const commitsBy = (clients: number): string => `commits/s, ${counted(clients, 'client')}`
 export const MEMBER_FIGURES = CLIENTS.map(commitsBy)
+export const MACHINE_FIGURES = MACHINE_CLIENTS.map(commitsBy)
 
 export const hasEtcd = (): boolean => findProgram(['etcd']) !== null
 
@@ -57,7 +61,7 @@ export function memberSite(site: BenchSite, label: string): PeerSite {
 function commitsArm(
   { members, caller, place }: Members,
   { name, title }: Pick<Arm, 'name' | 'title'>,
-  ask: 'members' | 'grpc' | 'etcd',
+  ask: 'members' | 'machine' | 'grpc' | 'etcd',
   counts: readonly number[] = CLIENTS,
 ): Arm {
   const perSecond = async (clients: number, seconds: number, warmupSeconds = 0, isTrial = true) => {
@@ -88,21 +92,36 @@ export interface Members {
   readonly place: MembersPlace
 }
 
-/** Our stores, each on its own stack, and their clients on a separate stack. */
+/** Our members, each on its own stack, and their clients on a separate stack. */
 export function storesOf(site: BenchSite, label: string, more: Partial<StoreEndOptions> = {}): Members {
   const place = memberSite(site, label)
-  const numbers = Array.from({ length: MEMBERS }, (_, i) => i + 1)
   const folder = (number: number): string => join(site.directory, `${label}${number}`)
-  const members = numbers.map(number => {
+  const members = NUMBERS.map(number => {
     const own = { folder: folder(number), stack: stackOf(place, number), isMember: true }
     return new StoreProcess(place, { ...own, ...more })
   })
   const caller = new StoreProcess(place, { folder: folder(0), stack: stackOf(place, 0), hasNoStore: true })
-  return { members, caller, place: { addresses: numbers.map(number => `10.78.${number}.2`) } }
+  return { members, caller, place: { addresses: ADDRESSES } }
 }
 
 export const membersArm = (site: BenchSite): Arm =>
   commitsArm(storesOf(site, 'ofstore'), { name: 'store', title: 'Putnext stores' }, 'members')
+
+/** The store, and a state machine that keeps the same keys and values. */
+export const machineArms = (site: BenchSite): Arm[] => [
+  commitsArm(
+    storesOf(site, 'ofputs'),
+    { name: 'store', title: 'Putnext stores' },
+    'members',
+    MACHINE_CLIENTS,
+  ),
+  commitsArm(
+    storesOf(site, 'ofmachine', { machineMembers: ADDRESSES }),
+    { name: 'machine', title: 'a state machine' },
+    'machine',
+    MACHINE_CLIENTS,
+  ),
+]
 
 const SLOW_SYNC_MS = 2
 export const slowMembersArm = (site: BenchSite): Arm =>

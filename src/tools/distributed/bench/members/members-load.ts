@@ -16,8 +16,8 @@ import type { OneCall } from '../../../bench/harness/loads.ts'
 import { putter } from '../store/store-local.ts'
 
 const VALUE_BYTES = 256
-const VALUE = new Uint8Array(VALUE_BYTES).fill(0x78)
-const KEYS = 10_000
+export const VALUE = new Uint8Array(VALUE_BYTES).fill(0x78)
+export const KEYS = 10_000
 /** Number of clients that share a connection. */
 const CLIENTS_A_CONNECTION = 100
 const RETRY_MS = 20

@@ -8,6 +8,7 @@ import { RpcClient } from '../../../../distributed/rpc/client/client.ts'
 import { ETCD_DEFAULTS } from '../../../../distributed/service/etcd/declaration.ts'
 import { ETCD_PORT } from '../../../../distributed/service/etcd/settings.ts'
 import { startEtcd } from '../../../../distributed/service/etcd/start.ts'
+import { MachineMember } from '../../../../distributed/state-machine/member/member.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { MemberAddress } from '../../../../distributed/store/client/leader-link.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
@@ -22,6 +23,7 @@ import { openStack, type StackOptions } from '../../../bench/end/stack.ts'
 import { HeapWatch } from '../../../bench/harness/heap.ts'
 import { flight, type LoadSeconds, type OneCall, turns } from '../../../bench/harness/loads.ts'
 import { answerQuestions } from '../../../bench/harness/questions.ts'
+import { keyValues, machinePuts } from '../members/machine-load.ts'
 import {
   etcdPutsAnywhere,
   fillMembers,
@@ -50,6 +52,8 @@ export interface StoreEndOptions {
   readonly stack?: StackOptions
   /** The store is replicated with other members. */
   readonly isMember?: boolean
+  /** The process runs a state machine with these members, in place of a store. */
+  readonly machineMembers?: readonly string[]
   readonly electionMs?: number
   /** Extra delay per disk sync, in ms. */
   readonly syncMs?: number
@@ -68,9 +72,9 @@ export type StoreQuestion =
   | { readonly ask: 'hold'; readonly leases: number }
   | { readonly ask: 'fill'; readonly keys: number; readonly later: number }
   | { readonly ask: 'open' }
-  /** Runs client commits on three members: ours at `addresses`, or etcd's. */
+  /** Runs client commits on the three members of a store or a state machine. */
   | ({
-      readonly ask: 'members'
+      readonly ask: 'members' | 'machine'
       readonly addresses: readonly string[]
       readonly clients: number
     } & LoadSeconds)
@@ -104,7 +108,7 @@ export interface OpenCost {
   readonly bytes: number
 }
 
-const { folder, stack, isMember, electionMs, syncMs, hasNoStore } = JSON.parse(
+const { folder, stack, isMember, machineMembers, electionMs, syncMs, hasNoStore } = JSON.parse(
   process.argv[2]!,
 ) as StoreEndOptions
 const host = stack === undefined ? null : await serve(stack)
@@ -121,8 +125,20 @@ async function serve(on: StackOptions): Promise<SocketHost> {
   collectLessOften()
   const { disk: fast } = new HostMachine().beginLife()
   const disk = syncMs === undefined ? fast : slowDisk(fast, syncMs)
-  const replicated = isMember === true ? { address: on.address!, electionMs } : undefined
   const name = isMember === true ? basename(folder) : 'bench'
+  if (machineMembers !== undefined) {
+    const options = {
+      disk,
+      directory: folder,
+      name,
+      address: on.address!,
+      members: machineMembers,
+      electionMs,
+    }
+    await MachineMember.start({ runtime }, keyValues, options)
+    return { runtime }
+  }
+  const replicated = isMember === true ? { address: on.address!, electionMs } : undefined
   const store = await StoreServer.start({ runtime }, { disk, directory: folder, name, replicated })
   if (isMember === true)
     await startEtcd({ runtime }, store, { name, address: on.address!, config: ETCD_DEFAULTS })
@@ -198,6 +214,9 @@ async function answer(question: StoreQuestion): Promise<unknown> {
       return open()
     case 'members':
       puts ??= await memberPuts(host!, question.addresses)
+      return flight(puts, question.clients, question)
+    case 'machine':
+      puts ??= await machinePuts(host!, question.addresses)
       return flight(puts, question.clients, question)
     case 'lead':
       return leadByFirst(host!, question.addresses)

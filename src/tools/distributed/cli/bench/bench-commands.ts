@@ -66,8 +66,9 @@ const benchStore: CommandSpec = {
     '- renewals: renewals of a lease that is stored on another node\n' +
     '- together: two-phase commits across two nodes\n' +
     '- size: opening and using a store that has 1,000,000 keys\n\n' +
-    'Six more scenarios run only if you name them:\n\n' +
+    'Seven more scenarios run only if you name them:\n\n' +
     '- members: writes to a store that is replicated on three nodes\n' +
+    '- machine: the same writes to a replicated state machine, compared with the store\n' +
     '- lan: writes from 256 clients to a replicated store over Ethernet\n' +
     '- failover: how long a client waits after the leader is killed\n' +
     '- keys: the restart time and memory use of a store that has 1,000,000 keys\n' +
