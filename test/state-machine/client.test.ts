@@ -1,13 +1,13 @@
 /** How the calls of a state machine's client end, in virtual time. */
 import { getEventListeners } from 'node:events'
-import { beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import {
   connectStateMachine,
   defineStateMachine,
   type StateMachineClient,
 } from '../../src/distributed/state-machine/index.ts'
-import { MachineV1Client } from '../../src/distributed/state-machine/machine-types.ts'
+import { type CommandsRequest, MachineV1Client } from '../../src/distributed/state-machine/machine-types.ts'
 import type { World } from '../../src/lab/sim/world.ts'
 import { endGroupsAfterEach, ledger, MachineGroup, MEMBERS, trap, upTo } from './group.ts'
 
@@ -94,6 +94,26 @@ describe('a client of three members', () => {
     expect(await world.until(client.items())).toEqual([-1, 1, 3])
   })
 
+  it('can trust its query after an unknown command, although the request arrives late', async () => {
+    const commands = vi.spyOn(MachineV1Client.prototype, 'commands')
+    onTestFinished(() => commands.mockRestore())
+    commands.mockImplementationOnce(() => new Promise(() => {}))
+    expect(await group.failure(client.add(1, { timeoutMs: 100 }))).toMatchObject(UNKNOWN)
+    expect(await world.until(client.items())).toEqual([-1])
+    await world.until(
+      (commands.mock.contexts[0] as MachineV1Client).commands(commands.mock.calls[0]![0] as CommandsRequest),
+    )
+    expect(await world.until(client.items())).toEqual([-1])
+  })
+
+  it('has a session that other clients cannot guess', async () => {
+    const place = { address: group.leader, port: 7386, transport: 'tcp' } as const
+    const api = new MachineV1Client(await world.until(RpcClient.connect(group.lab.node('n4'), place)))
+    const label = { machine: 'ledger', machineVersion: 1 }
+    await world.until(Promise.all(upTo(applied() + 1).map(session => api.closeSession({ label, session }))))
+    expect(group.members.get(group.leader)!.status().sessions).toBe(1)
+  })
+
   it('is told that a majority is missing', async () => {
     for (const name of MEMBERS.filter(one => one !== group.leader)) await group.kill(name)
     await world.run(2_000)
@@ -128,8 +148,12 @@ describe('a client of three members', () => {
     const api = new MachineV1Client(await world.until(RpcClient.connect(group.lab.node('n4'), place)))
     const endSessions = async (): Promise<void> => {
       const label = { machine: 'ledger', machineVersion: 1 }
-      await world.until(Promise.all(upTo(applied() + 1).map(session => api.closeSession({ label, session }))))
+      const { session } = commands.mock.lastCall![0] as CommandsRequest
+      await world.until(api.closeSession({ label, session }))
     }
+    const commands = vi.spyOn(MachineV1Client.prototype, 'commands')
+    onTestFinished(() => commands.mockRestore())
+    await world.until(client.fail().catch(() => {}))
     await endSessions()
     expect(await world.until(client.add(1))).toBe(2)
     trap.onAdd = () => group.cutOff('desk')
@@ -153,7 +177,7 @@ describe('a client of three members', () => {
       [{ timeoutMs: 0 }],
       [{}, 3],
     ])
-      await expect(add(1, ...rest)).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT', mayHaveRun: false })
+      await expect(add(1, ...rest)).rejects.toMatchObject({ code: 'ERR_BAD_ARGUMENT', outcome: 'refused' })
     const waiting = Promise.all(upTo(65_536).map(() => client.items()))
     await expect(client.items()).rejects.toMatchObject({ ...NOT_DONE, code: 'ERR_BUSY' })
     await world.until(waiting)

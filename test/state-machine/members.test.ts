@@ -1,6 +1,7 @@
 /** Founding, replacing, upgrading and comparing the members of a state machine, in virtual time. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import type { StateMachine } from '../../src/distributed/state-machine/definition.ts'
 import {
   connectStateMachine,
   defineStateMachine,
@@ -169,6 +170,19 @@ describe('a first member with an empty disk', () => {
   })
 })
 
+it('a leader says that nowMs stands still after its clock was ahead', async () => {
+  const group = await MachineGroup.empty()
+  await group.start('n1', ledger, { members: ['n1'] })
+  const client = await group.connect(ledger, { members: ['n1'] })
+  const { runtime } = group.lab.node('n1')
+  const clock = vi.spyOn(runtime, 'wallMs').mockReturnValue(Date.UTC(2100, 0))
+  expect(await group.world.until(client.add(1))).toBe(1)
+  clock.mockRestore()
+  expect(await group.world.until(client.add(2))).toBe(2)
+  await group.world.run(1_000)
+  expect(group.events('n1', 'machine.clock-behind')).toEqual([expect.stringContaining('2100-01-01')])
+})
+
 describe('versions', () => {
   const next = {
     name: 'ledger',
@@ -193,6 +207,25 @@ describe('versions', () => {
     expect([...group.members.values()].map(member => member.status().runningVersion)).toEqual([2, 2, 2])
     expect(await world.until((await group.connect(upgraded)).add(1))).toBe(31)
     await expect(group.restart('n1', ledger)).rejects.toThrow('runs version 2, and this member has version 1')
+  })
+
+  it('needs the former one no longer after the migration, nor does a new member', async () => {
+    const group = await MachineGroup.of(ledger)
+    const { world } = group
+    await world.until((await group.connect(ledger)).add(10))
+    for (const name of MEMBERS) await group.restart(name, upgraded)
+    expect(group.members.get('n3')!.status().needsUpgrade).toBe(true)
+    await world.run(4_000)
+    const bare = defineStateMachine(next)
+    await group.start('n4', bare, { members: [...MEMBERS, 'n4'] })
+    await world.run(3_000)
+    expect(group.healthOf('n4')).toBeNull()
+    expect([...group.members.values()].map(member => member.status().needsUpgrade)).not.toContain(true)
+    for (const name of MEMBERS) await group.restart(name, bare)
+    await group.restart('n4', bare, { members: [...MEMBERS, 'n4'], directory: '/new' })
+    await world.run(5_000)
+    expect([...healths(group), group.healthOf('n4')]).toEqual([...HEALTHY, null])
+    expect(await world.until((await group.connect(bare)).add(1))).toBe(11)
   })
 
   it('applies nothing without an upgrade, says so, and lets the former one return', async () => {
@@ -244,6 +277,28 @@ describe('members that differ', () => {
     await group.restart('n1', ledger, small)
     await world.run(3_000)
     expect(healths(group)).toEqual(HEALTHY)
+  })
+
+  it('edited members cannot outvote the last one, and change the past only if told to', async () => {
+    const group = await MachineGroup.of(ledger)
+    const { world } = group
+    const client = await group.connect(ledger)
+    await world.until(client.add(1))
+    await world.run(1_000)
+    const restart = async (names: string[], machine: StateMachine): Promise<void> => {
+      for (const name of names) await group.restart(name, machine)
+      await world.run(3_000)
+    }
+    const why = expect.stringContaining('changed without a new version')
+    await restart(['n1', 'n2'], skewed(1))
+    expect(healths(group)).toEqual([why, why, null])
+    expect(await world.until(client.items())).toEqual([1])
+    await restart(['n3'], skewed(1))
+    expect(await group.failure(client.items())).toMatchObject({ message: why })
+    const acceptReplayUpTo = group.members.get(group.leader)!.status().applied
+    await restart(MEMBERS, defineStateMachine({ ...skewed(1), acceptReplayUpTo }))
+    await restart(MEMBERS, skewed(1))
+    expect(await world.until(client.items())).toEqual([2])
   })
 
   it('without a majority all stop, clients learn why at once, and mended code goes on', async () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { Applier } from './applier.ts'
 import { encodeArgument, isExpired, readReply } from './calls.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
-import { callsEntry, closeEntry, clusterOf, leadEntry, openEntry } from './entries.ts'
+import { callsEntry, closeEntry, leadEntry, openEntry } from './entries.ts'
 import { OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX, VALUE_BYTES_MAX } from './limits.ts'
 import { commandContext } from './run.ts'
 
@@ -20,7 +20,7 @@ class Group {
     this.machine = machine
     this.members = [machine, ...others].map(one => new Applier(one))
     this.lead(version)
-    this.commit(openEntry(this.nowMs))
+    this.commit(openEntry(this.nowMs, SESSION))
   }
 
   get leader(): Applier {
@@ -155,14 +155,18 @@ describe('a command', () => {
     [() => Buffer.alloc(VALUE_BYTES_MAX), { code: 'ERR_MSG_TOO_LONG' }, 'its result exceeds 1'],
   ])('that fails is done, and the group goes on: %#', (act, fields, message) => {
     const group = failing(act)
-    expect(() => group.call('act')).toThrow(failure({ ...fields, mayHaveRun: true }, message))
+    expect(() => group.call('act')).toThrow(
+      failure({ ...fields, mayHaveRun: true, outcome: 'answered' }, message),
+    )
     expect(() => group.query('look')).toThrow(failure({ ...fields, mayHaveRun: false }, message))
     group.compare()
     expect(group.faults).toEqual([undefined, undefined, undefined])
   })
 
   it.each(['toString', 'sold', 'byu'])('is refused if its name is %s', name => {
-    expect(() => new Group(tickets).call(name)).toThrow(failure({ code: 'ERR_NOT_FOUND', mayHaveRun: false }))
+    expect(() => new Group(tickets).call(name)).toThrow(
+      failure({ code: 'ERR_NOT_FOUND', outcome: 'refused' }),
+    )
   })
 
   it('is refused if its argument cannot be encoded or decoded', () => {
@@ -198,10 +202,10 @@ describe('a session', () => {
 
   it('answers a retry with the first reply, also after a snapshot', () => {
     const group = new Group(tickets)
-    group.send('buy', 2, 2, 1)
-    group.send('buy', 3, 1, 1)
+    group.send('buy', 2, 1, 1)
+    group.send('buy', 3, 2, 1)
     group.members[0] = group.restored()
-    expect([1, 2].map(number => readReply(tickets, group.send('buy', 9, number, 1)))).toEqual([5, 2])
+    expect([1, 2].map(number => readReply(tickets, group.send('buy', 9, number, 1)))).toEqual([2, 5])
     expect(group.query('sold')).toBe(5)
   })
 
@@ -216,16 +220,25 @@ describe('a session', () => {
     expect(group.query('sold')).toBe(2)
   })
 
+  it('never runs a delayed call after a later one', () => {
+    const group = new Group(tickets)
+    for (const number of [1, 3, 2]) group.send('buy', number, number, 1)
+    expect(group.query('sold')).toBe(4)
+  })
+
   it.each<[string, (group: Group) => unknown]>([
     ['is closed', group => group.commit(closeEntry(SESSION))],
     ['is idle', group => (group.nowMs += SESSION_IDLE_MS)],
-    ['is displaced', group => Array.from({ length: SESSIONS_MAX }, () => group.commit(openEntry(0)))],
+    [
+      'is displaced',
+      group => Array.from({ length: SESSIONS_MAX }, (_, i) => group.commit(openEntry(0, 10 + i))),
+    ],
   ])('leaves a retry unknown once it %s', (_, end) => {
     const group = new Group(tickets, [])
     group.send('buy', 1, 1)
     end(group)
     expect(() => readReply(tickets, group.send('buy', 1, 1))).toThrow(
-      failure({ mayHaveRun: true }, 'session has ended'),
+      failure({ outcome: 'unknown' }, 'session has ended'),
     )
     expect(group.query('sold')).toBe(1)
   })
@@ -324,6 +337,28 @@ describe('the comparison', () => {
       expect(group.replay(tickets).fault).toBeNull()
     },
   )
+
+  it.each([[[]], [[tickets, tickets]]])('stops edited code that gives the log other effects: %#', others => {
+    const buy = (state: { sold: number }, count: number) => (state.sold += 2 * count)
+    const edited = defineStateMachine({ ...tickets, commands: { buy } })
+    const group = new Group(tickets, others)
+    const restartAll = (machine: StateMachine): unknown[] => {
+      for (const i of group.members.keys()) {
+        group.members[i] = group.replay(machine)
+        group.compare()
+      }
+      return [...new Set(group.faults)]
+    }
+    group.call('buy', 1)
+    group.compare()
+    expect(restartAll(edited)).toEqual(['differs'])
+    expect(group.leader.fault!.error.message).toMatch(/"buy" \(entry 3\).*changed without a new version/)
+    expect(restartAll(tickets)).toEqual([undefined])
+    expect(group.query('sold')).toBe(1)
+    expect(restartAll({ ...edited, acceptReplayUpTo: 3 })).toEqual(['differs'])
+    expect(restartAll({ ...edited, acceptReplayUpTo: group.log.length })).toEqual([undefined])
+    expect(group.query('sold')).toBe(2)
+  })
 
   it('lets an absent member decide between two that differ', () => {
     const group = new Group(tickets, [unsteady, tickets])
@@ -489,7 +524,7 @@ describe('the formats', () => {
     expect(hex(group.log)).toMatchInlineSnapshot(`
       [
         "01001903e8677469636b65747301c2414d",
-        "01011903e8",
+        "01011903e802",
         "01031903e80201018301636275794102",
         "01041907d0f5183f",
         "0105000481d840581c0000000000000004cadc935000000000bfc1b1b5105a0725cadc9350",
@@ -498,11 +533,10 @@ describe('the formats', () => {
     `)
     expect(hex(group.leader.snapshot().parts)).toMatchInlineSnapshot(`
       [
-        "01000000a6a7646e616d65677469636b6574736776657273696f6e0167636c7573746572c2414d656e6f774d731907d06c636f6d6d616e64436f756e74016873657373696f6e7381a46269640266757365644d731903e86966697273744f70656e01677265706c696573d90103a101d8404200026a636f6d70617269736f6ea4656e6f746573806770656e64696e67f66b62756467657442797465731980006973697a654279746573183f0000001ed81ca464736f6c6402646c61737400646b657074f6657365617473d81c80",
+        "01000000c2a8646e616d65677469636b6574736776657273696f6e0167636c7573746572c2414d656e6f774d731907d06c636f6d6d616e64436f756e74016e737570657273656465645570546f006873657373696f6e7381a56269640266757365644d731903e86966697273744f70656e016a6c6173744e756d62657201677265706c696573d90103a101d8404200026a636f6d70617269736f6ea4656e6f746573806770656e64696e67f66b62756467657442797465731980006973697a654279746573183f0000001ed81ca464736f6c6402646c61737400646b657074f6657365617473d81c80",
       ]
     `)
     expect(commandContext(0, 1).random()).toMatchInlineSnapshot(`0.5636717720710586`)
-    expect(group.log.slice(0, 2).map(clusterOf)).toEqual([77n, 0n])
   })
 
   it('halt a member that does not know them', () => {

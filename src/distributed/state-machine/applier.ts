@@ -14,8 +14,8 @@
  *    timeout, it proposes `verdictEntry(reports, voterCount)`, unless that is null. A failed round needs no cleanup.
  * 5. **Stop.** Read `fault` after `restore` and `apply`. While it is set, log it, refuse calls and queries with it, and
  *    hand the leadership to a member without a fault if there is one. Go on applying, voting, reporting and comparing:
- *    a fault clears when a majority agrees with this member, as after a restart with mended code. `unsaveable` is only
- *    logged and shown.
+ *    a fault clears when a majority agrees with this member, unless it has contradicted one since its start.
+ *    `unsaveable` is only logged and shown.
  * 6. **Save.** `snapshot` copies the state at once, so commands may go on while the parts are written. Complete the file
  *    only when `isAgreed()` is true, and give it up on a fault. So no file holds a state that a majority did not have,
  *    and mended code, or another member, can always start from the files.
@@ -24,7 +24,14 @@ import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
 import { Comparison, type SavedComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
-import { type CallBatch, type CommandCall, encodeCheckpoint, encodeVerdict, readEntry } from './entries.ts'
+import {
+  type CallBatch,
+  type CommandCall,
+  encodeCheckpoint,
+  encodeVerdict,
+  readEntry,
+  type Verdict,
+} from './entries.ts'
 import { type MachineFault, newerFormatFault, upgradeFault, versionFault } from './faults.ts'
 import { commandContext, runCommand, runQuery } from './run.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
@@ -60,6 +67,7 @@ interface SnapshotHead {
   readonly cluster: bigint
   readonly nowMs: number
   readonly commandCount: number
+  readonly supersededUpTo: number
   readonly sessions: SavedSessions
   readonly comparison: SavedComparison
 }
@@ -73,9 +81,13 @@ export class Applier {
   cluster = 0n
   /** The version that runs now; 0 until the first `leadEntry` is applied. */
   version = 0
+  /** The latest time in the log. */
+  nowMs = 0
   state: unknown
   /** Why the state cannot be saved, with the path and the command; null if it can. */
   unsaveable: StackError | null = null
+  /** The last entry that migrated the state or cleared a fault. Later code may be unable to replay the log up to it. */
+  supersededUpTo = 0
   private readonly machine: StateMachine
   /** The definition of {@link version}. */
   private running: StateMachine
@@ -84,7 +96,6 @@ export class Applier {
   private readonly comparison: Comparison
   /** Set once this member cannot follow the log. */
   private halt: MachineFault | null = null
-  private nowMs = 0
   private commandCount = 0
   private firstSeed = 0
 
@@ -93,7 +104,7 @@ export class Applier {
     this.machine = this.running = machine
     this.onCommand = onCommand
     this.state = initialState(machine)
-    this.comparison = new Comparison(machine.name, last => this.digest(last))
+    this.comparison = new Comparison(machine, last => this.digest(last))
   }
 
   get fault(): MachineFault | null {
@@ -115,15 +126,21 @@ export class Applier {
         const replies = entry.batches.map(batch => this.applyBatch(index, batch))
         if (this.fault === null) return replies
       } else if (entry.kind === 'lead') this.lead(index, entry.name, entry.version, entry.cluster)
-      else if (entry.kind === 'open') this.sessions.open(index)
+      else if (entry.kind === 'open') this.sessions.open(entry.session)
       else if (entry.kind === 'close') this.sessions.close(entry.session)
       else if (entry.kind === 'checkpoint') this.comparison.checkpoint(index, entry, this.nowMs)
-      else this.comparison.judge(entry)
+      else this.judge(index, entry)
     }
     if (entry?.kind !== 'calls') return []
     // The other members may have run these calls, with other results.
     const reply = unknownReply(this.fault!.error)
     return entry.batches.map(({ calls }) => calls.map(() => reply))
+  }
+
+  private judge(index: number, verdict: Verdict): void {
+    const hadFault = this.fault !== null
+    this.comparison.judge(verdict)
+    if (hadFault && this.fault === null) this.supersededUpTo = index
   }
 
   private applyBatch(index: number, batch: CallBatch): Uint8Array[] {
@@ -187,6 +204,7 @@ export class Applier {
       this.halt = upgradeFault(target, error)
       return
     }
+    if (!isNew) this.supersededUpTo = index
     this.adopt(target, isNew ? cluster : this.cluster)
     this.comparison.replaced({ name: isNew ? 'initial' : 'upgrade.migrate', index })
   }
@@ -244,6 +262,7 @@ export class Applier {
       cluster,
       nowMs,
       commandCount,
+      supersededUpTo: this.supersededUpTo,
       sessions: this.sessions.save(),
       comparison: this.comparison.save(),
     }
@@ -272,6 +291,7 @@ export class Applier {
     }
     this.nowMs = head.nowMs
     this.commandCount = head.commandCount
+    this.supersededUpTo = head.supersededUpTo
     this.sessions.restore(head.sessions, head.nowMs)
     this.comparison.restore(head.comparison)
   }

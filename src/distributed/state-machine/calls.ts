@@ -13,9 +13,11 @@ const COMMAND_THREW = 1
 const QUERY_THREW = 2
 /** Putnext's own error, for a call that had no effect. */
 const REFUSED = 3
-/** Putnext's own error, for a call that had its effect or may have. */
+/** Putnext's own error, for a call that may have had its effect. */
 const FAILED = 4
 const SESSION_ENDED = 5
+/** Putnext's own error, for a command that is done. */
+const NO_RESULT = 6
 
 export const EXPIRED: Uint8Array = Uint8Array.of(SESSION_ENDED)
 
@@ -89,7 +91,10 @@ const ownReply = (kind: number, { code, message, hint }: StackError): Uint8Array
 /** The call had no effect. */
 export const refusalReply = (error: StackError): Uint8Array => ownReply(REFUSED, error)
 
-/** The call had its effect, or may have had it, but there is no result. */
+/** The command is done, but its result cannot be sent. */
+export const noResultReply = (error: StackError): Uint8Array => ownReply(NO_RESULT, error)
+
+/** The call may have had its effect. */
 export const unknownReply = (error: StackError): Uint8Array => ownReply(FAILED, error)
 
 /** What members compare of a reply. */
@@ -104,6 +109,10 @@ export function hashOfReply(reply: Uint8Array): number {
 /** Whether the session had ended, so that this attempt did not run. An earlier attempt may have. */
 export const isExpired = (reply: Uint8Array): boolean => reply[0] === SESSION_ENDED
 
+/** Every error of a call has an `outcome`, as an `RpcError` does. */
+export const withOutcome = (outcome: 'answered' | 'refused' | 'unknown', error: Error): Error =>
+  Object.assign(error, { outcome })
+
 /**
  * @returns the result of a command or query
  * @throws what it threw, with the same name, message and code, and `mayHaveRun: true` for a command
@@ -115,19 +124,22 @@ export function readReply(machine: StateMachine, reply: Uint8Array): unknown {
   if (kind === COMMAND_THREW || kind === QUERY_THREW) {
     const { name, message, code } = decodeValue(reply, 1) as Thrown
     const mayHaveRun = kind === COMMAND_THREW
-    throw Object.assign(new Error(message), { name, mayHaveRun }, code === undefined ? {} : { code })
+    const fields = { name, mayHaveRun, ...(code !== undefined && { code }) }
+    throw withOutcome('answered', Object.assign(new Error(message), fields))
   }
-  if (kind === REFUSED || kind === FAILED) {
+  if (kind === REFUSED || kind === FAILED || kind === NO_RESULT) {
     const [code, message, hint] = decodeValue(reply, 1) as [ErrorCode, string, string | undefined]
-    throw new StackError(code, message, { mayHaveRun: kind === FAILED, ...(hint && { hint }) })
+    const error = new StackError(code, message, { mayHaveRun: kind !== REFUSED, ...(hint && { hint }) })
+    throw withOutcome(kind === REFUSED ? 'refused' : kind === FAILED ? 'unknown' : 'answered', error)
   }
-  throw new StackError(
+  const error = new StackError(
     kind === SESSION_ENDED ? 'ERR_TIMED_OUT' : 'ERR_PROTOCOL',
     kind === SESSION_ENDED
       ? `the state machine ${machine.name} no longer knows whether this call ran: its session has ended`
       : `the state machine ${machine.name} sent a reply of an unknown kind`,
     { mayHaveRun: true, hint: 'find out with a query before you repeat the call' },
   )
+  throw withOutcome('unknown', error)
 }
 
 function decodeResult(machine: StateMachine, reply: Uint8Array): unknown {
@@ -136,6 +148,6 @@ function decodeResult(machine: StateMachine, reply: Uint8Array): unknown {
   } catch (cause) {
     const reason = thrownOf(cause).message
     const text = `a call of ${machine.name} is done, but its result cannot be decoded: ${reason}`
-    throw new StackError('ERR_PROTOCOL', text, { cause, mayHaveRun: true })
+    throw withOutcome('answered', new StackError('ERR_PROTOCOL', text, { cause, mayHaveRun: true }))
   }
 }

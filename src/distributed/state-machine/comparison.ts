@@ -7,6 +7,7 @@
  * majority's report into the log as the verdict, and each member looks for the first note in which it differs.
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
+import type { StateMachine } from './definition.ts'
 import type { Checkpoint, Verdict } from './entries.ts'
 import {
   commandText,
@@ -73,6 +74,7 @@ export function verdictOf(reports: readonly Uint8Array[], voterCount: number): V
 export class Comparison {
   fault: MachineFault | null = null
   private readonly name: string
+  private readonly acceptedUpTo: number
   private readonly digest: (last: () => string) => Digest | null
   /** The commands that no majority has agreed on yet. */
   private notes: Note[] = []
@@ -87,7 +89,10 @@ export class Comparison {
   private agreedStep = 0
   private pendingStep = 0
   private isPendingReported = false
-  /** Whether the fault lasts until a restart. Otherwise code that differs only in its results would soon serve again. */
+  /**
+   * Set once this member has contradicted a majority. It then reports nothing until it is restarted. Otherwise members
+   * with edited code would agree with each other, and replace what clients were told.
+   */
   private isFaultFinal = false
   /** The first command of each name since the states were last equal. */
   private readonly suspects = new Map<string, LoggedCommand>()
@@ -104,8 +109,9 @@ export class Comparison {
   private commandsSinceDigest = 0
 
   /** @param digest - returns null if the state cannot be saved; its argument describes the last command */
-  constructor(name: string, digest: (last: () => string) => Digest | null) {
+  constructor({ name, acceptReplayUpTo = 0 }: StateMachine, digest: (last: () => string) => Digest | null) {
     this.name = name
+    this.acceptedUpTo = acceptReplayUpTo
     this.digest = digest
   }
 
@@ -183,7 +189,7 @@ export class Comparison {
   }
 
   report(index: number): Uint8Array | null {
-    if (this.pending?.index !== index) return null
+    if (this.pending?.index !== index || this.isFaultFinal) return null
     this.isPendingReported = true
     const { state, noteCount } = this.pending
     const report = new Uint8Array(NOTES_OFFSET + noteCount * NOTE_BYTES)
@@ -206,7 +212,10 @@ export class Comparison {
     // Without a majority the notes stay, and are compared again: an absent member may return, or the code be mended.
     if (hasMajority) this.notes = this.notes.slice(pending.noteCount)
     if (difference !== null) {
-      if (this.fault === null) this.isFaultFinal = hasMajority && this.isPendingReported
+      const isFinal = hasMajority && (this.isPendingReported || checkpoint > this.acceptedUpTo)
+      // A replay has its own remedy, which an earlier fault would hide.
+      if (isFinal && !this.isFaultFinal && difference.isReplay) this.fault = null
+      this.isFaultFinal ||= isFinal
       this.fault ??= differenceFault(this.name, hasMajority, difference)
     } else if (pending.state !== NOT_DIGESTED && !this.isFaultFinal) {
       this.fault = null
@@ -231,7 +240,9 @@ export class Comparison {
 
   private difference(at: LoggedCommand | null, isResult: boolean): Difference {
     const queries = [...this.queries].flatMap(([name, step]) => (step > this.agreedStep ? name : []))
-    return { suspects: [...this.suspects.values()], at, isResult, queries, isRestored: this.isRestored }
+    const { isRestored, isPendingReported } = this
+    const suspects = [...this.suspects.values()]
+    return { suspects, at, isResult, queries, isRestored, isReplay: !isPendingReported }
   }
 
   /** @returns a function that says whether a majority has agreed with the present state, or with a later one */

@@ -10,7 +10,7 @@ const RULES: DefinitionRules = {
   noun: 'state machine',
   code: 'ERR_BAD_ARGUMENT',
   hooks: { initial: { promise: 'fails', required: 'initial: () => ({ count: 0 })' } },
-  settings: ['kind', 'version', 'commands', 'queries', 'codec', 'snapshot', 'upgrade'],
+  settings: ['kind', 'version', 'commands', 'queries', 'codec', 'snapshot', 'upgrade', 'acceptReplayUpTo'],
   later: 'wait for what you need in the client, and pass it as the argument',
 }
 
@@ -91,6 +91,9 @@ function* problemsOf(definition: DefinitionMembers): Generator<string | null> {
   yield* handlerProblems(definition)
   for (const [name, keys] of Object.entries(PARTS)) yield* partProblems(name, keys, definition[name])
   yield versionProblem(definition)
+  const { acceptReplayUpTo: entry = 0 } = definition
+  if (!Number.isSafeInteger(entry) || (entry as number) < 0)
+    yield `"acceptReplayUpTo" must be the number of an entry of the log, not ${shown(entry)}`
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */

@@ -52,6 +52,11 @@ export interface StateMachineDefinition<State, Commands, Queries, Former> {
     readonly from: StateMachine<Former, object, object>
     readonly migrate: (former: Former) => NoInfer<State>
   }
+  /**
+   * Lets the commands up to this entry of the log have other effects than the members once agreed on, and than their
+   * callers saw. It is the last resort if no code can repeat the log. Default: 0.
+   */
+  readonly acceptReplayUpTo?: number
 }
 
 /** A checked definition. Without type arguments, it stands for any state machine. */
@@ -69,6 +74,7 @@ export interface StateMachine<
   readonly codec?: StateMachineCodec
   readonly snapshot?: StateMachineSnapshot<State>
   readonly upgrade?: { readonly from: StateMachine; migrate(former: unknown): State }
+  readonly acceptReplayUpTo?: number
 }
 
 /** The parameters of a client's method, from those that follow the state in a command or query. */

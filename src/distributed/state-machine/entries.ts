@@ -18,7 +18,7 @@ export interface CommandCall {
 
 /** The calls that one client sent together. */
 export interface CallBatch {
-  /** The index of the entry that opened the session. */
+  /** As in {@link openEntry}. */
   readonly session: number
   /** The version of the client's definition. */
   readonly version: number
@@ -45,7 +45,7 @@ export interface Verdict {
 
 export type MachineEntry = { readonly nowMs: number } & (
   | { readonly kind: 'lead'; readonly name: string; readonly version: number; readonly cluster: bigint }
-  | { readonly kind: 'open' }
+  | { readonly kind: 'open'; readonly session: number }
   | { readonly kind: 'close'; readonly session: number }
   | { readonly kind: 'calls'; readonly batches: readonly CallBatch[] }
   | ({ readonly kind: 'checkpoint' } & Checkpoint)
@@ -65,8 +65,8 @@ function begin(kind: MachineEntry['kind'], nowMs: number, ...fields: unknown[]):
 export const leadEntry = (nowMs: number, name: string, version: number, cluster: bigint): Uint8Array =>
   begin('lead', nowMs, name, version, cluster).take()
 
-/** Opens a session, whose id is the index of this entry. */
-export const openEntry = (nowMs: number): Uint8Array => begin('open', nowMs).take()
+/** @param session - must be unpredictable: whoever knows it can read the session's replies, and call in its name */
+export const openEntry = (nowMs: number, session: number): Uint8Array => begin('open', nowMs, session).take()
 
 export const closeEntry = (session: number): Uint8Array => begin('close', 0, session).take()
 
@@ -116,7 +116,6 @@ export function readEntry(bytes: Uint8Array): MachineEntry | null {
     case 'lead':
       return { kind, nowMs, name: next(), version: next(), cluster: next() }
     case 'open':
-      return { kind, nowMs }
     case 'close':
       return { kind, nowMs, session: next() }
     case 'calls':
@@ -126,10 +125,4 @@ export function readEntry(bytes: Uint8Array): MachineEntry | null {
     case 'verdict':
       return { kind, nowMs, checkpoint: next(), reports: next() }
   }
-}
-
-/** @returns the cluster that an entry of {@link leadEntry} names; 0n for other entries */
-export function clusterOf(bytes: Uint8Array): bigint {
-  const entry = readEntry(bytes)
-  return entry?.kind === 'lead' ? entry.cluster : 0n
 }

@@ -30,6 +30,8 @@ export interface Difference {
   readonly queries: readonly string[]
   /** Whether this member began with a snapshot. */
   readonly isRestored: boolean
+  /** Whether the comparison was made without this member, as before its restart. */
+  readonly isReplay: boolean
 }
 
 export const commandText = ({ name, index }: LoggedCommand): string => `"${name}" (entry ${index})`
@@ -52,16 +54,24 @@ function causesOf({ suspects, at, isResult, queries, isRestored }: Difference): 
   ].filter(sentence => typeof sentence === 'string')
 }
 
+const REPLAYED = 'This showed when it replayed the log, so the code may have changed without a new version'
+const REPLAY_HINT =
+  'go back to the former code, and make the change a new version, with "upgrade". If no code can repeat the log, ' +
+  'set "acceptReplayUpTo" in the definition to the applied entry in the status, and restart every member'
+const MEND_HINT =
+  'a command may use only its state, argument and context (not the clock or Math.random), and a query must not ' +
+  'write. Mend the code, keep its version, and restart every member. If one still differs, remove its directory'
+
 export function differenceFault(name: string, hasMajority: boolean, difference: Difference): MachineFault {
   const summary = hasMajority
     ? `this member of the state machine ${name} differs from the majority, and has stopped serving`
     : `the members of the state machine ${name} differ and no majority agrees, so all have stopped serving`
-  const hint =
-    'a command may use only its state, argument and context (not the clock or Math.random), and a query must not ' +
-    'write. Mend the code, keep its version, and restart every member. If one still differs, empty its directory'
+  const isReplay = hasMajority && difference.isReplay
+  const sentences = [summary, ...causesOf(difference), ...(isReplay ? [REPLAYED] : [])]
+  const hint = isReplay ? REPLAY_HINT : MEND_HINT
   return {
     kind: hasMajority ? 'differs' : 'no-majority',
-    error: new StackError('ERR_MODULE_FAULT', [summary, ...causesOf(difference)].join('. '), { hint }),
+    error: new StackError('ERR_MODULE_FAULT', sentences.join('. '), { hint }),
   }
 }
 

@@ -5,10 +5,10 @@ import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import {
   decodeArgument,
   encodingError,
+  noResultReply,
   refusalReply,
   resultReply,
   thrownReply,
-  unknownReply,
 } from './calls.ts'
 import type { StateMachine, StateMachineContext } from './definition.ts'
 import { NAME_LENGTH_MAX } from './limits.ts'
@@ -64,7 +64,7 @@ function run(
   } catch (error) {
     return thrownReply(error, isCommand)
   }
-  const failureReply = isCommand ? unknownReply : refusalReply
+  const failureReply = isCommand ? noResultReply : refusalReply
   try {
     if (!dismissPromise(result)) return resultReply(machine, result)
     const hint = 'wait for what you need in the client, and pass it as the argument'

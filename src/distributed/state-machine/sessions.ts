@@ -11,6 +11,8 @@ export interface Session {
   usedMs: number
   /** The lowest number that the client still waits for. */
   firstOpen: number
+  /** The highest number that has run. A lower one that has not was given up, and must not overtake it. */
+  lastNumber: number
   readonly replies: Map<number, Uint8Array>
 }
 
@@ -42,8 +44,9 @@ export class Sessions {
   }
 
   open(id: number): void {
+    if (this.byId.has(id)) return
     if (this.byId.size >= SESSIONS_MAX) this.close(this.byId.keys().next().value!)
-    this.byId.set(id, { id, usedMs: this.nowMs, firstOpen: 0, replies: new Map() })
+    this.byId.set(id, { id, usedMs: this.nowMs, firstOpen: 0, lastNumber: 0, replies: new Map() })
   }
 
   close(id: number): void {
@@ -74,7 +77,8 @@ export class Sessions {
   /** @returns null if the call is new, and must run */
   replyTo(session: Session, number: number): Uint8Array | null {
     if (number < session.firstOpen) return EXPIRED
-    if (number - session.firstOpen < OPEN_CALLS_MAX) return session.replies.get(number) ?? null
+    if (number <= session.lastNumber) return session.replies.get(number) ?? EXPIRED
+    if (number - session.firstOpen < OPEN_CALLS_MAX) return null
     return refusalReply(
       new StackError(
         'ERR_BUSY',
@@ -93,6 +97,7 @@ export class Sessions {
       }
     const kept = this.keptBytes > room ? EXPIRED : reply
     session.replies.set(number, kept)
+    session.lastNumber = number
     this.keptBytes += weightOf(kept)
   }
 

@@ -50,6 +50,8 @@ export interface Call {
 export type SendBatch = (calls: readonly Call[], queue: CallQueue) => Promise<void>
 
 export class CallQueue {
+  /** The command with the highest number that ended as unknown, until the session has made sure that it cannot run. */
+  inDoubt: Call | null = null
   private readonly runtime: Runtime
   private readonly link: CallLink
   private readonly machine: string
@@ -132,8 +134,15 @@ export class CallQueue {
   }
 
   fail(call: Call, failure: Failure): void {
-    if (this.remove(call))
-      call.reject(callError(`${this.machine}.${call.name}`, failure, call.mayHaveRun || call.isSent))
+    if (!this.remove(call)) return
+    const isUnknown = call.mayHaveRun || call.isSent
+    const { inDoubt } = this
+    if (isUnknown && (inDoubt?.session !== call.session || inDoubt.number < call.number)) this.inDoubt = call
+    call.reject(callError(`${this.machine}.${call.name}`, failure, isUnknown))
+  }
+
+  get oldest(): Call | undefined {
+    return this.calls.values().next().value
   }
 
   private remove(call: Call): boolean {

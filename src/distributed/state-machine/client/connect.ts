@@ -5,7 +5,7 @@ import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { lookupOf } from '../../../stack/socket/lookup.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
-import { encodeArgument, readReply } from '../calls.ts'
+import { encodeArgument, readReply, withOutcome } from '../calls.ts'
 import { isStateMachine, type StateMachine, type StateMachineCalls } from '../definition.ts'
 import { checkNames, configuredMembers, placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
@@ -38,7 +38,7 @@ export interface StateMachineConnectOptions {
 
 /** The second parameter of a command or query. */
 export interface StateMachineCallOptions {
-  /** Ends the wait. The error's `mayHaveRun` says whether the command may still take effect. */
+  /** Ends the wait. The error's `outcome` says whether the command may still take effect. */
   readonly signal?: AbortSignal
   /** How long this call may take, in ms. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number
@@ -141,15 +141,20 @@ function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usual
     session.sendCommands(calls, queue),
   )
   const queries = new CallQueue(runtime, link, machine.name, (calls, queue) =>
-    session.sendQueries(calls, queue),
+    session.sendQueries(calls, queue, commands),
   )
   const methodFor = (queue: CallQueue) => (name: string) => {
     const call = `${machine.name}.${name}()`
     const hint = 'a call has one argument, and then { signal, timeoutMs }: put several values into an object'
     const method = async (argument?: unknown, options?: StateMachineCallOptions, ...more: unknown[]) => {
-      if (options !== undefined) checkWait(call, options, CALL_OPTIONS, hint)
-      if (more.length > 0) need(false, `${call} got ${more.length + 2} arguments`, hint)
-      const encoded = encodeArgument(machine, name, argument)
+      let encoded: Uint8Array
+      try {
+        if (options !== undefined) checkWait(call, options, CALL_OPTIONS, hint)
+        if (more.length > 0) need(false, `${call} got ${more.length + 2} arguments`, hint)
+        encoded = encodeArgument(machine, name, argument)
+      } catch (error) {
+        throw withOutcome('refused', error as Error)
+      }
       return readReply(
         machine,
         await queue.add(name, encoded, options?.timeoutMs ?? usualMs, options?.signal),

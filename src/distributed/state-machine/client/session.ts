@@ -29,7 +29,20 @@ export class ClientSession {
     this.label = label
   }
 
-  async sendQueries(calls: readonly Call[], queue: CallQueue): Promise<void> {
+  /** Makes sure that no command that ended as unknown can still run, so that a query shows whether it did. */
+  private async settle(commands: CallQueue): Promise<void> {
+    const { inDoubt, oldest } = commands
+    if (inDoubt?.session === this.id) {
+      if (oldest?.session === this.id && oldest.number < inDoubt.number)
+        throw new StackError('ERR_BUSY', 'an earlier command of this client has no answer yet')
+      const request = { label: this.label, session: this.id, firstOpen: inDoubt.number + 1, calls: [] }
+      repliesIn(await this.link.call('answer', api => api.commands(request, ATTEMPT)))
+    }
+    if (commands.inDoubt === inDoubt) commands.inDoubt = null
+  }
+
+  async sendQueries(calls: readonly Call[], queue: CallQueue, commands: CallQueue): Promise<void> {
+    if (commands.inDoubt !== null) await this.settle(commands)
     const request = { label: this.label, calls }
     const replies = repliesIn(await this.link.call('answer', api => api.queries(request, ATTEMPT)))
     for (const [at, reply] of replies.entries()) queue.answer(calls[at]!, reply)

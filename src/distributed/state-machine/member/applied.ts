@@ -48,6 +48,10 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     return this.applier.fault?.error ?? null
   }
 
+  get supersededUpTo(): number {
+    return this.applier.supersededUpTo
+  }
+
   apply(entry: Uint8Array, index: number): AppliedEntry {
     return { index, replies: this.applier.apply(index, entry) }
   }

@@ -15,7 +15,8 @@ export function entryText(machine: string, bytes: Uint8Array): string {
     if (entry.kind === 'lead') return `version ${entry.version} of ${machine}`
     if (entry.kind !== 'calls') return `${OTHERS[entry.kind]} in ${machine}`
     const [first, ...others] = entry.batches.flatMap(({ calls }) => calls)
-    return `${machine}.${first!.name}${others.length === 0 ? '' : ` and ${others.length} more`}`
+    if (first === undefined) return `the end of a client's unanswered calls in ${machine}`
+    return `${machine}.${first.name}${others.length === 0 ? '' : ` and ${others.length} more`}`
   } catch {
     return `an unreadable entry of ${machine}`
   }

@@ -30,6 +30,8 @@ const TICK_MS = 100
 /** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
 const EAGER_TICKS = 50
 const PATIENT_TICKS = 10
+/** How far a leader's clock may be behind the log's time without a warning, in ms. */
+const CLOCK_BEHIND_MS = 60_000
 /** Most concurrent requests of all clients. Most of them wait for the disk. */
 const REQUESTS_MAX = 65_536
 
@@ -113,7 +115,12 @@ export class MachineMember implements ServedMember {
       onLeads: (applied: AppliedMachine, leads: boolean) => this.leads(applied, leads),
     }
     return plainKind<AppliedMachine>({
-      words: { noun: 'state machine', eventPrefix: 'machine', name },
+      words: {
+        noun: 'state machine',
+        eventPrefix: 'machine',
+        name,
+        configKey: `services.stateMachines.${name}`,
+      },
       identity: `the state machine ${name}`,
       level: () => this.level,
       tooOld: used => tooOld(machine, used),
@@ -164,6 +171,7 @@ export class MachineMember implements ServedMember {
     }
     // The founders get their votes sooner than the keeper's own tick would give them.
     if (state?.isLeading && state.plain.applier.version === 0) membership.tend()
+    this.checkClock()
     this.tend()
   }
 
@@ -189,6 +197,12 @@ export class MachineMember implements ServedMember {
     this.leader?.tend()
   }
 
+  private checkClock(): void {
+    const logMs = this.keeper.state?.plain.applier.nowMs ?? 0
+    const isStuck = this.leader !== null && logMs - this.host.runtime.wallMs() > CLOCK_BEHIND_MS
+    this.logOnce('warn', 'clock-behind', isStuck ? clockBehind(logMs) : null)
+  }
+
   private logOnce(level: 'warn' | 'error', event: string, text: string | null): void {
     if (text === this.logged.get(event)) return
     this.logged.set(event, text)
@@ -201,7 +215,7 @@ export class MachineMember implements ServedMember {
   }
 
   status(): StateMachineStatus {
-    const { name, version } = this.machine
+    const { name, version, upgrade } = this.machine
     const { state, isWaiting } = this.keeper
     const { hasLeader, isLeader } = this.leadership
     const applier = state?.plain.applier
@@ -210,6 +224,7 @@ export class MachineMember implements ServedMember {
       name,
       version,
       runningVersion: applier?.version ?? 0,
+      needsUpgrade: upgrade !== undefined && (applier?.version !== version || state!.needsSuperseded),
       role: isClosed ? 'closed' : isWaiting ? 'waiting' : isLeader ? 'leader' : 'follower',
       hasLeader: hasLeader && !isClosed,
       applied: state?.applied.index ?? 0,
@@ -305,6 +320,9 @@ async function objectionTo(rpc: RpcCaller, name: string): Promise<string | null>
     return `no member of ${name} runs there`
   }
 }
+
+const clockBehind = (logMs: number): string =>
+  `commands get ${new Date(logMs).toISOString()} as nowMs until this leader's clock reaches that time, because nowMs never goes back; check the clocks of all members`
 
 const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
   new StackError(

@@ -6,6 +6,7 @@ import { ROOT } from '../../store/people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
 import { type GroupService, groupService } from '../../store/replication/group-service.ts'
 import type { PlainReplica } from '../../store/replication/plain-replica.ts'
+import { randomId } from '../../store/replication/random-id.ts'
 import type { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
 import { CLIENT_LIMITS } from '../../store/server/client-limits.ts'
 import { ClientQuotas } from '../../store/server/client-quotas.ts'
@@ -35,6 +36,7 @@ export type MachineKeeper = ReplicaKeeper<PlainReplica<AppliedMachine>>
 const REPLY_BYTES = 2 * VALUE_BYTES_MAX
 /** Bytes counted for a call, in addition to its argument. */
 const CALL_BYTES = 100
+const SESSION_IDS = BigInt(Number.MAX_SAFE_INTEGER)
 const NO_REPORT = new Uint8Array(0)
 const NOT_ADMINISTRATOR = 'not-administrator' satisfies RefusalReason
 /** A group that is founded by hand beside the listed one would split the clients. */
@@ -106,8 +108,9 @@ export class MachineService implements MachineV1Service {
 
   openSession(label: MachineLabel, context: RpcContext): Promise<OpenReply> {
     return this.within(context, [], async () => {
-      const { index } = await this.serving(label).log.propose(openEntry(this.runtime.wallMs()))
-      return { isDone: true, session: index }
+      const session = Number(randomId(this.runtime.identity) % SESSION_IDS) + 1
+      await this.serving(label).log.propose(openEntry(this.runtime.wallMs(), session))
+      return { isDone: true, session }
     })
   }
 

@@ -29,6 +29,8 @@ export interface StateMachineStatus {
   readonly version: number
   /** The version that the group runs; 0 until it is founded. It is lower than `version` during an upgrade. */
   readonly runningVersion: number
+  /** Whether this member still needs the definition's `upgrade`: until it has migrated, and saved the new state. */
+  readonly needsUpgrade: boolean
   /** `waiting`: it belongs to no group yet. `closed`: it has stopped, or reopens its files. */
   readonly role: 'waiting' | 'leader' | 'follower' | 'closed'
   readonly hasLeader: boolean

@@ -214,6 +214,7 @@ describe('a state', () => {
     ],
     [{ a: Object.assign([1], { '-1': 2 }) }, 'x.a has the property -1, which would be lost'],
     [Object.assign(new Map(), { bob: 1 }), 'x has the property bob, which would be lost'],
+    [Object.defineProperty({}, 'hidden', { value: 1 }), 'x has the property hidden, which would be lost'],
     [{ [Symbol('s')]: 1 }, 'x has the property Symbol(s), which would be lost'],
   ])('is refused if a snapshot would change it: %#', (state, text) => {
     expect(refusalOf(encodeState, state)).toBe(text)

@@ -46,8 +46,11 @@ function strayKeyOf(value: object): string | symbol | undefined {
     const itemCount = value.reduce((count: number) => count + 1, 0)
     return Object.values(value).length > itemCount ? Object.keys(value)[itemCount] : undefined
   }
-  const hasFields = Object.prototype.toString.call(value) === '[object Object]'
-  return (hasFields ? Object.getOwnPropertySymbols(value) : Object.keys(value))[0]
+  if (Object.prototype.toString.call(value) !== '[object Object]') return Reflect.ownKeys(value)[0]
+  const names = Object.getOwnPropertyNames(value)
+  return names.length === Object.keys(value).length
+    ? Object.getOwnPropertySymbols(value)[0]
+    : names.find(name => !Object.prototype.propertyIsEnumerable.call(value, name))
 }
 
 /** Keeps shared references and cycles. */

@@ -78,6 +78,8 @@ export class PlainReplica<State extends PlainState<unknown>>
   private readonly proposals: PlainProposals
   private readonly snapshots: Snapshots
   private isEnded = false
+  /** The state's `supersededUpTo` when it was last acted on. */
+  private superseded = 0
 
   constructor(log: CommandLog, options: StateOptions, parts: PlainParts<State>) {
     this.plain = parts.plain
@@ -166,6 +168,19 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.plain.onApplied?.()
     this.snapshots.logged(bytes)
     this.snapshots.look()
+    this.supersede()
+  }
+
+  /** Whether a restart would replay entries that the state has superseded. */
+  get needsSuperseded(): boolean {
+    return (this.plain.supersededUpTo ?? 0) > (this.log.journal.snapshot?.index ?? 0)
+  }
+
+  private supersede(): void {
+    const { supersededUpTo = 0 } = this.plain
+    if (supersededUpTo === this.superseded) return
+    this.superseded = supersededUpTo
+    this.snapshots.supersede(supersededUpTo).catch(this.options.onUpkeepFailed ?? (() => {}))
   }
 
   private async take(members: Uint8Array | null): Promise<Taken | null> {

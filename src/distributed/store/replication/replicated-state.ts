@@ -136,6 +136,8 @@ export interface PlainState<Result> {
    * promise holds the snapshot back; with null it is given up.
    */
   save(): Iterable<Uint8Array> | Promise<Iterable<Uint8Array> | null>
+  /** When this index rises, a snapshot is made. Other members then get that in place of the entries up to the index. */
+  readonly supersededUpTo?: number
   /** Called before the state is closed, which waits for the promise of {@link save}. */
   stopSaving?(): void
   /** This member answers clients from now on, and may propose. */

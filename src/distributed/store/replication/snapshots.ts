@@ -92,6 +92,14 @@ export class Snapshots {
     })
   }
 
+  /** Replaces the entries up to `index` with a snapshot, also for lagging members. */
+  async supersede(index: number): Promise<void> {
+    const { journal } = this.saved.log
+    const isCovered = (): boolean => index <= (journal.snapshot?.index ?? 0)
+    if (!isCovered()) await this.save()
+    await this.inTurn(async () => isCovered() && journal.compact(index))
+  }
+
   /** Rereads the files, and saves the state again if they are corrupt. */
   async scrub(pause: Pause): Promise<void> {
     const damage = await damageOf(this.saved.log.journal, pause)

@@ -26,8 +26,9 @@ const ROLES = {
 }
 
 function machineLine(status: StateMachineStatus): string {
-  const { name, version, runningVersion, role, hasLeader, applied, sessions } = status
-  const running = [0, version].includes(runningVersion) ? '' : ` (the group runs ${runningVersion})`
+  const { name, version, runningVersion, needsUpgrade, role, hasLeader, applied, sessions } = status
+  const unsaved = needsUpgrade && runningVersion > 0 ? ' (its files still need "upgrade")' : ''
+  const running = [0, version].includes(runningVersion) ? unsaved : ` (the group runs ${runningVersion})`
   const state = role === 'follower' && !hasLeader ? 'has no leader' : ROLES[role]
   const counts = role === 'waiting' ? '' : `, applied entry ${applied}, ${counted(sessions, 'session')}`
   return `  state machine ${name}, version ${version}${running}: ${state}${counts}`
