@@ -76,7 +76,7 @@ export async function startStateMachine(
     addresses,
     name: name ?? nameOf(host, options),
   })
-  const abandon = (): void => member.abandon()
+  const abandon = (): void => void member.abandon()
   runtime.ends.add(abandon)
   const close = (): Promise<void> => member.close().finally(() => runtime.ends.delete(abandon))
   return { status: () => member.status(), health: () => member.health(), close, [Symbol.asyncDispose]: close }
