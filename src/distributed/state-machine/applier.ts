@@ -22,7 +22,7 @@
  */
 import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
-import { Comparison, type SavedComparison, verdictOf } from './comparison.ts'
+import { type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
 import {
   type CallBatch,
@@ -30,14 +30,14 @@ import {
   encodeCheckpoint,
   encodeVerdict,
   readEntry,
-  type Verdict,
+  type StateVerdict,
 } from './entries.ts'
 import { type MachineFault, newerFormatFault, upgradeFault, versionFault } from './faults.ts'
 import { commandContext, runCommand, runQuery } from './run.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
 import { readSnapshot, writeSnapshot } from './snapshot.ts'
 import { digestOf, initialState, migrated, restoreState, saveState, unsaveableError } from './state.ts'
-import type { Digest } from './values/state-writers.ts'
+import type { StateDigest } from './values/state-writers.ts'
 
 export type { MachineFault }
 
@@ -93,7 +93,7 @@ export class Applier {
   private running: StateMachine
   private readonly onCommand: ((command: RanCommand) => void) | undefined
   private readonly sessions = new Sessions()
-  private readonly comparison: Comparison
+  private readonly comparison: StateComparison
   /** Set once this member cannot follow the log. */
   private halt: MachineFault | null = null
   private commandCount = 0
@@ -104,7 +104,7 @@ export class Applier {
     this.machine = this.running = machine
     this.onCommand = onCommand
     this.state = initialState(machine)
-    this.comparison = new Comparison(machine, last => this.digest(last))
+    this.comparison = new StateComparison(machine, last => this.digest(last))
   }
 
   get fault(): MachineFault | null {
@@ -137,7 +137,7 @@ export class Applier {
     return entry.batches.map(({ calls }) => calls.map(() => reply))
   }
 
-  private judge(index: number, verdict: Verdict): void {
+  private judge(index: number, verdict: StateVerdict): void {
     const hadFault = this.fault !== null
     this.comparison.judge(verdict)
     if (hadFault && this.fault === null) this.supersededUpTo = index
@@ -224,7 +224,7 @@ export class Applier {
   }
 
   /** @param last - describes the last command */
-  private digest(last: () => string): Digest | null {
+  private digest(last: () => string): StateDigest | null {
     try {
       const digest = digestOf(this.running, this.state)
       this.unsaveable = null

@@ -8,16 +8,16 @@
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
 import type { StateMachine } from './definition.ts'
-import type { Checkpoint, Verdict } from './entries.ts'
+import type { Checkpoint, StateVerdict } from './entries.ts'
 import {
   commandText,
-  type Difference,
   differenceFault,
   type LoggedCommand,
   type MachineFault,
+  type StateDifference,
 } from './faults.ts'
 import { NAME_LENGTH_MAX } from './limits.ts'
-import type { Digest } from './values/state-writers.ts'
+import type { StateDigest } from './values/state-writers.ts'
 
 /** Bytes of state that may be digested for each checkpoint, each command, and each ms between checkpoints. */
 const CHECKPOINT_BUDGET_BYTES = 32 * 1024
@@ -61,7 +61,7 @@ const indexOf = (report: Uint8Array): number => i32(report, 0) * 2 ** 32 + (i32(
 const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
 
 /** @returns null if the reports agree, but are too few */
-export function verdictOf(reports: readonly Uint8Array[], voterCount: number): Verdict | null {
+export function verdictOf(reports: readonly Uint8Array[], voterCount: number): StateVerdict | null {
   const [first] = reports
   if (first === undefined) return null
   const checkpoint = indexOf(first)
@@ -71,11 +71,11 @@ export function verdictOf(reports: readonly Uint8Array[], voterCount: number): V
   return other === undefined ? null : { checkpoint, reports: [first, other] }
 }
 
-export class Comparison {
+export class StateComparison {
   fault: MachineFault | null = null
   private readonly name: string
   private readonly acceptedUpTo: number
-  private readonly digest: (last: () => string) => Digest | null
+  private readonly digest: (last: () => string) => StateDigest | null
   /** The commands that no majority has agreed on yet. */
   private notes: Note[] = []
   private pending: Pending | null = null
@@ -109,7 +109,10 @@ export class Comparison {
   private commandsSinceDigest = 0
 
   /** @param digest - returns null if the state cannot be saved; its argument describes the last command */
-  constructor({ name, acceptReplayUpTo = 0 }: StateMachine, digest: (last: () => string) => Digest | null) {
+  constructor(
+    { name, acceptReplayUpTo = 0 }: StateMachine,
+    digest: (last: () => string) => StateDigest | null,
+  ) {
     this.name = name
     this.acceptedUpTo = acceptReplayUpTo
     this.digest = digest
@@ -203,7 +206,7 @@ export class Comparison {
     return report
   }
 
-  judge({ checkpoint, reports }: Verdict): void {
+  judge({ checkpoint, reports }: StateVerdict): void {
     const { pending } = this
     if (pending?.index !== checkpoint) return
     this.pending = null
@@ -224,7 +227,7 @@ export class Comparison {
     }
   }
 
-  private firstDifference(pending: Pending, reports: readonly Uint8Array[]): Difference | null {
+  private firstDifference(pending: Pending, reports: readonly Uint8Array[]): StateDifference | null {
     const differs = (offset: number, hash: number): boolean => reports.some(one => i32(one, offset) !== hash)
     for (let i = 0, at = NOTES_OFFSET; i < pending.noteCount; i++, at += NOTE_BYTES) {
       const note = this.notes[i]!
@@ -238,7 +241,7 @@ export class Comparison {
     return isEqual ? null : this.difference(null, false)
   }
 
-  private difference(at: LoggedCommand | null, isResult: boolean): Difference {
+  private difference(at: LoggedCommand | null, isResult: boolean): StateDifference {
     const queries = [...this.queries].flatMap(([name, step]) => (step > this.agreedStep ? name : []))
     const { isRestored, isPendingReported } = this
     const suspects = [...this.suspects.values()]

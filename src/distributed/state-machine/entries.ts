@@ -36,7 +36,7 @@ export interface Checkpoint {
 }
 
 /** The outcome of a comparison. */
-export interface Verdict {
+export interface StateVerdict {
   /** The index of the checkpoint. */
   readonly checkpoint: number
   /** The majority's report; or two reports that differ, if there is no majority. */
@@ -49,7 +49,7 @@ export type MachineEntry = { readonly nowMs: number } & (
   | { readonly kind: 'close'; readonly session: number }
   | { readonly kind: 'calls'; readonly batches: readonly CallBatch[] }
   | ({ readonly kind: 'checkpoint' } & Checkpoint)
-  | ({ readonly kind: 'verdict' } & Verdict)
+  | ({ readonly kind: 'verdict' } & StateVerdict)
 )
 
 /** The log refuses an entry that is too long. */
@@ -73,7 +73,7 @@ export const closeEntry = (session: number): Uint8Array => begin('close', 0, ses
 export const encodeCheckpoint = (nowMs: number, { hasState, sizeBytes }: Checkpoint): Uint8Array =>
   begin('checkpoint', nowMs, hasState, sizeBytes).take()
 
-export const encodeVerdict = ({ checkpoint, reports }: Verdict): Uint8Array =>
+export const encodeVerdict = ({ checkpoint, reports }: StateVerdict): Uint8Array =>
   begin('verdict', 0, checkpoint, reports).take()
 
 export function callsEntry(nowMs: number, batches: readonly CallBatch[]): Uint8Array {

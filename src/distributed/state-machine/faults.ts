@@ -20,7 +20,7 @@ export interface LoggedCommand {
 }
 
 /** Where a member first differs from a report. */
-export interface Difference {
+export interface StateDifference {
   /** The first command of each name since the states were last equal, in the order of the log. */
   readonly suspects: readonly LoggedCommand[]
   /** The command after which the difference showed; null if it showed at the checkpoint. */
@@ -38,7 +38,7 @@ export const commandText = ({ name, index }: LoggedCommand): string => `"${name}
 
 const listed = (names: readonly string[]): string => names.map(name => `"${name}"`).join(', ')
 
-function causesOf({ suspects, at, isResult, queries, isRestored }: Difference): string[] {
+function causesOf({ suspects, at, isResult, queries, isRestored }: StateDifference): string[] {
   const [first, ...later] = suspects
   const isFirst = at?.index === first?.index && at?.name === first?.name
   const command = isFirst ? 'it' : at && commandText(at)
@@ -62,7 +62,11 @@ const MEND_HINT =
   'a command may use only its state, argument and context (not the clock or Math.random), and a query must not ' +
   'write. Mend the code, keep its version, and restart every member. If one still differs, remove its directory'
 
-export function differenceFault(name: string, hasMajority: boolean, difference: Difference): MachineFault {
+export function differenceFault(
+  name: string,
+  hasMajority: boolean,
+  difference: StateDifference,
+): MachineFault {
   const summary = hasMajority
     ? `this member of the state machine ${name} differs from the majority, and has stopped serving`
     : `the members of the state machine ${name} differ and no majority agrees, so all have stopped serving`

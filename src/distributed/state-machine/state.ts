@@ -6,7 +6,7 @@ import type { StateMachine } from './definition.ts'
 import { OWN_SNAPSHOT_BYTES_MAX, STATE_BYTES_MAX, STATE_OBJECTS_MAX } from './limits.ts'
 import { dismissPromise, thrownOf } from './thrown.ts'
 import { decodeValue } from './values/reader.ts'
-import { type Digest, digestState, encodeState } from './values/state-writers.ts'
+import { digestState, encodeState, type StateDigest } from './values/state-writers.ts'
 import { NotPlain, TooLarge } from './values/writer.ts'
 
 /** Producing a part takes about as long as hashing this many bytes. */
@@ -75,7 +75,7 @@ export function restoreState({ name, snapshot }: StateMachine, parts: readonly U
 }
 
 /** @throws an error for {@link unsaveableError} */
-export function digestOf(machine: StateMachine, state: unknown): Digest {
+export function digestOf(machine: StateMachine, state: unknown): StateDigest {
   if (machine.snapshot === undefined) return digestState(state)
   let hash = 0
   let sizeBytes = PART_COST_BYTES

@@ -10,7 +10,7 @@ import { RpcError } from '../../rpc/index.ts'
 import { OPEN_CALLS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import { BATCH_CALLS } from '../machine-types.ts'
 import { NO_LEADER } from '../refusal.ts'
-import { CLOSED, callError, cancelled, type Failure, failureOf, timedOut } from './failure.ts'
+import { type CallFailure, CLOSED, callError, cancelled, failureOf, timedOut } from './failure.ts'
 import { type CallLink, isTemporary } from './link.ts'
 
 /** Size of the arguments at which a batch takes no further call. */
@@ -21,7 +21,7 @@ const QUEUED_BYTES_MAX = 256 * 1024 * 1024
 const EXPIRY_STEP_MS = 10
 const DONE = Promise.resolve()
 
-const TOO_MANY: Failure = {
+const TOO_MANY: CallFailure = {
   code: 'ERR_BUSY',
   why: `this client waits for ${OPEN_CALLS_MAX} calls, or for 256 MiB of arguments; await some before you make more`,
 }
@@ -29,7 +29,7 @@ const TOO_SLOW = 'its members reach each other, but too slowly to keep a leader:
 const OTHER_GROUP =
   'only a new group of that name answers, which does not have the state of the first: connect anew'
 
-export interface Call {
+export interface QueuedCall {
   readonly name: string
   readonly argument: Uint8Array
   readonly timeoutMs: number
@@ -47,19 +47,19 @@ export interface Call {
 }
 
 /** Makes one attempt at a batch, and ends those of its calls that it can. The others are sent again. */
-export type SendBatch = (calls: readonly Call[], queue: CallQueue) => Promise<void>
+export type SendBatch = (calls: readonly QueuedCall[], queue: CallQueue) => Promise<void>
 
 export class CallQueue {
   /** The command with the highest number that ended as unknown, until the session has made sure that it cannot run. */
-  inDoubt: Call | null = null
+  inDoubt: QueuedCall | null = null
   private readonly runtime: Runtime
   private readonly link: CallLink
   private readonly machine: string
   private readonly send: SendBatch
   /** In the order in which they were made. */
-  private readonly calls = new Set<Call>()
+  private readonly calls = new Set<QueuedCall>()
   /** One listener for each signal, since many calls may share one. */
-  private readonly bySignal = new Map<AbortSignal, Set<Call>>()
+  private readonly bySignal = new Map<AbortSignal, Set<QueuedCall>>()
   private bytes = 0
   private isSending = false
   private isClosed = false
@@ -84,7 +84,7 @@ export class CallQueue {
       const refusal = this.refusalFor(argument, signal)
       if (refusal !== null) throw callError(`${this.machine}.${name}`, refusal, false)
       const endsAt = after(this.runtime.clock.now(), milliseconds(timeoutMs))
-      const call: Call = {
+      const call: QueuedCall = {
         name,
         argument,
         timeoutMs,
@@ -107,7 +107,7 @@ export class CallQueue {
     })
   }
 
-  private refusalFor(argument: Uint8Array, signal: AbortSignal | undefined): Failure | null {
+  private refusalFor(argument: Uint8Array, signal: AbortSignal | undefined): CallFailure | null {
     if (this.isClosed) return CLOSED
     if (signal?.aborted) return cancelled(signal)
     return this.calls.size >= OPEN_CALLS_MAX || this.bytes + argument.length > QUEUED_BYTES_MAX
@@ -115,7 +115,7 @@ export class CallQueue {
       : null
   }
 
-  private watch(signal: AbortSignal): Set<Call> {
+  private watch(signal: AbortSignal): Set<QueuedCall> {
     let calls = this.bySignal.get(signal)
     if (calls === undefined) {
       this.bySignal.set(signal, (calls = new Set()))
@@ -125,15 +125,15 @@ export class CallQueue {
   }
 
   /** Whether the caller still waits for this call. */
-  has(call: Call): boolean {
+  has(call: QueuedCall): boolean {
     return this.calls.has(call)
   }
 
-  answer(call: Call, reply: Uint8Array): void {
+  answer(call: QueuedCall, reply: Uint8Array): void {
     if (this.remove(call)) call.resolve(reply)
   }
 
-  fail(call: Call, failure: Failure): void {
+  fail(call: QueuedCall, failure: CallFailure): void {
     if (!this.remove(call)) return
     const isUnknown = call.mayHaveRun || call.isSent
     const { inDoubt } = this
@@ -141,11 +141,11 @@ export class CallQueue {
     call.reject(callError(`${this.machine}.${call.name}`, failure, isUnknown))
   }
 
-  get oldest(): Call | undefined {
+  get oldest(): QueuedCall | undefined {
     return this.calls.values().next().value
   }
 
-  private remove(call: Call): boolean {
+  private remove(call: QueuedCall): boolean {
     if (!this.calls.delete(call)) return false
     this.bytes -= call.argument.length
     const { signal } = call
@@ -179,8 +179,8 @@ export class CallQueue {
     this.isSending = false
   }
 
-  private nextBatch(): Call[] {
-    const batch: Call[] = []
+  private nextBatch(): QueuedCall[] {
+    const batch: QueuedCall[] = []
     let bytes = 0
     for (const call of this.calls) {
       if (batch.length === BATCH_CALLS || bytes >= BATCH_BYTES) break

@@ -12,7 +12,7 @@ import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
 import { callError, cancelled, failureOf, timedOut } from './failure.ts'
 import { LateLink } from './late-link.ts'
-import { type CallLink, linkToLeader, type MachineLink, type Search } from './link.ts'
+import { type CallLink, type LeaderSearch, linkToLeader, type MachineLink } from './link.ts'
 import { ClientSession } from './session.ts'
 
 const TIMEOUT_MS = 30_000
@@ -107,7 +107,7 @@ async function linkWithin(
   signal: AbortSignal | undefined,
 ): Promise<MachineLink> {
   checkNames(host, places)
-  const search: Search = { isOver: signal?.aborted === true, obstacle: null }
+  const search: LeaderSearch = { isOver: signal?.aborted === true, obstacle: null }
   const waiting = new AbortController()
   const stop = (): void => waiting.abort()
   signal?.addEventListener('abort', stop)

@@ -2,7 +2,7 @@
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 
-export interface Failure {
+export interface CallFailure {
   readonly code: ErrorCode
   readonly why: string
   readonly cause?: unknown
@@ -12,7 +12,7 @@ const NOT_DONE = 'nothing was done'
 const UNKNOWN = 'the command may have been done, but not twice: make a query to find out'
 
 /** @param call - such as `tickets.buy` */
-export function callError(call: string, { code, why, cause }: Failure, mayHaveRun: boolean): RpcError {
+export function callError(call: string, { code, why, cause }: CallFailure, mayHaveRun: boolean): RpcError {
   const remedy =
     cause instanceof StackError && cause.hint !== undefined && hasOwnRemedy(cause) ? `: ${cause.hint}` : ''
   return new RpcError(mayHaveRun ? 'unknown' : 'refused', code, `${call}: ${why}`, {
@@ -28,23 +28,23 @@ const hasOwnRemedy = (error: StackError): boolean =>
 
 const withoutProcedure = ({ message }: Error): string => message.replace(/^(?:MACHINE_\w+|connect): /, '')
 
-export const failureOf = (error: unknown): Failure => ({
+export const failureOf = (error: unknown): CallFailure => ({
   code: error instanceof StackError ? error.code : 'ERR_HOST',
   why: withoutProcedure(error as Error),
   cause: error,
 })
 
-export const cancelled = ({ reason }: AbortSignal): Failure => ({
+export const cancelled = ({ reason }: AbortSignal): CallFailure => ({
   code: 'ERR_CONN_ABORTED',
   why: 'the caller cancelled it',
   cause: reason,
 })
 
 /** @param obstacle - why the last attempt failed; null if none has */
-export const timedOut = (timeoutMs: number, obstacle: StackError | null): Failure => ({
+export const timedOut = (timeoutMs: number, obstacle: StackError | null): CallFailure => ({
   code: 'ERR_TIMED_OUT',
   why: `no answer within ${timeoutMs} ms${obstacle === null ? '' : `: ${withoutProcedure(obstacle)}`}`,
   cause: obstacle ?? undefined,
 })
 
-export const CLOSED: Failure = { code: 'ERR_STREAM_CLOSED', why: 'the client is closed' }
+export const CLOSED: CallFailure = { code: 'ERR_STREAM_CLOSED', why: 'the client is closed' }

@@ -63,7 +63,7 @@ export const isTemporary = (error: unknown): error is StackError =>
     : error instanceof StackError && PASSING.includes(error.code)
 
 /** The wait for a first leader, which its owner ends. */
-export interface Search {
+export interface LeaderSearch {
   isOver: boolean
   /** Why the last attempt failed. */
   obstacle: StackError | null
@@ -77,7 +77,7 @@ export async function linkToLeader(
   host: SocketHost,
   name: string,
   places: readonly MemberAddress[],
-  search: Search,
+  search: LeaderSearch,
 ): Promise<MachineLink | null> {
   const program = programOf(name)
   let link: MachineLink | null = null

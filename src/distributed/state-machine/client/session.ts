@@ -3,8 +3,8 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { isExpired } from '../calls.ts'
 import type { CallsReply, MachineLabel } from '../machine-types.ts'
 import { errorOf } from '../refusal.ts'
-import type { Call, CallQueue } from './call-queue.ts'
-import type { Failure } from './failure.ts'
+import type { CallQueue, QueuedCall } from './call-queue.ts'
+import type { CallFailure } from './failure.ts'
 import type { CallLink } from './link.ts'
 
 /** Time after which an attempt is repeated although the leader has not changed. */
@@ -12,7 +12,7 @@ const ATTEMPT = { timeoutMs: 10_000 }
 /** Longest wait to end a session. One that is not ended expires. */
 const FAREWELL = { timeoutMs: 1_000 }
 
-const SESSION_LOST: Failure = {
+const SESSION_LOST: CallFailure = {
   code: 'ERR_TIMED_OUT',
   why: "its reply was lost, and the group has forgotten this client's session since",
 }
@@ -41,14 +41,14 @@ export class ClientSession {
     if (commands.inDoubt === inDoubt) commands.inDoubt = null
   }
 
-  async sendQueries(calls: readonly Call[], queue: CallQueue, commands: CallQueue): Promise<void> {
+  async sendQueries(calls: readonly QueuedCall[], queue: CallQueue, commands: CallQueue): Promise<void> {
     if (commands.inDoubt !== null) await this.settle(commands)
     const request = { label: this.label, calls }
     const replies = repliesIn(await this.link.call('answer', api => api.queries(request, ATTEMPT)))
     for (const [at, reply] of replies.entries()) queue.answer(calls[at]!, reply)
   }
 
-  async sendCommands(batch: readonly Call[], queue: CallQueue): Promise<void> {
+  async sendCommands(batch: readonly QueuedCall[], queue: CallQueue): Promise<void> {
     if (this.id === 0) await this.open()
     for (const call of batch) if (call.session !== this.id) this.number(call, queue)
     const calls = batch.filter(call => queue.has(call))
@@ -64,14 +64,14 @@ export class ClientSession {
   }
 
   /** A command moves to a new session only if it cannot have run in its last one. */
-  private number(call: Call, queue: CallQueue): void {
+  private number(call: QueuedCall, queue: CallQueue): void {
     if (call.mayHaveRun) queue.fail(call, SESSION_LOST)
     if (!queue.has(call)) return
     call.session = this.id
     call.number = ++this.lastNumber
   }
 
-  private async attempt(calls: readonly Call[]): Promise<readonly Uint8Array[]> {
+  private async attempt(calls: readonly QueuedCall[]): Promise<readonly Uint8Array[]> {
     const request = { label: this.label, session: this.id, firstOpen: calls[0]!.number, calls }
     for (const call of calls) call.isSent = true
     try {

@@ -4,7 +4,7 @@ import { STATE_BYTES_MAX, STATE_OBJECTS_MAX } from '../limits.ts'
 import * as cbor from './cbor.ts'
 import { CborWriter, NotPlain, TooLarge } from './writer.ts'
 
-export interface Digest {
+export interface StateDigest {
   readonly hash: number
   /** The work that it took, in bytes. */
   readonly costBytes: number
@@ -103,7 +103,7 @@ export function encodeState(state: unknown): Uint8Array {
 }
 
 /** @throws NotPlain, TooLarge */
-export function digestState(state: unknown): Digest {
+export function digestState(state: unknown): StateDigest {
   const writer = new DigestWriter()
   writer.value(state)
   const { costBytes, sizeBytes } = writer

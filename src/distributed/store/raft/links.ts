@@ -87,10 +87,10 @@ function overtaking(message: RaftMessage): RaftMessage {
 }
 
 /** Logs an event. @param event - its name after the dot */
-export type Report = (level: 'info' | 'warn' | 'error', event: string, text: string) => void
+export type ReportEvent = (level: 'info' | 'warn' | 'error', event: string, text: string) => void
 
 export interface LinksOptions {
-  readonly report: Report
+  readonly report: ReportEvent
   /** For messages: what the members run, and the key of its settings in a node file, if it has one. */
   readonly words: { readonly noun: string; readonly configKey?: string }
   /** Whether this member's snapshot may be given to others. */

@@ -10,7 +10,7 @@ export const RECORD_MARK = 254
 const FORMAT = 1
 const START = '{"groupFormat":'
 
-export interface GroupRecord {
+export interface ReplicaRecord {
   readonly cluster: bigint
   readonly identity: string
   /** As `writeMembers` gives them; null in an entry. */
@@ -20,13 +20,13 @@ export interface GroupRecord {
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-export function writeRecord({ cluster, identity, members }: GroupRecord): Uint8Array {
+export function writeRecord({ cluster, identity, members }: ReplicaRecord): Uint8Array {
   const text = encoder.encode(JSON.stringify({ groupFormat: FORMAT, cluster: `${cluster}`, identity }))
   return Uint8Array.from([RECORD_MARK, ...text, ...(members ?? [])])
 }
 
 /** @returns null for other bytes @throws StackError `ERR_NOT_SUPPORTED` if a later version wrote it */
-export function readRecord(bytes: Uint8Array): GroupRecord | null {
+export function readRecord(bytes: Uint8Array): ReplicaRecord | null {
   if (bytes[0] !== RECORD_MARK || decoder.decode(bytes.subarray(1, 1 + START.length)) !== START) return null
   // UTF-8 never has the byte with which the members begin.
   const end = bytes.indexOf(MEMBERS_MARK)

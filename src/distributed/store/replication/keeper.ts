@@ -7,7 +7,7 @@ import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import { SEGMENT_BYTES } from '../journal/journal.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
-import type { Report } from '../raft/links.ts'
+import type { ReportEvent } from '../raft/links.ts'
 import { RAFT } from '../raft/raft-types.ts'
 import { canBootstrap } from './bootstrap.ts'
 import { reporterOf } from './events.ts'
@@ -27,13 +27,13 @@ export interface KeeperOptions
   readonly onStopped?: () => void
 }
 
-export abstract class Keeper<State extends ReplicatedState> {
+export abstract class MemberKeeper<State extends ReplicatedState> {
   /** The owner adds its program, and then calls {@link listen}. */
   readonly rpc: RpcServer
   /** Null while it is being reopened. Each reopening makes a new one. */
   state: State | null = null
   /** Logs an event under this state's prefix and name. */
-  readonly report: Report
+  readonly report: ReportEvent
   protected readonly host: SocketHost
   protected readonly words: StateWords
   private readonly options: KeeperOptions

@@ -2,7 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isCommand } from '../raft/members.ts'
-import { type GroupRecord, RECORD_MARK, readRecord } from './group-record.ts'
+import { RECORD_MARK, type ReplicaRecord, readRecord } from './group-record.ts'
 import { PlainReplica, type ResultOf } from './plain-replica.ts'
 import type { PlainKindOptions, PlainLog, PlainState, ReplicatedKind } from './replicated-state.ts'
 
@@ -55,7 +55,7 @@ async function firstOf(journal: Journal): Promise<Uint8Array | null> {
   return null
 }
 
-function ownRecord(bytes: Uint8Array, identity: string, folder: string): GroupRecord {
+function ownRecord(bytes: Uint8Array, identity: string, folder: string): ReplicaRecord {
   const record = readRecord(bytes)
   if (record?.identity === identity) return record
   const found = record?.identity ?? 'a store, or of something else'

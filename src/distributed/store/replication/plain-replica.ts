@@ -8,7 +8,7 @@ import { COMMAND_BYTES_MAX, type Proposal, Proposals, refuseToAnswer } from './p
 import { randomId } from './random-id.ts'
 import type { PlainLog, PlainState, ReplicatedState, StateOptions } from './replicated-state.ts'
 import type { Pause } from './scrubber.ts'
-import { Snapshots, type Taken } from './snapshots.ts'
+import { Snapshotter, type Taken } from './snapshots.ts'
 
 export type ResultOf<State extends PlainState<unknown>> = ReturnType<State['apply']>
 
@@ -76,7 +76,7 @@ export class PlainReplica<State extends PlainState<unknown>>
   private readonly options: StateOptions
   private readonly parts: PlainParts<State>
   private readonly proposals: PlainProposals
-  private readonly snapshots: Snapshots
+  private readonly snapshots: Snapshotter
   private isEnded = false
   /** The state's `supersededUpTo` when it was last acted on. */
   private superseded = 0
@@ -91,7 +91,7 @@ export class PlainReplica<State extends PlainState<unknown>>
       run: (command, index) => this.run(command, index),
       afterBatch: bytes => this.afterBatch(bytes),
     })
-    this.snapshots = new Snapshots(
+    this.snapshots = new Snapshotter(
       {
         log,
         savedBytes: parts.savedBytes,

@@ -2,7 +2,7 @@
 import type { SocketHost } from '../../rpc/index.ts'
 import { handOver } from '../raft/hand-over.ts'
 import { raftV1Service } from '../raft/raft-types.ts'
-import { Keeper, type KeeperOptions } from './keeper.ts'
+import { type KeeperOptions, MemberKeeper } from './keeper.ts'
 import { MEMBER_TROUBLES, MemberHealth, type MemberTrouble } from './member-health.ts'
 import { ReplicaMembership } from './membership.ts'
 import { ELECTION_MS, Replica, type ReplicaSettings } from './replica.ts'
@@ -11,7 +11,7 @@ import type { ReplicatedKind, ReplicatedState, StateOptions } from './replicated
 /** Maximum concurrent calls from other members. */
 const MEMBER_CALLS = 4_096
 
-export class ReplicaKeeper<State extends ReplicatedState> extends Keeper<State> {
+export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<State> {
   readonly membership: ReplicaMembership
   /** Null while it is being reopened. */
   replica: Replica<State> | null = null
@@ -84,7 +84,7 @@ export class ReplicaKeeper<State extends ReplicatedState> extends Keeper<State> 
     return this.replica?.isWaiting === true
   }
 
-  override get leadership(): Keeper<State>['leadership'] {
+  override get leadership(): MemberKeeper<State>['leadership'] {
     const isLeader = this.state?.isLeading === true
     return { isLeader, hasLeader: isLeader || this.replica?.log.core.missesLeader === false }
   }

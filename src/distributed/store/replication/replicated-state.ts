@@ -26,7 +26,7 @@ import type { CommandLog } from '../journal/command-log.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { GroupApiOf } from './group-api.ts'
 import type { Pause } from './scrubber.ts'
-import type { SnapshotOptions } from './snapshots.ts'
+import type { SnapshotterOptions } from './snapshots.ts'
 
 /** How messages and log events speak of a state. */
 export interface StateWords {
@@ -59,7 +59,7 @@ export interface GroupKind {
   readonly objectionTo?: (rpc: RpcCaller) => Promise<string | null>
 }
 
-export interface StateOptions extends SnapshotOptions {
+export interface StateOptions extends SnapshotterOptions {
   readonly disk: Disk
   readonly folder: string
   /** Name of the journal's owner. It cannot be opened under another name. */

@@ -5,7 +5,7 @@ import { staggered } from './staggered.ts'
 
 export const SNAPSHOT_BYTES = 64 * 1024 * 1024
 
-export interface SnapshotOptions {
+export interface SnapshotterOptions {
   /**
    * Log size after which a snapshot is made, in bytes. Default: 64 MiB, or the size of the last snapshot if that is
    * larger. The members of a group make theirs up to 30 % earlier.
@@ -39,7 +39,7 @@ export interface Saved {
   touch(): Promise<unknown> | null
 }
 
-export class Snapshots {
+export class Snapshotter {
   private readonly saved: Saved
   private readonly snapshotBytes: number
   private readonly onFailed: (error: Error) => void
@@ -48,7 +48,10 @@ export class Snapshots {
   private last: Promise<unknown> = Promise.resolve()
   private isSaving = false
 
-  constructor(saved: Saved, { snapshotBytes = SNAPSHOT_BYTES, onUpkeepFailed = () => {} }: SnapshotOptions) {
+  constructor(
+    saved: Saved,
+    { snapshotBytes = SNAPSHOT_BYTES, onUpkeepFailed = () => {} }: SnapshotterOptions,
+  ) {
     this.saved = saved
     this.savedBytes = saved.savedBytes
     this.snapshotBytes = snapshotBytes

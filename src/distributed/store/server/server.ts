@@ -9,7 +9,7 @@ import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
 import { groupService } from '../replication/group-service.ts'
-import { Keeper, type KeeperOptions } from '../replication/keeper.ts'
+import { type KeeperOptions, MemberKeeper } from '../replication/keeper.ts'
 import type { ReplicaSettings } from '../replication/replica.ts'
 import { ReplicaKeeper } from '../replication/replica-keeper.ts'
 import type { StateOptions } from '../replication/replicated-state.ts'
@@ -57,7 +57,7 @@ interface ReplicatedStoreSettings extends Omit<ReplicaSettings, 'port'> {
 }
 
 /** Keeps a store that is not replicated. */
-class LoneKeeper extends Keeper<Store> {
+class LoneKeeper extends MemberKeeper<Store> {
   private readonly storeOptions: OwnStoreOptions
 
   constructor(host: SocketHost, storeOptions: OwnStoreOptions, options: KeeperOptions) {
@@ -72,7 +72,7 @@ class LoneKeeper extends Keeper<Store> {
 
 export class StoreServer {
   private readonly host: SocketHost
-  private readonly keeper: Keeper<Store>
+  private readonly keeper: MemberKeeper<Store>
   /** The same object as `keeper` if the store is replicated. */
   private readonly group: ReplicaKeeper<Store> | null
   private readonly parts: CommitParts
@@ -211,7 +211,7 @@ export class StoreServer {
     return this.group !== null
   }
 
-  get leadership(): Keeper<Store>['leadership'] {
+  get leadership(): MemberKeeper<Store>['leadership'] {
     return this.keeper.leadership
   }
 

@@ -57,7 +57,7 @@ import { refuseToAnswer } from '../replication/proposals.ts'
 import { randomId } from '../replication/random-id.ts'
 import type { ReplicatedState, StateOptions } from '../replication/replicated-state.ts'
 import type { Pause } from '../replication/scrubber.ts'
-import { Snapshots } from '../replication/snapshots.ts'
+import { Snapshotter } from '../replication/snapshots.ts'
 import { isReadOnly } from '../state/execute.ts'
 import type { History } from '../state/history.ts'
 import { openSavepoints } from '../state/open-savepoints.ts'
@@ -101,7 +101,7 @@ export class Store implements ReplicatedState {
   private readonly watches: Watches
   private readonly clock: LeaseClock
   private readonly upkeep: Upkeep
-  private readonly snapshots: Snapshots
+  private readonly snapshots: Snapshotter
   private isEnded = false
   /** Whether this member leads. Only the leader tracks lease times and answers clients. */
   private leads: boolean
@@ -145,7 +145,7 @@ export class Store implements ReplicatedState {
       },
       options,
     )
-    this.snapshots = new Snapshots(
+    this.snapshots = new Snapshotter(
       {
         log,
         savedBytes,

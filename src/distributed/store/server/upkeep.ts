@@ -1,8 +1,8 @@
 /** Discards a store's old revisions. */
-import type { SnapshotOptions } from '../replication/snapshots.ts'
+import type { SnapshotterOptions } from '../replication/snapshots.ts'
 import type { StoreState } from '../state/state.ts'
 
-export interface UpkeepOptions extends Pick<SnapshotOptions, 'onUpkeepFailed'> {
+export interface UpkeepOptions extends Pick<SnapshotterOptions, 'onUpkeepFailed'> {
   /** Number of revisions to keep, as long as their values total under 256 MiB. Default: 100,000. */
   readonly historyRevisions?: number | undefined
 }
