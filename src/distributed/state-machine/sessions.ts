@@ -6,7 +6,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, refusalReply } from './calls.ts'
 import { KEPT_REPLY_BYTES_MAX, OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX } from './limits.ts'
 
-export interface OpenSession {
+export interface MachineSession {
   readonly id: number
   usedMs: number
   /** The lowest number that the client still waits for. */
@@ -16,7 +16,7 @@ export interface OpenSession {
   readonly replies: Map<number, Uint8Array>
 }
 
-export type SavedSessions = readonly OpenSession[]
+export type SavedSessions = readonly MachineSession[]
 
 /** The memory that a kept reply needs besides its bytes. */
 const REPLY_OVERHEAD_BYTES = 128
@@ -25,7 +25,7 @@ const weightOf = (reply: Uint8Array): number => reply.length + REPLY_OVERHEAD_BY
 
 export class Sessions {
   /** The session that was idle longest comes first. */
-  private readonly byId = new Map<number, OpenSession>()
+  private readonly byId = new Map<number, MachineSession>()
   private keptBytes = 0
   private nowMs = 0
 
@@ -55,7 +55,7 @@ export class Sessions {
   }
 
   /** Marks a session as used, and drops the replies below `firstOpen`. @returns null if the session has ended */
-  resume(id: number, firstOpen: number): OpenSession | null {
+  resume(id: number, firstOpen: number): MachineSession | null {
     const session = this.byId.get(id)
     if (session === undefined) return null
     session.usedMs = this.nowMs
@@ -68,14 +68,14 @@ export class Sessions {
     return session
   }
 
-  private drop({ replies }: OpenSession, number: number): void {
+  private drop({ replies }: MachineSession, number: number): void {
     const reply = replies.get(number)
     if (reply !== undefined) this.keptBytes -= weightOf(reply)
     replies.delete(number)
   }
 
   /** @returns null if the call is new, and must run */
-  replyTo(session: OpenSession, number: number): Uint8Array | null {
+  replyTo(session: MachineSession, number: number): Uint8Array | null {
     if (number < session.firstOpen) return EXPIRED
     if (number <= session.lastNumber) return session.replies.get(number) ?? EXPIRED
     if (number - session.firstOpen < OPEN_CALLS_MAX) return null
@@ -88,7 +88,7 @@ export class Sessions {
   }
 
   /** Makes room by ending idle sessions. If that is not enough, a retry learns only that the outcome is unknown. */
-  keep(session: OpenSession, number: number, reply: Uint8Array): void {
+  keep(session: MachineSession, number: number, reply: Uint8Array): void {
     const room = KEPT_REPLY_BYTES_MAX - weightOf(reply)
     if (this.keptBytes > room)
       for (const other of this.byId.values()) {
