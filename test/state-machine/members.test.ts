@@ -180,7 +180,7 @@ it('a leader says that nowMs stands still after its clock was ahead', async () =
   clock.mockRestore()
   expect(await group.world.until(client.add(2))).toBe(2)
   await group.world.run(1_000)
-  expect(group.events('n1', 'machine.clock-behind')).toEqual([expect.stringContaining('2100-01-01')])
+  expect(group.events('n1', 'machine.clock-behind')).toEqual([expect.stringContaining('4102444800000')])
 })
 
 describe('versions', () => {

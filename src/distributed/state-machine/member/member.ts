@@ -322,7 +322,7 @@ async function objectionTo(rpc: RpcCaller, name: string): Promise<string | null>
 }
 
 const clockBehind = (logMs: number): string =>
-  `commands get ${new Date(logMs).toISOString()} as nowMs until this leader's clock reaches that time, because nowMs never goes back; check the clocks of all members`
+  `commands get ${logMs} as nowMs until this leader's clock reaches that time, because nowMs never goes back; check the clocks of all members`
 
 const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
   new StackError(
