@@ -62,6 +62,12 @@ function membersByName(lines: readonly string[]): string[] {
   return lines.map(line => (isMember(line) ? sorted.shift()! : line))
 }
 
+/** A member that has just started, or gets no CPU time, cannot take over yet. */
+function notYet(error: Error): false {
+  if (/so it cannot lead/.test(error.message)) return false
+  throw error
+}
+
 function startProject(files: Record<string, string>) {
   const project = mkdtempSync(join(tmpdir(), 'putnext-tickets-'))
   mkdirSync(join(project, 'node_modules'))
@@ -193,7 +199,9 @@ it.skipIf(reason !== '')(
 
     // The guide has killed n1, which need not have led. This kill hits the leader, and its majority needs the new member.
     const group = await connectStateMachineGroup(node, machine, { address: '10.77.2.2' })
-    await group.transferTo('n3')
+    const makeLeader = (name: string): Promise<void> =>
+      until(() => group.transferTo(name).then(() => true, notYet), `${name} leads`)
+    await makeLeader('n3')
     await crowd.buysMore()
     await type('putnext lab fault kill n3', ['shop: kill n3'])
     await crowd.buysMore()
@@ -220,7 +228,7 @@ it.skipIf(reason !== '')(
       'n4 true',
     ])
     for (const { name } of members) {
-      await group.transferTo(name)
+      await makeLeader(name)
       expect(await first.buyers(), name).toEqual(buyers)
     }
 
