@@ -386,6 +386,15 @@ describe('the comparison', () => {
     )
   })
 
+  it('digests a large state sooner after large commands, since the log is kept until then', () => {
+    const group = new Group(ticketsWith(nowMs => nowMs, 20_000))
+    group.compare()
+    for (let i = 0; i < 8; i++) group.call('stamp', Buffer.alloc(1_000_000))
+    const taken = group.leader.snapshot()
+    group.compare(group.members, 500)
+    expect(taken.isAgreed()).toBe(true)
+  })
+
   it('accepts a constant that commands put into the state, after a restore', () => {
     const free = { holder: null }
     const commands = { add: (state: object[]) => state.push(free) }

@@ -161,7 +161,7 @@ export class Applier {
     // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
     const seed = (this.firstSeed + this.commandCount++) >>> 0
     const reply = runCommand(this.running, this.state, name, argument, commandContext(nowMs, seed))
-    this.comparison.ran({ name, index }, hashOfReply(reply))
+    this.comparison.ran({ name, index }, hashOfReply(reply), argument.length)
     this.onCommand?.({ index, session, number, name, argument, nowMs, seed, reply })
     return reply
   }

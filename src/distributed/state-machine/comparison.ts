@@ -23,6 +23,8 @@ import type { StateDigest } from './values/state-writers.ts'
 const CHECKPOINT_BUDGET_BYTES = 32 * 1024
 const COMMAND_BUDGET_BYTES = 16
 const MS_BUDGET_BYTES = 500
+/** A large command earns this share of its size. Snapshots wait for a digest, and the log grows until then. */
+const ARGUMENT_BUDGET_SHARE = 1 / 16
 /** A checkpoint is due after this long, or after this many commands. */
 const CHECKPOINT_MS = 500
 const CHECKPOINT_COMMANDS = 8_192
@@ -104,9 +106,9 @@ export class StateComparison {
   private costBytes = 0
   private proposedMs = Number.NEGATIVE_INFINITY
   private commandsSinceCheckpoint = 0
-  /** When a checkpoint last digested the state, and the number of commands since. */
+  /** When a checkpoint last digested the state, and the budget that commands have earned since. */
   private digestedMs = 0
-  private commandsSinceDigest = 0
+  private earnedBytes = 0
 
   /** @param digest - returns null if the state cannot be saved; its argument describes the last command */
   constructor(
@@ -118,9 +120,9 @@ export class StateComparison {
     this.digest = digest
   }
 
-  ran(command: LoggedCommand, resultHash: number): void {
+  ran(command: LoggedCommand, resultHash: number, argumentBytes: number): void {
     this.commandsSinceCheckpoint++
-    this.commandsSinceDigest++
+    this.earnedBytes += Math.max(COMMAND_BUDGET_BYTES, argumentBytes * ARGUMENT_BUDGET_SHARE)
     this.budgetBytes += COMMAND_BUDGET_BYTES
     this.note(command, resultHash, this.budgetBytes >= this.sizeBytes)
   }
@@ -171,8 +173,7 @@ export class StateComparison {
     if (this.step === this.agreedStep && this.fault === null) return null
     const isRecent = Math.abs(nowMs - this.proposedMs) < CHECKPOINT_MS
     if (isRecent && this.commandsSinceCheckpoint < CHECKPOINT_COMMANDS) return null
-    const earnedBytes =
-      this.commandsSinceDigest * COMMAND_BUDGET_BYTES + Math.abs(nowMs - this.digestedMs) * MS_BUDGET_BYTES
+    const earnedBytes = this.earnedBytes + Math.abs(nowMs - this.digestedMs) * MS_BUDGET_BYTES
     const hasState = CHECKPOINT_BUDGET_BYTES + earnedBytes >= this.costBytes
     if (!hasState && this.notes.length === 0) return null
     this.proposedMs = nowMs
@@ -188,7 +189,7 @@ export class StateComparison {
     this.pending = { index, state, noteCount: Math.min(this.notes.length, NOTES_MAX - 1) }
     this.pendingStep = this.step
     this.isPendingReported = false
-    if (hasState) [this.digestedMs, this.commandsSinceDigest] = [nowMs, 0]
+    if (hasState) [this.digestedMs, this.earnedBytes] = [nowMs, 0]
   }
 
   report(index: number): Uint8Array | null {

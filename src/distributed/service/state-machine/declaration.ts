@@ -65,6 +65,7 @@ export const stateMachines = declareService({
   rpcPort: STATE_MACHINE_PORT,
   usesUdpToo: true,
   locksFiles: true,
+  workload: 'off-heap',
   underTrust: { hosted: Object.keys, rules: { [RAFT_RULE]: ['node:*'] } },
   loadsCode: true,
   check(all, { services }) {
