@@ -64,7 +64,7 @@ function membersByName(lines: readonly string[]): string[] {
 
 /** A member that has just started, or gets no CPU time, cannot take over yet. */
 function notYet(error: Error): false {
-  if (/so it cannot lead/.test(error.message)) return false
+  if (/so it cannot lead|did not take over/.test(error.message)) return false
   throw error
 }
 
