@@ -163,6 +163,12 @@ describe('a command', () => {
     expect(group.faults).toEqual([undefined, undefined, undefined])
   })
 
+  it('fails if it takes its context for a second argument', () => {
+    const book = (_: unknown, room: string, slot: unknown): string => `${room}@${slot}`
+    const group = new Group(defineStateMachine({ ...tickets, commands: { book } }))
+    expect(() => group.call('book', 'a')).toThrow('is its context, not a second argument')
+  })
+
   it.each(['toString', 'sold', 'byu'])('is refused if its name is %s', name => {
     expect(() => new Group(tickets).call(name)).toThrow(
       failure({ code: 'ERR_NOT_FOUND', outcome: 'refused' }),

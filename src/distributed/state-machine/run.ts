@@ -16,15 +16,30 @@ import { dismissPromise, thrownOf } from './thrown.ts'
 
 type Handlers = Readonly<Record<string, (state: unknown, argument: unknown, context?: unknown) => unknown>>
 
-/** The numbers that follow from a seed are part of the log's format: a replay must get them again. */
-export function commandContext(nowMs: number, seed: number): StateMachineContext {
-  let prng: Prng | undefined
-  const random = (): number => {
-    prng ??= new Prng(seed)
-    return ((prng.int32() >>> 5) * 2 ** 26 + (prng.int32() >>> 6)) / 2 ** 53
+class CommandContext implements StateMachineContext {
+  readonly nowMs: number
+  readonly random: () => number
+
+  /** The numbers that follow from a seed are part of the log's format: a replay must get them again. */
+  constructor(nowMs: number, seed: number) {
+    let prng: Prng | undefined
+    this.nowMs = nowMs
+    this.random = () => {
+      prng ??= new Prng(seed)
+      return ((prng.int32() >>> 5) * 2 ** 26 + (prng.int32() >>> 6)) / 2 ** 53
+    }
   }
-  return { nowMs, random }
+
+  /** A command that takes this for a second argument would otherwise go on with "[object Object]" or NaN. */
+  [Symbol.toPrimitive](): never {
+    throw new TypeError(
+      "a command's third parameter is its context, not a second argument: pass several values as one object",
+    )
+  }
 }
+
+export const commandContext = (nowMs: number, seed: number): StateMachineContext =>
+  new CommandContext(nowMs, seed)
 
 export const runCommand = (
   machine: StateMachine,
