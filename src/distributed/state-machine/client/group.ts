@@ -1,11 +1,10 @@
 /** How a program founds the group of a state machine, and changes its members. */
-import { StackError } from '../../../stack/base/errors.ts'
-import { RpcError, type SocketHost } from '../../rpc/index.ts'
+import type { SocketHost } from '../../rpc/index.ts'
 import { need } from '../../store/client/arguments.ts'
 import { ReplicaGroup, type ReplicaGroupOptions } from '../../store/client/replica-group.ts'
 import type { StateMachine } from '../definition.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
-import { inWordsOfMachine } from '../store-words.ts'
+import { errorInWordsOfMachine } from '../store-words.ts'
 import { linkToMember } from './link.ts'
 
 /**
@@ -21,14 +20,7 @@ export async function connectStateMachineGroup(
   const call = 'connectStateMachineGroup()'
   const name = typeof machine === 'string' ? machine : machine?.name
   need(typeof name === 'string', `${call} needs a definition or a name`, 'pass it before the options')
-  const reword = (error: unknown): unknown => {
-    if (!(error instanceof StackError) || error instanceof RpcError) return error
-    const { code, message, hint, mayHaveRun } = error
-    return new StackError(code, inWordsOfMachine(message, name), {
-      mayHaveRun,
-      ...(hint === undefined ? {} : { hint: inWordsOfMachine(hint, name) }),
-    })
-  }
+  const reword = (error: unknown): unknown => errorInWordsOfMachine(error, name)
   return ReplicaGroup.connect(
     host,
     { call, port: STATE_MACHINE_PORT, connect: place => linkToMember(host, name, place), reword },

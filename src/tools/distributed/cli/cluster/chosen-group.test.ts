@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { groupAmong, inWordsOfMachine } from './chosen-group.ts'
+import { inWordsOfMachine } from '../../../../distributed/state-machine/store-words.ts'
+import { groupAmong } from './chosen-group.ts'
 
 const store = { directory: 'data', port: 7379 }
 const tickets = { module: './tickets.ts', port: 7386 }

@@ -1,6 +1,7 @@
 /** The group that a command of `putnext cluster` is about: a node's store, or one of its state machines. */
 import { MachineV1Client, machineV1Procedures } from '../../../../distributed/state-machine/machine-types.ts'
 import { STATE_MACHINE_PORT } from '../../../../distributed/state-machine/port.ts'
+import { errorInWordsOfMachine, inWordsOfMachine } from '../../../../distributed/state-machine/store-words.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import type { NodeStatus } from '../../../../node/node.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -79,19 +80,9 @@ export const onGroup =
     try {
       await run({ ...invocation, out, machine, called: { port, group: calledMachine(machine) } })
     } catch (error) {
-      if (!(error instanceof StackError)) throw error
-      throw Object.assign(error, {
-        message: reworded(error.message),
-        hint: error.hint && reworded(error.hint),
-      })
+      throw errorInWordsOfMachine(error, machine)
     }
   }
-
-export const inWordsOfMachine = (text: string, machine: string): string =>
-  text
-    .replace(/\b(?:the|this) store\b(?!-)/g, `the group of ${machine}`)
-    .replace(/\b(a|no|that|its|their|another) store\b(?!-)/g, '$1 group')
-    .replace(/"putnext cluster (found|add|remove|transfer|witness|members)\b/g, `$& --machine ${machine}`)
 
 const hintFor = (machine: string): string =>
   `a node runs it if its file has services: {stateMachines: {${machine}: {module: PATH, directory: PATH}}}; in a lab, list the node under the machine's members or spares`
