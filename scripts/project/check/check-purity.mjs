@@ -99,6 +99,16 @@ export const EXCEPTIONS = [
     name: 'crypto',
     reason: 'identities that no other run gets again; a simulation gives a generator of its own',
   },
+  {
+    path: 'src/distributed/state-machine/check/check.ts',
+    name: 'process',
+    reason: 'the environment chooses the seeds, before any run',
+  },
+  ...['Date', 'process', 'crypto', 'globalThis'].map(name => ({
+    path: 'src/distributed/state-machine/check/host-reads.ts',
+    name,
+    reason: "it watches the user's code for reads of the host, and makes none",
+  })),
   { path: 'src/distributed/state-machine/values/reader.ts', name: 'Date', reason: 'it decodes a given time' },
   { path: 'src/stack/base/text/timestamp.ts', name: 'Date', reason: 'it formats a given time' },
   {
