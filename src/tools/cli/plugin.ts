@@ -22,7 +22,7 @@ export interface ToolPlugin extends Plugin {
 }
 
 /** Tests one export with the seeds of the command line, and prints its results. */
-export type SeededCheck = (invocation: Invocation) => Promise<CaseResult[]>
+export type SeededCheck = (invocation: Invocation, file: string) => Promise<CaseResult[]>
 
 export interface DryRun {
   /** The configuration without what the plug-in would need other machines for. */

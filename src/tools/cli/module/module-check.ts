@@ -36,7 +36,7 @@ import type { CongestionControl } from '../../../stack/transport/congestion/cont
 import { optionsOf } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../exit-codes.ts'
-import { toolPlugins } from '../plugin.ts'
+import { type SeededCheck, toolPlugins } from '../plugin.ts'
 import { type CaseResult, keptText, printResults } from './check-report.ts'
 import { hostClockWarnings } from './host-clock.ts'
 import { trialImport } from './trial-import.ts'
@@ -195,13 +195,15 @@ function memberRules({ out }: Invocation, one: { name: string }): ComplianceCase
   })
 }
 
+/** The checks of the exports whose kinds belong to plug-ins. */
+export const seededChecks = async (exported: Readonly<Record<string, unknown>>): Promise<SeededCheck[]> =>
+  (await Promise.all(toolPlugins.get().map(plugin => plugin.moduleChecks?.(exported) ?? []))).flat()
+
 async function checkFile(invocation: Invocation, file: string): Promise<CaseResult[]> {
   const { args } = invocation
   await monitorStalls()
   const { exported } = await importFile(file, process.cwd())
-  const seeded = (
-    await Promise.all(toolPlugins.get().map(plugin => plugin.moduleChecks?.(exported) ?? []))
-  ).flat()
+  const seeded = await seededChecks(exported)
   const refuseAny = (options: readonly string[], what: string): void => {
     const given = options.find(name => [args.string(name) ?? []].flat().length > 0)
     if (given !== undefined) throw new UsageError(`--${given} is only for ${what}, and ${file} exports none`)
@@ -213,7 +215,7 @@ async function checkFile(invocation: Invocation, file: string): Promise<CaseResu
     const { exported, names } = await loadModuleFile(file)
     results.push(...checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8')))
   }
-  for (const check of seeded) results.push(...(await check(invocation)))
+  for (const check of seeded) results.push(...(await check(invocation, file)))
   return results
 }
 

@@ -9,13 +9,20 @@ const ROLE_SHARE = 0.25
 export const BATCH_NODES_MAX = 5_000
 /** Services on which the upgrade itself depends. Their nodes come last, and one at a time. */
 const VITAL = ['store', 'centre']
+/** With a state machine's name, the role of its members. They need a majority, so they are treated in the same way. */
+export const MACHINE_ROLE = 'stateMachines.'
 
-export const vitalRolesOf = ({ roles }: PackageUser): string[] => VITAL.filter(role => roles.includes(role))
-export const isVital = ({ roles }: PackageUser): boolean => VITAL.some(role => roles.includes(role))
+const isVitalRole = (role: string): boolean => VITAL.includes(role) || role.startsWith(MACHINE_ROLE)
+export const vitalRolesOf = ({ roles }: PackageUser): string[] => roles.filter(isVitalRole)
+export const isVital = ({ roles }: PackageUser): boolean => roles.some(isVitalRole)
 
 /** The calls of the store and of the centres are left out: they would outnumber those of a quiet service. */
 export const fleetBaseline = (nodes: readonly PackageUser[]): CallCounts =>
-  sumOf(nodes.filter(node => node.isPresent && !isVital(node)).map(({ health }) => health))
+  sumOf(
+    nodes
+      .filter(node => node.isPresent && !VITAL.some(role => node.roles.includes(role)))
+      .map(({ health }) => health),
+  )
 
 /** A healthy node that has calls shows the most about a package, so it comes first. */
 const rankOf = ({ health }: PackageUser): number =>

@@ -4,9 +4,10 @@ import type { MemberAddress } from '../../../store/client/identity.ts'
 import { STORE_PORT } from '../../../store/protocol/port.ts'
 import { longForm, nodeFileOf, packagesIn } from '../config/node-file.ts'
 import { cached } from '../config/resolver.ts'
-import { isTree } from '../config/tree.ts'
+import { isTree, valueAt } from '../config/tree.ts'
 import type { NodeFile } from '../protocol/messages.ts'
 import type { CentreContext, ConfigPart, KnownNode } from '../server/parts.ts'
+import { MACHINE_ROLE } from './batches.ts'
 import type { PackageUser } from './upgrade.ts'
 
 /** Name of the package that every node uses. */
@@ -24,11 +25,15 @@ interface FileFacts {
 
 export type UpgradeConfig = Pick<ConfigPart, 'valuesOf' | 'labelsOf'>
 
-/** Each service of a user counts by its own name. */
+/** Each service of a user counts by its own name, and so does each state machine that the node runs. */
 function servicesIn(file: NodeFile): string[] {
   const { services } = longForm(file)
   return Object.entries(isTree(services) ? services : {}).flatMap(([name, options]) => {
     if (options === false || options === null) return []
+    if (name === 'stateMachines' && isTree(options))
+      return Object.keys(options)
+        .filter(one => valueAt(options, [one, 'module']) !== undefined)
+        .map(one => MACHINE_ROLE + one)
     return name === 'own' && isTree(options) ? Object.keys(options).map(one => `own.${one}`) : [name]
   })
 }

@@ -137,8 +137,8 @@ describe('upgrade: stages', () => {
     expect(fleet.restarts).toEqual(forward.reverse())
   })
 
-  it('keeps members of the store apart even for all at once', () => {
-    const fleet = new Fleet(20, at => at < 2 && { roles: ['store'] }, true)
+  it.each(['store', 'stateMachines.tickets'])('keeps members of %s apart even for all at once', role => {
+    const fleet = new Fleet(20, at => at < 2 && { roles: [role] }, true)
     fleet.run()
     expect(fleet.sizes).toEqual([18, 1, 1])
   })

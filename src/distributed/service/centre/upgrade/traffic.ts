@@ -21,7 +21,7 @@ export class BusyNodes {
 
   /** Takes a new report. @returns true if later reports may still show that the node or one of its services is busy */
   listen(node: PackageUser): boolean {
-    // The callers of a store or centre move to another one when it restarts, and stay there.
+    // The callers of a store, state machine or centre move to another one when it restarts, and stay there.
     if (isVital(node)) return false
     if (!this.heard.has(node.name)) this.heard.set(node.name, { first: node, silenceMs: new Map() })
     const { first, silenceMs } = this.heard.get(node.name)!

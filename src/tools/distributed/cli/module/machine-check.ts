@@ -25,6 +25,7 @@ function seedsOf({ args, host }: Invocation): SeedList {
 
 export async function checkMachine(
   invocation: Invocation,
+  file: string,
   machine: StateMachine,
   options: Pick<StateMachineCheckOptions, 'calls' | 'formerCalls'>,
 ): Promise<CaseResult[]> {
@@ -35,7 +36,7 @@ export async function checkMachine(
   const outcome = await findMistake(machine, seeds, { ...options, timeoutMs, signal }, count =>
     progress.show(count, 0),
   )
-  const results = resultsOf(machine, outcome, args.required('FILE'))
+  const results = resultsOf(machine, outcome, file)
   out.line(`${machine.name}:`)
   printResults(out, results)
   return results

@@ -10,7 +10,7 @@ export function machineChecks(exported: Readonly<Record<string, unknown>>): Seed
   // A former version is tested as the start of its upgrade.
   const machines = all.filter(one => !all.some(other => other.upgrade?.from === one))
   const { calls, formerCalls } = exported
-  return machines.map(machine => async invocation => {
+  return machines.map(machine => async (invocation, file) => {
     const isOwn = ([name]: [string, unknown]): boolean =>
       has(machine, name) || !machines.some(other => has(other, name))
     const options = {
@@ -21,6 +21,6 @@ export function machineChecks(exported: Readonly<Record<string, unknown>>): Seed
       formerCalls:
         machine.upgrade === undefined && machines.some(other => other.upgrade) ? undefined : formerCalls,
     }
-    return (await import('./machine-check.ts')).checkMachine(invocation, machine, options as never)
+    return (await import('./machine-check.ts')).checkMachine(invocation, file, machine, options as never)
   })
 }

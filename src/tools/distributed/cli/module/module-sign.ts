@@ -36,7 +36,7 @@ import { replaceFile } from '../../../../stack/host/file/replace-file.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, UsageError } from '../../../cli/exit-codes.ts'
 import { keptText } from '../../../cli/module/check-report.ts'
-import { checkExports, hasRules, tryImport } from '../../../cli/module/module-check.ts'
+import { checkExports, hasRules, seededChecks, tryImport } from '../../../cli/module/module-check.ts'
 import { inLine } from '../remote/node-store.ts'
 import { defaultKeyPath, publicPathOf, readSecretKey } from './module-keys.ts'
 
@@ -121,15 +121,16 @@ async function check(invocation: Invocation, path: string, recording: Recording)
   return checkLoaded(invocation, path, (await importFile(path, '.', recording)).exported, bytes)
 }
 
-/** Checks the modules among a file's exports. @returns as {@link check} */
-export function checkLoaded(
+/** Checks the modules and state machines among a file's exports. @returns as {@link check} */
+export async function checkLoaded(
   invocation: Invocation,
   path: string,
   exported: Readonly<Record<string, unknown>>,
   source: Uint8Array,
-): string | null {
-  if (!hasRules(exported)) return 'loads'
-  const results = checkExports(invocation, exported, Buffer.from(source).toString())
+): Promise<string | null> {
+  const results = hasRules(exported) ? checkExports(invocation, exported, Buffer.from(source).toString()) : []
+  for (const seeded of await seededChecks(exported)) results.push(...(await seeded(invocation, path)))
+  if (results.length === 0) return 'loads'
   const broken = results.filter(({ ok }) => !ok).length
   if (broken === 0) return keptText(results)
   invocation.out.report(

@@ -12,6 +12,7 @@ import {
   type PackageContents,
 } from '../../../../distributed/service/centre/package/archive.ts'
 import { signArchive } from '../../../../distributed/service/centre/package/release.ts'
+import { isStateMachine } from '../../../../distributed/state-machine/definition.ts'
 import { mountPackage } from '../../../../distributed/trust/signatures/memory-import.ts'
 import { keyIdText } from '../../../../distributed/trust/signatures/minisign.ts'
 import { SIGNATURE_ENDING } from '../../../../distributed/trust/signatures/signed-files.ts'
@@ -77,11 +78,12 @@ async function check(
   mounted.set(path, prepare)
   const { exported } = await importFile(path, '.')
   const isModule = modulesOf(exported).length + controlsOf(exported).length > 0
-  if (!isModule && typeof ((exported['default'] ?? exported) as { start?: unknown }).start !== 'function')
+  const isService = typeof ((exported['default'] ?? exported) as { start?: unknown }).start === 'function'
+  if (!isModule && !isService && !isStateMachine(exported['default']))
     throw new StackError('ERR_BAD_CONFIG', `${entry} exports neither a service nor a module`, {
       hint: 'see docs/distributed/write-a-service.md, or "putnext module new"',
     })
-  return { result: checkLoaded(invocation, entry, exported, files.get(entry)!), isModule }
+  return { result: await checkLoaded(invocation, entry, exported, files.get(entry)!), isModule }
 }
 
 export const upgradePack: CommandRun = async invocation => {
