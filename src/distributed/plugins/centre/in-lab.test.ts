@@ -60,3 +60,14 @@ it("under trust, the lab's stores admit its centres to their keys", () => {
     raft: ['node:hq', 'node:two'],
   })
 })
+
+it("under trust, a state machine's members without a store are not let into the store unasked", () => {
+  const module = `${import.meta.dirname}/in-lab.ts`
+  const lab = (members: string, trust = 'true') =>
+    labOf(
+      `trust: ${trust}\ncentre: hq\nstateMachines: { tickets: { module: ${module}, members: [${members}] } }`,
+    )
+  expect(() => lab('hq, web')).toThrow('tickets also runs on web')
+  expect(lab('web, free').nodes[0]!.trust!.allow!['raft']).toEqual(['node:hq'])
+  expect(() => lab('hq, web', "{ allow: { raft: ['node:hq', 'node:web'] } }")).not.toThrow()
+})

@@ -10,6 +10,7 @@ import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import { labelsSchema } from '../../service/label-options.ts'
+import { runHere, type StateMachineEntries } from '../../service/state-machine/options.ts'
 import { CENTRE_KEYS_RULE, RAFT_RULE } from '../../store/protocol/port.ts'
 import { readKeyWord } from '../../trust/signatures/key-word.ts'
 import { centreAddresses, centreList, centreSchema, followerEntries } from './options.ts'
@@ -96,7 +97,7 @@ function withCentreKeys(
       services: { ...node.services, centre: { ...keys, ...(typeof centre === 'object' ? centre : {}) } },
     }
   }
-  return withStoreRules(nodes)
+  return withStoreRules(nodes, complain)
     .map(withKeys)
     .map(given => {
       const node = withBootDefaults(given, { centre: address, ...keys }, key => keyOf(key, base, complain))
@@ -119,7 +120,7 @@ function withCentreKeys(
 }
 
 /** Under `trust`, the stores of a lab with centres admit them to their keys, and only each other as members. */
-function withStoreRules(nodes: readonly LabNode[]): readonly LabNode[] {
+function withStoreRules(nodes: readonly LabNode[], complain: LabReading['complain']): readonly LabNode[] {
   if (!nodes.some(({ services }) => services['centre'])) return nodes
   const having = (...names: string[]): string[] =>
     nodes.flatMap(({ name, services }) => (names.some(one => services[one]) ? `node:${name}` : []))
@@ -128,11 +129,30 @@ function withStoreRules(nodes: readonly LabNode[]): readonly LabNode[] {
     [CENTRE_KEYS_RULE]: ['group:root', ...having('centre', 'authority')],
     [RAFT_RULE]: having('store'),
   }
+  for (const node of nodes)
+    if (node.trust && node.services['store'] && node.trust.allow?.[RAFT_RULE] === undefined)
+      checkFellows(node, nodes, complain)
   return nodes.map(node =>
     node.trust && node.services['store']
       ? { ...node, trust: { ...node.trust, allow: { ...rules, ...node.trust.allow } } }
       : node,
   )
+}
+
+const machinesOf = ({ services }: LabNode): string[] =>
+  runHere((services['stateMachines'] || {}) as StateMachineEntries).map(([name]) => name)
+
+/** A state machine shares the rule `raft` with the store. Widening it would give away the centre's keys unasked. */
+function checkFellows(node: LabNode, nodes: readonly LabNode[], complain: LabReading['complain']): void {
+  for (const machine of machinesOf(node)) {
+    const barred = nodes.filter(other => !other.services['store'] && machinesOf(other).includes(machine))
+    if (barred.length === 0) continue
+    complain(
+      ['nodes', node.name],
+      `${node.name} has a store, so it admits only nodes with a store as members, and ${machine} also runs on ${barred.map(({ name }) => name).join(', ')}: ` +
+        `run ${machine} on nodes without a store, or list all members in trust.allow.${RAFT_RULE} of ${node.name}, which lets them control the store too`,
+    )
+  }
 }
 
 /** Machines that boot from a node follow the lab's centre, unless `services.boot` names another. */
