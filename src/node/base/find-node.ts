@@ -23,7 +23,8 @@ export function knownNodes(env: Environment = process.env): string[] {
   const sockets = (path: string): string[] =>
     existsSync(path)
       ? readdirSync(path).flatMap(file =>
-          file.endsWith(SOCKET_SUFFIX) ? [file.slice(0, -SOCKET_SUFFIX.length)] : [],
+          // A name in parentheses belongs to a lab's own process.
+          file.endsWith(SOCKET_SUFFIX) && !file.startsWith('(') ? [file.slice(0, -SOCKET_SUFFIX.length)] : [],
         )
       : []
   if (!existsSync(directory)) return []

@@ -14,7 +14,14 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'putnext-state-'))
   env = { PUTNEXT_STATE_DIR: directory }
   for (const lab of ['pair', 'ring']) mkdirSync(join(directory, lab))
-  for (const socket of ['gw.sock', 'pair/n1.sock', 'pair/n2.sock', 'ring/n1.sock', 'pair/n1.log'])
+  for (const socket of [
+    'gw.sock',
+    'pair/n1.sock',
+    'pair/n2.sock',
+    'ring/n1.sock',
+    'pair/n1.log',
+    'pair/(lab).sock',
+  ])
     writeFileSync(join(directory, socket), '')
 })
 

@@ -131,7 +131,7 @@ export async function findFeed(
   if (asksForRun(invocation))
     throw new UsageError('--mode, --seed and --set are for a lab that this command starts', 'name a lab file')
   if (up.includes(found)) return runningFeed(found, state)
-  const nodes = knownNodes(host.env).filter(name => !name.includes('('))
+  const nodes = knownNodes(host.env)
   if (found.endsWith('.sock') || nodes.some(name => name === found || name.endsWith(`/${found}`)))
     return (await import('../../view/node-feed.ts')).nodeFeed(nodeClient(invocation, found))
   const known = [...up, ...nodes]
