@@ -1,4 +1,5 @@
 /** The group that a command of `putnext cluster` is about: a node's store, or one of its state machines. */
+import { runHere } from '../../../../distributed/service/state-machine/options.ts'
 import { MachineV1Client, machineV1Procedures } from '../../../../distributed/state-machine/machine-types.ts'
 import { STATE_MACHINE_PORT } from '../../../../distributed/state-machine/port.ts'
 import { errorInWordsOfMachine, inWordsOfMachine } from '../../../../distributed/state-machine/store-words.ts'
@@ -32,7 +33,7 @@ export function groupAmong(
   { store, stateMachines }: Partial<Pick<NodeStatus['services'], 'store' | 'stateMachines'>>,
   { machine, port }: GroupChoice,
 ): ChosenGroup {
-  const running = Object.entries(stateMachines ?? {}).filter(([, { module }]) => module !== undefined)
+  const running = runHere(stateMachines ?? {})
   const names = running.map(([name]) => name).join(', ')
   const fitting = running.filter(([name, entry]) =>
     machine === undefined ? (port === undefined ? store == null : port === entry.port) : name === machine,
@@ -50,8 +51,14 @@ export function groupAmong(
 async function chooseGroup(invocation: Invocation, node: string): Promise<ChosenGroup> {
   const { args, host } = invocation
   const choice = { machine: args.string('machine'), port: args.number('port') }
-  if (storeAddresses(node, STORE_PORT, host.env) === null)
-    return groupAmong(node, (await nodeClient(invocation, node).status()).services, choice)
+  if (storeAddresses(node, STORE_PORT, host.env) === null) {
+    const { services } = await nodeClient(invocation, node).status()
+    const chosen = groupAmong(node, services, choice)
+    const [other] = runHere(services.stateMachines ?? {})[0] ?? []
+    if (chosen.machine === null && choice.port === undefined && other !== undefined)
+      invocation.out.note(`this is about the store of ${node}; for its state machine, add --machine ${other}`)
+    return chosen
+  }
   const { machine = null, port = machine === null ? STORE_PORT : STATE_MACHINE_PORT } = choice
   return { machine, port }
 }
