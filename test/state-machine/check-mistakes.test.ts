@@ -59,6 +59,29 @@ describe("the host's clock and random numbers", () => {
     expect([Date, Date.now, Math.random, performance.now, randomUUID, new Date().constructor]).toEqual(real)
   })
 
+  it('names local time, and lets UTC pass', async () => {
+    const dated = (dayOf: (date: Date) => number) =>
+      defineStateMachine({
+        name: 'mine',
+        initial: () => ({ days: new Map<number, Date>() }),
+        commands: {
+          stamp: (state, _: undefined, { nowMs }) =>
+            void state.days.set(dayOf(new Date(nowMs)), new Date(nowMs)),
+        },
+      })
+    const options = { calls: { stamp: () => undefined }, seeds: 1 }
+    expect(
+      await failureOf(
+        dated(date => date.getDay()),
+        options,
+      ),
+    ).toContain("date.getDay(), which depends on each member's time zone")
+    await checkStateMachine(
+      dated(date => date.getUTCDay()),
+      options,
+    )
+  })
+
   it('in the drawing of arguments, where they would spoil the seed', async () => {
     const message = await failureOf(defineStateMachine(counter), { calls: { add: () => Math.random() } })
     expect(message).toContain('calls.add calls Math.random()')

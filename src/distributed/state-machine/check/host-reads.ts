@@ -1,4 +1,4 @@
-/** Notices when a machine's code reads the host's clock or random numbers, which differ between members. */
+/** Notices when a machine's code reads the host's clock, time zone or random numbers, which differ between members. */
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import { stackOf, traceFrames } from '../../../stack/base/stack-trace.ts'
@@ -6,7 +6,7 @@ import { stackOf, traceFrames } from '../../../stack/base/stack-trace.ts'
 export interface HostRead {
   /** As it is written, such as `Date.now()`. */
   readonly call: string
-  readonly gives: 'time' | 'random'
+  readonly gives: 'time' | 'random' | 'zone'
   /** Its stack trace begins at the caller. */
   readonly trace: Error
 }
@@ -14,12 +14,20 @@ export interface HostRead {
 type Source = readonly [owner: object, key: string, call: string, gives: HostRead['gives']]
 type Callable = (...args: unknown[]) => unknown
 
+const DATE_FIELDS = ['FullYear', 'Month', 'Date', 'Hours', 'Minutes']
+/** The methods of a date that work in local time. Those named `toLocale…` are left out: they may be given a zone. */
+const LOCAL_METHODS = [
+  ...DATE_FIELDS.flatMap(field => [`get${field}`, `set${field}`]),
+  ...['getDay', 'getTimezoneOffset', 'toString', 'toDateString', 'toTimeString'],
+]
+
 const sources = (): Source[] => [
   [Date, 'now', 'Date.now()', 'time'],
   [performance, 'now', 'performance.now()', 'time'],
   [process.hrtime, 'bigint', 'process.hrtime.bigint()', 'time'],
   [process, 'hrtime', 'process.hrtime()', 'time'],
   [process, 'uptime', 'process.uptime()', 'time'],
+  ...LOCAL_METHODS.map((key): Source => [Date.prototype, key, `date.${key}()`, 'zone']),
   [Math, 'random', 'Math.random()', 'random'],
   ...['randomUUID', 'getRandomValues'].map(
     (key): Source => [crypto.webcrypto, key, `crypto.${key}()`, 'random'],

@@ -40,6 +40,7 @@ const SAVE_HINT = 'keep only plain values in the state, or give the definition a
 const HOST_HINTS = {
   time: 'take the time from the third parameter of a command: (state, argument, { nowMs })',
   random: 'take random numbers from the third parameter of a command: (state, argument, { random })',
+  zone: 'work in UTC, as with date.getUTCHours() and date.toISOString()',
   query: 'pass the value as the argument, or let a command put it into the state',
   other: 'use a constant here, and let a command set the value from its third parameter',
   calls: 'draw from the first parameter, so that a seed repeats: random => random.below(10)',
@@ -247,9 +248,13 @@ let hostRead: Mistake | null = null
 function noteHostRead({ call, gives, trace }: HostRead): void {
   if (running === null) return
   const { subject, who, hostHint } = running
-  const text = `${whoText(subject, who)} calls ${call}, which gives another value on each member and in each run`
+  const isZone = gives === 'zone'
+  const why = isZone
+    ? "depends on each member's time zone"
+    : 'gives another value on each member and in each run'
+  const text = `${whoText(subject, who)} calls ${call}, which ${why}`
   hostRead ??= new Mistake('host', text, {
-    hint: hostHint ?? HOST_HINTS[gives],
+    hint: isZone ? HOST_HINTS.zone : (hostHint ?? HOST_HINTS[gives]),
     place: placeIn(subject.machine, trace),
   })
 }
