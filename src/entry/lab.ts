@@ -8,6 +8,8 @@ import './with-plugins.ts'
 
 export { type LabFileOptions, parseLab, readLab } from '../lab/file/lab-file.ts'
 export { InprocLab, type InprocOptions } from '../lab/inproc/inproc-lab.ts'
+export { type StartLabOptions, startLab } from '../lab/keeper/start-lab.ts'
+export type { LabCallOptions, StartedLab } from '../lab/keeper/started-lab.ts'
 export type {
   Dependency,
   LabAction,

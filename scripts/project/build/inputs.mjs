@@ -24,6 +24,7 @@ export const PROGRAMS = {
   'ipc/program/relay': 'src/stack/ipc/program/relay.ts',
   'lab/port-proxy': 'src/lab/netns/hosts/port-proxy.ts',
   'lab/agent': 'src/entry/agent.ts',
+  'lab/keeper': 'src/entry/lab-keeper.ts',
   'lab/launcher': 'src/entry/launcher.ts',
   'lab/cable': 'src/entry/cable.ts',
   'lab/kernel-flows': 'src/lab/netns/flows/main.ts',
@@ -43,6 +44,7 @@ export const PROGRAMS = {
 export const CACHED_PROGRAMS = [
   'lab/agent',
   'lab/cable',
+  'lab/keeper',
   'lab/kernel-flows',
   'lab/launcher',
   'lab/relay',

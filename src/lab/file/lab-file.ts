@@ -124,9 +124,19 @@ export function readLab(path: string, options: LabFileOptions = {}): Topology {
   return parseLab(path, readTextFile(path), { directory: dirname(path), ...options })
 }
 
+/** The text of a lab file, and its name in error messages. */
+export interface LabSource {
+  readonly name: string
+  readonly text: string
+}
+
 /** Reads a lab's file again, for checks that report their complaints at a place in it. */
-export function readInput(path: string, variables: Variables | undefined): ReturnType<typeof inputOf> {
-  return inputOf(readWithVariables(path, readTextFile(path), variables).file)
+export function readInput(
+  source: string | LabSource,
+  variables: Variables | undefined,
+): ReturnType<typeof inputOf> {
+  const { name, text } = typeof source === 'string' ? { name: source, text: readTextFile(source) } : source
+  return inputOf(readWithVariables(name, text, variables).file)
 }
 
 /**

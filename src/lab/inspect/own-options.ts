@@ -5,17 +5,18 @@ import { servicesSchema } from '../../node/config/services.ts'
 import { checkCongestion } from '../../node/modules/check-modules.ts'
 import { checkOwnServices } from '../../node/running/check-own-services.ts'
 import { unknownNames } from '../file/events/workload-names.ts'
-import { readInput } from '../file/lab-file.ts'
+import { type LabSource, readInput } from '../file/lab-file.ts'
 import { namesOwnQueue, queueComplaints, queuesOfLab } from '../file/queues.ts'
 import type { Topology } from '../topology/topology.ts'
 
 /**
  * Loads the user-defined services that a lab file names, and checks their options and those of kernel hosts.
  * Also checks the names of congestion controls and transports, and users' queues.
+ * @param source - the file's path, or its text
  * @param topology - as read from that file
  * @throws {@link ConfigError} for invalid options; StackError for a file that does not load
  */
-export async function checkOwnOptions(path: string, topology: Topology): Promise<void> {
+export async function checkOwnOptions(source: string | LabSource, topology: Topology): Promise<void> {
   const { nodes, mode } = topology
   const hasHosts = mode === 'netns' && nodes.some(node => node.host !== undefined)
   const complaints = hasHosts ? await (await import('../netns/hosts/check.ts')).checkHosts(topology) : []
@@ -27,7 +28,7 @@ export async function checkOwnOptions(path: string, topology: Topology): Promise
       complaints.push({ path: ['nodes', node.name, ...path], message })
   const unknown = await unknownNames(topology)
   if (complaints.length === 0 && !unknown.some(Boolean) && !namesOwnQueue(topology)) return
-  const { input, refuse } = readInput(path, topology.variables)
+  const { input, refuse } = readInput(source, topology.variables)
   const places = (input.events ?? []).flatMap((event, i) =>
     Object.keys(event).map(when => ['events', i, when]),
   )

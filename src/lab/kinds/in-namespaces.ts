@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -27,6 +28,10 @@ export class LabInNamespaces extends LabHandle {
     if (holder === null || isAlive(holder)) return status
     const problem = `process ${holder.pid}, which held its user namespace, has ended; "putnext lab prune" removes the lab`
     return { ...status, problem }
+  }
+
+  async verdict(): Promise<Verdict> {
+    return await (await import('../netns/verdicts.ts')).askVerdict(this.namespaces())
   }
 
   async enter({ out, signal }: LabCaller, _visit?: LabVisit): Promise<number | null> {

@@ -1,7 +1,8 @@
 /** A lab whose nodes all run in one other process, in real time or as a paced simulation. */
 import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import type { FaultState } from '../file/events/differences.ts'
-import { askLab } from '../inproc/lab-client.ts'
+import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
 import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
 import { inprocStatus, type LabStatus } from '../inspect/status.ts'
 import { withoutNamespaces } from '../netns/running-lab.ts'
@@ -25,6 +26,10 @@ export class LabInOneProcess extends LabHandle {
         problem: `does not answer: its process is paused, at a breakpoint, or in an endless loop of a module, whose line it then prints; Ctrl-C there or "putnext lab down ${name}" ends it`,
       }
     })
+  }
+
+  verdict(): Promise<Verdict> {
+    return askInprocVerdict(this.directory)
   }
 
   async enter(): Promise<null> {

@@ -6,6 +6,7 @@ import type { Writable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import { tryShim } from '../../stack/host/shim.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -102,6 +103,9 @@ export abstract class LabHandle {
   }
 
   abstract status(caller: LabCaller): Promise<LabStatus | LabProblem>
+
+  /** The verdict since the lab came up. */
+  abstract verdict(): Promise<Verdict>
 
   /**
    * Runs the caller's command again where it must run: in the lab's user namespace, or on the node's machine. Call it

@@ -3,6 +3,8 @@ import type { Readable } from 'node:stream'
 import { isatty } from 'node:tty'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { tryShim } from '../../stack/host/shim.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
@@ -46,6 +48,10 @@ export class LabOnMachines extends LabHandle {
     if (this.condition() === 'damaged')
       return { problem: 'its launcher has ended, so its machines cannot be asked' }
     return await spreadStatus(this.directory, this.topology)
+  }
+
+  async verdict(): Promise<Verdict> {
+    return (await spreadStatus(this.directory, this.topology)).verdict ?? unreadVerdict(Date.now())
   }
 
   async enter(caller: LabCaller, { node, input }: LabVisit = {}): Promise<number | null> {

@@ -124,13 +124,18 @@ export class AgentChannel {
 
   /**
    * Carries the streams until the other side closes or falls silent, and then closes them.
+   * @param silenceMs - null for a process of this machine, whose death closes the channel
    * @param accept - receives the streams that the other side opens
    */
-  async run(silenceMs: number, accept?: (service: string, stream: Duplex) => void): Promise<AgentChannelEnd> {
+  async run(
+    silenceMs: number | null,
+    accept?: (service: string, stream: Duplex) => void,
+  ): Promise<AgentChannelEnd> {
     let timer: NodeJS.Timeout | undefined
-    this.beats = Math.max(BEATS, Math.ceil(silenceMs / BEAT_MS_MAX))
     // Beats are counted instead of time, so that a stall of this process does not look like silence of the other.
     const silence = new Promise<AgentChannelEnd>(resolve => {
+      if (silenceMs === null) return
+      this.beats = Math.max(BEATS, Math.ceil(silenceMs / BEAT_MS_MAX))
       timer = setInterval(() => {
         if (++this.missedBeats > this.beats) resolve('silent')
         else this.post({})

@@ -107,11 +107,15 @@ export function environmentInside(state: string): NodeJS.ProcessEnv {
  * Re-runs this command with `before` as a prefix, passing its streams through.
  * @returns its exit code
  */
-function runAgain(before: readonly string[], signal: AbortSignal): Promise<number> {
+function runAgain(
+  before: readonly string[],
+  signal: AbortSignal,
+  descriptors: readonly number[] = [],
+): Promise<number> {
   const [program, ...args] = [...before, process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const start = (): ChildProcess => {
     const child = spawn(program!, args, {
-      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+      stdio: ['inherit', 'inherit', 'inherit', ...descriptors, 'ipc'],
       env: { ...environmentInside(stateDirectory()), [PARENT_LISTENS_VARIABLE]: '1' },
     })
     listenFor(child)
@@ -131,9 +135,13 @@ export const newUserNamespace = (): EnterAction[] => [
     .map(([path, text]) => ['text', path, text] as const),
 ]
 
-/** Runs this command in a new user namespace, in which its user is root. @returns its exit code */
-export function runInNewUserNamespace(signal: AbortSignal): Promise<number> {
-  return runAgain(enterWords(...newUserNamespace()), signal)
+/**
+ * Runs this command in a new user namespace, in which its user is root.
+ * @param descriptors - those that it inherits, as 3 and up
+ * @returns its exit code
+ */
+export function runInNewUserNamespace(signal: AbortSignal, descriptors?: readonly number[]): Promise<number> {
+  return runAgain(enterWords(...newUserNamespace()), signal, descriptors)
 }
 
 /**

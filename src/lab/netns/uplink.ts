@@ -24,10 +24,15 @@ const gatewaySubnet = (topology: Topology): string =>
   (isInside() && process.env[SUBNET_VARIABLE]) ||
   freeSubnet([UPLINK_SUBNET, ...SPARE_SUBNETS], takenPrefixes(topology))
 
+/** The environment for a process that brings the lab up in a user namespace, where it cannot see the host's routes. */
+export const uplinkVariables = (topology: Topology): Record<string, string> =>
+  topology.uplink !== undefined && topology.mode === 'netns'
+    ? { [SUBNET_VARIABLE]: gatewaySubnet(topology) }
+    : {}
+
 /** Call it before the command runs again in a user namespace. */
 export function passUplinkSubnet(topology: Topology): void {
-  if (topology.uplink !== undefined && topology.mode === 'netns')
-    process.env[SUBNET_VARIABLE] = gatewaySubnet(topology)
+  Object.assign(process.env, uplinkVariables(topology))
 }
 
 /**

@@ -3,12 +3,13 @@
 import { reportIfSlow } from '../../../lab/base/waiting.ts'
 import { labActions, rulesOf } from '../../../lab/file/events/actions.ts'
 import { differencesOf, removedValues } from '../../../lab/file/events/differences.ts'
-import { actionWord, eventWords, readEvent, withPresetKey } from '../../../lab/file/events/events.ts'
+import { actionWord, eventWords, withPresetKey } from '../../../lab/file/events/events.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { readFault } from '../../../lab/kinds/read-fault.ts'
 import { knownLabs } from '../../../lab/state/lab-directory.ts'
 import { resolveLabLink, resolveLabNode } from '../../../lab/state/targets.ts'
 import { cutsHolding } from '../../../lab/topology/stacked-links.ts'
-import { findLink, type LabAction, type LabEvent, type Topology } from '../../../lab/topology/topology.ts'
+import { findLink, type LabAction, type LabEvent } from '../../../lab/topology/topology.ts'
 import { withTrace } from '../../../node/config/config.ts'
 import { impairWarnings } from '../../../node/config/impair-words.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -90,14 +91,6 @@ function targetsOf(action: LabAction, args: Arguments): { lab: string; targets: 
   return { lab: lab ?? onlyLab(), targets }
 }
 
-function checkedEvent(what: string, topology: Topology): LabEvent {
-  try {
-    return readEvent('at 0s', what, topology)
-  } catch (error) {
-    throw error instanceof RangeError ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
-  }
-}
-
 export const labFault: CommandRun = async invocation => {
   const { args, out } = invocation
   const word = args.required('ACTION')
@@ -108,8 +101,7 @@ export const labFault: CommandRun = async invocation => {
   const elsewhere = await handle.enter(invocation)
   if (elsewhere !== null) return elsewhere
   const { topology } = handle
-  const words = eventWords({ action, targets, options })
-  const event = checkedEvent(words, topology)
+  const { event, words } = readFault(eventWords({ action, targets, options }), topology)
   if (!(await handle.accepts(event)))
     throw new UsageError(
       `${event.forMs === undefined ? action : '"for="'} is a fault of simulations only`,

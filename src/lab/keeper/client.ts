@@ -1,0 +1,203 @@
+/** The caller's end of the channel to a lab's keeper. */
+import type { Duplex } from 'node:stream'
+import { StackError } from '../../stack/base/errors.ts'
+import { receivedError } from '../../stack/base/sent-error.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { VerdictError } from '../../stack/base/verdict-rules.ts'
+import { tryShim } from '../../stack/host/shim.ts'
+import { AgentChannel } from '../machines/channel.ts'
+import { messagesOf, send } from '../machines/messages.ts'
+import { removeLab } from '../netns/remove.ts'
+import { readJournal, summarize } from '../state/journal.ts'
+import { LabDirectory } from '../state/lab-directory.ts'
+import { isAlive } from '../state/marks.ts'
+import type { KeeperArgument, KeeperCallName, KeeperResult } from './calls.ts'
+import type { HoldRequest } from './hold.ts'
+import { KeeperProcess } from './keeper-process.ts'
+import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.ts'
+import type { HoldNews } from './server.ts'
+
+/** Time for the keeper to remove its lab, in ms. After that it is killed, and this process removes the lab. */
+const END_MS = 60_000
+
+export interface KeeperCallOptions {
+  /** Aborts the call in the keeper, and rejects at once with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
+  /** Aborts the call in the keeper, but still waits for its outcome. */
+  readonly stop?: AbortSignal | undefined
+  /** Receives the values of the call's `notify`. */
+  readonly onNews?: (news: never) => void
+  /** True if this process may exit during the call. {@link LabKeeper.waitFor} prevents that for a while. */
+  readonly isBackground?: boolean
+}
+
+export class LabKeeper {
+  readonly directory: LabDirectory
+  /** Reasons why a part of the lab does not work as usual. */
+  readonly warnings: string[] = []
+  private readonly process: KeeperProcess
+  private readonly channel: AgentChannel
+  private readonly ending = new AbortController()
+  private readonly isUp: Promise<void>
+  /** Settles when the lab and its keeper are gone. */
+  private readonly gone: Promise<Verdict>
+  /** The id in the lab's journal; null until the lab is up. */
+  private id: string | null = null
+  private isOver = false
+  private waitCount = 0
+  private streamCount = 0
+
+  /** If it rejects, the lab and the keeper are gone. */
+  static async start(request: HoldRequest, signal?: AbortSignal): Promise<LabKeeper> {
+    signal?.throwIfAborted()
+    const keeper = new LabKeeper(request)
+    try {
+      await keeper.waitFor(Promise.race([keeper.isUp, keeper.gone]), signal)
+      if (keeper.isOver) throw keeper.hasEnded()
+      return keeper
+    } catch (error) {
+      await keeper.close().catch(() => {})
+      throw error
+    }
+  }
+
+  private constructor(request: HoldRequest) {
+    this.directory = new LabDirectory(request.topology.name)
+    this.process = new KeeperProcess(request.topology)
+    const { socket, ended } = this.process
+    this.channel = new AgentChannel(socket, socket)
+    const closed = this.channel.run(null)
+    // Without root the keeper is two processes. The inner one removes the lab if the outer one dies.
+    void ended.then(() => socket.end())
+    let onUp = (): void => {}
+    this.isUp = new Promise(resolve => {
+      onUp = resolve
+    })
+    const onNews = (news: HoldNews): void => {
+      if ('warning' in news) return void this.warnings.push(news.warning)
+      this.id = news.id
+      onUp()
+    }
+    const held = this.exchange('hold', request, { stop: this.ending.signal, onNews }) as Promise<Verdict>
+    this.gone = held.finally(async () => {
+      this.isOver = true
+      socket.end()
+      await Promise.all([closed, ended])
+      await this.removeRemains()
+    })
+    this.gone.catch(() => {})
+  }
+
+  /** True once the lab is ending, for whatever reason. */
+  get isClosed(): boolean {
+    return this.isOver || this.ending.signal.aborted
+  }
+
+  /**
+   * Runs one of `KEEPER_CALLS` in the keeper.
+   * @throws the call's error; StackError `ERR_STREAM_CLOSED` if the lab was closed, `ERR_HANGUP` if it ended otherwise
+   */
+  async call<Name extends KeeperCallName>(
+    name: Name,
+    argument: KeeperArgument<Name>,
+    options: KeeperCallOptions = {},
+  ): Promise<KeeperResult<Name>> {
+    const { signal, isBackground } = options
+    signal?.throwIfAborted()
+    if (this.isClosed) throw await this.whyClosed()
+    const outcome = this.exchange(name, argument, options) as Promise<KeeperResult<Name>>
+    return await (isBackground ? unlessAborted(outcome, signal) : this.waitFor(outcome, signal))
+  }
+
+  /**
+   * Opens a stream of bytes in both directions, with flow control. Pass `id` in the argument of a call, which gets the
+   * other end from `KeeperContext.stream`. If the keeper dies, the stream just ends, and the call rejects.
+   */
+  openStream(): { readonly id: number; readonly stream: Duplex } {
+    const id = ++this.streamCount
+    return { id, stream: this.channel.open(BYTES_PREFIX + id) }
+  }
+
+  /** Keeps this process alive until `work` settles. An idle lab does not, so a forgotten one cannot hang a test. */
+  async waitFor<T>(work: Promise<T>, signal?: AbortSignal): Promise<T> {
+    if (this.waitCount++ === 0) this.process.setNeeded(true)
+    try {
+      return await unlessAborted(work, signal)
+    } finally {
+      if (--this.waitCount === 0) this.process.setNeeded(false)
+    }
+  }
+
+  /** Ends the lab and the keeper. It may be called again. @returns the lab's last verdict */
+  async close(): Promise<Verdict> {
+    this.ending.abort()
+    const timer = setTimeout(() => this.process.kill(), END_MS)
+    return await this.waitFor(this.gone).finally(() => clearTimeout(timer))
+  }
+
+  private async exchange(name: string, argument: unknown, options: KeeperCallOptions): Promise<unknown> {
+    const stream = this.channel.open(name)
+    const abort = (): void => void stream.end()
+    const signals = [options.signal, options.stop].filter(signal => signal !== undefined)
+    send<KeeperRequest>(stream, { argument })
+    for (const signal of signals) signal.addEventListener('abort', abort)
+    if (options.stop?.aborted) abort()
+    try {
+      for await (const reply of messagesOf<KeeperReply>(stream)) {
+        if ('news' in reply) options.onNews?.(reply.news as never)
+        else if (reply.error === undefined) return reply.result
+        else throw name !== 'hold' && this.isClosed ? this.hasEnded() : errorOf(reply)
+      }
+    } finally {
+      for (const signal of signals) signal.removeEventListener('abort', abort)
+      stream.destroy()
+    }
+    throw name === 'hold' ? await this.hasDied() : await this.whyClosed()
+  }
+
+  private async whyClosed(): Promise<unknown> {
+    if (this.ending.signal.aborted) return this.hasEnded()
+    return await this.waitFor(this.gone).then(
+      () => this.hasEnded(),
+      error => error,
+    )
+  }
+
+  private hasEnded(): StackError {
+    const { lab } = this.directory
+    return this.ending.signal.aborted
+      ? new StackError('ERR_STREAM_CLOSED', `the lab ${lab} is closed`, {
+          hint: 'await each call before the lab goes out of scope',
+        })
+      : new StackError('ERR_HANGUP', `the lab ${lab} was ended by "putnext lab down" or by a signal`)
+  }
+
+  private async hasDied(): Promise<StackError> {
+    const how = await this.process.ended
+    const message = `the process that held the lab ${this.directory.lab} has ended with ${how}`
+    return new StackError('ERR_HANGUP', `${message}\n${this.process.output}`.trimEnd())
+  }
+
+  /** Removes the lab of a keeper that has died, but not another lab of the same name. */
+  private async removeRemains(): Promise<void> {
+    const { id, up, owner } = summarize(readJournal(this.directory.journal))
+    const isOurs = this.id === null ? !up && owner !== null && !isAlive(owner) : id === this.id
+    if (isOurs) await removeLab(this.directory, tryShim())
+  }
+}
+
+function errorOf({ error, verdict }: KeeperReply): Error {
+  if (verdict === undefined) return receivedError(error!)
+  const { code, message, hint } = error!
+  return new VerdictError(verdict, code, message, hint === undefined ? {} : { hint })
+}
+
+function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason)
+    signal.addEventListener('abort', abort)
+    if (signal.aborted) abort()
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
+}

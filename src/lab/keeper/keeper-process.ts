@@ -1,0 +1,57 @@
+/** Starts the process of a lab's keeper, and watches it. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import type { Socket } from 'node:net'
+import { stateDirectory } from '../../node/base/state-dir.ts'
+import { compiledFile } from '../base/compiled-file.ts'
+import { cannotStart, describeEnd } from '../netns/node-process.ts'
+import { accessFor } from '../netns/privileges.ts'
+import { uplinkVariables } from '../netns/uplink.ts'
+import type { Topology } from '../topology/topology.ts'
+import { CHANNEL_DESCRIPTOR, IN_USER_NAMESPACE } from './protocol.ts'
+
+/** Length of the keeper's latest output that is kept for an error message, in characters. */
+const OUTPUT_MAX = 2_000
+
+export class KeeperProcess {
+  readonly socket: Socket
+  /** Resolves to the manner of its end, such as "signal SIGKILL". */
+  readonly ended: Promise<string>
+  /** The end of all that it has printed. */
+  output = ''
+  private readonly child: ChildProcess
+
+  /** @throws StackError `ERR_PERMISSION` if this user cannot start the lab */
+  constructor(topology: Topology) {
+    const isRootless = topology.mode === 'netns' && accessFor(topology).way === 'user-namespace'
+    const words = [compiledFile('lab/keeper.js'), ...(isRootless ? [IN_USER_NAMESPACE] : [])]
+    const child = spawn(process.execPath, words, {
+      // In a session of its own, it survives a signal to the test runner's process group.
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+      env: { ...process.env, ...uplinkVariables(topology), PUTNEXT_STATE_DIR: stateDirectory() },
+    }).on('error', () => {})
+    if (child.pid === undefined) throw cannotStart(`the keeper of the lab ${topology.name}`)
+    this.child = child
+    this.socket = child.stdio[CHANNEL_DESCRIPTOR] as Socket
+    this.ended = new Promise(resolve => child.once('exit', (code, by) => resolve(describeEnd(code, by))))
+    for (const output of [child.stdout, child.stderr] as Socket[])
+      output
+        .unref()
+        .setEncoding('utf8')
+        .on('data', text => {
+          this.output = (this.output + text).slice(-OUTPUT_MAX)
+        })
+  }
+
+  /** Decides whether the keeper prevents this process from exiting. */
+  setNeeded(isNeeded: boolean): void {
+    for (const handle of [this.child, this.socket])
+      if (isNeeded) handle.ref()
+      else handle.unref()
+  }
+
+  kill(): void {
+    this.child.kill('SIGKILL')
+    this.socket.destroy()
+  }
+}

@@ -1,0 +1,27 @@
+/** The keeper's side of the calls that concern the whole lab. */
+import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import type { LabStatus } from '../inspect/status.ts'
+import { readFault } from '../kinds/read-fault.ts'
+import type { KeeperContext } from './context.ts'
+
+export async function fault({ lab, caller }: KeeperContext, words: string): Promise<void> {
+  const asked = readFault(words, lab.topology)
+  if (!(await lab.accepts(asked.event)))
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `"${words}" is no fault of a lab in mode ${lab.topology.mode}`,
+      {
+        hint: 'play() plays ping, iperf, flows and "for="; the other events need the mode sim',
+      },
+    )
+  await lab.apply(asked, caller)
+}
+
+export async function status({ lab, caller }: KeeperContext, _: null): Promise<LabStatus> {
+  const found = await lab.status(caller)
+  if ('nodes' in found) return found
+  throw new StackError('ERR_HANGUP', `the lab ${lab.name}: ${found.problem}`)
+}
+
+export const verdict = ({ lab }: KeeperContext, _: null): Promise<Verdict> => lab.verdict()

@@ -1,0 +1,23 @@
+/** The process of a lab's keeper. A test's process has threads, so it cannot enter a user namespace itself. */
+import { Socket } from 'node:net'
+import { isInside, runInNewUserNamespace } from '../netns/privileges.ts'
+import { CHANNEL_DESCRIPTOR, IN_USER_NAMESPACE } from './protocol.ts'
+
+function onEndingSignal(listener: () => void): void {
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, listener)
+}
+
+/** @returns the exit code */
+export async function runKeeper([place]: readonly string[]): Promise<number> {
+  // The reader of these may die at any time, and the lab must be removed then.
+  for (const output of [process.stdout, process.stderr]) output.on('error', () => {})
+  if (place === IN_USER_NAMESPACE && !isInside()) {
+    const ending = new AbortController()
+    onEndingSignal(() => ending.abort())
+    return await runInNewUserNamespace(ending.signal, [CHANNEL_DESCRIPTOR])
+  }
+  const server = new (await import('./server.ts')).KeeperServer()
+  onEndingSignal(() => server.endLab())
+  await server.serve(new Socket({ fd: CHANNEL_DESCRIPTOR }))
+  return 0
+}
