@@ -28,6 +28,12 @@ function ownProcessLines({ nodes }: LabStatus): string[] {
   })
 }
 
+/** A table of its own, because that of the nodes is wide already. */
+function kernelLines({ nodes }: LabStatus): string[] {
+  const rows = nodes.flatMap(({ kernel }) => (kernel ? [[kernel.name, kernel.addresses.join(' ')]] : []))
+  return rows.length === 0 ? [] : [tableText([['KERNEL (lab exec)', 'ADDRESSES'], ...rows])]
+}
+
 function statusText(status: LabStatus, out: Output): string {
   const nodes = status.nodes.map(node => [
     node.name,
@@ -52,6 +58,7 @@ function statusText(status: LabStatus, out: Output): string {
   parts.push(...ownProcessLines(status))
   for (const { name, problem } of status.nodes) if (problem !== undefined) parts.push(`${name}: ${problem}`)
   if (status.cableProblem !== undefined) parts.push(status.cableProblem)
+  parts.push(...kernelLines(status))
   if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))
   if (status.machines !== undefined) parts.push(...machineLines(status.machines))
   if (status.partition !== null)

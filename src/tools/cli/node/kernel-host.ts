@@ -1,11 +1,11 @@
 /** `ping` and `capture` on a kernel host of a lab, which has no control port. */
 
+import { hostsOf } from '../../../lab/file/hosts.ts'
 import type { LabHandle } from '../../../lab/kinds/lab-handle.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
 import { hostFrames } from '../../../lab/netns/hosts/frames.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
-import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
 import { linksOf } from '../../../lab/topology/topology.ts'
 import type { KernelHostName } from '../../../node/base/find-node.ts'
 import { checkPing, pingSeries } from '../../../node/control/ping-statistics.ts'
@@ -32,11 +32,10 @@ export class KernelHostTarget {
     return exitCode ?? new KernelHostTarget(lab.namespaces()!, host.name)
   }
 
-  /** @returns the first address of the node that `word` names, or else `word` */
+  /** @returns the first address of the lab's name `word`, or else `word` */
   addressOf(word: string): string {
-    const { name: lab, nodes } = this.lab.topology
-    const address = nodes.find(({ name }) => word === name || word === `${name}.${lab}`)?.addresses[0]
-    return address === undefined ? word : cidrAddress(address)
+    const hosts = hostsOf(this.lab.topology)
+    return Object.hasOwn(hosts, word) ? hosts[word]![0]! : word
   }
 
   async ping(asked: object, signal: AbortSignal, report: (result: EchoResult) => void): Promise<void> {
