@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import '../../src/entry/with-plugins.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { playEvents } from '../../src/lab/play/play.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
 import type { LabEvent, Topology } from '../../src/lab/topology/topology.ts'
-import { playEvents } from '../../src/tools/cli/lab/lab-play.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-phase-'))
 afterAll(() => rmSync(directory, { recursive: true }))

@@ -51,3 +51,6 @@ export class ManualClock implements Clock {
     return this.at
   }
 }
+
+/** Longest time for one of Node's timers, in ms: 24 days. Above 2^31 ms it would fire at once. */
+export const TIMER_MS_MAX = 24 * 86_400_000

@@ -13,9 +13,6 @@ import type { Output } from './output.ts'
  */
 type OptionType = 'flag' | 'string' | 'integer' | 'number' | 'duration' | 'size'
 
-/** Longest time for one of Node's timers, in ms: 24 days. Above 2^31 ms it would fire at once. */
-export const TIMER_MS_MAX = 24 * 86_400_000
-
 /** The words that completion offers for an argument or for the value of an option. The command checks them itself. */
 export interface Completable {
   /** Loads the fixed values from the code that declares them. */

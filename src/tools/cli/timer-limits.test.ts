@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../entry/commands.ts'
-import { repeat } from './lab/workloads.ts'
+import { repeat } from '../../lab/play/workloads.ts'
 
 it.each([
   'ping n1 10.0.0.1 --interval 25d',

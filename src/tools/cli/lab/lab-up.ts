@@ -10,6 +10,7 @@ import { previewChange, reconfigure } from '../../../lab/netns/reconfigure.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
+import type { PlayedLab, PlayedReports } from '../../../lab/play/play.ts'
 import { labPlugins } from '../../../lab/plugin.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { machineOf } from '../../../lab/topology/placement.ts'
@@ -24,7 +25,6 @@ import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { showVerdict, verdictRules } from '../verdict.ts'
-import type { PlayedLab, PlayedReports } from './lab-play.ts'
 import { variablesOf } from './set-option.ts'
 import { timed } from './timed.ts'
 import { workloadExitCode, workloadLines } from './workload-results.ts'
@@ -212,7 +212,7 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
       out.note(`the events of ${topology.name} are not played: they need --play, or --mode sim`)
     return null
   }
-  const { playableEvents, playEvents } = await import('./lab-play.ts')
+  const { playableEvents, playEvents } = await import('../../../lab/play/play.ts')
   playableEvents(topology, warn)
   return async lab => {
     const reports = await playEvents(topology, lab, eventPrinter(out), signal)

@@ -8,6 +8,7 @@ import { isInside } from '../../../lab/netns/privileges.ts'
 import { removeLab } from '../../../lab/netns/remove.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
+import { type PlayedLab, playableEvents, playEvents } from '../../../lab/play/play.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -15,7 +16,6 @@ import { loadShim, tryShim } from '../../../stack/host/shim.ts'
 import type { FlowReports } from '../../sweep/rows.ts'
 import type { LabRunner } from '../../sweep/sim-runner.ts'
 import type { Output } from '../output.ts'
-import { type PlayedLab, playableEvents, playEvents } from './lab-play.ts'
 
 type Say = (text: string) => void
 

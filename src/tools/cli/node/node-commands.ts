@@ -1,7 +1,8 @@
 /** Declarations of the commands for a single node; see {@link CommandSpec}. */
 
 import { FAULT_POLICIES } from '../../../node/base/fault-policy.ts'
-import { type CommandSpec, NODE, TIMER_MS_MAX } from '../command.ts'
+import { TIMER_MS_MAX } from '../../../stack/base/time.ts'
+import { type CommandSpec, NODE } from '../command.ts'
 import { STRICT_OPTION } from '../strict-option.ts'
 import { NODE_RUN_COMMAND } from './node-run-command.ts'
 

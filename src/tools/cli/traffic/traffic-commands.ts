@@ -1,5 +1,6 @@
 /** Declarations of the TCP and UDP commands, which use a node's own stack; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE, portOption, TIMER_MS_MAX } from '../command.ts'
+import { TIMER_MS_MAX } from '../../../stack/base/time.ts'
+import { type CommandSpec, light, NODE, portOption } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const TRUST = { type: 'flag', summary: "connect with TLS, using the node's root CA and certificate" } as const

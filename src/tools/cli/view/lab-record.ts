@@ -1,5 +1,6 @@
 /** `putnext lab record`. */
 
+import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { EntrySink } from '../../../node/watch/entries.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
@@ -8,7 +9,6 @@ import { CLEAN_VERDICT, deviationKey } from '../../../stack/base/verdict-sum.ts'
 import { isSeriesFile, RecordingFile } from '../../view/recording-file.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import type { WorkloadReports } from '../lab/workloads.ts'
 import { showVerdict } from '../verdict.ts'
 import { findFeed } from './find-feed.ts'
 

@@ -1,5 +1,6 @@
 /** Declarations of the commands for named services; see {@link CommandSpec}. */
-import { type CommandSpec, light, NODE, portOption, TIMER_MS_MAX } from '../../../cli/command.ts'
+import { TIMER_MS_MAX } from '../../../../stack/base/time.ts'
+import { type CommandSpec, light, NODE, portOption } from '../../../cli/command.ts'
 
 const SERVICE = { name: 'SERVICE', summary: 'name of the service, such as web; it must be a valid DNS label' }
 const options = { port: portOption('port on which the store listens', '7379') }

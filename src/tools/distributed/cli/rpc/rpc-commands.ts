@@ -1,11 +1,11 @@
 /** Declarations of the ONC RPC commands, which use a node's stack or the kernel's; see {@link CommandSpec}. */
+import { TIMER_MS_MAX } from '../../../../stack/base/time.ts'
 import {
   type ArgumentSpec,
   type CommandSpec,
   light,
   type OptionSpec,
   portOption,
-  TIMER_MS_MAX,
 } from '../../../cli/command.ts'
 
 const HOST: ArgumentSpec = {

@@ -2,6 +2,10 @@
 
 import { execFile, spawn } from 'node:child_process'
 import { promisify } from 'node:util'
+import { ControlClient } from '../../node/control/client.ts'
+import type { TestParameters } from '../../node/services/iperf/parameters.ts'
+import { insideNamespace } from '../../stack/host/namespace.ts'
+import { findProgram } from '../../stack/host/privilege.ts'
 import {
   datagramFigures,
   IPERF_STEP_MS,
@@ -9,19 +13,15 @@ import {
   iperfFigures,
   iperfParameters,
   OVERTIME_MS,
-} from '../../../lab/flows/iperf-plan.ts'
-import { declaredPort } from '../../../lab/flows/sink-ports.ts'
-import { isKernelHost } from '../../../lab/netns/flows/obstacles.ts'
-import { kernelName, withoutPacingOfBbr } from '../../../lab/netns/host-congestion.ts'
-import type { RunningLab } from '../../../lab/netns/running-lab.ts'
-import { flowNameWriter } from '../../../lab/state/flow-name-file.ts'
-import { LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { cidrAddress } from '../../../lab/topology/cidr-address.ts'
-import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
-import { ControlClient } from '../../../node/control/client.ts'
-import type { TestParameters } from '../../../node/services/iperf/parameters.ts'
-import { insideNamespace } from '../../../stack/host/namespace.ts'
-import { findProgram } from '../../../stack/host/privilege.ts'
+} from '../flows/iperf-plan.ts'
+import { declaredPort } from '../flows/sink-ports.ts'
+import { isKernelHost } from '../netns/flows/obstacles.ts'
+import { kernelName, withoutPacingOfBbr } from '../netns/host-congestion.ts'
+import type { RunningLab } from '../netns/running-lab.ts'
+import { flowNameWriter } from '../state/flow-name-file.ts'
+import { LabDirectory } from '../state/lab-directory.ts'
+import { cidrAddress } from '../topology/cidr-address.ts'
+import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
 
 const NO_RESULT = 'it ended without a result'
 

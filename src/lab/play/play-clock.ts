@@ -1,6 +1,6 @@
 /** The clock of a lab that plays its events in real time. Other processes can read it, given its 0 s. */
 
-import { sharedNowUs } from '../../../stack/host/shared-clock.ts'
+import { sharedNowUs } from '../../stack/host/shared-clock.ts'
 
 /** Longest timer, in ms. Node's timers stand still while the machine is suspended, and this clock does not. */
 const STEP_MS = 1_000
