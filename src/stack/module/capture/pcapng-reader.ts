@@ -67,16 +67,57 @@ const decoder = new TextDecoder()
  * @throws StackError `ERR_PROTOCOL` if it is not a pcapng file or is corrupt
  */
 export function readPcapng(bytes: Uint8Array): PcapngFile {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const file = {
-    comment: '',
-    isUnfinished: false,
-    interfaces: [] as PcapngInterface[],
-    packets: [] as PcapngPacket[],
-    statistics: [] as PcapngStatistics[],
-  }
-  let little = true
   check(isPcapng(bytes), 0)
+  const file = emptyFile()
+  const { end } = readBlocks(file, bytes, true)
+  return { ...file, isCut: end < bytes.length }
+}
+
+/** Parses a capture piece by piece, while it runs. It keeps no packet, and at most one incomplete block. */
+export class PcapngReader {
+  private readonly file = emptyFile()
+  private rest: Uint8Array = new Uint8Array()
+  private little = true
+
+  get interfaces(): readonly PcapngInterface[] {
+    return this.file.interfaces
+  }
+
+  /**
+   * @returns the packets that this piece completes
+   * @throws StackError `ERR_PROTOCOL` if the capture is corrupt
+   */
+  read(piece: Uint8Array): PcapngPacket[] {
+    const bytes = new Uint8Array(this.rest.length + piece.length)
+    bytes.set(this.rest)
+    bytes.set(piece, this.rest.length)
+    const { end, little } = readBlocks(this.file, bytes, this.little)
+    this.rest = bytes.subarray(end)
+    this.little = little
+    return this.file.packets.splice(0)
+  }
+}
+
+interface ParsedSoFar {
+  comment: string
+  isUnfinished: boolean
+  readonly interfaces: PcapngInterface[]
+  readonly packets: PcapngPacket[]
+  readonly statistics: PcapngStatistics[]
+}
+
+function emptyFile(): ParsedSoFar {
+  return { comment: '', isUnfinished: false, interfaces: [], packets: [], statistics: [] }
+}
+
+/** Adds the complete blocks to `file`. @returns the offset after them, and the byte order there */
+function readBlocks(
+  file: ParsedSoFar,
+  bytes: Uint8Array,
+  beginsLittle: boolean,
+): { end: number; little: boolean } {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  let little = beginsLittle
   let at = 0
   while (at + BLOCK_HEADER <= bytes.length) {
     const type = view.getUint32(at, little)
@@ -92,25 +133,14 @@ export function readPcapng(bytes: Uint8Array): PcapngFile {
     readBlock(file, type, body, little)
     at += size
   }
-  return { ...file, isCut: at < bytes.length }
+  return { end: at, little }
 }
 
 function check(good: boolean, at: number): void {
   if (!good) throw new StackError('ERR_PROTOCOL', `pcapng: no block at byte ${at}`)
 }
 
-function readBlock(
-  file: {
-    comment: string
-    isUnfinished: boolean
-    interfaces: PcapngInterface[]
-    packets: PcapngPacket[]
-    statistics: PcapngStatistics[]
-  },
-  type: number,
-  body: DataView,
-  little: boolean,
-): void {
+function readBlock(file: ParsedSoFar, type: number, body: DataView, little: boolean): void {
   const u32 = (at: number): number => body.getUint32(at, little)
   switch (type) {
     case PCAPNG_SECTION: {

@@ -21,19 +21,35 @@ import { nodeClient } from '../remote/node-target.ts'
 
 export const capture: CommandRun = async invocation => {
   const { args, out, host } = invocation
+  const hasFile = args.string('write') !== undefined
+  if (hasFile && args.flag('text'))
+    throw new UsageError('--text and -w cannot be combined', 'read the file afterwards: tcpdump -nr FILE')
+  if (out.json && args.flag('text')) throw new UsageError('--text and --json cannot both write to stdout')
+  if (hasFile || !(args.flag('text') || host.stdout.isTTY === true)) return capturePcapng(invocation)
+  const { withPacketLines } = await import('./packet-lines.ts')
+  return withPacketLines(invocation, capturePcapng)
+}
+
+/** @param flush - waits until the output has been printed */
+async function capturePcapng(
+  invocation: Invocation,
+  flush?: () => Promise<void>,
+): Promise<number | undefined> {
+  const { args, out, host } = invocation
   const file = args.string('write') ?? '-'
   if (file === '-' && out.json)
     throw new UsageError('--json and the capture cannot both write to stdout', 'give -w FILE')
   if (file === '-' && host.stdout.isTTY === true)
     throw new UsageError(
       'a capture is binary and cannot go to a terminal',
-      'give -w FILE, or pipe it on: -w - | tshark -r -',
+      'leave out -w to see a line for each packet, or pipe it on: -w - | tshark -r -',
     )
   const named = args.flag('kernel') ? null : kernelHostOf(args.required('NODE'), invocation.host.env)
   const record = named !== null || args.flag('kernel') ? await kernelRecorder(named, invocation) : null
   if (typeof record === 'number') return record
   const totals =
     record === null ? await captureNode(invocation, file) : await captureKernel(invocation, file, record)
+  await flush?.()
   if (totals.failure !== undefined) throw brokeOff(totals.failure)
   out.report({ file, ...totals })
   out.note(

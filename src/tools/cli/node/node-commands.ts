@@ -212,8 +212,12 @@ const ping: CommandSpec = {
 
 const capture: CommandSpec = {
   name: 'capture',
-  summary: "capture a node's packets to a pcapng file",
+  summary: "print a node's packets, or capture them to a pcapng file",
   description:
+    'On a terminal, the command prints a line for each packet, like tcpdump: time, link, direction, ' +
+    'addresses, protocol, flags and length. The length of TCP and UDP is that of the payload. If the ' +
+    'terminal falls about 10,000 lines behind, a line says how many packets are not shown. A file or ' +
+    'a pipe gets pcapng; use --text to get the lines there.\n\n' +
     'Each link of a node is a stack of modules, with IP at the top and the device at the bottom. The ' +
     'command can capture packets at any point in that stack. Use --at to name the module below which ' +
     'to capture. For example, tun0/impair captures below the impair module, and tun0/head captures ' +
@@ -231,8 +235,9 @@ const capture: CommandSpec = {
       short: 'w',
       value: 'FILE',
       summary: 'file to write the capture to, or - for stdout',
-      fallback: '-',
+      fallback: 'stdout, unless it is a terminal',
     },
+    text: { type: 'flag', summary: 'print a line for each packet, even if stdout is not a terminal' },
     at: {
       type: 'string',
       value: 'LINK[/LABEL]',
@@ -263,6 +268,8 @@ const capture: CommandSpec = {
     kernel: { type: 'flag', summary: 'capture on the kernel network interface named by NODE' },
   },
   examples: [
+    { command: 'capture n1', text: 'Print a line for each packet until you press Ctrl-C' },
+    { command: 'capture n1 --text | grep RST', text: 'Search the lines for TCP resets' },
     { command: 'capture n1 -w n1.pcapng --count 100', text: 'Capture 100 packets to a file' },
     { command: 'capture n1 -w pings.pcapng --filter icmp', text: 'Capture only ICMP packets' },
     {

@@ -105,6 +105,24 @@ describe('cli/nc -u', () => {
 })
 
 describe('cli/capture', () => {
+  it.each([
+    ['on a terminal', '', true],
+    ['in a pipe with --text', '--text', false],
+  ])('prints a line for each packet as it comes, %s', async (_, flag, tty) => {
+    const interrupt = new AbortController()
+    const onOutput = (text: string): void => void (text.includes('reply') && interrupt.abort())
+    const capturing = run(`capture n1 --at lo --filter icmp ${flag}`, {
+      tty,
+      onOutput,
+      signal: interrupt.signal,
+    })
+    await until(async () => (await run('plumb n1 show lo')).stdout.includes('capture'), 'the capture runs')
+    await run(`ping n1 10.0.0.1 -c 1 -W ${HANG_S}s`)
+    const { stdout, stderr } = await capturing
+    expect(stdout).toMatch(/^\d\d:\d\d:\d\d\.\d{6} lo out 10.0.0.1 > 10.0.0.1 ICMP ping \d, length 64\n/)
+    expect(stderr).toContain(`${stdout.split('\n').length - 1} packets recorded`)
+  })
+
   it('writes a file, a joint and a number of packets as asked', async () => {
     const file = join(directory, 'lo.pcapng')
     const capturing = run(`capture n1 --at lo -w ${file} --count 3 --json`)
@@ -135,6 +153,8 @@ describe('cli/capture', () => {
   })
 
   it.each([
+    ['capture n1 --text -w FILE', 2, '--text and -w cannot be combined'],
+    ['capture n1 --text --json', 2, '--text and --json cannot both'],
     ['capture n1 --json', 2, 'cannot both write to stdout'],
     ['capture n1 -w FILE --at w9', 1, 'there is no link or stream "w9"'],
     ['capture n1 -w FILE --at w0/wire', 1, 'nothing goes below wire'],
@@ -149,7 +169,7 @@ describe('cli/capture', () => {
   })
 
   it('does not write bytes to a terminal', async () => {
-    expect((await run('capture n1', { tty: true })).stderr).toContain('cannot go to a terminal')
+    expect((await run('capture n1 -w -', { tty: true })).stderr).toContain('cannot go to a terminal')
     expect(existsSync(join(directory, '-'))).toBe(false)
   })
 })

@@ -60,17 +60,18 @@ export const protocolOf = ({ protocol }: PacketHead): string => PROTOCOLS[protoc
 
 const byteCount = (count: number): string => (count === 1 ? '1 byte' : `${count} bytes`)
 
-const flagNames = (flags: number): string => TCP_FLAG_NAMES.filter((_, bit) => (flags >> bit) & 1).join(' ')
+export const protocolName = ({ protocol }: PacketHead): string =>
+  PROTOCOLS[protocol]?.toUpperCase() ?? `protocol ${protocol}`
 
-function tcpWords({
-  bytes,
-  transportAt,
-  flags,
-  sequence,
-  acknowledgment,
-  payloadBytes,
-}: PacketHead): PayloadWords {
-  const window = u16(bytes, transportAt + TCP_WINDOW)
+/** TCP's window, unscaled. */
+export const windowOf = ({ bytes, transportAt }: PacketHead): number => u16(bytes, transportAt + TCP_WINDOW)
+
+export const flagNames = (flags: number): string =>
+  TCP_FLAG_NAMES.filter((_, bit) => (flags >> bit) & 1).join(' ')
+
+function tcpWords(head: PacketHead): PayloadWords {
+  const { flags, sequence, acknowledgment, payloadBytes } = head
+  const window = windowOf(head)
   const shown = flags & (wire.SYN | wire.FIN | wire.RST | (flags & wire.SYN ? wire.ACK : 0))
   const parts = [flagNames(shown), payloadBytes > 0 ? `TCP, ${byteCount(payloadBytes)}` : '']
   return {
@@ -84,7 +85,7 @@ function tcpWords({
   }
 }
 
-function icmpWords({ bytes, transportAt, protocol }: PacketHead): PayloadWords {
+export function icmpWords({ bytes, transportAt, protocol }: PacketHead): PayloadWords {
   const [type, code] = [bytes[transportAt], bytes[transportAt + 1]]
   const names = protocol === wire.IPPROTO_ICMP ? ICMP_NAMES : ICMPV6_NAMES
   const name = names[`${type}/${code}`] ?? names[`${type}`] ?? `type ${type}`
@@ -97,8 +98,7 @@ function icmpWords({ bytes, transportAt, protocol }: PacketHead): PayloadWords {
 function transportWords(head: PacketHead): PayloadWords {
   if (head.isTcp) return tcpWords(head)
   if (head.isIcmp) return icmpWords(head)
-  const name = PROTOCOLS[head.protocol]?.toUpperCase() ?? `protocol ${head.protocol}`
-  return { summary: `${name}, ${byteCount(head.payloadBytes)}`, fields: [] }
+  return { summary: `${protocolName(head)}, ${byteCount(head.payloadBytes)}`, fields: [] }
 }
 
 function ipFields(head: PacketHead): PacketFieldList {
@@ -112,17 +112,27 @@ function ipFields(head: PacketHead): PacketFieldList {
   ]
 }
 
+/** Describes the protocol above TCP or UDP. @returns null if it is not known */
+export const applicationWords = (head: PacketHead, call: PacketHead | null = null): PayloadWords | null =>
+  dnsWords(head) ?? dhcpWords(head) ?? rpcWords(head, call) ?? tlsWords(head) ?? httpWords(head)
+
+/** @returns null for a whole datagram */
+export function fragmentText({ fragmentOffset, hasMoreFragments }: PacketHead): string | null {
+  if (fragmentOffset === 0) return hasMoreFragments ? 'first fragment' : null
+  return hasMoreFragments ? 'further fragment' : 'last fragment'
+}
+
 /** @param call - the packet with the remote procedure call that this one answers */
 export function dissect(head: PacketHead, call: PacketHead | null = null): PayloadWords {
   if (head.protocol === NO_PROTOCOL) return { summary: `no IP packet, ${byteCount(head.size)}`, fields: [] }
   if (head.protocol === ARP) return arpWords(head)
   const transport = transportWords(head)
-  const above = dnsWords(head) ?? dhcpWords(head) ?? rpcWords(head, call) ?? tlsWords(head) ?? httpWords(head)
+  const above = applicationWords(head, call)
   const fields = [...ipFields(head), ...transport.fields, ...(above?.fields ?? [])]
   let { summary } = above ?? transport
-  if (head.fragmentOffset > 0 || head.hasMoreFragments) {
-    const which = head.fragmentOffset === 0 ? 'first' : head.hasMoreFragments ? 'further' : 'last'
-    summary += ` (${which} fragment)`
+  const fragment = fragmentText(head)
+  if (fragment !== null) {
+    summary += ` (${fragment})`
     fields.push(['fragment', `at byte ${head.fragmentOffset} of datagram ${head.identification}`])
   }
   const preview = printable(head.payload)

@@ -89,6 +89,11 @@ export class PacketHead {
     this.payloadAt += this.isTcp ? Math.max(fixed, (bytes[at + wire.TCP_DATA_OFFSET]! >> 4) * 4) : fixed
   }
 
+  /** True if a TCP, UDP or ICMP header should follow, and the head ends before its fixed part does. */
+  get lacksTransport(): boolean {
+    return !this.hasTransport && this.fragmentOffset === 0 && TRANSPORT_HEADER_SIZES.has(this.protocol)
+  }
+
   get isTcp(): boolean {
     return this.hasTransport && this.protocol === wire.IPPROTO_TCP
   }
