@@ -39,7 +39,8 @@ function encode(kind: number | null, value: unknown, codec?: StateMachine['codec
         throw new TypeError('codec.encode must return a Uint8Array')
       writer.byteString(bytes)
     }
-    return writer.take()
+    // Replies are kept for retries, and arguments only until they are answered.
+    return writer.take(kind === null)
   } finally {
     writer.length = 0
     idleWriter = writer

@@ -135,12 +135,12 @@ export interface NumberedCall {
   /** from 1 in each session; a retry has the same */
   readonly number: number
   readonly name: string
-  readonly argument: Encoded
+  readonly argumentBytes: number
 }
 export const numberedCallXdr: XdrCodec<NumberedCall> = xdr.struct(() => ({
   number: xdr.uhyperNumber,
   name: xdr.string(255),
-  argument: encodedXdr,
+  argumentBytes: xdr.uint,
 }))
 
 export interface CommandsRequest {
@@ -149,12 +149,15 @@ export interface CommandsRequest {
   /** the client has the replies to all lower numbers, or gave up */
   readonly firstOpen: number
   readonly calls: readonly NumberedCall[]
+  /** one after the other, so that the leader needs one buffer for them */
+  readonly allArguments: Encoded
 }
 export const commandsRequestXdr: XdrCodec<CommandsRequest> = xdr.struct(() => ({
   label: machineLabelXdr,
   session: xdr.uhyperNumber,
   firstOpen: xdr.uhyperNumber,
   calls: xdr.array(numberedCallXdr, 1024),
+  allArguments: encodedXdr,
 }))
 
 export interface QueryCall {

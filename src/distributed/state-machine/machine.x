@@ -54,13 +54,14 @@ typedef opaque encoded<>;
 struct numbered_call {
   unsigned hyper number;                      /* @number from 1 in each session; a retry has the same */
   string name<NAME_BYTES>;
-  encoded argument;
+  unsigned argument_bytes;
 };
 struct commands_request {
   machine_label label;
   unsigned hyper session;                     /* @number */
   unsigned hyper first_open;                  /* @number the client has the replies to all lower numbers, or gave up */
   numbered_call calls<BATCH_CALLS>;
+  encoded all_arguments;                      /* one after the other, so that the leader needs one buffer for them */
 };
 struct query_call { string name<NAME_BYTES>; encoded argument; };
 struct queries_request { machine_label label; query_call calls<BATCH_CALLS>; };

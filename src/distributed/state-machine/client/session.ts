@@ -1,7 +1,7 @@
 /** Sends a client's batches. Commands are numbered within a session, so that a retry does not run them again. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { isExpired } from '../calls.ts'
-import type { CallsReply, MachineLabel } from '../machine-types.ts'
+import type { CallsReply, CommandsRequest, MachineLabel } from '../machine-types.ts'
 import { errorOf } from '../refusal.ts'
 import type { CallQueue, QueuedCall } from './call-queue.ts'
 import type { CallFailure } from './failure.ts'
@@ -35,7 +35,7 @@ export class ClientSession {
     if (inDoubt?.session === this.id) {
       if (oldest?.session === this.id && oldest.number < inDoubt.number)
         throw new StackError('ERR_BUSY', 'an earlier command of this client has no answer yet')
-      const request = { label: this.label, session: this.id, firstOpen: inDoubt.number + 1, calls: [] }
+      const request = this.requestFor([], inDoubt.number + 1)
       repliesIn(await this.link.call('answer', api => api.commands(request, ATTEMPT)))
     }
     if (commands.inDoubt === inDoubt) commands.inDoubt = null
@@ -71,8 +71,18 @@ export class ClientSession {
     call.number = ++this.lastNumber
   }
 
+  private requestFor(calls: readonly QueuedCall[], firstOpen: number): CommandsRequest {
+    return {
+      label: this.label,
+      session: this.id,
+      firstOpen,
+      calls: calls.map(({ number, name, argument }) => ({ number, name, argumentBytes: argument.length })),
+      allArguments: Buffer.concat(calls.map(({ argument }) => argument)),
+    }
+  }
+
   private async attempt(calls: readonly QueuedCall[]): Promise<readonly Uint8Array[]> {
-    const request = { label: this.label, session: this.id, firstOpen: calls[0]!.number, calls }
+    const request = this.requestFor(calls, calls[0]!.number)
     for (const call of calls) call.isSent = true
     try {
       return repliesIn(await this.link.call('answer', api => api.commands(request, ATTEMPT)))

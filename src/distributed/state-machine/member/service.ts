@@ -1,6 +1,7 @@
 /** Answers the calls of a state machine's clients, and the questions of its other members. */
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
+import { GARBAGE_ARGS, RpcStatusError } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { ROOT } from '../../store/people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -11,7 +12,7 @@ import type { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
 import { CLIENT_LIMITS } from '../../store/server/client-limits.ts'
 import { ClientQuotas } from '../../store/server/client-quotas.ts'
 import type { StateMachine } from '../definition.ts'
-import { callsEntry, closeEntry, openEntry } from '../entries.ts'
+import { type CommandCall, callsEntry, closeEntry, openEntry } from '../entries.ts'
 import { VALUE_BYTES_MAX } from '../limits.ts'
 import {
   type CallsReply,
@@ -114,7 +115,9 @@ export class MachineService implements MachineV1Service {
     })
   }
 
-  commands({ label, session, firstOpen, calls }: CommandsRequest, context: RpcContext): Promise<CallsReply> {
+  commands(request: CommandsRequest, context: RpcContext): Promise<CallsReply> {
+    const { label, session, firstOpen } = request
+    const calls = callsIn(request)
     return this.within(context, calls, async () => {
       const applied = this.serving(label)
       const batch = { session, version: label.machineVersion, firstOpen, calls }
@@ -206,6 +209,17 @@ export class MachineService implements MachineV1Service {
       this.quotas.giveRequest(client, bytes)
     }
   }
+}
+
+/** @throws RpcStatusError unless the sizes of the arguments add up */
+function callsIn({ calls, allArguments }: CommandsRequest): CommandCall[] {
+  let end = 0
+  const whole = calls.map(({ number, name, argumentBytes }) => {
+    end += argumentBytes
+    return { number, name, argument: allArguments.subarray(end - argumentBytes, end) }
+  })
+  if (end !== allArguments.length) throw RpcStatusError.accepted(GARBAGE_ARGS)
+  return whole
 }
 
 function firstReplies<T>(calls: readonly T[], replyTo: (call: T) => Uint8Array): CallsReply {

@@ -1,9 +1,9 @@
 /** Reads the CBOR of plain values. Lengths must be definite, and tags known. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { readUtf8 } from '../../rpc/xdr/text.ts'
 import { DEPTH_MAX } from '../limits.ts'
 import * as cbor from './cbor.ts'
 
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const scratch = new DataView(new ArrayBuffer(8))
 const ABSENT = [(cbor.TAG << 5) | 24, cbor.TAG_ABSENT, cbor.UNDEFINED]
 
@@ -94,14 +94,8 @@ export class CborReader {
   }
 
   private text(): string {
-    const { bytes } = this
     const start = this.skip(this.head(cbor.TEXT))
-    if (this.at - start <= cbor.SHORT_TEXT) {
-      let text = ''
-      for (let at = start; at < this.at && bytes[at]! < 0x80; at++) text += String.fromCharCode(bytes[at]!)
-      if (text.length === this.at - start) return text
-    }
-    return textOf(bytes.subarray(start, this.at))
+    return textOf(this.bytes, start, this.at)
   }
 
   private items(array: unknown[], depth: number): unknown[] {
@@ -202,13 +196,8 @@ function halfFloat(bits: number): number {
   return sign * (exponent === 0 ? fraction * 2 ** -24 : (fraction + 1_024) * 2 ** (exponent - 25))
 }
 
-function textOf(bytes: Uint8Array): string {
-  try {
-    return utf8.decode(bytes)
-  } catch {
-    throw malformed('a text is not UTF-8')
-  }
-}
+const textOf = (bytes: Uint8Array, start: number, end: number): string =>
+  readUtf8(bytes, start, end) ?? raise(malformed('a text is not UTF-8'))
 
 function wtf8Text(bytes: Uint8Array): string {
   let text = ''
@@ -216,8 +205,8 @@ function wtf8Text(bytes: Uint8Array): string {
   for (let at = 0; at + 2 < bytes.length; at++) {
     if (bytes[at] !== 0xed || bytes[at + 1]! < 0xa0) continue
     const surrogate = 0xd000 | ((bytes[at + 1]! & 0x3f) << 6) | (bytes[at + 2]! & 0x3f)
-    text += textOf(bytes.subarray(start, at)) + String.fromCharCode(surrogate)
+    text += textOf(bytes, start, at) + String.fromCharCode(surrogate)
     start = at + 3
   }
-  return text + textOf(bytes.subarray(start))
+  return text + textOf(bytes, start, bytes.length)
 }

@@ -20,6 +20,8 @@ export class TooLarge extends Error {}
 const STEPS_SHOWN = 12
 const FIRST_BYTES = 1_024
 const HEAD_BYTES_MAX = 9
+/** V8 keeps a typed array up to this size in its heap, where it is cheap. */
+const IN_HEAP_BYTES = 64
 const utf8 = new TextEncoder()
 
 function within(error: unknown, step: string): unknown {
@@ -38,6 +40,8 @@ function classOf(value: object): string | null {
   const prototype = Object.getPrototypeOf(value)
   if (prototype === Object.prototype) return 'Object'
   if (prototype === Array.prototype) return 'Array'
+  if (prototype === Uint8Array.prototype) return 'Uint8Array'
+  if (prototype === Buffer.prototype) return 'Buffer'
   if (prototype === null) return null
   const name = (Object.hasOwn(prototype, 'constructor') && prototype.constructor?.name) || 'a class'
   const tag = Object.prototype.toString.call(value).slice(8, -1)
@@ -60,10 +64,15 @@ export class CborWriter {
     return this.bytes.subarray(0, this.length)
   }
 
-  /** Returns a copy of the bytes so far, and starts again. @throws TooLarge */
-  take(): Uint8Array {
+  /**
+   * Returns a copy of the bytes so far, and starts again.
+   * @param isBrief - the copy is soon dropped, so it may come from Node's pool of buffers, which is faster
+   * @throws TooLarge
+   */
+  take(isBrief = false): Uint8Array {
     if (this.length > this.limitBytes) throw new TooLarge()
-    const taken = this.bytes.slice(0, this.length)
+    const isPooled = isBrief && this.length > IN_HEAP_BYTES
+    const taken = isPooled ? Buffer.from(this.written) : this.bytes.slice(0, this.length)
     this.length = 0
     return taken
   }
