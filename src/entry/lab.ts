@@ -10,6 +10,9 @@ export { type LabFileOptions, parseLab, readLab } from '../lab/file/lab-file.ts'
 export { InprocLab, type InprocOptions } from '../lab/inproc/inproc-lab.ts'
 export { type StartLabOptions, startLab } from '../lab/keeper/start-lab.ts'
 export type { LabCallOptions, StartedLab } from '../lab/keeper/started-lab.ts'
+export type { LabPopOptions, LabPushOptions } from '../lab/kinds/lab-modules.ts'
+export type { LabExecResult, LabProgram } from '../lab/kinds/programs/lab-program.ts'
+export type { LabExecOptions, LabSpawnOptions } from '../lab/kinds/programs/program-options.ts'
 export type {
   Dependency,
   LabAction,

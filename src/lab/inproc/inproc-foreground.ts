@@ -98,7 +98,7 @@ export async function withSite<T>(
   try {
     directory.writeTopology(topology)
     journal.write({ kind: 'pid', node: WHOLE_LAB, ...owner })
-    return await run({ sockets: node => directory.sockets(node), up })
+    return await run({ sockets: node => ({ ...directory.sockets(node), log: directory.log(node) }), up })
   } finally {
     faults.forget()
     for (const port of ports) port.close().closeAllConnections()

@@ -33,6 +33,7 @@ import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from
 import type { LiveLab } from './lab-port.ts'
 import { LabVerdicts } from './lab-verdicts.ts'
 import { LabWatch } from './lab-watch.ts'
+import { logEvents } from './log-events.ts'
 import { type InprocPlace, ThisProcess } from './node-place.ts'
 import { setLinkPaused } from './paused-links.ts'
 import { withPlace } from './start-error.ts'
@@ -53,8 +54,12 @@ const MODULE_WARNINGS: ReadonlySet<string> = new Set([
 export interface InprocOptions {
   /** Receives progress messages, one line each. */
   readonly say?: (text: string) => void
-  /** Returns the paths of a node's sockets. Default: no sockets. */
-  readonly sockets?: (node: string) => { readonly control: string; readonly ipc: string }
+  /** Returns the paths of a node's sockets. Default: no sockets. With `log`, the node's events go to that file. */
+  readonly sockets?: (node: string) => {
+    readonly control: string
+    readonly ipc: string
+    readonly log?: string
+  }
   /** Where the nodes run. Default: this process, in real time. */
   readonly place?: InprocPlace
   /** A watch that is followed from the lab's start. */
@@ -229,6 +234,8 @@ export class InprocLab implements LiveLab {
       this.verdicts.created(node)
       this.watch.started(node)
       node.events.listen(report)
+      const log = this.options.sockets?.(config.name).log
+      if (log !== undefined) logEvents(node.events, log)
     }
     try {
       return await this.place.start(config, onCreated, onLife)

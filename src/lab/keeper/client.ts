@@ -93,6 +93,11 @@ export class LabKeeper {
     return this.isOver || this.ending.signal.aborted
   }
 
+  /** Rejects as {@link call} does if the lab has ended. */
+  async checkOpen(): Promise<void> {
+    if (this.isClosed) throw await this.whyClosed()
+  }
+
   /**
    * Runs one of `KEEPER_CALLS` in the keeper.
    * @throws the call's error; StackError `ERR_STREAM_CLOSED` if the lab was closed, `ERR_HANGUP` if it ended otherwise

@@ -1,6 +1,6 @@
 /** Starts a lab of any mode in its keeper, holds it for a while, and removes it. */
 import { StackError } from '../../stack/base/errors.ts'
-import { loadShim } from '../../stack/host/shim.ts'
+import { loadShim, tryShim } from '../../stack/host/shim.ts'
 import type { LabSource } from '../file/lab-file.ts'
 import { checkOwnOptions } from '../inspect/own-options.ts'
 import { isInside } from '../netns/privileges.ts'
@@ -44,7 +44,10 @@ async function holdInNamespaces(topology: Topology, { signal, warn, use }: HoldS
 
 async function holdInProcess(topology: Topology, { use }: HoldSteps): Promise<void> {
   const { runInForeground } = await import('../inproc/inproc-foreground.ts')
-  await runInForeground(topology, { say: SILENT, signal: AbortSignal.abort(), onUp: use })
+  // A node in this process gets its port for programs only at its start, and the caller may ask for any node's sockets.
+  const ipc = tryShim() !== null
+  const nodes = topology.nodes.map(node => ({ ...node, ipc: node.ipc || (ipc && node.kind !== 'switch') }))
+  await runInForeground({ ...topology, nodes }, { say: SILENT, signal: AbortSignal.abort(), onUp: use })
 }
 
 async function holdSimulation(): Promise<void> {

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { sentError } from '../../stack/base/sent-error.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict, VerdictError } from '../../stack/base/verdict-rules.ts'
-import type { LabCaller, LabHandle } from '../kinds/lab-handle.ts'
+import { type LabHandle, silentCaller } from '../kinds/lab-handle.ts'
 import { openLab } from '../kinds/open-lab.ts'
 import { AgentChannel } from '../machines/channel.ts'
 import { messagesOf, send } from '../machines/messages.ts'
@@ -21,15 +21,6 @@ const WIND_UP_MS = 5_000
 export type HoldNews = { readonly warning: string } | { readonly id: string | null }
 
 type Answering = (argument: unknown, signal: AbortSignal, notify: (news: unknown) => void) => Promise<unknown>
-
-function silentCaller(signal: AbortSignal): LabCaller {
-  const ignore = (): void => {}
-  return {
-    signal,
-    out: { json: false, note: ignore, warn: ignore, handOver: ignore },
-    host: { env: process.env, stdin: null, stdout: process.stdout, stderr: process.stderr },
-  }
-}
 
 export class KeeperServer {
   private readonly streams = new Map<number, Duplex>()

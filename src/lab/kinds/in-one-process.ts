@@ -1,4 +1,5 @@
 /** A lab whose nodes all run in one other process, in real time or as a paced simulation. */
+import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { FaultState } from '../file/events/differences.ts'
@@ -55,13 +56,9 @@ export class LabInOneProcess extends LabHandle {
     throw withoutNamespaces(this.name)
   }
 
-  async log(node: string): Promise<never> {
-    throw new StackError(
-      'ERR_NOT_FOUND',
-      `${this.name}/${node} has no log, because the lab is in one process`,
-      {
-        hint: 'its nodes print where "lab up" runs; for logs, bring it up with --mode netns',
-      },
-    )
+  async log(node: string): Promise<string> {
+    const path = this.directory.log(node)
+    if (existsSync(path)) return path
+    throw new StackError('ERR_NOT_FOUND', `${this.name}/${node} has logged nothing`)
   }
 }

@@ -44,6 +44,16 @@ export interface LabCaller {
   }
 }
 
+/** A caller that is no command. It discards all notes. */
+export function silentCaller(signal: AbortSignal): LabCaller {
+  const ignore = (): void => {}
+  return {
+    signal,
+    out: { json: false, note: ignore, warn: ignore, handOver: ignore },
+    host: { env: process.env, stdin: null, stdout: process.stdout, stderr: process.stderr },
+  }
+}
+
 export interface LabVisit {
   /** The node that the command concerns; absent if it concerns the whole lab. */
   readonly node?: string

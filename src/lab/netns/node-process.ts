@@ -37,6 +37,8 @@ export interface LabPlace {
   readonly topology: Topology
   /** The number of each link's memory. */
   readonly memories: ReadonlyMap<string, number>
+  /** Present for a process that stays outside the lab's user namespace: the process that holds that namespace. */
+  readonly holder?: ProcessRecord
 }
 
 /** Spawns a process in a namespace, which it inherits from the spawning thread. */
@@ -50,6 +52,10 @@ export function spawnInside(
   const { site, topology } = place
   const path = netnsPath(namespaceName(topology.name, node), site.directory)
   const env = { ...process.env, ...options.env, [MARK_VARIABLE]: site.mark }
+  if (place.holder !== undefined) {
+    const [helper, ...words] = enterWords(['join', `/proc/${place.holder.pid}`], ['join-network', path])
+    return spawn(helper, [...words, command, ...args], { ...options, env })
+  }
   return insideNamespace(site.shim, path, () => spawn(command, args, { ...options, env }))
 }
 

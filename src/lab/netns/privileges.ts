@@ -98,9 +98,16 @@ export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
   return env[INSIDE_VARIABLE] === '1'
 }
 
+/** The variables that tell a program that it is in a lab's user namespace. @param state - the folder of running labs */
+export const variablesInside = (state: string): NodeJS.ProcessEnv => ({
+  ...compileCache()?.passOn(),
+  [INSIDE_VARIABLE]: '1',
+  PUTNEXT_STATE_DIR: state,
+})
+
 /** The environment of a command that enters a lab's user namespace. @param state - the folder of running labs */
 export function environmentInside(state: string): NodeJS.ProcessEnv {
-  return { ...process.env, ...compileCache()?.passOn(), [INSIDE_VARIABLE]: '1', PUTNEXT_STATE_DIR: state }
+  return { ...process.env, ...variablesInside(state) }
 }
 
 /**

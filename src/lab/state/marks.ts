@@ -97,10 +97,23 @@ function processesThat(belong: (pid: number) => boolean): ProcessRecord[] {
     .filter(isAlive)
 }
 
-export function markedProcesses(mark: string): ProcessRecord[] {
-  const wanted = `${MARK_VARIABLE}=${mark}`
-  return processesThat(pid => (readProc(pid, 'environ') ?? '').split('\0').includes(wanted))
-}
+const hasVariable = (pid: number, entry: string): boolean =>
+  (readProc(pid, 'environ') ?? '').split('\0').includes(entry)
+
+export const markedProcesses = (mark: string): ProcessRecord[] =>
+  processesThat(pid => hasVariable(pid, `${MARK_VARIABLE}=${mark}`))
+
+/** The environment variable by which the children of one program are known. */
+export const PROGRAM_VARIABLE = 'PUTNEXT_LAB_PROGRAM'
+
+/**
+ * A program and all that it has started. A daemon leaves the session, and a server may overwrite its environment.
+ * @param session - the id of the program, which leads a session
+ */
+export const processesOfProgram = (id: string, session: number): ProcessRecord[] =>
+  processesThat(
+    pid => Number(statFields(pid)?.[3]) === session || hasVariable(pid, `${PROGRAM_VARIABLE}=${id}`),
+  )
 
 function variableOf({ pid }: ProcessRecord, variable: string): string | null {
   const entry = (readProc(pid, 'environ') ?? '').split('\0').find(one => one.startsWith(`${variable}=`))

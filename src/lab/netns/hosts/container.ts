@@ -83,7 +83,7 @@ const variables = (env: NodeJS.ProcessEnv = {}): string[] =>
 
 /** @throws StackError `ERR_NOT_FOUND` if the container does not run */
 export function spawnInContainer(
-  { directory }: LabPlace,
+  { directory, holder }: LabPlace,
   { name }: LabNode,
   command: readonly string[],
   { env, stdio, detached }: SpawnOptions,
@@ -95,7 +95,7 @@ export function spawnInContainer(
     })
   const isTerminal = stdio === 'inherit' && process.stdout.isTTY && process.stdin.isTTY
   const [program, ...words] = [
-    ...[...podmanWords(), 'exec', '--interactive', ...(isTerminal ? ['--tty'] : []), ...variables(env)],
+    ...[...podmanWords(holder), 'exec', '--interactive', ...(isTerminal ? ['--tty'] : []), ...variables(env)],
     ...(Array.isArray(stdio) && stdio.length > 3 ? [`--preserve-fds=${stdio.length - 3}`] : []),
     ...[readFileSync(directory.hostFile(name, 'container'), 'utf8'), ...command],
   ]

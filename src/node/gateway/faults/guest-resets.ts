@@ -33,6 +33,8 @@ export interface GuestSocket {
   readonly remote: SocketEnd
   /** False while it connects, and once its program has closed it. */
   readonly isOpen: boolean
+  /** Only a socket that listens has it. */
+  readonly listenerInode?: string
 }
 
 /** Pause between probes, in µs, and their most rounds. Linux answers stale segments only twice a second. */
@@ -69,6 +71,7 @@ export function guestSockets(pid: number): GuestSocket[] {
         local: readEnd(fields[1]!),
         remote: readEnd(fields[2]!),
         isOpen: state === TCP_ESTABLISHED || isHeld,
+        ...(state === TCP_LISTEN && { listenerInode: fields[9]! }),
       }
     })
 }

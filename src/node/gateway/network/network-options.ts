@@ -1,12 +1,9 @@
 /** Checks the options of `startNetwork` and of its programs. */
 
 import * as v from 'valibot'
-import { StackError } from '../../../stack/base/errors.ts'
-import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
-import { checkRequest, port, whole } from '../../base/check-request.ts'
-import { knownKeys, unknownKeys } from '../../config/schema-keys.ts'
+import { port, whole } from '../../base/check-request.ts'
+import { checkCallOptions, optional } from '../../config/call-options.ts'
 
-const optional = (entries: v.ObjectEntries): v.GenericSchema => v.partial(v.strictObject(entries))
 const texts = v.array(v.string())
 const count = whole(1, 262_144)
 const ms = whole(1, 2 ** 31 - 1)
@@ -52,11 +49,5 @@ const SCHEMAS = {
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */
-export function checkNetworkOptions(call: keyof typeof SCHEMAS, options: unknown): void {
-  const [path] = unknownKeys(SCHEMAS[call], options)
-  if (path !== undefined)
-    throw new StackError('ERR_BAD_ARGUMENT', `${call} has no option "${path.join('.')}"`, {
-      hint: didYouMean(String(path.at(-1)), knownKeys(SCHEMAS[call], path.slice(0, -1))),
-    })
-  checkRequest(SCHEMAS[call], options)
-}
+export const checkNetworkOptions = (call: keyof typeof SCHEMAS, options: unknown): void =>
+  checkCallOptions(call, SCHEMAS[call], options)

@@ -46,6 +46,10 @@ export class OpenNetwork {
     this.root = root
   }
 
+  get subnets(): readonly string[] {
+    return this.plan.subnets!
+  }
+
   /** True if the node must start although the program has ended: to send its packets, or to warn of a fault. */
   get needsNode(): boolean {
     return this.mayWarn || this.guest.hasSent()

@@ -48,7 +48,7 @@ export type GuestNetworkOptions = Pick<
 const warn: WarnOfFault = (code, text) => process.emitWarning(text, 'PutnextWarning', code)
 
 /** A test runner's fake timers never fire by themselves, so the node would hang. Only real ones have these members. */
-function checkRealTimers(): void {
+export function checkRealTimers(): void {
   const [immediate, timeout] = [setImmediate(() => {}), setTimeout(() => {})]
   const areReal = '_onImmediate' in Object(immediate) && '_onTimeout' in Object(timeout)
   clearTimeout(timeout)

@@ -4,13 +4,13 @@ import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts
 import { makeCounters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type HeldSyn, type UnreachableKind, windowRoom } from '../../../stack/inet/foreign.ts'
-import { attach, type IpcClient } from '../../../stack/ipc/index.ts'
+import type { IpcClient } from '../../../stack/ipc/index.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { acceptSocket } from '../../../stack/socket/net/socket.ts'
 import { relay } from '../../../stack/socket/relay.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import type { EventLog } from '../../base/event-log.ts'
-import { portPathBeside } from '../../base/state-dir.ts'
+import { attachToNode } from '../../control/attach-to-node.ts'
 import { ControlClient } from '../../control/client.ts'
 import type { EchoResult } from '../../network/network.ts'
 import { NodeDns } from './node-dns.ts'
@@ -58,13 +58,7 @@ export class OutsideNode {
   /** @param path - the node's control port */
   static async attach(path: string, events?: EventLog): Promise<OutsideNode> {
     const control = new ControlClient(path)
-    const port = await control.programs(portPathBeside(path)).catch(error => {
-      if (error.code !== 'ERR_SHIM_MISSING') throw error
-      throw new StackError('ERR_NOT_SUPPORTED', 'the node has no port for programs', {
-        hint: 'in a lab of mode inproc, give the node "ipc: true"',
-      })
-    })
-    const client = await attach(port)
+    const client = await attachToNode(control)
     client.onDown = () =>
       events?.add(
         'warn',
@@ -106,17 +100,11 @@ export class OutsideNode {
     } catch {
       return tryNext ? tryNext() : syn.unreachable('net')
     }
-    const forget = (): void => {
-      const socket = this.open.get(outer)
-      if (socket && this.awaited.has(socket) && !socket.writableFinished) this.broken++
-      this.open.delete(outer)
-      this.counters.connections = this.open.size
-    }
     this.counters.connections = this.open.set(outer, null).size
     syn.onGone = () => {
       this.open.get(outer)?.resetAndDestroy()
       outer.abort()
-      forget()
+      this.forget(outer)
     }
     outer.onClosed = (reason, error) => {
       const kind = UNREACHABLE[error?.code ?? '']
@@ -127,17 +115,39 @@ export class OutsideNode {
       else syn.refuse()
     }
     outer.onConnect = () => {
-      // The socket keeps data, an end or a reset that arrives during the program's handshake.
-      const socket = acceptSocket(this.client, outer, { ...SOCKET_OPTIONS, paused: true })
-        .on('error', () => {})
-        .unref()
-      this.open.set(outer, socket)
-      accept(inner => {
-        // Binds the send buffer to the program's window.
-        windowRoom(inner.stream)
-        void relay(acceptSocket(inside, inner, SOCKET_OPTIONS).unref(), socket).then(forget)
-      })
+      accept(this.hold(outer, inside))
     }
+  }
+
+  /** Carries a connection that the node has accepted to the program, which `inner` is calling. */
+  carryInward(outer: TcpConnection, inside: SocketHost, inner: TcpConnection): void {
+    const join = this.hold(outer, inside)
+    inner.onConnect = () => join(inner)
+    inner.onClosed = () => {
+      this.open.get(outer)?.resetAndDestroy()
+      this.forget(outer)
+    }
+  }
+
+  /** @returns the function that joins `outer` to the program's connection */
+  private hold(outer: TcpConnection, inside: SocketHost): (inner: TcpConnection) => void {
+    // The socket keeps data, an end or a reset that arrives during the program's handshake.
+    const socket = acceptSocket(this.client, outer, { ...SOCKET_OPTIONS, paused: true })
+      .on('error', () => {})
+      .unref()
+    this.counters.connections = this.open.set(outer, socket).size
+    return inner => {
+      // Binds the send buffer to the program's window.
+      windowRoom(inner.stream)
+      void relay(acceptSocket(inside, inner, SOCKET_OPTIONS).unref(), socket).then(() => this.forget(outer))
+    }
+  }
+
+  private forget(outer: TcpConnection): void {
+    const socket = this.open.get(outer)
+    if (socket && this.awaited.has(socket) && !socket.writableFinished) this.broken++
+    this.open.delete(outer)
+    this.counters.connections = this.open.size
   }
 
   /** Sends one echo request. @returns null if the node was not asked, or is gone */

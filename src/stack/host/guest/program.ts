@@ -141,6 +141,17 @@ class SignalRelay {
   }
 }
 
+/**
+ * A pipe for a program's descriptor 0, 1 or 2. Node would make a socket, which a program cannot open as /dev/stdout.
+ * The caller closes `far` once the program has it.
+ */
+export function standardPipe(index: number): { readonly near: Socket; readonly far: number } {
+  const ends = new Int32Array(2)
+  orThrow(guestShim().pipeMake(ends), 'make a pipe')
+  const [near, far] = index === 0 ? ends.reverse() : ends
+  return { near: new Socket({ fd: near, readable: index > 0, writable: index === 0 }), far: far! }
+}
+
 export function startInGuest(
   holder: GuestHelper,
   temporary: readonly string[],
@@ -153,11 +164,9 @@ export function startInGuest(
   const streamOf = (index: number): number | undefined => {
     const kind = typeof stdio === 'string' ? stdio : (stdio[index] ?? 'inherit')
     if (kind !== 'pipe') return kind === 'inherit' ? index : kind === 'ignore' ? undefined : kind
-    const ends = new Int32Array(2)
-    orThrow(guestShim().pipeMake(ends), 'make a pipe')
-    const [near, far] = index === 0 ? ends.reverse() : ends
-    pipes[index] = new Socket({ fd: near, readable: index > 0, writable: index === 0 })
-    farEnds.push(far!)
+    const { near, far } = standardPipe(index)
+    pipes[index] = near
+    farEnds.push(far)
     return far
   }
   const variables = Object.entries(env).flatMap(([key, value]) =>

@@ -5,7 +5,8 @@ import { type FailedModule, isOnLink, withFailures } from '../../../node/base/fa
 import { hasMisplacedPolicy } from '../../../node/base/fault-policy.ts'
 import { impairWarnings } from '../../../node/config/impair-words.ts'
 import type { ControlClient, PlumbingView } from '../../../node/control/client.ts'
-import { findModuleFile, isModulePath } from '../../../node/modules/module-path.ts'
+import { moduleName, refuseToCutOff } from '../../../node/control/module-changes.ts'
+import { isModulePath } from '../../../node/modules/module-path.ts'
 import type { NodeStatus } from '../../../node/node.ts'
 import { badCounterText } from '../../../node/plumbing/bad-counter.ts'
 import type { InstanceView, StreamView } from '../../../node/plumbing/plumbing.ts'
@@ -71,7 +72,7 @@ export const plumb: CommandRun = async invocation => {
     ...(await requestOf(action, words, args.string('below'), client, olderOf(args))),
     ...policy,
   }
-  if (!args.flag('force')) await refuseToCutOff(request, client)
+  if (!args.flag('force')) await refuseToCutOff(request, client, '--force removes it anyway')
   const before = action === 'pop' || action === 'remove' ? await client.failedModules() : []
   const { stream, answer, answers, warnings = [] } = await client.change(request)
   if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))
@@ -130,29 +131,6 @@ function driverLine(stream: StreamView, request: PlumbingRequest): string | null
   const changed = Object.keys((request.options ?? {}) as object).filter(name => name in now)
   if (changed.length === 0) return null
   return `${stream.name}: now ${changed.map(name => `${name}=${String(now[name])}`).join(' ')}`
-}
-
-/** For each essential module, what breaks if it is removed from a link. */
-const NEEDED: Readonly<Record<string, string>> = {
-  ether: 'without it, IP cannot reach any host on the link, and connections over the link stall',
-  bypass: 'the other end keeps sending large frames through it, and they get lost',
-}
-
-/** @throws StackError `ERR_PLUMBING` if the request would leave the link unusable */
-async function refuseToCutOff(request: PlumbingRequest, client: ControlClient): Promise<void> {
-  if (request.op !== 'remove' && request.op !== 'pop') return
-  const { streams } = await client.plumbing()
-  const modules =
-    streams.find(({ name }) => name === request.stream)?.instances.filter(one => one.kind === 'module') ?? []
-  const leaving = request.op === 'pop' ? modules[0] : modules.find(({ label }) => label === request.module)
-  if (leaving === undefined || !Object.hasOwn(NEEDED, leaving.module)) return
-  throw new StackError(
-    'ERR_PLUMBING',
-    `${request.stream} needs ${leaving.label}: ${NEEDED[leaving.module]}`,
-    {
-      hint: '--force removes it anyway',
-    },
-  )
 }
 
 const isAction = (word: string): word is Action => (ACTIONS as readonly string[]).includes(word)
@@ -215,19 +193,6 @@ async function requestOf(
         ...(rest[0] === undefined ? {} : { argument: jsonOf(rest[0]) }),
       }
   }
-}
-
-/**
- * Resolves a module's name. If `word` is a file path, or a package that the node lacks, loads it into the node first.
- */
-async function moduleName(word: string, client: ControlClient, older: OlderChoice): Promise<string> {
-  const file = findModuleFile(word, '.')
-  if (!isModulePath(word) && (file === null || (await client.plumbing()).modules.includes(word))) return word
-  const { loaded = [] } = await client.change({ op: 'load', file: file ?? resolve(word), ...older })
-  if (loaded.length === 1) return loaded[0]!
-  throw new StackError('ERR_BAD_ARGUMENT', `${word} brought ${loaded.length} modules: ${loaded.join(', ')}`, {
-    hint: 'they are loaded now: push one of them by its name',
-  })
 }
 
 /** Picks the default instance of a stream: the only one that has settings. @param key - a setting to be changed */

@@ -1,0 +1,76 @@
+/** Pushes modules on the stacks of a running lab, and pops them. */
+import { fileURLToPath } from 'node:url'
+import * as v from 'valibot'
+import { hasMisplacedPolicy } from '../../node/base/fault-policy.ts'
+import { checkCallOptions, optional } from '../../node/config/call-options.ts'
+import type { ControlClient } from '../../node/control/client.ts'
+import { moduleName, refuseToCutOff } from '../../node/control/module-changes.ts'
+import type { PlumbingRequest } from '../../node/plumbing/requests.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { FaultPolicy } from '../../stack/streams/module.ts'
+import type { LabHandle } from './lab-handle.ts'
+import { stackOf } from './lab-nodes.ts'
+
+/** The options of a lab's `pop`. */
+export interface LabPopOptions {
+  /** A link or another stream of the node, as `putnext plumb NODE` names it. Default: the node's only link. */
+  readonly link?: string | undefined
+}
+
+/** The options of a lab's `push`. */
+export interface LabPushOptions extends LabPopOptions {
+  /** The module's own options. They travel as JSON. */
+  readonly options?: Readonly<Record<string, unknown>> | undefined
+  /** What the node does if the module throws. Either way, the lab's verdict reports it. */
+  readonly onFault?: FaultPolicy | undefined
+}
+
+const POP = optional({ link: v.string() })
+const PUSH = optional({ link: v.string(), options: v.looseObject({}), onFault: v.string() })
+
+async function onlyLink(control: ControlClient, node: string): Promise<string> {
+  const names = (await control.links()).map(({ name }) => name)
+  if (names.length === 1) return names[0]!
+  throw new StackError('ERR_BAD_ARGUMENT', `${node} has ${names.length} links`, {
+    hint: `choose one with the option "link": ${names.join(', ')}`,
+  })
+}
+
+async function change(control: ControlClient, request: PlumbingRequest): Promise<void> {
+  const { warnings = [] } = await control.change(request)
+  for (const text of warnings) process.emitWarning(text, 'PutnextWarning')
+}
+
+export async function pushModule(
+  lab: LabHandle,
+  node: string,
+  module: string | URL,
+  given: LabPushOptions = {},
+): Promise<void> {
+  checkCallOptions('push', PUSH, given)
+  const { link, options, onFault } = given
+  if (typeof module !== 'string' && !(module instanceof URL))
+    throw new StackError('ERR_BAD_ARGUMENT', "push needs a module's name or file", {
+      hint: "the node runs in another process, and loads the module itself: push(node, './my-module.ts')",
+    })
+  if (hasMisplacedPolicy(options))
+    throw new StackError('ERR_BAD_ARGUMENT', 'onFault is no option of a module', {
+      hint: 'write it beside "options"',
+    })
+  const control = stackOf(lab, node, 'push')
+  await change(control, {
+    op: 'push',
+    stream: link ?? (await onlyLink(control, node)),
+    module: await moduleName(module instanceof URL ? fileURLToPath(module) : module, control),
+    ...(options && { options }),
+    ...(onFault && { onFault }),
+  })
+}
+
+export async function popModule(lab: LabHandle, node: string, options: LabPopOptions = {}): Promise<void> {
+  checkCallOptions('pop', POP, options)
+  const control = stackOf(lab, node, 'pop')
+  const request = { op: 'pop', stream: options.link ?? (await onlyLink(control, node)) } as const
+  await refuseToCutOff(request, control, 'pop only the modules that you have pushed')
+  await change(control, request)
+}

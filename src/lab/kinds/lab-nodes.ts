@@ -1,0 +1,38 @@
+/** Finds the node that a caller of a lab names, and its control port. */
+import { ControlClient } from '../../node/control/client.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import { findLink, type LabNode } from '../topology/topology.ts'
+import type { LabHandle } from './lab-handle.ts'
+
+/** @throws StackError `ERR_NOT_FOUND` */
+export function namedNode({ name: lab, topology }: LabHandle, name: string): LabNode {
+  const node = topology.nodes.find(one => one.name === name)
+  if (node !== undefined) return node
+  const ends = findLink(topology, name)?.ends.map(end => end.node)
+  const known = topology.nodes.map(one => one.name)
+  throw new StackError('ERR_NOT_FOUND', `the lab ${lab} has no node ${name}`, {
+    hint: ends ? `that is a link; name a node at its end: ${ends.join(', ')}` : didYouMean(name, known),
+  })
+}
+
+/**
+ * @param call - the name of the call that needs the stack
+ * @throws StackError `ERR_NOT_SUPPORTED` for a kernel host in a namespace
+ */
+export function stackOf(lab: LabHandle, name: string, call: string): ControlClient {
+  if (namedNode(lab, name).kind === 'linux' && lab.topology.mode === 'netns')
+    throw new StackError('ERR_NOT_SUPPORTED', `${name} is a kernel host, and ${call} needs a stack`, {
+      hint: `name another node, or remove "kind: linux" from ${name}`,
+    })
+  return new ControlClient(lab.directory.socket(name))
+}
+
+/** As {@link stackOf}, for a call that gives the stack's sockets to code that runs in real time. */
+export function socketsOf(lab: LabHandle, name: string, call: string): ControlClient {
+  const control = stackOf(lab, name, call)
+  if (lab.topology.mode !== 'sim') return control
+  throw new StackError('ERR_NOT_SUPPORTED', `${call} needs real time, and the lab ${lab.name} is simulated`, {
+    hint: "start it with the mode 'inproc' or 'netns', or run the program with simulate() of putnext/simulate",
+  })
+}

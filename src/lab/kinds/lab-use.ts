@@ -1,0 +1,99 @@
+/**
+ * What a program does with a lab's nodes from its own process, which need not be in the lab's user namespace. It owns
+ * the programs and sockets that it opens there. The code of each call is loaded at first use.
+ */
+import { createReadStream, statSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { StackError } from '../../stack/base/errors.ts'
+import type { IpcClient } from '../../stack/ipc/index.ts'
+import type { LabDirectory } from '../state/lab-directory.ts'
+import { FABRIC } from '../topology/topology.ts'
+import { type LabHandle, silentCaller } from './lab-handle.ts'
+import type { LabPopOptions, LabPushOptions } from './lab-modules.ts'
+import { namedNode, socketsOf } from './lab-nodes.ts'
+import { openLab } from './open-lab.ts'
+import type { LabExecResult, LabProgram } from './programs/lab-program.ts'
+import type { LabPrograms } from './programs/lab-programs.ts'
+import type { LabExecOptions, LabSpawnOptions } from './programs/program-options.ts'
+
+/** Most bytes of a log that are returned. */
+const LOG_BYTES = 16 * 1024 * 1024
+
+export class LabUse {
+  private readonly directory: LabDirectory
+  private readonly checkOpen: () => Promise<void>
+  private readonly hosts = new Set<IpcClient>()
+  private programs: Promise<LabPrograms> | null = null
+  private isClosed = false
+
+  /** @param checkOpen - rejects with the reason if the lab has ended */
+  constructor(directory: LabDirectory, checkOpen: () => Promise<void>) {
+    this.directory = directory
+    this.checkOpen = checkOpen
+  }
+
+  private async lab(): Promise<LabHandle> {
+    await this.checkOpen()
+    const lab = await openLab(this.directory.lab, dirname(this.directory.path))
+    if (this.isClosed) throw this.closedError()
+    return lab
+  }
+
+  private closedError(): StackError {
+    return new StackError('ERR_STREAM_CLOSED', `the lab ${this.directory.lab} is closed`)
+  }
+
+  private async runner(): Promise<LabPrograms> {
+    const lab = await this.lab()
+    this.programs ??= import('./programs/lab-programs.ts').then(({ LabPrograms }) => new LabPrograms(lab))
+    return await this.programs
+  }
+
+  async exec(node: string, command: readonly string[], options?: LabExecOptions): Promise<LabExecResult> {
+    return await (await this.runner()).exec(node, command, options)
+  }
+
+  async spawn(node: string, command: readonly string[], options?: LabSpawnOptions): Promise<LabProgram> {
+    return await (await this.runner()).spawn(node, command, options)
+  }
+
+  async push(node: string, module: string | URL, options?: LabPushOptions): Promise<void> {
+    await (await import('./lab-modules.ts')).pushModule(await this.lab(), node, module, options)
+  }
+
+  async pop(node: string, options?: LabPopOptions): Promise<void> {
+    await (await import('./lab-modules.ts')).popModule(await this.lab(), node, options)
+  }
+
+  async host(node: string): Promise<IpcClient> {
+    const control = socketsOf(await this.lab(), node, 'host()')
+    const client = await (await import('../../node/control/attach-to-node.ts')).attachToNode(control)
+    if (!this.isClosed) {
+      this.hosts.add(client)
+      return client
+    }
+    await client.close()
+    throw this.closedError()
+  }
+
+  async logs(node: string): Promise<string> {
+    const lab = await this.lab()
+    if (node !== FABRIC) namedNode(lab, node)
+    const path = await lab.log(node, silentCaller(new AbortController().signal)).catch(error => {
+      if (error.code !== 'ERR_NOT_FOUND') throw error
+    })
+    if (typeof path !== 'string') return ''
+    return await text(createReadStream(path, { start: Math.max(0, statSync(path).size - LOG_BYTES) }))
+  }
+
+  /** @throws StackError for a program that has failed unnoticed, after all is closed */
+  async close(): Promise<void> {
+    this.isClosed = true
+    try {
+      await (await this.programs)?.close()
+    } finally {
+      await Promise.all([...this.hosts].map(host => host.close()))
+    }
+  }
+}

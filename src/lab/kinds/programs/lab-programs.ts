@@ -1,0 +1,100 @@
+/** The programs that one caller runs in a lab. */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { LabHandle } from '../lab-handle.ts'
+import { namedNode, socketsOf } from '../lab-nodes.ts'
+import { type LabExecResult, type LabProgram, WatchedProgram } from './lab-program.ts'
+import { checkProgram, type LabExecOptions, type LabSpawnOptions } from './program-options.ts'
+import type { StartedProgram } from './started-program.ts'
+
+/** Most characters of a command in a message. */
+const TITLE_LENGTH = 100
+
+async function start(
+  lab: LabHandle,
+  name: string,
+  command: readonly string[],
+  options: LabSpawnOptions,
+): Promise<StartedProgram> {
+  const node = namedNode(lab, name)
+  if (options.on === 'stack' || lab.topology.mode === 'sim') {
+    const control = socketsOf(
+      lab,
+      name,
+      options.on === 'stack' ? "a program with { on: 'stack' }" : 'a program',
+    )
+    return await (await import('./on-stack.ts')).startOnStack(control, command, options)
+  }
+  const namespaces = lab.namespaces()
+  if (namespaces === null)
+    throw new StackError('ERR_NOT_SUPPORTED', `${name} has no kernel, because the lab is in one process`, {
+      hint: "pass { on: 'stack' }, or start the lab with the mode 'netns'",
+    })
+  return await (await import('./on-kernel.ts')).startOnKernel(namespaces, node, command, options)
+}
+
+export class LabPrograms {
+  private readonly lab: LabHandle
+  private readonly running = new Set<WatchedProgram>()
+  private readonly starting = new Set<Promise<unknown>>()
+  private isClosed = false
+
+  constructor(lab: LabHandle) {
+    this.lab = lab
+  }
+
+  async spawn(node: string, command: readonly string[], options: LabSpawnOptions = {}): Promise<LabProgram> {
+    checkProgram('spawn', command, options)
+    return await this.begin(node, command, options)
+  }
+
+  async exec(node: string, command: readonly string[], options: LabExecOptions = {}): Promise<LabExecResult> {
+    checkProgram('exec', command, options)
+    const { reject = true, timeout, signal } = options
+    const program = await this.begin(node, command, options)
+    let explain: (() => StackError) | undefined
+    const stop = (...why: Parameters<WatchedProgram['error']>): void => {
+      explain ??= () => program.error(...why)
+      void program.end()
+    }
+    program.onOverflow = () => stop('ERR_NO_BUFFERS', 'has printed too much', 'raise "maxBuffer"')
+    const timer = timeout && setTimeout(() => stop('ERR_TIMED_OUT', `still ran after ${timeout} ms`), timeout)
+    void program.exited.then(() => clearTimeout(timer))
+    const result = await program.wait().finally(() => this.running.delete(program))
+    signal?.throwIfAborted()
+    if (explain !== undefined) throw explain()
+    if (this.isClosed)
+      throw program.error('ERR_STREAM_CLOSED', 'still ran when the lab ended', 'await the call')
+    if (reject && result.exitCode !== 0) throw program.failure('if that is intended, pass { reject: false }')
+    return result
+  }
+
+  private begin(node: string, command: readonly string[], options: LabSpawnOptions): Promise<WatchedProgram> {
+    const { signal } = options
+    signal?.throwIfAborted()
+    if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', `the lab ${this.lab.name} has ended`)
+    const begun = start(this.lab, node, command, options).then(started => {
+      const program = new WatchedProgram(
+        started,
+        `${node}: "${command.join(' ').slice(0, TITLE_LENGTH)}"`,
+        options,
+      )
+      const end = (): void => void program.end()
+      this.running.add(program)
+      signal?.addEventListener('abort', end)
+      void program.exited.then(() => signal?.removeEventListener('abort', end))
+      if (signal?.aborted) end()
+      return program
+    })
+    this.starting.add(begun)
+    return begun.finally(() => this.starting.delete(begun))
+  }
+
+  /** Ends all programs. @throws StackError for the first whose failure nobody has seen */
+  async close(): Promise<void> {
+    this.isClosed = true
+    await Promise.allSettled(this.starting)
+    const ends = await Promise.allSettled([...this.running].map(program => program.close()))
+    this.running.clear()
+    for (const end of ends) if (end.status === 'rejected') throw end.reason
+  }
+}

@@ -1,0 +1,64 @@
+/** Starts a program on the stack of a node: in a guest, whose gateway in this process has the node's sockets. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { ControlClient } from '../../../node/control/client.ts'
+import { NODE_CODE } from '../../../node/gateway/network/guest-node.ts'
+import { openNetwork } from '../../../node/gateway/network/open-network.ts'
+import { checkRealTimers, GuestNetwork } from '../../../node/gateway/network/start-network.ts'
+import { ServedPorts } from '../../../node/gateway/relay/served-ports.ts'
+import type { OutsideNode } from '../../../node/gateway/relay/through-node.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { GuestProgram } from '../../../stack/host/guest/guest.ts'
+import { guestIn } from '../../../stack/host/guest/subnets.ts'
+import { PATIENCE_MS } from '../../state/marks.ts'
+import type { LabSpawnOptions } from './program-options.ts'
+import type { StartedProgram } from './started-program.ts'
+
+export async function startOnStack(
+  control: ControlClient,
+  [program, ...args]: readonly string[],
+  { cwd, env }: LabSpawnOptions,
+): Promise<StartedProgram> {
+  checkRealTimers()
+  const opened = await openNetwork(
+    { through: control.path },
+    async () => NODE_CODE,
+    () => {},
+  )
+  let network: GuestNetwork
+  let guest: GuestProgram
+  try {
+    network = new GuestNetwork(opened, await opened.startNode())
+    guest = network.spawn(program!, args, { env: { ...process.env, ...env }, ...(cwd && { cwd }) })
+  } catch (error) {
+    await opened.close()
+    throw error
+  }
+  const { node, gateway } = opened.running!
+  const outside = gateway.parts.get('node') as OutsideNode
+  const ports = new ServedPorts(node, outside, guest.pid, opened.subnets.map(guestIn))
+  gateway.parts.set('served', ports)
+  return {
+    pid: guest.pid,
+    stdin: guest.stdin!,
+    stdout: guest.stdout!,
+    stderr: guest.stderr!,
+    exited: guest.exited.then(({ status, signal }) => ({ exitCode: status, signal })),
+    advice: null,
+    kill: signal => guest.kill(signal),
+    listens: port => ports.serves(port),
+    settle: () => ports.settle(),
+    async finish() {
+      ports.close()
+      await network.close()
+      if (network.undelivered > 0)
+        throw new StackError('ERR_CONN_ABORTED', `data that ${program} has sent is lost`, {
+          hint: 'the other end did not read it in time; let the program wait for an answer',
+        })
+    },
+    async end() {
+      guest.kill('SIGTERM')
+      await Promise.race([guest.exited, delay(PATIENCE_MS, undefined, { ref: false })])
+      await opened.close(PATIENCE_MS)
+    },
+  }
+}

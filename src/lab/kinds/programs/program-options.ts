@@ -1,0 +1,68 @@
+/** What the caller of a lab's `exec` and `spawn` gives. */
+import * as v from 'valibot'
+import { whole } from '../../../node/base/check-request.ts'
+import { checkCallOptions, optional } from '../../../node/config/call-options.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+
+/** The options of a lab's `spawn`. */
+export interface LabSpawnOptions {
+  /**
+   * Whose sockets the program has. Default: `kernel`.
+   *
+   * - `kernel`: those of Linux in the node's namespace, as with `putnext lab exec`. The program bypasses the node's
+   *   stack and its modules, and a server is reached at `kernelAddress(node)`. It needs the mode `netns`.
+   * - `stack`: those of the node's stack, as with `putnext exec --node`. The program's traffic passes through the
+   *   node's modules, and a TCP server is reached by the node's name. A UDP server cannot be reached. Each such program
+   *   has a loopback of its own, and the calling process relays its data, so that process must not block.
+   */
+  readonly on?: 'kernel' | 'stack' | undefined
+  readonly cwd?: string | undefined
+  /** Variables that are added to those of this process. */
+  readonly env?: Readonly<Record<string, string>> | undefined
+  /** All of the program's standard input. */
+  readonly input?: string | Uint8Array | undefined
+  /** Ends the program and its children. */
+  readonly signal?: AbortSignal | undefined
+  /**
+   * Most bytes of stdout, and of stderr. Default: 16 MiB. Beyond it `exec` fails, and `spawn` forgets the oldest
+   * output.
+   */
+  readonly maxBuffer?: number | undefined
+}
+
+/** The options of a lab's `exec`. */
+export interface LabExecOptions extends LabSpawnOptions {
+  /** With false, a program that fails gives its result instead of an error. */
+  readonly reject?: boolean | undefined
+  /** Time after which the program is ended, and the call fails with `ERR_TIMED_OUT`, in ms. */
+  readonly timeout?: number | undefined
+}
+
+const SHARED = {
+  on: v.picklist(['kernel', 'stack']),
+  cwd: v.string(),
+  env: v.record(v.string(), v.string()),
+  input: v.union([v.string(), v.instance(Uint8Array)]),
+  signal: v.instance(AbortSignal),
+  maxBuffer: whole(1, 2 ** 28),
+}
+const SCHEMAS = {
+  spawn: optional(SHARED),
+  exec: optional({ ...SHARED, reject: v.boolean(), timeout: whole(1, 2 ** 31 - 1) }),
+}
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function checkProgram(call: 'exec' | 'spawn', command: unknown, options: unknown): void {
+  if (
+    !v.is(v.tupleWithRest([v.pipe(v.string(), v.nonEmpty())], v.string()), command) ||
+    Array.isArray(options)
+  )
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      `${call} needs the program and its arguments as one list of strings`,
+      {
+        hint: `write ${call}(node, ['curl', url]), or for a shell ${call}(node, ['sh', '-c', line])`,
+      },
+    )
+  checkCallOptions(call, SCHEMAS[call], options)
+}

@@ -1,0 +1,29 @@
+/** A program that has been started on a node, on the kernel or on the stack. */
+import type { Readable, Writable } from 'node:stream'
+
+/** How a program in a lab has ended. */
+export interface LabExit {
+  /** Null if a signal ended the program. */
+  readonly exitCode: number | null
+  readonly signal: NodeJS.Signals | null
+}
+
+export interface StartedProgram {
+  readonly pid: number
+  readonly stdin: Writable
+  readonly stdout: Readable
+  readonly stderr: Readable
+  /** Never rejects. */
+  readonly exited: Promise<LabExit>
+  /** A likely cause if the program fails. */
+  readonly advice: string | null
+  kill(signal: NodeJS.Signals): void
+  /** True if the program, or one of its children, accepts TCP connections on this port. */
+  listens(port: number): Promise<boolean>
+  /** Resolves once the servers that the program has opened so far can be reached. */
+  settle(): Promise<void>
+  /** Call it after the exit. @throws StackError if data that the program has sent is lost */
+  finish(): Promise<void>
+  /** Ends the program and its children: with SIGTERM, and then with SIGKILL. */
+  end(): Promise<void>
+}

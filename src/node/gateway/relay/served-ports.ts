@@ -1,0 +1,138 @@
+/** Makes a guest's TCP servers those of the node outside: that node listens on each port on which the guest does. */
+import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
+import { makeCounters } from '../../../stack/base/counters.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
+import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
+import type { Node } from '../../node.ts'
+import { guestSockets } from '../faults/guest-resets.ts'
+import type { GatewayPart } from '../types.ts'
+import type { OutsideNode } from './through-node.ts'
+
+/** Time between two looks at the guest's sockets, in ms. Linux reports no new listener by itself. */
+const LOOK_MS = 100
+
+interface ServedPort {
+  readonly listener: TcpListener
+  /** Resolves with null once the node listens, or with the reason why it does not. */
+  readonly opened: Promise<StackError | null>
+  /** The addresses at which the guest listens. */
+  addresses: readonly string[]
+}
+
+export class ServedPorts implements GatewayPart {
+  readonly counters = makeCounters(['accepted'])
+  private readonly inside: Node
+  private readonly outside: OutsideNode
+  private readonly pid: number
+  private readonly guestAddresses: readonly string[]
+  private readonly ports = new Map<number, ServedPort>()
+  /** The ports on which the guest listens at any address. */
+  private listening: ReadonlySet<number> = new Set()
+  private timer: NodeJS.Timeout | null
+
+  /** @param pid - a process in the guest */
+  constructor(inside: Node, outside: OutsideNode, pid: number, guestAddresses: readonly string[]) {
+    this.inside = inside
+    this.outside = outside
+    this.pid = pid
+    this.guestAddresses = guestAddresses
+    this.timer = setInterval(() => this.look(), LOOK_MS).unref()
+  }
+
+  /** Resolves once the node listens on all ports on which the guest listens now. */
+  async settle(): Promise<void> {
+    this.look()
+    await Promise.all([...this.ports.values()].map(({ opened }) => opened))
+  }
+
+  /** @throws StackError if the guest listens on the port, and the node cannot serve it */
+  async serves(port: number): Promise<boolean> {
+    await this.settle()
+    if (!this.listening.has(port)) return false
+    const served = this.ports.get(port)
+    if (served === undefined)
+      throw new StackError(
+        'ERR_ADDR_NOT_AVAILABLE',
+        `port ${port} is open only on the program's own loopback`,
+        {
+          hint: 'let the program listen on 0.0.0.0 or ::',
+        },
+      )
+    const failure = await served.opened
+    if (failure !== null) throw failure
+    return true
+  }
+
+  private look(): void {
+    if (this.timer === null) return
+    const wanted = new Map<number, string[]>()
+    const listeners = this.guestListeners()
+    for (const { address, port } of listeners)
+      if (!isLoopback(parseAddress(address)!)) wanted.set(port, [...(wanted.get(port) ?? []), address])
+    this.listening = new Set(listeners.map(({ port }) => port))
+    for (const [port, { listener }] of this.ports)
+      if (!wanted.has(port)) {
+        listener.close()
+        this.ports.delete(port)
+      }
+    for (const [port, addresses] of wanted) {
+      if (!this.ports.has(port)) this.listen(port, addresses)
+      this.ports.get(port)!.addresses = addresses
+    }
+  }
+
+  private guestListeners(): { address: string; port: number }[] {
+    try {
+      return guestSockets(this.pid).flatMap(({ local, listenerInode }) => (listenerInode ? local : []))
+    } catch {
+      // The process has ended.
+      return []
+    }
+  }
+
+  private listen(port: number, addresses: readonly string[]): void {
+    const { client } = this.outside
+    const listener = TcpListener.open(client.runtime, { port, reuseAddress: true, service: null })
+    const opened = new Promise<StackError | null>(resolve => {
+      listener.onOpen = error => {
+        if (error === null) return resolve(null)
+        const text = `the node ${client.node.name} cannot listen on the program's port ${port}: ${error.message}`
+        this.inside.events.add('warn', 'gateway.not-served', text)
+        resolve(new StackError(error.code, text, { cause: error }))
+      }
+    })
+    const served: ServedPort = { listener, opened, addresses }
+    this.ports.set(port, served)
+    listener.onConnection = () => {
+      for (let outer = listener.accept(); outer !== null; outer = listener.accept()) {
+        this.counters.accepted++
+        this.outside.carryInward(outer, this.inside, this.call(outer, port, served))
+      }
+    }
+  }
+
+  /** The program sees its client's own address and port, where the guest can send to these. */
+  private call({ remote }: TcpConnection, port: number, { addresses }: ServedPort): TcpConnection {
+    const client = remote.address.replace(/^::ffff:(?=.*\.)/, '')
+    const isV6 = (address: string): boolean => address.includes(':')
+    const hasV6 = addresses.some(isV6)
+    const address = this.guestAddresses.find(one => isV6(one) === (isV6(client) && hasV6))!
+    const { runtime } = this.inside
+    if (isV6(client) === isV6(address) && !isLoopback(parseAddress(client)!))
+      try {
+        return TcpConnection.connect(runtime, { address, port, localAddress: client, localPort: remote.port })
+      } catch {
+        // An earlier connection still has the client's port.
+        return TcpConnection.connect(runtime, { address, port, localAddress: client })
+      }
+    return TcpConnection.connect(runtime, { address, port })
+  }
+
+  close(): void {
+    if (this.timer !== null) clearInterval(this.timer)
+    this.timer = null
+    for (const { listener } of this.ports.values()) listener.close()
+    this.ports.clear()
+  }
+}
