@@ -69,7 +69,8 @@ export interface Invocation {
 }
 
 /**
- * @returns an exit code (`EXIT_CODES`); undefined means success, or interrupted if `signal` was aborted
+ * @returns an exit code (`EXIT_CODES`); undefined means success. After a signal the code is 130, unless the command had
+ * reported its result by then, or declares `runsUntilStopped` or `runsProgram` and returns a code.
  * @throws StackError or UsageError, which become an exit code and a message with a hint
  */
 export type CommandRun = (invocation: Invocation) => Promise<number | undefined> | Promise<void>
@@ -95,6 +96,10 @@ export interface CommandSpec {
   readonly isPassThroughAlone?: boolean
   /** With `--json`, the command streams one JSON document per line instead of writing one at the end. */
   readonly streams?: boolean
+  /** Ctrl-C is its normal end, so it chooses its exit code. Any other command fails if a signal cuts it short. */
+  readonly runsUntilStopped?: true | ((args: Arguments) => boolean)
+  /** It passes a signal on to a user's program, whose end decides the exit code. */
+  readonly runsProgram?: true | ((args: Arguments) => boolean)
   /** Only other commands use it: it is not in help, completion or the manual. */
   readonly isInternal?: boolean
   /** For the command of a plug-in: the name of the command before which it is listed. By default it is the last. */

@@ -61,9 +61,13 @@ export class Output {
   private liveText = ''
   private nextProgressAt = 0
   private handedOver = false
+  private isResultEarly = false
+  private readonly signal: AbortSignal | undefined
   private failure: ErrorDocument | null = null
 
-  constructor(host: CommandHost, settings: OutputSettings) {
+  /** @param signal - aborted when the user interrupts */
+  constructor(host: CommandHost, settings: OutputSettings, signal?: AbortSignal) {
+    this.signal = signal
     this.host = host
     this.json = settings.json
     this.quiet = settings.quiet
@@ -99,12 +103,13 @@ export class Output {
   }
 
   /**
-   * Reports the command's result.
+   * Reports the command's result. Its work counts as done: a later signal does not make it fail, unless it reports again.
    * @param value - the result as a JSON document
    * @param text - the result as human-readable text
    */
   report(value: unknown, text?: string | (() => string)): void {
     this.document = { value }
+    this.isResultEarly = this.signal?.aborted !== true
     if (text === undefined) return
     const shown = typeof text === 'string' ? text : this.json ? '' : text()
     if (shown !== '') this.line(shown)
@@ -220,6 +225,15 @@ export class Output {
   }
 
   // ---- the end, by the program
+
+  get isHandedOver(): boolean {
+    return this.handedOver
+  }
+
+  /** Whether the last result was reported before any signal. */
+  get hadResultBeforeSignal(): boolean {
+    return this.isResultEarly
+  }
 
   /** Prints a human-readable error on stderr. */
   error(error: ErrorDocument): void {

@@ -6,6 +6,7 @@ import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { type CommandSpec, type GroupSpec, PROGRAM_OPTIONS } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
+import { CUT_SHORT, expectsSignal, isCutShort } from './interruption.ts'
 import { type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
@@ -23,16 +24,20 @@ export function packageVersion(): string {
 }
 
 /** Builds the output from the global flags alone, for use before the command's own options can be parsed. */
-function earlyOutput(argv: readonly string[], host: CommandHost): Output {
+function earlyOutput(argv: readonly string[], host: CommandHost, signal: AbortSignal): Output {
   const end = argv.indexOf('--')
   const own = end < 0 ? argv : argv.slice(0, end)
   const has = (...names: string[]): boolean => names.some(name => own.includes(name))
-  return new Output(host, {
-    json: has('--json'),
-    quiet: has('--quiet', '-q'),
-    verbose: has('--verbose', '-v'),
-    noColor: has('--no-color'),
-  })
+  return new Output(
+    host,
+    {
+      json: has('--json'),
+      quiet: has('--quiet', '-q'),
+      verbose: has('--verbose', '-v'),
+      noColor: has('--no-color'),
+    },
+    signal,
+  )
 }
 
 /** Converts an error for JSON documents. */
@@ -67,9 +72,10 @@ export async function runCli(
   host: CommandHost,
   signal: AbortSignal,
 ): Promise<number> {
-  const out = earlyOutput(argv, host)
+  const out = earlyOutput(argv, host, signal)
   let command: CommandSpec | null = null
   let words: readonly string[] = []
+  let isSignalExpected = false
   try {
     const resolved = resolveCommand(argv, program.commands, program.groups, program.internal)
     if (resolved.kind !== 'command') return await overview(program, resolved, out)
@@ -81,15 +87,20 @@ export async function runCli(
       host.stdout.write(`${commandHelp(command, helpWidth(out.columns))}\n`)
       return EXIT_DONE
     }
+    isSignalExpected = expectsSignal(command, args)
     if (command.needsNoLab) await host.loadNodePlugins?.()
     else if (!command.isLight) await host.loadPlugins?.()
     const run = await command.load()
-    const code = (await run({ args, out, signal, host })) ?? (signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE)
+    const returned = (await run({ args, out, signal, host })) ?? undefined
+    if (!isSignalExpected && isCutShort(returned, out, signal)) return interrupted(command, out, false)
+    const code = returned ?? (isSignalExpected && signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE)
     out.finish(command.name, code, command.streams === true)
     return code
   } catch (error) {
+    if (signal.aborted && (error === signal.reason || (error as Error | null)?.name === 'AbortError'))
+      return interrupted(command, out, isSignalExpected)
     const explained = await blameEndedLab(await blameMissingNode(error, command, words, host), words, host)
-    return fail(explained, command, out, signal)
+    return fail(explained, command, out)
   }
 }
 
@@ -118,12 +129,19 @@ async function blameMissingNode(
     : new UsageError('NODE is missing', hint)
 }
 
-function fail(error: unknown, command: CommandSpec | null, out: Output, signal: AbortSignal): number {
-  if (signal.aborted && (error === signal.reason || (error as Error | null)?.name === 'AbortError')) {
-    const interrupted = { code: 'ERR_INTERRUPTED', message: 'interrupted' }
-    out.finish(command?.name ?? '', EXIT_INTERRUPTED, command?.streams === true, interrupted)
-    return EXIT_INTERRUPTED
-  }
+function interrupted(command: CommandSpec | null, out: Output, isExpected: boolean): number {
+  const { code, message } = CUT_SHORT
+  if (!isExpected) out.error(CUT_SHORT)
+  out.finish(
+    command?.name ?? '',
+    EXIT_INTERRUPTED,
+    command?.streams === true,
+    isExpected ? { code, message } : CUT_SHORT,
+  )
+  return EXIT_INTERRUPTED
+}
+
+function fail(error: unknown, command: CommandSpec | null, out: Output): number {
   const code = exitCodeOfError(error)
   const reported = errorDocument(error)
   const hint =

@@ -132,7 +132,7 @@ function startDocument(version: string, { parameters, streams }: StartLine): Rec
   }
 }
 
-function intervalDocument(line: IntervalLine): Record<string, unknown> {
+export function intervalDocument(line: IntervalLine): Record<string, unknown> {
   const time = { start: line.start, end: line.end, seconds: line.end - line.start }
   const sumFor = (sending: boolean): Record<string, unknown> => {
     const { bytes, bitsPerSecond, retransmits } = intervalSum(line, sending)

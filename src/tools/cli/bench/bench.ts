@@ -94,6 +94,8 @@ export const bench =
       signal,
       onProgress: text => out.progress(text),
     })
+    // The signal has stopped the measured processes, so the last figures may be wrong.
+    signal.throwIfAborted()
     if (isCopies(report) && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
     out.progressDone()
     out.report(report, () => (isCopies(report) ? copiesText(report) : runText(runOf(report))))

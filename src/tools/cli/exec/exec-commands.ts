@@ -115,5 +115,6 @@ export const EXEC_COMMAND: CommandSpec = {
     },
   ],
   isLight: true,
+  runsProgram: true,
   load: async () => (await import('./exec.ts')).exec,
 }

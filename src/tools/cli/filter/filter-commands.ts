@@ -60,6 +60,7 @@ const filter: CommandSpec = {
     },
   ],
   streams: true,
+  runsUntilStopped: args => args.optional('ACTION') === 'trace' && args.number('count') === undefined,
   load: async () => (await import('./filter.ts')).filter,
 }
 

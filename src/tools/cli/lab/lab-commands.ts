@@ -179,6 +179,8 @@ const up: CommandSpec = {
       text: 'Simulate at real-time speed, so that you can use "lab fault" and "ping" on the lab',
     },
   ],
+  // The file may choose the mode inproc. In namespaces, an interrupted start throws.
+  runsUntilStopped: args => !args.flag('dry-run') && !(args.number('pace') && args.number('seconds')),
   load: async () => (await import('./lab-up.ts')).labUp,
 }
 
@@ -363,6 +365,7 @@ const exec: CommandSpec = {
       text: "Run tcpdump on an interface of the lab's plain Linux host",
     },
   ],
+  runsProgram: true,
   load: async () => (await import('./lab-exec.ts')).labExec,
 }
 
@@ -376,6 +379,7 @@ const logs: CommandSpec = {
   },
   examples: [{ command: 'lab logs n1 -f', text: 'Follow the log of n1' }],
   streams: true,
+  runsUntilStopped: args => args.flag('follow'),
   load: async () => (await import('./lab-logs.ts')).labLogs,
 }
 
@@ -446,6 +450,7 @@ const machine: CommandSpec = {
   summary: "answer a request on stdin about this machine's nodes of a lab",
   arguments: [LAB_ARGUMENT],
   examples: [{ command: 'lab-machine big', text: 'Answer one request about the lab named big' }],
+  runsUntilStopped: true,
   load: async () => (await import('./lab-machine.ts')).labMachine,
 }
 

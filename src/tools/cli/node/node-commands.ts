@@ -63,6 +63,7 @@ const nodeInspect: CommandSpec = {
   ],
   streams: true,
   isLight: true,
+  runsUntilStopped: true,
   load: async () => (await import('./node-inspect.ts')).nodeInspect,
 }
 
@@ -150,6 +151,7 @@ const plumb: CommandSpec = {
     { command: 'plumb n1 pop tun0', text: 'Remove the topmost module from a link' },
   ],
   isLight: true,
+  runsUntilStopped: args => args.flag('watch'),
   load: async () => (await import('../plumb/plumb.ts')).plumb,
 }
 
@@ -282,6 +284,7 @@ const capture: CommandSpec = {
     },
   ],
   isLight: true,
+  runsUntilStopped: args => (args.number('count') ?? args.number('seconds')) === undefined,
   load: async () => (await import('./capture.ts')).capture,
 }
 
@@ -408,6 +411,8 @@ const copies: CommandSpec = {
   ],
   streams: true,
   isLight: true,
+  runsUntilStopped: args => args.rest.length === 0 && args.number('count') === undefined,
+  runsProgram: args => args.rest.length > 0,
   load: async () => (await import('./copies.ts')).copies,
 }
 

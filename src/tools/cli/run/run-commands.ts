@@ -21,6 +21,7 @@ const run: CommandSpec = {
     { command: 'run n1 -- node app.js', text: 'Run a web server on the address of n1' },
     { command: 'run lab/n2 -- npm test', text: 'Run a test suite on a lab node' },
   ],
+  runsProgram: true,
   load: async () => (await import('./run.ts')).run,
 }
 
@@ -54,6 +55,8 @@ const socks: CommandSpec = {
     { command: 'socks n1', text: 'Run a proxy for your browser on localhost, port 1080' },
   ],
   isLight: true,
+  runsUntilStopped: args => args.rest.length === 0,
+  runsProgram: args => args.rest.length > 0,
   load: async () => (await import('./socks.ts')).socks,
 }
 

@@ -1,4 +1,5 @@
 /** `putnext curl`: fetches a URL through a node's own stack. */
+import { lstatSync, renameSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { STATUS_CODES } from 'node:http'
 import { basename } from 'node:path'
@@ -189,9 +190,23 @@ async function drained(body: Readable): Promise<void> {
   await new Promise(resolve => body.on('close', resolve))
 }
 
+/** Renames an interrupted download, so that nobody takes it for the whole file. @returns the warning */
+function setAside(target: string): string {
+  const partial = `${target}.partial`
+  try {
+    if (lstatSync(target).isFile()) {
+      renameSync(target, partial)
+      return `the download is incomplete, and is kept as ${partial}`
+    }
+  } catch {
+    // The folder may not be writable.
+  }
+  return `the download to ${target} is incomplete`
+}
+
 /** Writes the final response's body to its destination. @param answers - all responses, including redirects */
 async function deliver(
-  { args, out, host }: Invocation,
+  { args, out, host, signal }: Invocation,
   step: RequestParts,
   answers: readonly HttpAnswer[],
   target: string | null,
@@ -221,7 +236,10 @@ async function deliver(
       pipeline(source, file).catch(error => {
         throw error.syscall === 'write' ? writeError(target, error) : error
       }),
-    ])
+    ]).catch(error => {
+      if (signal.aborted) out.warn(setAside(target))
+      throw error
+    })
   } else {
     if (head !== '' && !out.json) await out.bytes(Buffer.from(head))
     // The loop gets the error, also that of a body which has failed already.

@@ -65,16 +65,31 @@ function datagramText({ jitterMs, lost, packets }: DatagramFigures): string {
   return `${jitterMs.toFixed(3)} ms  ${lost}/${packets} (${percent < 0.01 ? '0' : percent.toPrecision(2)}%)`
 }
 
-export function intervalText(line: IntervalLine): string {
-  const { start, end, streams, omitted } = line
+export const intervalText = (line: IntervalLine): string =>
+  intervalRows(line, () => (line.omitted ? '  (omitted)' : ''))
+
+/** The summary of a test that was cut short. @param totals - all its intervals as one */
+export function soFarText(totals: IntervalLine): string {
+  const streams = totals.streams.map(stream => ({ ...stream, figures: null }))
+  const rows = intervalRows(
+    { ...totals, streams },
+    sending => `  ${sending ? 'sender' : 'receiver'} (cut short)`,
+  )
+  return `${endHead(ofDatagrams(streams))}\n${rows}`
+}
+
+const endHead = (isUdp: boolean): string =>
+  `${RULE}\n[ ID] Interval            Transfer     Bitrate         ${isUdp ? 'Jitter    Lost/Total Datagrams' : 'Retr'}`
+
+function intervalRows(line: IntervalLine, note: (sending: boolean) => string): string {
+  const { start, end, streams } = line
   const isUdp = ofDatagrams(streams)
   const both = isBoth(streams)
-  const note = omitted ? '  (omitted)' : ''
   const lines = streams.map(({ number, sending, bytes, retransmits, figures, datagrams }) => {
     const again = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
     const fared = datagrams === null ? '' : datagramText(datagrams)
     const cwnd = figures === null ? '' : bytesText(figures.cwndBytes).padStart(12)
-    const rest = `${role(both, sending)}${again}${cwnd}${fared}${note}`
+    const rest = `${role(both, sending)}${again}${cwnd}${fared}${note(sending)}`
     return row(idOf(number), start, end, bytes, rate(bytes, end - start), rest)
   })
   for (const sending of [true, false]) {
@@ -83,7 +98,9 @@ export function intervalText(line: IntervalLine): string {
     const again = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
     const sum = datagramSum(streams, sending)
     const fared = sum === null ? '' : datagramText(sum)
-    lines.push(row('SUM', start, end, bytes, bitsPerSecond, `${role(both, sending)}${again}${fared}${note}`))
+    lines.push(
+      row('SUM', start, end, bytes, bitsPerSecond, `${role(both, sending)}${again}${fared}${note(sending)}`),
+    )
   }
   return lines.join('\n')
 }
@@ -100,8 +117,7 @@ export function endText(line: EndLine): string {
   // UDP has no retransmissions, so that column shows jitter.
   const isUdp = ofDatagrams(streams)
   const both = isBoth(streams)
-  const more = isUdp ? 'Jitter    Lost/Total Datagrams' : 'Retr'
-  const lines = [RULE, `[ ID] Interval            Transfer     Bitrate         ${more}`]
+  const lines = [endHead(isUdp)]
   const add = (
     id: string,
     sending: boolean,

@@ -4,6 +4,7 @@ import type { IperfOptions } from '../../../node/control/requests.ts'
 import type { EndLine, IntervalLine, IperfLine, StartLine } from '../../../node/services/iperf/lines.ts'
 import { iperfDocument } from '../../../node/services/iperf/report.ts'
 import { callName } from '../../../stack/base/call-name.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { parseRate } from '../../../stack/base/text/units.ts'
 import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
@@ -11,7 +12,8 @@ import { EXIT_DONE, UsageError } from '../exit-codes.ts'
 import { packageVersion } from '../program.ts'
 import { findHost } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
-import { endText, intervalText, startText } from './iperf-text.ts'
+import { endSoFar, totalsSoFar } from './iperf-so-far.ts'
+import { endText, intervalText, soFarText, startText } from './iperf-text.ts'
 
 const CLIENT_ONLY = [
   'time',
@@ -41,23 +43,37 @@ export const iperf: CommandRun = async invocation => {
   const test = new ShownTest(invocation, raw)
   // Show a waiting message: the other side's results arrive some time after the last interval.
   let stopWaiting = out.waiting(name === undefined ? 'waiting for the node' : `waiting for ${name}`)
+  const isOneTest = name !== undefined || args.flag('one-off')
+  let failure: unknown = null
   try {
     for await (const line of linesOf(invocation, options)) {
       stopWaiting()
+      if (isOneTest && line.kind === 'failed') throw new StackError('ERR_CONN_ABORTED', line.reason)
       test.take(line)
+      if (isOneTest && line.kind === 'end') break
       if (name !== undefined) stopWaiting = out.waiting(`waiting for ${name}`)
     }
   } catch (error) {
-    if (!signal.aborted) throw error
+    if (!signal.aborted && !test.isRunning) throw error
+    failure = error
   } finally {
     stopWaiting()
   }
-  const documents = test.documents()
+  const reason = signal.aborted
+    ? 'interrupted'
+    : failure instanceof Error
+      ? failure.message
+      : 'the node has ended'
+  const isUnfinished = test.isRunning || (isOneTest && test.documents.length === 0)
+  if (test.isRunning) test.cutShort(reason)
+  const { documents } = test
   const document = name === undefined ? documents : (documents[0] ?? {})
   if (raw) for (const one of documents) host.stdout.write(`${JSON.stringify(one, null, 2)}\n`)
   else if (name === undefined) out.report({ tests: documents })
   else out.report(document)
-  return EXIT_DONE
+  if (signal.aborted || !isUnfinished) return EXIT_DONE
+  const code = failure instanceof StackError ? failure.code : 'ERR_CONN_ABORTED'
+  throw new StackError(code, `the test did not finish: ${reason}`, { cause: failure })
 }
 
 /** A client tries one address at a time, since a server would take a second connection for a part of the test. */
@@ -158,9 +174,10 @@ export function amountOf(option: string, text: string, unit: 1_000 | 1_024): num
 
 /** Prints a test's progress and records it for the JSON output. */
 class ShownTest {
+  /** One for each test that has begun and is over. */
+  readonly documents: Record<string, unknown>[] = []
   private readonly invocation: Invocation
   private readonly silent: boolean
-  private readonly done: Record<string, unknown>[] = []
   private start: StartLine | null = null
   private intervals: IntervalLine[] = []
 
@@ -169,32 +186,46 @@ class ShownTest {
     this.silent = silent
   }
 
+  get isRunning(): boolean {
+    return this.start !== null
+  }
+
+  private say(text: string): void {
+    if (!this.silent) this.invocation.out.line(text)
+  }
+
   take(line: IperfLine): void {
     const { out } = this.invocation
-    const say = (text: string): void => {
-      if (!this.silent) out.line(text)
-    }
     switch (line.kind) {
       case 'listening':
         return out.note(`listening on port ${line.port}; press Ctrl-C to stop`)
       case 'accepted':
-        return say(`Accepted connection from ${line.address}, port ${line.port}`)
+        return this.say(`Accepted connection from ${line.address}, port ${line.port}`)
       case 'start':
         this.start = line
         this.warnOfFragments(line)
-        return say(startText(line))
+        return this.say(startText(line))
       case 'interval':
         this.intervals.push(line)
-        return say(intervalText(line))
+        return this.say(intervalText(line))
       case 'end':
-        say(endText(line))
+        this.say(endText(line))
         this.warnOfOtherControl(line)
         for (const text of line.warnings ?? []) out.warn(text)
         return this.finish(line)
       case 'failed':
-        out.warn(line.reason)
-        return this.finish(null)
+        return this.isRunning ? this.cutShort(line.reason) : out.warn(line.reason)
     }
+  }
+
+  /** Ends the running test with the totals so far. Its document gets an `error`, as that of iperf3 does. */
+  cutShort(reason: string): void {
+    const totals = totalsSoFar(this.intervals)
+    if (totals !== null) this.say(soFarText(totals))
+    const when = totals === null ? 'before its first interval ended' : `after ${totals.end.toFixed(2)} s`
+    const error = `the test was cut short ${when}: ${reason}`
+    this.invocation.out.warn(error)
+    this.finish(null, { end: totals === null ? {} : endSoFar(totals), error })
   }
 
   /** Warns if datagrams may be fragmented, as iperf3 does. */
@@ -216,15 +247,10 @@ class ShownTest {
         )
   }
 
-  private finish(end: EndLine | null): void {
-    if (this.start !== null) this.done.push(iperfDocument(packageVersion(), this.start, this.intervals, end))
+  private finish(end: EndLine | null, more: object = {}): void {
+    if (this.start !== null)
+      this.documents.push({ ...iperfDocument(packageVersion(), this.start, this.intervals, end), ...more })
     this.start = null
     this.intervals = []
-  }
-
-  /** Returns one document per test. The last test may have been interrupted. */
-  documents(): Record<string, unknown>[] {
-    this.finish(null)
-    return this.done
   }
 }

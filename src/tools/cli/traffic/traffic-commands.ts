@@ -58,6 +58,7 @@ const nc: CommandSpec = {
     { command: 'nc -z n1 10.77.1.1 20-25', text: 'Check which of the ports 20 to 25 are open' },
     { command: 'nc -u n1 10.77.1.1 7', text: 'Exchange datagrams with a UDP echo service' },
   ],
+  runsUntilStopped: args => args.flag('listen') && (args.flag('keep') || args.flag('udp')),
   load: async () => {
     const [{ ncTcp }, { ncUdp }] = await Promise.all([import('./nc-tcp.ts'), import('./nc-udp.ts')])
     return invocation => {
@@ -207,6 +208,7 @@ const serve: CommandSpec = {
     },
   ],
   streams: true,
+  runsUntilStopped: true,
   load: async () => (await import('./serve.ts')).serve,
 }
 
@@ -332,6 +334,7 @@ const iperf: CommandSpec = {
       text: 'Print JSON, with the throughput in result.end.sum_received.bits_per_second',
     },
   ],
+  runsUntilStopped: args => args.flag('server') && !args.flag('one-off'),
   load: async () => (await import('./iperf.ts')).iperf,
 }
 

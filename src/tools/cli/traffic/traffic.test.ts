@@ -300,6 +300,34 @@ describe('cli/serve', () => {
   })
 })
 
+describe('cli: commands that are cut short', () => {
+  it.each(['ping n1 10.0.0.1 -c 1000', 'nc -z n1 10.0.0.1 7-1000', 'nc -u n1 10.0.0.1 7 -w 60s'])(
+    '%s is no success',
+    async line => {
+      const interrupt = new AbortController()
+      const onOutput = (text: string): void => void (/bytes from|open|hello/.test(text) && interrupt.abort())
+      const said = await run(line, { signal: interrupt.signal, stdin: 'hello', onOutput })
+      expect(said).toMatchObject({ code: 130, stderr: expect.stringContaining('cut short') })
+    },
+  )
+
+  it('half a download does not get the name of the file', async () => {
+    const stdin = new PassThrough()
+    stdin.write('HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\nhalf')
+    const [stdout, stderr] = [new PassThrough().resume(), new PassThrough()]
+    const interrupt = new AbortController()
+    const host = { stdin, stdout, stderr, env: { PUTNEXT_STATE_DIR: directory } }
+    const serving = runCli(PROGRAM, ['nc', 'n1', '-l', '8080', '-v'], host, interrupt.signal)
+    await until(() => String(stderr.read()).includes('listening'), 'it listens')
+    const file = join(directory, 'got')
+    const fetching = run(`curl n1 http://10.0.0.1:8080/ -o ${file}`, { signal: interrupt.signal })
+    await until(() => existsSync(file) && readFileSync(file, 'utf8') === 'half', 'a part has arrived')
+    interrupt.abort()
+    expect([(await fetching).code, await serving]).toEqual([130, 130])
+    expect([existsSync(file), readFileSync(`${file}.partial`, 'utf8')]).toEqual([false, 'half'])
+  })
+})
+
 describe('cli/iperf', () => {
   it('against its own service: shown as iperf3 shows it', async () => {
     const said = await run('iperf n1 -c 10.0.0.1 -n 20M -P 2')
@@ -358,14 +386,63 @@ describe('cli/iperf', () => {
     expect(said.stdout).toMatch(/RX .*receiver/)
   })
 
-  it('an interruption tells what was measured so far', async () => {
-    const interrupt = new AbortController()
-    const measuring = run('iperf n1 -c 10.0.0.1 -i 100ms --json', { signal: interrupt.signal })
-    setTimeout(() => interrupt.abort(), 3_000)
-    const { intervals } = (await measuring.then(document)).result as unknown as { intervals: unknown[] }
-    expect(intervals.length).toBeGreaterThan(0)
-    // The server is free for the next one.
-    await until(async () => (await run('iperf n1 -c 10.0.0.1 -n 1M')).code === 0)
+  /** Runs a test of a minute against a server of its own. One side is interrupted once both have two intervals. */
+  async function cutShort(side: 'client' | 'server', flags: { client?: string; server?: string } = {}) {
+    const stops = { client: new AbortController(), server: new AbortController() }
+    const printed = { client: '', server: '' }
+    const start = (who: typeof side, line: string): Promise<Said> =>
+      run(`iperf n1 -p 5300 -i 100ms ${line} ${flags[who] ?? ''}`, {
+        signal: stops[who].signal,
+        onOutput: text => {
+          printed[who] = text
+        },
+      })
+    const serving = start('server', '-s')
+    await until(async () => (await run('nc -z n1 10.0.0.1 5300')).code === 0, 'it listens')
+    const measuring = start('client', '-c 10.0.0.1 -t 60 -b 1M -l 1K')
+    await until(() => Object.values(printed).some(text => text.split('bits/sec').length > 4), 'it measures')
+    stops[side].abort()
+    const client = await measuring
+    if (!flags.server?.includes('-1')) {
+      await until(() => printed.server.includes('cut short'), 'the server has noticed')
+      stops.server.abort()
+    }
+    return { client, server: await serving }
+  }
+
+  it('an interrupted client gives its totals and fails; the server gives its own and goes on', async () => {
+    const { client, server } = await cutShort('client', { client: '--json' })
+    const { result, ...envelope } = JSON.parse(client.stdout)
+    expect(envelope).toMatchObject({ ok: false, exitCode: 130, error: { code: 'ERR_INTERRUPTED' } })
+    const intervals: { sum: { bytes: number; end: number } }[] = result.intervals
+    expect(intervals.length).toBeGreaterThan(1)
+    const bytes = intervals.reduce((all, { sum }) => all + sum.bytes, 0)
+    expect(result.end.sum_sent).toMatchObject({ start: 0, end: intervals.at(-1)!.sum.end, bytes })
+    expect(result.end).not.toHaveProperty('sum_received')
+    expect(result.error).toMatch(/cut short after .*: interrupted/)
+    expect(server).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/ 0\.00-.*receiver \(cut short\)/),
+    })
+  })
+
+  it('a server for one test fails if its client is cut short', async () => {
+    const { client, server } = await cutShort('client', { client: '-u', server: '-1' })
+    expect(client).toMatchObject({ code: 130, stdout: expect.stringContaining('sender (cut short)') })
+    expect(server).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/0\/\d+ .*receiver \(cut short\)/),
+    })
+  })
+
+  it.each([
+    ['', 0],
+    ['-1', 130],
+  ])('an interrupted server "-s %s" exits with %i, and its client fails with totals', async (flag, code) => {
+    const { client, server } = await cutShort('server', { server: flag })
+    expect(server).toMatchObject({ code, stdout: expect.stringContaining('receiver (cut short)') })
+    expect(client).toMatchObject({ code: 1, stdout: expect.stringContaining('sender (cut short)') })
+    expect(client.stderr).not.toContain('is an iperf3 server running')
   })
 
   it.each([

@@ -13,6 +13,7 @@ import { showVerdict } from '../verdict.ts'
 import { findFeed } from './find-feed.ts'
 
 const PROGRESS_MS = 200
+const CUT_SHORT_TEXT = 'the recording was interrupted here, before its planned end'
 
 /** Reports the problems that a recording would show, and for which time series have no row. */
 class SeriesFaults {
@@ -56,7 +57,9 @@ export const labRecord: CommandRun = async invocation => {
   feed.hasPackets = !isSeries
   const faults = new SeriesFaults(text => out.warn(text))
   const deviations = new Map<string, Deviation>()
+  let lastUs = 0
   const take: EntrySink = entries => {
+    lastUs = entries.at(-1)?.us ?? lastUs
     for (const entry of entries)
       if (entry.type === 'finding' && entry.deviation)
         deviations.set(deviationKey(entry.deviation), entry.deviation)
@@ -73,8 +76,12 @@ export const labRecord: CommandRun = async invocation => {
     `${file.entries} ${isSeries ? 'samples' : 'entries'} in ${file.seconds.toFixed(1)} s`
   const progress = setInterval(() => void (file.entries > 0 && out.progress(sum())), PROGRESS_MS)
   out.note(`recording ${feed.outline.name} to ${path}${isLive ? '; press Ctrl-C to stop' : ''}`)
+  let isCutShort = false
   try {
     await feed.run(take, AbortSignal.any([signal, over.signal, file.failed]))
+    // Only a live lab without a limit is recorded until Ctrl-C.
+    isCutShort = signal.aborted && !over.signal.aborted && (!isLive || seconds !== undefined)
+    if (isCutShort) file.take([{ type: 'finding', us: lastUs, text: CUT_SHORT_TEXT, isProblem: true }])
   } finally {
     clearTimeout(limit)
     clearInterval(progress)
@@ -95,5 +102,9 @@ export const labRecord: CommandRun = async invocation => {
     { file: path, entries: file.entries, seconds: file.seconds, verdict },
     isSeries ? sum() : `${sum()}; see them with: putnext view ${path}`,
   )
+  if (isCutShort) {
+    out.warn(`${path} is incomplete: the recording was cut short`)
+    throw signal.reason
+  }
   return faults.hasFailed ? EXIT_FAILED : exitCode
 }

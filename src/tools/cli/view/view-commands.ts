@@ -58,6 +58,7 @@ const view: CommandSpec = {
     { command: 'view storm.jsonl.gz', text: 'Play back a recording' },
   ],
   streams: true,
+  runsUntilStopped: true,
   load: async () => (await import('./view.ts')).view,
 }
 
@@ -108,6 +109,7 @@ export const LAB_RECORD: CommandSpec = {
     },
     { command: 'lab record pair -o pair.jsonl --seconds 60', text: 'Record a running lab for one minute' },
   ],
+  runsUntilStopped: args => args.number('seconds') === undefined,
   load: async () => (await import('./lab-record.ts')).labRecord,
 }
 
@@ -148,6 +150,7 @@ const labWatch: CommandSpec = {
   arguments: [{ name: 'LAB', summary: 'name of a lab on several machines' }],
   examples: [{ command: 'lab-watch big', text: 'Answer each line of JSON with a line of JSON' }],
   streams: true,
+  runsUntilStopped: true,
   load: async () => (await import('./lab-watch.ts')).labWatch,
 }
 

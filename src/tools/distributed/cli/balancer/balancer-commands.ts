@@ -54,6 +54,7 @@ const farm: CommandSpec = {
     },
   ],
   streams: true,
+  runsUntilStopped: args => args.flag('watch'),
   load: async () => (await import('./farm.ts')).farm,
 }
 

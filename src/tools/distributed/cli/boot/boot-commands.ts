@@ -93,6 +93,7 @@ const nodeBoot: CommandSpec = {
       text: 'Join a centre directly, without a boot service and without root',
     },
   ],
+  runsUntilStopped: true,
   load: async () => (await import('./node-boot.ts')).nodeBoot,
 }
 

@@ -35,6 +35,7 @@ const watch: CommandSpec = {
   options,
   examples: [{ command: 'cluster watch n1', text: 'Watch the cluster until you press Ctrl-C' }],
   streams: true,
+  runsUntilStopped: true,
   load: async () => (await import('./cluster-work.ts')).clusterWatch,
 }
 

@@ -80,6 +80,8 @@ const remoteConsole: CommandSpec = {
   ],
   streams: true,
   isLight: true,
+  runsUntilStopped: args => args.flag('follow') || args.flag('watch'),
+  runsProgram: args => !['log', 'plumbing', 'list'].includes(args.optional('CONSOLE') ?? ''),
   load: async () => (await import('./console.ts')).remoteConsole,
 }
 

@@ -56,6 +56,7 @@ const start: CommandSpec = {
     },
   ],
   streams: true,
+  runsUntilStopped: true,
   load: async () => (await import('./course-start.ts')).courseStart,
 }
 

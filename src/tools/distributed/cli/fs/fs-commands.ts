@@ -187,6 +187,7 @@ const lock: CommandSpec = {
       text: 'Run a script while only the client 10.77.1.1 can change report.txt',
     },
   ],
+  runsProgram: true,
   load: async () => (await import('../lease/lease-run.ts')).fsLock,
 }
 

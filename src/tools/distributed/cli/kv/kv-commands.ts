@@ -100,6 +100,7 @@ const watch: CommandSpec = {
     { command: 'kv watch n1 stock/', text: 'Watch the keys that start with stock/ until you press Ctrl-C' },
   ],
   streams: true,
+  runsUntilStopped: true,
   load: async () => (await import('./kv.ts')).kvWatch,
 }
 
@@ -174,6 +175,7 @@ const save: CommandSpec = {
       text: 'Recover the data from the only member whose disk survived',
     },
   ],
+  runsProgram: true,
   load: async () => (await import('./kv-copy.ts')).kvSave,
 }
 

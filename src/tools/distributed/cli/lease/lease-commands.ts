@@ -83,6 +83,7 @@ export const LEASE_RUN: CommandSpec = {
       text: 'Fail immediately if another program holds the lease',
     },
   ],
+  runsProgram: true,
   load: async () => (await import('./lease-run.ts')).leaseRun,
 }
 

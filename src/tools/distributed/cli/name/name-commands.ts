@@ -33,6 +33,7 @@ const watch: CommandSpec = {
   arguments: [NODE, SERVICE],
   options,
   examples: [{ command: 'name watch n1 web', text: 'Watch the service web until you press Ctrl-C' }],
+  runsUntilStopped: true,
   load: async () => (await import('./name.ts')).nameWatch,
 }
 
@@ -102,6 +103,7 @@ const register: CommandSpec = {
       text: 'Register a database, with pg_isready as the health check',
     },
   ],
+  runsUntilStopped: true,
   load: async () => (await import('./name-register.ts')).nameRegister,
 }
 

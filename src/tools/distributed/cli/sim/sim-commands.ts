@@ -142,6 +142,7 @@ const simReplay: CommandSpec = {
     },
   ],
   streams: true,
+  runsUntilStopped: args => args.flag('view'),
   load: async () => (await import('./sim-lab.ts')).simReplay,
 }
 
