@@ -125,7 +125,7 @@ describe('cli/interruption: labs whose file decides whether they end', () => {
     writeFileSync(
       file,
       `{ version: 1, name: cut, mode: ${mode}, nodes: { a: {}, b: {} }, links: [a -- b], ` +
-        'events: [{ at 0s: cut a--b }, { at 3000s: heal a--b }] }',
+        'events: [{ at 0s: cut a--b }, { at 3000s: cut a--b }] }',
     )
     return { folder, file, env: { PUTNEXT_STATE_DIR: folder } }
   }

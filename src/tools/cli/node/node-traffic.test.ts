@@ -71,7 +71,7 @@ describe('cli/ping', () => {
       signal: interrupt.signal,
       onOutput: stdout => void (stdout.includes('bytes from') && interrupt.abort()),
     })
-    expect(said.code).toBe(0)
+    expect(said.code).toBe(130)
     expect(said.stdout).toContain('ping statistics')
   })
 })

@@ -175,7 +175,6 @@ const save: CommandSpec = {
       text: 'Recover the data from the only member whose disk survived',
     },
   ],
-  runsProgram: true,
   load: async () => (await import('./kv-copy.ts')).kvSave,
 }
 
