@@ -85,7 +85,7 @@ describe('cli/interruption: the exceptions', () => {
         'lab up, name register, name watch, nc, node boot, node inspect, node run, plumb, serve, sim replay, socks, view',
     )
     expect(namesWith('runsProgram')).toBe(
-      'console, copies, exec, fs lock, kv lock, lab exec, lease run, run, socks',
+      'console, copies, exec, fs lock, job submit, kv lock, lab exec, lease run, run, socks',
     )
   })
 

@@ -98,6 +98,7 @@ const submit: CommandSpec = {
     },
     { command: 'job submit n1 --nodes 3 -- hostname', text: 'Run a program on three nodes at once' },
   ],
+  runsProgram: args => args.flag('wait'),
   load: async () => (await import('./job.ts')).jobSubmit,
 }
 
