@@ -84,10 +84,10 @@ function rowOf({ name, address, cpus, roundTrips, dropped, tunnels }: MachineSta
   ]
 }
 
-export function machineLines(machines: readonly MachineStatus[]): string[] {
+export function machineLines(machines: readonly MachineStatus[], width: number): string[] {
   const head = ['MACHINE', 'ADDRESS', 'CPUS', 'ROUND TRIPS', 'FRAMES SENT', 'RECEIVED', 'LOST', 'DROPPED']
   const problems = machines.flatMap(({ name, problem }) =>
     problem === undefined ? [] : `${name}: ${problem}`,
   )
-  return [tableText([head, ...machines.map(rowOf)]), ...problems]
+  return [tableText([head, ...machines.map(rowOf)], width), ...problems]
 }

@@ -13,10 +13,22 @@ import type { Output } from './output.ts'
  */
 type OptionType = 'flag' | 'string' | 'integer' | 'number' | 'duration' | 'size'
 
+/** What the user has typed so far of a command that is being completed. */
+export interface TypedLine {
+  readonly positionals: readonly string[]
+  /** Values of options, by name. */
+  readonly options: Readonly<Record<string, string | undefined>>
+  /** The beginning of the value to complete. */
+  readonly current: string
+  readonly env: CommandHost['env']
+}
+
 /** The words that completion offers for an argument or for the value of an option. The command checks them itself. */
 export interface Completable {
   /** Loads the fixed values from the code that declares them. */
   readonly values?: () => Promise<readonly string[]>
+  /** Finds names that depend on the rest of the line, such as the links of its node. If it fails, none is offered. */
+  readonly related?: (line: TypedLine) => Promise<readonly string[]>
   /** A path is valid too, so files are offered beside the {@link values}. */
   readonly orFile?: boolean
 }

@@ -21,8 +21,9 @@ const nodes = [
   { name: 'n1', kind: 'stack' },
   { name: 'host', kind: 'linux' },
 ]
+const links = [{ name: 'wan', ends: nodes.map(({ name }) => ({ node: name, interface: 'eth0' })) }]
 writeFileSync(lab.journal, '')
-writeFileSync(join(lab.path, 'lab.json'), JSON.stringify({ name: 'pair', mode: 'netns', nodes }))
+writeFileSync(join(lab.path, 'lab.json'), JSON.stringify({ name: 'pair', mode: 'netns', nodes, links }))
 writeFileSync(join(lab.path, 'n1.sock'), '')
 
 /** @param line - the words after `putnext`; a space at its end begins a new word */
@@ -48,7 +49,9 @@ describe('putnext complete', () => {
     ['ping n1 --cou', '--count'],
     ['ping ', 'n1 pair/n1'],
     ['ping -c 3 n', 'n1'],
-    ['ping n1 ', ''],
+    ['ping n1 ', 'host'],
+    ['iperf pair/n1 -c ', 'host'],
+    ['nc n1 host ', ''],
     ['ping -c ', ''],
     ['lab down ', 'pair'],
     ['lab exec h', 'host'],
@@ -60,6 +63,20 @@ describe('putnext complete', () => {
     ['lab up --mode=in', '--mode=inproc'],
     ['module new hop --kind co', 'connection congestion'],
     ['lab fault par', 'partition'],
+    ['lab fault down ', 'pair/wan wan'],
+    ['lab fault down wan ', ''],
+    ['lab fault reset w', 'wan'],
+    ['lab fault down wan --from ', 'n1 host'],
+    ['lab fault kill ', 'host n1 pair/host pair/n1'],
+    ['lab fault --lab other kill ', ''],
+    ['lab fault ping n1 h', 'host'],
+    ['lab fault partition n1,h', 'n1,host'],
+    ['lab fault partition n1 n', ''],
+    ['lab fault heal ', ''],
+    ['lab fault nonsense ', ''],
+    ['capture host --at ', 'eth0'],
+    ['capture n1 --at ', ''],
+    ['view pa', 'pair pair/n1 :files'],
     ['lab fault impair n1--n2 --queue ', 'droptail fq_codel'],
     ['exec --impair slow-4', 'slow-4g'],
     ['plumb n1 p', 'push pop'],
@@ -84,6 +101,11 @@ describe('putnext complete', () => {
       expect(firsts).toContain(first)
       expect(await answerTo(name)).toContain(`${second ?? first}\t${summary}\n`)
     }
+  })
+
+  it('offers a target after every fault that takes one', async () => {
+    for (const action of await offered('lab fault '))
+      expect((await offered(`lab fault ${action} `)).length > 0, action).toBe(action !== 'heal')
   })
 
   it('has values for each argument that selects an action or a scenario', async () => {

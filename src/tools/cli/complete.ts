@@ -12,6 +12,7 @@ import {
   type NamesKind,
   type OptionSpec,
   PROGRAM_OPTIONS,
+  type TypedLine,
 } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import { FILES_TOO } from './completion.ts'
@@ -30,7 +31,9 @@ interface Offers {
   readonly orFile?: boolean | undefined
 }
 
-type ValueSource = Pick<OptionSpec, 'choices' | 'values' | 'orFile'> & { names?: NamesKind | undefined }
+type ValueSource = Pick<OptionSpec, 'choices' | 'values' | 'related' | 'orFile'> & {
+  names?: NamesKind | undefined
+}
 
 const NOTHING: Offers = { words: [] }
 
@@ -88,15 +91,22 @@ async function offersOfCommand(
     strict: false,
     tokens: true,
   })
-  const valuesOfOption = (name: string): Promise<Offers> =>
-    valueOffers({ ...specs[name], names: NAMES_OF_PLACEHOLDER[specs[name]?.value ?? ''] }, host)
+  const options = Object.fromEntries(
+    tokens.flatMap(one => (one.kind === 'option' ? [[one.name, one.value]] : [])),
+  )
+  const line: TypedLine = { positionals, options, current: current.replace(/^--[^=]+=/, ''), env: host.env }
+  const valuesOfOption = (name: string): Promise<Offers> => {
+    const spec = specs[name]
+    const names = spec?.related === undefined ? NAMES_OF_PLACEHOLDER[spec?.value ?? ''] : undefined
+    return valueOffers({ ...spec, names }, line, host)
+  }
   const isTerminated = tokens.some(({ kind }) => kind === 'option-terminator')
   if (isTerminated && command.passThrough !== undefined) return NOTHING
   const last = tokens.at(-1)
   if (last?.kind === 'option' && last.value === undefined && (specs[last.name]?.type ?? 'flag') !== 'flag')
     return valuesOfOption(last.name)
   if (isTerminated || !current.startsWith('-'))
-    return valueOffers(argumentAt(command, positionals.length), host)
+    return valueOffers(argumentAt(command, positionals.length), line, host)
   const [prefix, name] = /^--([^=]+)=/.exec(current) ?? []
   if (name === undefined) return optionOffers(specs)
   const { words } = await valuesOfOption(name)
@@ -111,11 +121,16 @@ function optionOffers(specs: Readonly<Record<string, OptionSpec>>): Offers {
   return { words: Object.entries(specs).map(([name, { summary }]) => ({ word: `--${name}`, text: summary })) }
 }
 
-async function valueOffers(source: ValueSource | undefined, host: CommandHost): Promise<Offers> {
-  const { choices = [], values, names, orFile } = source ?? {}
+async function valueOffers(
+  source: ValueSource | undefined,
+  line: TypedLine,
+  host: CommandHost,
+): Promise<Offers> {
+  const { choices = [], values, related, names, orFile } = source ?? {}
   // Plug-ins add values, such as the actions of `lab fault`.
-  if (values !== undefined) await host.loadPlugins?.()
+  if (values !== undefined || related !== undefined) await host.loadPlugins?.()
   const fixed = (await values?.()) ?? choices
   const running = names === undefined ? [] : runningNames(names, host.env)
-  return { words: [...fixed, ...running].map(word => ({ word })), orFile }
+  const found = (await related?.(line).catch(() => [])) ?? []
+  return { words: [...fixed, ...running, ...found].map(word => ({ word })), orFile }
 }

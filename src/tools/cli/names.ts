@@ -2,9 +2,10 @@
 
 import { knownLabs, LabDirectory } from '../../lab/state/lab-directory.ts'
 import { traitsOf } from '../../lab/state/lab-kind.ts'
+import { findLink, type Topology } from '../../lab/topology/topology.ts'
 import { knownNodes } from '../../node/base/find-node.ts'
 import { stateDirectory } from '../../node/base/state-dir.ts'
-import type { CommandRun, NamesKind } from './command.ts'
+import type { CommandRun, NamesKind, TypedLine } from './command.ts'
 import { UsageError } from './exit-codes.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -43,6 +44,40 @@ function labNodes(state: string): string[] {
   )
 }
 
+function topologies(env: Environment, lab?: string): Topology[] {
+  const state = stateDirectory(env)
+  const labs = knownLabs(state).filter(name => name === (lab ?? name))
+  return labs.flatMap(name => new LabDirectory(name, state).readTopology() ?? [])
+}
+
+/** The links or nodes of all labs, or of one. Nodes that are stopped are included. */
+export function namesInLabs(kind: 'links' | 'nodes', env: Environment, lab?: string): string[] {
+  return withBareNames(
+    topologies(env, lab).flatMap(one => one[kind].map(({ name }) => `${one.name}/${name}`)),
+  )
+}
+
+/** The host names that the node in the first argument knows: the other nodes of its lab. */
+export function peerNames({ positionals: [word = ''], env }: TypedLine): string[] {
+  const labs = topologies(env, labOf(word)).map(({ nodes }) => nodes.map(({ name }) => name))
+  return labs.flatMap(names =>
+    names.includes(bareName(word)) ? names.filter(name => name !== bareName(word)) : [],
+  )
+}
+
+/** The nodes at the ends of a link. @param word - `LINK` or `LAB/LINK` */
+export function linkEnds(word: string, env: Environment): string[] {
+  const labs = topologies(env, labOf(word))
+  return labs.flatMap(topology => findLink(topology, bareName(word))?.ends.map(({ node }) => node) ?? [])
+}
+
+/** The names that a lab's node has for its links, such as `eth0`. */
+export function interfacesOf(lab: string, node: string, env: Environment): string[] {
+  const ends = topologies(env, lab).flatMap(({ links }) => links.flatMap(link => link.ends))
+  return ends.flatMap(end => (end.node === node ? end.interface : []))
+}
+
+const labOf = (name: string): string | undefined => /^([^/]*)\//.exec(name)?.[1]
 const bareName = (name: string): string => name.slice(name.indexOf('/') + 1)
 
 /**

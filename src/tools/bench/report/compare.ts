@@ -186,7 +186,7 @@ const nameText = (of: Comparison['of'], name: string): string => (of === 'copies
 const changeText = (change: Trend): string => (change === 'worse' ? 'WORSE' : verdictText(change))
 
 /** @param all - show every figure, not only those that changed */
-export function comparisonText(comparison: Comparison, all: boolean): string {
+export function comparisonText(comparison: Comparison, all: boolean, width = Infinity): string {
   const { of, a, b, rows, onlyInA, onlyInB, tolerance } = comparison
   const shown = all ? rows : rows.filter(({ change }) => change !== 'same' && change !== 'unclear')
   const counts = (['better', 'worse', 'same', 'changed', 'unclear'] as const)
@@ -209,8 +209,8 @@ export function comparisonText(comparison: Comparison, all: boolean): string {
   return [
     `bench ${of}\n${headText('A', a)}\n${headText('B', b)}`,
     `${rows.length} figures: ${counts.map(count => count.join(' ')).join(', ')}. Medians of B over those of A; what differs by ${digits(tolerance * 100)} % or less is the same.`,
-    shown.length === 0 ? '' : textTable({ head: ['', 'A', 'B', 'B / A', 'range', ''], rows: cells }),
-    conclusionsText(comparison),
+    shown.length === 0 ? '' : textTable({ head: ['', 'A', 'B', 'B / A', 'range', ''], rows: cells }, width),
+    conclusionsText(comparison, width),
     only('A', onlyInA),
     only('B', onlyInB),
   ]
@@ -221,7 +221,7 @@ export function comparisonText(comparison: Comparison, all: boolean): string {
 const headText = (letter: string, { name, machine, startedAt, commit, rounds }: RunHead): string =>
   `${letter}: ${name}, ${startedAt.slice(0, 10)}${commit === null ? '' : `, commit ${commit.slice(0, 12)}`}, ${counted(rounds, 'round')}; ${machine}`
 
-function conclusionsText({ of, conclusions, concluded }: Comparison): string {
+function conclusionsText({ of, conclusions, concluded }: Comparison, width: number): string {
   if (concluded === 0) return ''
   if (conclusions.length === 0) return `Both runs come to the same conclusions, all ${concluded}.`
   // An unclear verdict in one run does not contradict the other run.
@@ -232,5 +232,5 @@ function conclusionsText({ of, conclusions, concluded }: Comparison): string {
     verdictText(a),
     verdictText(b),
   ])
-  return `${moved.length} of ${concluded} conclusions moved, and ${undecided.length} only one run could draw:\n${textTable({ head: ['', 'A', 'B'], rows })}`
+  return `${moved.length} of ${concluded} conclusions moved, and ${undecided.length} only one run could draw:\n${textTable({ head: ['', 'A', 'B'], rows }, width)}`
 }

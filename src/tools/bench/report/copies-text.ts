@@ -10,7 +10,8 @@ import { type ResultTable, ratioCell, runText, textTable } from './tables.ts'
 const BAR_CHARACTERS = 40
 const LEGEND = '░ the time without it   █ the time that it adds'
 
-export function copiesText(result: CopiesResult): string {
+export function copiesText(result: CopiesResult, width = Infinity): string {
+  const captioned = (table: ResultTable): string => `${table.caption}\n${textTable(table, width)}`
   const { sentences, slowdowns, tables, notes } = answerOf(result)
   const run = runOf(result)
   const scenarios = run.scenarios.filter(({ name }) => name === 'modules' || name === 'calls')
@@ -19,19 +20,17 @@ export function copiesText(result: CopiesResult): string {
   const isAllInAnswer = tables.length > 0 && result.arms.length === 2
   const parts = [
     sentences.join('\n'),
-    chartText(slowdowns),
+    chartText(slowdowns, width),
     ...tables.map(captioned),
     notes.join('\n'),
-    runText({ ...run, scenarios, ratios }, [armsTable(result)]),
+    runText({ ...run, scenarios, ratios }, width, [armsTable(result)]),
     missingTexts(result).join('\n'),
     ...(isAllInAnswer ? [] : workFigures(result).flatMap(figure => figure.tables.map(captioned))),
   ]
   return parts.filter(Boolean).join('\n\n')
 }
 
-const captioned = (table: ResultTable): string => `${table.caption}\n${textTable(table)}`
-
-function chartText(slowdowns: readonly Slowdown[]): string {
+function chartText(slowdowns: readonly Slowdown[], columns: number): string {
   if (slowdowns.length === 0) return ''
   const most = Math.max(1, ...slowdowns.map(({ ratio }) => ratio.medianOfRatios || 0))
   const width = (times: number): number => Math.ceil((times / most) * BAR_CHARACTERS)
@@ -41,5 +40,5 @@ function chartText(slowdowns: readonly Slowdown[]): string {
   })
   const isRange = slowdowns.some(({ ratio }) => ratio.interval == null)
   const brackets = `( ) ${isRange ? 'the range of the rounds' : 'the 95 % confidence interval'}`
-  return `${SLOWDOWNS_TITLE}${textTable({ head: ['', '', ''], rows })}\n${LEGEND}   ${brackets}`
+  return `${SLOWDOWNS_TITLE}${textTable({ head: ['', '', ''], rows }, columns)}\n${LEGEND}   ${brackets}`
 }

@@ -119,8 +119,11 @@ const plain = (cell: Cell): string =>
   typeof cell === 'string' ? cell : `${cell.value}${cell.range === '' ? '' : ` (${cell.range})`}`
 
 /** Renders a table as text with minimal column widths. The first column is left-aligned, the rest right-aligned. */
-export function textTable({ head, rows, notes = [] }: Omit<ResultTable, 'caption'>): string {
-  return [tableText([head, ...rows.map(row => row.map(plain))], 1), ...notes].join('\n')
+export function textTable(
+  { head, rows, notes = [] }: Omit<ResultTable, 'caption'>,
+  width = Infinity,
+): string {
+  return [tableText([head, ...rows.map(row => row.map(plain))], width, { rightFrom: 1 }), ...notes].join('\n')
 }
 
 export function markdownTable({ head, rows, notes = [] }: Omit<ResultTable, 'caption'>): string {
@@ -132,7 +135,7 @@ export function markdownTable({ head, rows, notes = [] }: Omit<ResultTable, 'cap
 }
 
 /** The human-readable report that a command prints. @param first - tables before those of the scenarios */
-export function runText(run: BenchRun, first: readonly ResultTable[] = []): string {
+export function runText(run: BenchRun, width = Infinity, first: readonly ResultTable[] = []): string {
   const { machine, rounds, seconds, setting, scenarios, ratios, requirements } = run
   const { processor, processors, kernel, node, putnext, load } = machine
   const most = Math.max(rounds, ...run.figures.map(figure => figure.rounds.length))
@@ -146,5 +149,5 @@ export function runText(run: BenchRun, first: readonly ResultTable[] = []): stri
     ...(ratios.length === 0 ? [] : [ratiosTable(ratios)]),
     ...(requirements.length === 0 ? [] : [requirementsTable(requirements)]),
   ]
-  return [head, ...tables.map(table => `${table.caption}\n${textTable(table)}`)].join('\n\n')
+  return [head, ...tables.map(table => `${table.caption}\n${textTable(table, width)}`)].join('\n\n')
 }

@@ -39,7 +39,7 @@ export const benchCompare: CommandRun = async ({ args, out }) => {
     names,
     ...(percent === undefined ? {} : { tolerance: percent / 100 }),
   })
-  out.report(comparison, () => comparisonText(comparison, args.flag('all')))
+  out.report(comparison, () => comparisonText(comparison, args.flag('all'), out.columns))
   for (const warning of comparison.warnings) out.warn(warning)
   const isWorse = comparison.rows.some(({ change }) => change === 'worse')
   return isWorse && args.flag('check') ? EXIT_CHECK_FAILED : EXIT_DONE

@@ -98,7 +98,9 @@ export const bench =
     signal.throwIfAborted()
     if (isCopies(report) && pages !== null) replaceFile(file!, await pages.copiesPageOf(report))
     out.progressDone()
-    out.report(report, () => (isCopies(report) ? copiesText(report) : runText(runOf(report))))
+    out.report(report, () =>
+      isCopies(report) ? copiesText(report, out.columns) : runText(runOf(report), out.columns),
+    )
     for (const warning of report.warnings) out.warn(warning)
     for (const { name, seconds } of 'scenarios' in report ? report.scenarios : [])
       if (seconds !== undefined && seconds !== (args.number('seconds') ?? seconds))

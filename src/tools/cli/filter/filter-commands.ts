@@ -45,6 +45,7 @@ const filter: CommandSpec = {
     link: {
       type: 'string',
       value: 'LINK',
+      related: async line => (await import('../node/link-names.ts')).linkNames(line),
       summary: 'act on the "filter" module of this link',
       fallback: "the node's main filter",
     },

@@ -415,6 +415,7 @@ const fault: CommandSpec = {
       summary:
         'a link such as n1--n2, or a node such as n1. For "partition", give groups of nodes, with commas ' +
         'within a group and spaces between groups. "heal" needs no target',
+      related: async line => (await import('./fault-targets.ts')).faultTargets(line),
       optional: true,
       repeat: true,
     },

@@ -81,7 +81,7 @@ export const labPing: CommandRun = async invocation => {
   out.report(
     { name, asked: results.length, lost: lost.length, ...(sample !== null && { sample }), results },
     () => {
-      const table = names.length > TABLE_NODES ? [] : [tableOf(names, results)]
+      const table = names.length > TABLE_NODES ? [] : [tableOf(names, results, out.columns)]
       const silent = stopped.map(node => `${node} is not running`)
       const missing = lost
         .filter(one => one.stopped === null)
@@ -107,12 +107,15 @@ export const labPing: CommandRun = async invocation => {
 }
 
 /** Formats ping times in ms from each row's node to the first address of each column's node. */
-function tableOf(names: readonly string[], results: readonly Reached[]): string {
+function tableOf(names: readonly string[], results: readonly Reached[], width: number): string {
   const cell = (from: string, to: string): string => {
     const found = results.find(one => one.from === from && one.to === to)
     if (found === undefined) return '.'
     if (!found.isReached) return '-'
     return found.milliseconds!.toFixed(1)
   }
-  return tableText([['ms', ...names], ...names.map(from => [from, ...names.map(to => cell(from, to))])])
+  return tableText(
+    [['ms', ...names], ...names.map(from => [from, ...names.map(to => cell(from, to))])],
+    width,
+  )
 }

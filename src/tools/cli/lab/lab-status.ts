@@ -12,6 +12,7 @@ import { labNameOf } from '../../../lab/state/targets.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
+import { wrapLine } from '../../../stack/base/text/wrap-line.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
 import { UNREAD_PLACE } from '../../../stack/base/verdict-sum.ts'
 import type { CommandRun, Invocation } from '../command.ts'
@@ -29,9 +30,9 @@ function ownProcessLines({ nodes }: LabStatus): string[] {
 }
 
 /** A table of its own, because that of the nodes is wide already. */
-function kernelLines({ nodes }: LabStatus): string[] {
+function kernelLines({ nodes }: LabStatus, width: number): string[] {
   const rows = nodes.flatMap(({ kernel }) => (kernel ? [[kernel.name, kernel.addresses.join(' ')]] : []))
-  return rows.length === 0 ? [] : [tableText([['KERNEL (lab exec)', 'ADDRESSES'], ...rows])]
+  return rows.length === 0 ? [] : [tableText([['KERNEL (lab exec)', 'ADDRESSES'], ...rows], width)]
 }
 
 function statusText(status: LabStatus, out: Output): string {
@@ -53,14 +54,17 @@ function statusText(status: LabStatus, out: Output): string {
   const machine = status.nodes.some(node => node.machine !== undefined) ? ['MACHINE'] : []
   const parts = [
     `${out.style('bold', status.name)} (${status.mode})`,
-    tableText([['NODE', 'KIND', ...machine, 'STATE', 'PID', 'NAMESPACE', 'ADDRESSES'], ...nodes]),
+    tableText(
+      [['NODE', 'KIND', ...machine, 'STATE', 'PID', 'NAMESPACE', 'ADDRESSES'], ...nodes],
+      out.columns,
+    ),
   ]
   parts.push(...ownProcessLines(status))
   for (const { name, problem } of status.nodes) if (problem !== undefined) parts.push(`${name}: ${problem}`)
   if (status.cableProblem !== undefined) parts.push(status.cableProblem)
-  parts.push(...kernelLines(status))
-  if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links]))
-  if (status.machines !== undefined) parts.push(...machineLines(status.machines))
+  parts.push(...kernelLines(status, out.columns))
+  if (links.length > 0) parts.push(tableText([['LINK', 'STATE', 'ENDS', 'IMPAIRED'], ...links], out.columns))
+  if (status.machines !== undefined) parts.push(...machineLines(status.machines, out.columns))
   if (status.partition !== null)
     parts.push(`partition: ${status.partition.map(group => group.join(',')).join(' | ')}`)
   for (const { node, module, packets, reason } of status.wrongPackets ?? [])
@@ -70,7 +74,8 @@ function statusText(status: LabStatus, out: Output): string {
   // Failed queues have lines of their own.
   for (const failure of status.failedModules?.filter(({ kind }) => kind !== 'queue') ?? [])
     parts.push(out.style('red', labFailureText(failure)), `  hint: ${labFailureHint(failure, status.name)}`)
-  return [...parts, ...(status.queueFaults ?? []), ...differenceLines(status)].join('\n')
+  const lines = [...parts, ...(status.queueFaults ?? []), ...differenceLines(status)].join('\n').split('\n')
+  return lines.flatMap(line => wrapLine(line, '  ', out.columns)).join('\n')
 }
 
 /** @returns whether the verdict has passed */

@@ -238,7 +238,10 @@ async function dryRun(topology: Topology, { args, out, host }: Invocation): Prom
   const rows = nodes.map(node => [node.name, node.kind, ...placeOf(node.name), node.addresses.join(' ')])
   const sizes = `${counted(nodes.length, 'node')}, ${counted(links.length, 'link')}`
   const result = { ...describe(topology), ...(change === null ? {} : { change: change.nodes }) }
-  const table = tableText([['NODE', 'KIND', ...(machines ? ['MACHINE'] : []), 'ADDRESSES'], ...rows])
+  const table = tableText(
+    [['NODE', 'KIND', ...(machines ? ['MACHINE'] : []), 'ADDRESSES'], ...rows],
+    out.columns,
+  )
   const found =
     warnings.length === 0 ? 'nothing wrong' : `it can start, with ${counted(warnings.length, 'warning')}`
   const text = `${table}\nlab ${name} (${mode}), ${sizes}: ${found}`

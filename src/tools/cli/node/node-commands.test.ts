@@ -4,14 +4,14 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { HAS_LAYER } from '../../../../test/support/layer.ts'
 import { until } from '../../../../test/support/until.ts'
-import { COMMANDS, GROUPS } from '../../../entry/commands.ts'
+import { COMMANDS, GROUPS, INTERNAL_COMMANDS } from '../../../entry/commands.ts'
 import { tryShim } from '../../../stack/host/shim.ts'
 // Before a test begins: on a busy machine this takes as long as a test may.
 import './node-run.ts'
 import { type RunOptions, runLine, type Said } from '../../../../test/support/cli/run-line.ts'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 
-const PROGRAM = { commands: COMMANDS, groups: GROUPS }
+const PROGRAM = { commands: COMMANDS, groups: GROUPS, internal: INTERNAL_COMMANDS }
 
 let directory: string
 let file: string
@@ -39,7 +39,7 @@ function configFile(name: string, text: string): string {
   return path
 }
 
-const run = (line: string, options: RunOptions = {}): Promise<Said> =>
+const run = (line: string | string[], options: RunOptions = {}): Promise<Said> =>
   runLine(PROGRAM, line, { env, ...options })
 const resultOf = (said: Said): Record<string, never> =>
   (JSON.parse(said.stdout) as { result: Record<string, never> }).result
@@ -210,8 +210,15 @@ describe('cli/plumb', () => {
     writeFileSync(path, hop)
     expect((await run('plumb n1')).stdout).toBe('w0 (up, 10.0.0.1/24)\n├─ ip\n└─ wire\n')
     const pushed = await run(`plumb n1 push w0 ${path} every=3`)
-    expect(pushed.stdout).toBe('w0\n├─ ip\n├─ hop   up 3  {"every":3}\n└─ wire\n')
-    expect((await run('plumb n1 set w0 hop every=4')).stdout).toContain('{"every":4}')
+    expect(pushed.stdout).toBe('w0\n├─ ip\n├─ hop   up 3  every=3\n└─ wire\n')
+    expect((await run('plumb n1 set w0 hop every=4')).stdout).toContain('every=4')
+    for (const [line, words] of Object.entries({
+      'plumb n1 pop w': 'w0',
+      'plumb n1 remove w0 ': 'hop',
+      'route n1 add default --link w': 'w0',
+      'capture n1 --at=w0/': '--at=w0/head\n--at=w0/hop',
+    }))
+      expect((await run(['complete', '--', ...line.split(' ')])).stdout, line).toBe(`${words}\n`)
     expect((await run('plumb n1 show w0 --verbose')).stdout).toContain('up 3, down 0')
     expect((await run('plumb n1 insert w0 hop --below hop')).stdout).toContain('hop#2')
     expect((await run('plumb n1 remove w0 hop#2')).code).toBe(0)
@@ -270,8 +277,8 @@ describe('cli/plumb', () => {
     expect((await run('plumb n1 show tcp')).stdout).toContain('its settings: putnext plumb n1 set tcp')
     expect((await run('plumb n1 set tcp nagle=1')).stderr).toContain('unknown setting "nagle"')
     const { stdout } = await run('plumb n1 show tcp --verbose')
-    expect(stdout).toContain('"receiveBytes":131072')
-    expect(stdout).toContain('"ecn":2')
+    expect(stdout).toContain('receiveBytes=131072')
+    expect(stdout).toContain('ecn=2')
     stop.abort()
     expect((await ended).stderr).toContain('configure on tcp: tcp {"receiveBytes":"128KiB","ecn":2}')
   })
@@ -285,9 +292,9 @@ describe('cli/plumb', () => {
   it('set finds the module that is meant, where only one is', async () => {
     await start()
     await run('plumb n1 push w0 impair loss=1%')
-    expect((await run('plumb n1 set w0 loss=2%')).stdout).toContain('"loss":"2%"')
+    expect((await run('plumb n1 set w0 loss=2%')).stdout).toContain('loss=2%')
     await run('plumb n1 push w0 null')
-    expect((await run('plumb n1 set w0 loss=3%')).stdout).toContain('"loss":"3%"')
+    expect((await run('plumb n1 set w0 loss=3%')).stdout).toContain('loss=3%')
     await run('plumb n1 push w0 impair')
     const said = await run('plumb n1 set w0 loss=4%')
     expect(said.code).toBe(2)

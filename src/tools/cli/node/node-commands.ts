@@ -99,12 +99,19 @@ const plumb: CommandSpec = {
       optional: true,
       values: async () => (await import('../plumb/plumb.ts')).ACTIONS,
     },
-    { name: 'WORDS', summary: 'arguments of the action', optional: true, repeat: true },
+    {
+      name: 'WORDS',
+      summary: 'arguments of the action',
+      optional: true,
+      repeat: true,
+      related: async line => (await import('./link-names.ts')).plumbWords(line),
+    },
   ],
   options: {
     below: {
       type: 'string',
       value: 'LABEL',
+      related: async line => (await import('./link-names.ts')).plumbLabels(line),
       summary: 'with insert: put the new module directly below this module instance',
     },
     'on-fault': {
@@ -158,7 +165,14 @@ const plumb: CommandSpec = {
 const ping: CommandSpec = {
   name: 'ping',
   summary: 'send ICMP echo requests from a node',
-  arguments: [NODE, { name: 'ADDRESS', summary: 'IPv4 or IPv6 address to ping' }],
+  arguments: [
+    NODE,
+    {
+      name: 'ADDRESS',
+      related: async line => (await import('../names.ts')).peerNames(line),
+      summary: 'IPv4 or IPv6 address to ping',
+    },
+  ],
   options: {
     count: {
       type: 'integer',
@@ -243,6 +257,7 @@ const capture: CommandSpec = {
     at: {
       type: 'string',
       value: 'LINK[/LABEL]',
+      related: async line => (await import('./link-names.ts')).jointNames(line),
       summary: 'link to capture on, and the module below which to capture',
       fallback: "the node's first link that can carry packets, between IP and that link's topmost module",
     },
@@ -306,6 +321,7 @@ const inject: CommandSpec = {
     at: {
       type: 'string',
       value: 'LINK[/LABEL]',
+      related: async line => (await import('./link-names.ts')).jointNames(line),
       summary: 'link to inject into, and the module below which to inject',
       fallback: "the node's first link that can carry packets, between IP and that link's topmost module",
     },

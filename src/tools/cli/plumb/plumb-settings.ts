@@ -11,7 +11,6 @@ import {
 } from '../../../stack/transport/setting-ranges.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../../stack/transport/settings.ts'
 import type { Output } from '../output.ts'
-import { wrapLine } from './wrap.ts'
 
 /** Name of the stream that holds the TCP settings. */
 export const TCP_STREAM = 'tcp'
@@ -35,8 +34,7 @@ export async function showTcpSettings(client: ControlClient, out: Output): Promi
       out.style('dim', TCP_SETTING_RANGES[name].text),
     ])
     rows.push(['congestion', values.congestion, 'a name', out.style('dim', CONGESTION_TEXT)])
-    const lines = tableText(rows).split('\n')
-    return lines.flatMap(line => wrapLine(line, '    ', out.columns)).join('\n')
+    return tableText(rows, out.columns, { hasHead: false })
   })
 }
 

@@ -14,6 +14,7 @@ import type { PlumbingRequest } from '../../../node/plumbing/requests.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson, readWord } from '../../../stack/base/text/json.ts'
+import { wrapLine } from '../../../stack/base/text/wrap-line.ts'
 import type { FaultPolicy } from '../../../stack/streams/module.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -23,10 +24,7 @@ import { nodeClient, noteFarPath } from '../remote/node-target.ts'
 import { dismiss, dismissedText, failureLines } from './plumb-failures.ts'
 import { type OlderChoice, olderOf, reload } from './plumb-reload.ts'
 import { showTcpSettings, TCP_STREAM } from './plumb-settings.ts'
-import { wrapLine } from './wrap.ts'
-
-/** Maximum characters of a module's settings shown per line of the tree. */
-const SETTINGS_MAX = 100
+import { settingsText } from './settings-text.ts'
 
 export const ACTIONS = [
   'show',
@@ -345,14 +343,9 @@ function instanceText(out: Output, instance: InstanceView): string {
   ]
   // Show a driver's settings only with --verbose: they can be long, as TCP's are.
   const isReported = settings !== null && (kind === 'module' || (kind === 'driver' && out.verbose))
-  const reported = isReported && !isStopper ? out.style('dim', settingsText(out, settings)) : ''
+  const words = isReported && !isStopper ? settingsText(instance, out.verbose) : ''
+  const reported = words && out.style('dim', words)
   const rare = onlyOn === undefined ? '' : out.style('yellow', `only on thread ${onlyOn.join(', ')}`)
   const failed = isStopper ? out.style('red', 'failed: no data passes') : ''
   return [failed, rare, counted.join(', '), ...waits, reported].filter(text => text !== '').join('  ')
-}
-
-/** Formats settings as JSON, truncated if long. --verbose and --json show them in full. */
-function settingsText(out: Output, settings: unknown): string {
-  const text = JSON.stringify(settings)
-  return out.verbose || text.length <= SETTINGS_MAX ? text : `${text.slice(0, SETTINGS_MAX - 1)}…`
 }

@@ -24,8 +24,18 @@ export const ROUTE_COMMAND: CommandSpec = {
     { name: 'TO', summary: 'destination: an address, a prefix, or the word "default"', optional: true },
   ],
   options: {
-    via: { type: 'string', value: 'ADDRESS', summary: 'address of the next hop' },
-    link: { type: 'string', value: 'LINK', summary: 'outgoing link of the route' },
+    via: {
+      type: 'string',
+      value: 'ADDRESS',
+      summary: 'address of the next hop',
+      related: async line => (await import('../names.ts')).peerNames(line),
+    },
+    link: {
+      type: 'string',
+      value: 'LINK',
+      related: async line => (await import('../node/link-names.ts')).linkNames(line),
+      summary: 'outgoing link of the route',
+    },
     metric: {
       type: 'integer',
       value: 'N',

@@ -172,5 +172,8 @@ async function show(
       one.origin + state,
     ]
   })
-  out.report({ routes }, tableText([['TABLE', 'TO', 'VIA', 'LINK', 'METRIC', 'ORIGIN'], ...rows]))
+  out.report(
+    { routes },
+    tableText([['TABLE', 'TO', 'VIA', 'LINK', 'METRIC', 'ORIGIN'], ...rows], out.columns),
+  )
 }

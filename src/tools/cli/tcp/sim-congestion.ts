@@ -65,7 +65,7 @@ export const simCongestion: CommandRun = async ({ args, out, signal }) => {
     if (signal.aborted) return undefined
   }
   out.progressDone()
-  out.report(result, comparisonTable(result))
+  out.report(result, comparisonTable(result, out.columns))
   if (picture !== undefined) writeFileSync(picture, congestionPlot(result))
   out.note(picture === undefined ? 'to draw this, add --picture FILE.svg' : `wrote ${picture}`)
   return result.links.some(({ failures }) => failures.length > 0) ? EXIT_CHECK_FAILED : EXIT_DONE
@@ -118,7 +118,7 @@ async function controlsOf(words: readonly string[]): Promise<ControlChoice[]> {
   return controls
 }
 
-function comparisonTable({ links }: ControlComparison): string {
+function comparisonTable({ links }: ControlComparison, width: number): string {
   const head = ['  control', 'Mbit/s', 'RTT ms', 'p95 ms', 'resent', 'fairness', 'beside cubic']
   const tables = links.map(({ link, results, failures }) => {
     const rows = results.map(one => [
@@ -131,7 +131,7 @@ function comparisonTable({ links }: ControlComparison): string {
       `${Math.round(100 * one.shareBesideCubic)} %`,
     ])
     const failed = failures.map(({ control, problem }) => `  ${control} FAILED: ${problem}`)
-    return [link, tableText([head, ...rows]), ...failed].join('\n')
+    return [link, tableText([head, ...rows], width), ...failed].join('\n')
   })
   return tables.join('\n\n')
 }

@@ -21,6 +21,8 @@ const nc: CommandSpec = {
     NODE,
     {
       name: 'WHERE',
+      related: async line =>
+        line.positionals.length > 1 ? [] : (await import('../names.ts')).peerNames(line),
       summary:
         'the host and port to connect to, as two arguments. With -l, give only the port. With -z, the ' +
         'port can be a range such as 20-25',
@@ -223,7 +225,13 @@ const iperf: CommandSpec = {
   arguments: [NODE],
   options: {
     server: { type: 'flag', short: 's', summary: 'run as a server until you press Ctrl-C' },
-    client: { type: 'string', short: 'c', value: 'HOST', summary: 'run as a client of the server at HOST' },
+    client: {
+      type: 'string',
+      short: 'c',
+      value: 'HOST',
+      related: async line => (await import('../names.ts')).peerNames(line),
+      summary: 'run as a client of the server at HOST',
+    },
     port: portOption('TCP port of the server', '5201'),
     udp: { type: 'flag', short: 'u', summary: 'use UDP instead of TCP' },
     time: {

@@ -5,7 +5,7 @@ import type { ConnectionEntry, TimelineEntry } from '../../../node/watch/entries
 import { unsampledKey } from '../../../node/watch/node-watch.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { bytesText } from '../../../stack/base/text/size.ts'
-import { tableText } from '../../../stack/base/text/table.ts'
+import { tableRows } from '../../../stack/base/text/table.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { groupsOf } from '../../timeline/bottleneck.ts'
 import { bitsText, usText } from '../../timeline/figures.ts'
@@ -49,7 +49,7 @@ export async function connections(invocation: Invocation): Promise<number | unde
   listed.sort((one, other) => (other.rate ?? 0) - (one.rate ?? 0))
   const isPartial = ends.some(({ own }) => own.some(one => one.isPartial))
   invocation.out.report({ node, connections: listed, isPartial, verdict }, () =>
-    listed.length === 0 ? `${node} has no TCP connections` : textOf(listed),
+    listed.length === 0 ? `${node} has no TCP connections` : textOf(listed, invocation.out.columns),
   )
   if (isPartial) invocation.out.note(`${node} has many connections, so some may be missing here`)
   return showVerdict(invocation.out, verdict, rules) ? undefined : EXIT_CHECK_FAILED
@@ -121,7 +121,7 @@ async function collect(
   })
 }
 
-function textOf(listed: readonly ListedConnection[]): string {
+function textOf(listed: readonly ListedConnection[], width: number): string {
   const rows = listed.map(one => [
     ...[
       one.state,
@@ -146,7 +146,7 @@ function textOf(listed: readonly ListedConnection[]): string {
     'IN FLIGHT',
     'RETRANS',
   ]
-  const [head, ...lines] = tableText([heads, ...rows]).split('\n')
+  const [head, ...lines] = tableRows([heads, ...rows], width)
   const remark = ({ rate, received, sent }: ListedConnection): string =>
     (rate ?? 0) > 0 && received > 2 * sent
       ? '\n  This end mostly receives; RTT to RETRANS describe only what it sends.'

@@ -36,6 +36,9 @@ const view: CommandSpec = {
     {
       name: 'LAB',
       summary: 'lab name, lab file, running node or recording to show; you can omit it if only one lab is up',
+      names: 'labs',
+      orFile: true,
+      related: async ({ env }) => (await import('../names.ts')).runningNames('nodes', env),
       optional: true,
     },
   ],
@@ -76,6 +79,9 @@ export const LAB_RECORD: CommandSpec = {
     {
       name: 'LAB',
       summary: 'lab name, lab file or running node to record; you can omit it if only one lab is up',
+      names: 'labs',
+      orFile: true,
+      related: async ({ env }) => (await import('../names.ts')).runningNames('nodes', env),
       optional: true,
     },
   ],

@@ -38,11 +38,11 @@ export const farm: CommandRun = async invocation => {
     if (backend !== undefined) throw new UsageError('status takes no backend', 'it shows all of them')
     if (!args.flag('watch')) {
       const status = only(await client.farm())
-      return out.report(status, () => statusText(status))
+      return out.report(status, () => statusText(status, out.columns))
     }
     while (!signal.aborted) {
       const status = only(await client.farm())
-      out.record(status, `${statusText(status)}\n`)
+      out.record(status, `${statusText(status, out.columns)}\n`)
       await delay(WATCH_MS, undefined, { signal }).catch(() => {})
     }
     return
@@ -55,7 +55,7 @@ export const farm: CommandRun = async invocation => {
     ...(of === undefined ? {} : { of }),
   }
   const status = only(await client.changeFarm(request))
-  out.report(status, () => statusText(status))
+  out.report(status, () => statusText(status, out.columns))
 }
 
 function refuseIdleFlags(args: Arguments, action: string): void {
@@ -110,7 +110,10 @@ async function placeOf(client: ControlClient, backend: string, only: FarmSelecti
 }
 
 /** Formats the balancer's status for display. */
-export function statusText({ counters, farms, serves, warnings = [] }: BalancerStatus): string {
+export function statusText(
+  { counters, farms, serves, warnings = [] }: BalancerStatus,
+  width = Infinity,
+): string {
   const { broken = 0, evicted = 0, refused = 0 } = counters
   const trouble = [
     ...(serves ? [] : ['this balancer is the standby: it takes over when it gets the lease']),
@@ -123,7 +126,7 @@ export function statusText({ counters, farms, serves, warnings = [] }: BalancerS
     ...(broken === 0 ? [] : [`${counted(broken, 'connection')} ended with their backends`]),
     ...(evicted === 0 ? [] : [`${evicted} connections were forgotten, since there were too many`]),
   ]
-  return [...farms.map(farmText), ...trouble].join('\n')
+  return [...farms.map(farm => farmText(farm, width)), ...trouble].join('\n')
 }
 
 /** Warnings for backends that pass health checks but answer no client. A check uses only the backend's own address. */
@@ -135,13 +138,13 @@ const muteTexts = ({ address, backends, mode }: FarmView): string[] =>
         `${each.address} answers checks, but no client: ${mode === 'direct' ? `it needs the address ${address}, too` : `its replies to ${address} must be routed through this balancer`}`,
     )
 
-function farmText({ address, backends, mode, ports, protocol, service }: FarmView): string {
+function farmText({ address, backends, mode, ports, protocol, service }: FarmView, width: number): string {
   const from = service === null ? '' : `, backends of "${service}"`
   const head = `${address} ${protocol} ${ports.join(', ')} (${mode}${from})`
   if (backends.length === 0) return `${head}\n  no backend serves`
   const most = Math.max(...backends.map(({ share }) => share))
   const counted = mode === 'requests' ? ['REQUESTS', 'IN HAND'] : ['CONNECTIONS']
-  return `${head}\n${tableText([['BACKEND', 'HEALTH', 'SHARE', '', ...counted], ...backends.map(each => rowOf(each, most))])}`
+  return `${head}\n${tableText([['BACKEND', 'HEALTH', 'SHARE', '', ...counted], ...backends.map(each => rowOf(each, most))], width)}`
 }
 
 function rowOf(backend: BackendView, most: number): string[] {

@@ -19,10 +19,10 @@ export const benchCentre: CommandRun = async ({ args, out, signal }) => {
   out.report(report, () =>
     [
       `${nodes} nodes under one centre; simulated time until a changed value is in force on`,
-      tableText([
-        ['change', 'the first', 'half', 'the last', "the centre's CPU"],
-        ...report.rounds.map(rowOf),
-      ]),
+      tableText(
+        [['change', 'the first', 'half', 'the last', "the centre's CPU"], ...report.rounds.map(rowOf)],
+        out.columns,
+      ),
       `limit of ${REACH_LIMIT_MS} ms: ${report.isWithinLimit ? 'met' : 'missed'}`,
       `without changes the centre needs ${(report.idleLoad * 100).toFixed(1)}% of a CPU core; "centre status" takes ${ms(report.statusMs)}`,
     ].join('\n'),

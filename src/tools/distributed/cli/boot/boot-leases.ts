@@ -9,10 +9,10 @@ const ROLES = { server: 'DHCP server', proxy: 'beside another DHCP server', off:
 
 export const bootLeases: CommandRun = async invocation => {
   const listing = await nodeClient(invocation).json<BootListing>('GET', '/boot/leases')
-  invocation.out.report(listing, () => listingText(listing))
+  invocation.out.report(listing, () => listingText(listing, invocation.out.columns))
 }
 
-function listingText({ dhcp, links, nowMs, leases }: BootListing): string {
+function listingText({ dhcp, links, nowMs, leases }: BootListing, width: number): string {
   const rows = leases.map(row => [
     row.mac,
     row.name ?? `not listed${row.hostName === '' ? '' : ` (${row.hostName})`}`,
@@ -20,7 +20,7 @@ function listingText({ dhcp, links, nowMs, leases }: BootListing): string {
     leaseText(row, nowMs),
     row.stepMs === null ? '-' : `${row.step}, ${spanText(nowMs - row.stepMs)} ago`,
   ])
-  const table = tableText([['mac', 'machine', 'address', 'lease', 'last step'], ...rows])
+  const table = tableText([['mac', 'machine', 'address', 'lease', 'last step'], ...rows], width)
   return `${ROLES[dhcp]}, on ${links.join(', ')}\n${rows.length === 0 ? 'no machine has asked yet' : table}`
 }
 

@@ -84,7 +84,10 @@ export const caList: CommandRun = async invocation => {
       ...[`node:${name}`, 'code', timeText(untilMs), list(groups), '-', list(names)],
     ]),
   ]
-  const table = tableText([['holder', 'state', 'until', 'groups', 'serial', 'names'], ...rows])
+  const table = tableText(
+    [['holder', 'state', 'until', 'groups', 'serial', 'names'], ...rows],
+    invocation.out.columns,
+  )
   invocation.out.report({ ...listing, certificates }, `root ${listing.root}\n${table}`)
   for (const line of unconfirmedLines(listing.unconfirmed)) invocation.out.warn(line)
 }

@@ -57,6 +57,6 @@ export const caInit: CommandRun = async ({ args, out }) => {
   ]
   out.report(
     { directory, fingerprint, root: rootFiles, authority: { ...files, untilMs } },
-    `${tableText(rows)}\n\nfingerprint of the root: ${fingerprint}`,
+    `${tableText(rows, out.columns, { hasHead: false })}\n\nfingerprint of the root: ${fingerprint}`,
   )
 }

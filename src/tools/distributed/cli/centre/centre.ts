@@ -114,7 +114,10 @@ export const centreNodes: CommandRun = async invocation => {
   out.report({ nodes }, () =>
     nodes.length === 0
       ? 'no nodes'
-      : tableText([['node', 'address', 'putnext', 'labels', 'state'], ...nodes.map(rowOf)]),
+      : tableText(
+          [['node', 'address', 'putnext', 'labels', 'state'], ...nodes.map(rowOf)],
+          invocation.out.columns,
+        ),
   )
 }
 

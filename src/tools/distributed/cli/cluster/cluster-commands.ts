@@ -56,7 +56,11 @@ const add: CommandSpec = {
     'command fails after the node was added, the node stays a member without a vote, and gets one when it has caught up.',
   arguments: [
     NODE,
-    { name: 'NEW', summary: 'name of the node to add, or its address if it runs on another machine' },
+    {
+      name: 'NEW',
+      names: 'nodes',
+      summary: 'name of the node to add, or its address if it runs on another machine',
+    },
   ],
   options,
   examples: [{ command: 'cluster add n1 n4', text: 'Add n4 to the store of which n1 is a member' }],
@@ -99,7 +103,15 @@ const witness: CommandSpec = {
     `${WAITS}\n\n` +
     'A witness node needs this in its configuration file:\n\n' +
     '    services: {witness: {directory: DIRECTORY}}',
-  arguments: [NODE, { name: 'PLACE', summary: 'node name, address or directory of the witness, or "none"' }],
+  arguments: [
+    NODE,
+    {
+      name: 'PLACE',
+      names: 'nodes',
+      orFile: true,
+      summary: 'node name, address or directory of the witness, or "none"',
+    },
+  ],
   options,
   examples: [
     {

@@ -38,7 +38,7 @@ export interface FoundCluster {
 export const clusterStatus: CommandRun = async invocation => {
   const { name, cluster } = await findCluster(invocation)
   const reported = describeCluster(cluster)
-  invocation.out.report({ cluster: name, ...reported }, () => textOf(name, reported))
+  invocation.out.report({ cluster: name, ...reported }, () => textOf(name, reported, invocation.out.columns))
 }
 
 export const clusterWatch: CommandRun = async invocation => {
@@ -47,7 +47,7 @@ export const clusterWatch: CommandRun = async invocation => {
   let last = ''
   const report = (): void => {
     const reported = describeCluster(cluster)
-    const text = textOf(name, reported)
+    const text = textOf(name, reported, invocation.out.columns)
     if (text !== last) out.record({ cluster: name, ...reported }, last === '' ? text : `\n${text}`)
     last = text
   }
@@ -118,9 +118,13 @@ async function onlyOne(store: StoreClient): Promise<string> {
   return name
 }
 
-function textOf(name: string, { view, master, members, delegates, waiting }: ClusterReport): string {
+function textOf(
+  name: string,
+  { view, master, members, delegates, waiting }: ClusterReport,
+  width: number,
+): string {
   const lines = [`${name}: view ${view}, ${master === null ? 'no master' : `master ${master}`}`]
-  if (members.length > 0) lines.push(tableText(members.map(rowOf)))
+  if (members.length > 0) lines.push(tableText(members.map(rowOf), width, { hasHead: false }))
   for (const { name: member, troubles = [] } of members)
     for (const trouble of troubles) lines.push(`${member} is unhealthy: ${trouble}`)
   for (const [group, member] of Object.entries(delegates))

@@ -126,7 +126,7 @@ export const configGroups: CommandRun = async invocation => {
     ].map(cell => printable(cell) || '-'),
   )
   const head = ['group', 'nodes', 'selects', 'includes', 'priority', 'values', 'local']
-  invocation.out.report(answer, () => tableText([head, ...rows]))
+  invocation.out.report(answer, () => tableText([head, ...rows], invocation.out.columns))
 }
 
 export const configProposals: CommandRun = async invocation => {

@@ -41,7 +41,7 @@ export const remoteConsole: CommandRun = async invocation => {
     )
   if (name === 'list')
     return await read<ListedConsole[]>(invocation, { type: 'list' }, consoles =>
-      out.report({ consoles }, () => listText(consoles)),
+      out.report({ consoles }, () => listText(consoles, out.columns)),
     )
   if (out.json) throw new UsageError('--json goes with the consoles log, plumbing and list')
   const isTyped = (host.stdin as { isTTY?: boolean }).isTTY === true && !hasCommand
@@ -72,10 +72,10 @@ async function read<T>(
   )
 }
 
-function listText(consoles: readonly ListedConsole[]): string {
+function listText(consoles: readonly ListedConsole[], width: number): string {
   if (consoles.length === 0) return 'it has only the consoles log and plumbing'
   const rows = consoles.map(({ name, kind, since, people }) =>
     [name, kind, since?.replace(/\.\d+Z$/, 'Z') ?? '-', people.join(', ') || '-'].map(harmless),
   )
-  return tableText([['console', 'kind', 'since', 'people'], ...rows])
+  return tableText([['console', 'kind', 'since', 'people'], ...rows], width)
 }

@@ -15,7 +15,7 @@ export const courseList: CommandRun = async ({ args, out }) => {
     title: readLesson(name).title,
   }))
   const rows = parts.map(({ number, name, state, title }) => [`${number}`.padStart(2), name, state, title])
-  out.report({ folder: folder.path, parts }, tableText(rows))
+  out.report({ folder: folder.path, parts }, tableText(rows, out.columns, { hasHead: false }))
   const next = parts.find(({ state }) => state !== 'passed')
   if (next === undefined) return out.note('You have passed all parts.')
   out.note(`next: ${courseLine(args, `${next.state === 'not begun' ? 'start' : 'check'} ${next.name}`)}`)

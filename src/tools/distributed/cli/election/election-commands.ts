@@ -18,6 +18,8 @@ const election: CommandSpec = {
   arguments: [
     {
       name: 'WHERE',
+      names: 'nodes',
+      orFile: true,
       summary: 'node that starts the election (n1 or LAB/n1), or a lab file to simulate',
     },
   ],

@@ -37,19 +37,22 @@ export const fsList: CommandRun = invocation =>
     const found = await files.stat(path)
     const entries =
       found.type === 'directory' ? await files.list(path) : [{ name: path.replace(/^.*\//s, ''), ...found }]
-    const text = (): string => (args.flag('long') ? longText(entries) : entries.map(shortLine).join('\n'))
+    const text = (): string =>
+      args.flag('long') ? longText(entries, invocation.out.columns) : entries.map(shortLine).join('\n')
     out.report({ url, entries: entries.map(documentOf) }, text)
   })
 
 const shortLine = ({ name, type }: FileEntry): string => inLine(name) + (type === 'directory' ? '/' : '')
 
-function longText(entries: readonly FileEntry[]): string {
+function longText(entries: readonly FileEntry[], width: number): string {
   if (entries.length === 0) return ''
   return tableText(
     entries.map(entry => {
       const { uid, gid, size, modifiedMs } = entry
       return [modeText(entry), `${uid}:${gid}`, sizeText(size), dateAndTime(modifiedMs), shortLine(entry)]
     }),
+    width,
+    { hasHead: false },
   )
 }
 
@@ -194,6 +197,8 @@ export const fsMountInfo: CommandRun = invocation =>
     ])
     out.report(
       { server: files.server, exports },
-      rows.length === 0 ? 'nothing is exported' : tableText([['export', 'for', 'space'], ...rows]),
+      rows.length === 0
+        ? 'nothing is exported'
+        : tableText([['export', 'for', 'space'], ...rows], invocation.out.columns),
     )
   })

@@ -17,7 +17,7 @@ export function endText({ job, waitsFor }: KnownJob): string {
 const howItEnded = ({ exitCode, trouble }: Task): string =>
   [exitCode < 0 ? '' : `exit code ${exitCode}`, trouble].filter(Boolean).join(', ')
 
-export function jobText({ id, job, waitsFor, restarts }: JobReport): string {
+export function jobText({ id, job, waitsFor, restarts }: JobReport, width: number): string {
   const rows = job.tasks.map((task, index) => {
     const state = { [TaskState.WAITING]: 'waits', [TaskState.RUNNING]: 'runs', [TaskState.ENDED]: 'ended' }
     const starts = task.starts > 1 ? `started ${task.starts} times` : ''
@@ -28,7 +28,7 @@ export function jobText({ id, job, waitsFor, restarts }: JobReport): string {
   const lines = [
     `job ${id}, ${stateOf(job)}: ${job.order.command.map(word => inLine(word, ' ')).join(' ')}`,
     ...(waitsFor === '' ? [] : [`waits: ${waitsFor}`]),
-    tableText(rows),
+    tableText(rows, width, { hasHead: false }),
     ...restarts.flatMap(({ count, reason }, index) => {
       const times = count === 1 ? 'once:' : `${count} times; the last time:`
       return count === 0 ? [] : [`task ${index} was restarted ${times} ${reason}`]

@@ -265,7 +265,7 @@ export const jobList: CommandRun = async invocation => {
   if (all.length === 0 && own.status === 'fulfilled' && own.value.mayBeOld)
     throw new StackError('ERR_NOT_CONNECTED', 'the node cannot tell whether there are jobs')
   const documents = [...jobs.map(documentOf), ...listed.map(({ document }) => document)]
-  out.report(documents, all.length === 0 ? 'no jobs' : tableText(all))
+  out.report(documents, all.length === 0 ? 'no jobs' : tableText(all, out.columns, { hasHead: false }))
 }
 
 export const jobShow: CommandRun = async invocation => {
@@ -273,7 +273,7 @@ export const jobShow: CommandRun = async invocation => {
   if (MAPREDUCE_ID.test(asked)) return (await mapreduceJobs(invocation)).show(invocation, asked)
   const known = await jobsOf(invocation).show(numberOf(asked))
   warnOfNodes(invocation, known)
-  invocation.out.report(documentOf(known), jobText(known))
+  invocation.out.report(documentOf(known), jobText(known, invocation.out.columns))
 }
 
 export const jobLogs: CommandRun = async invocation => {

@@ -23,7 +23,7 @@ type Warning = readonly [text: string, remedy: string]
 
 export async function openPorts({ host, out }: Invocation): Promise<{ fields: object; lines: string[] }> {
   const nodes = await askNodes(host.env)
-  return { fields: { nodes }, lines: nodeLines(nodes, text => out.style('yellow', text)) }
+  return { fields: { nodes }, lines: nodeLines(nodes, text => out.style('yellow', text), out.columns) }
 }
 
 async function hasUnenforced(client: ControlClient, node: string, { ports }: NodeAccess): Promise<boolean> {
@@ -58,10 +58,14 @@ export async function askNodes(env: CommandHost['env']): Promise<DoctorNode[]> {
 }
 
 /** Nodes with the same ports and rules share one table. */
-export function nodeLines(nodes: readonly DoctorNode[], warning: (text: string) => string): string[] {
+export function nodeLines(
+  nodes: readonly DoctorNode[],
+  warning: (text: string) => string,
+  width = Infinity,
+): string[] {
   const tables = new Map<string, string[]>()
   for (const one of nodes) {
-    const table = 'error' in one ? `did not report its ports: ${one.error}` : tableOf(one)
+    const table = 'error' in one ? `did not report its ports: ${one.error}` : tableOf(one, width)
     tables.set(table, [...(tables.get(table) ?? []), one.node])
   }
   const warnings = nodes.flatMap(one => ('error' in one ? [] : warningsOf(one.node, one)))
@@ -120,14 +124,14 @@ function callersAroundCentre(ports: readonly PortAccess[]): string[] {
   return [...new Set(callers)].filter(caller => caller === 'anyone' || caller.endsWith(':*'))
 }
 
-function tableOf({ trust, ports, plain }: NodeAccess): string {
+function tableOf({ trust, ports, plain }: NodeAccess, width: number): string {
   const leavesOutNodes = ports.some(
     ({ state, callers }) => state === 'sealed' && !callers.includes('node:*') && !callers.includes('anyone'),
   )
   const rows = ports.map(one => [`  ${one.service}`, placeOf(one), callersText(one)])
   return [
     `mTLS ("trust") is ${trust ? 'on' : 'off'}${ports.length === 0 ? ', and no service has a port' : ''}`,
-    ...(rows.length === 0 ? [] : [tableText(rows)]),
+    ...(rows.length === 0 ? [] : [tableText(rows, width, { hasHead: false })]),
     ...(leavesOutNodes ? ['  each service also admits the node itself'] : []),
     ...(plain.length === 0 ? [] : [`  the node connects to these servers without TLS: ${plain.join(', ')}`]),
   ].join('\n')

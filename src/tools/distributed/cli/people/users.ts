@@ -118,7 +118,10 @@ export const userList: CommandRun = async invocation => {
     groups.join(', ') || '-',
     hasPassword ? 'yes' : 'no',
   ])
-  invocation.out.report({ users, enforced: isEnforced }, tableText([['USER', 'GROUPS', 'PASSWORD'], ...rows]))
+  invocation.out.report(
+    { users, enforced: isEnforced },
+    tableText([['USER', 'GROUPS', 'PASSWORD'], ...rows], invocation.out.columns),
+  )
   invocation.out.note(enforcedText(isEnforced))
 }
 

@@ -42,7 +42,7 @@ export const rpcInfo: CommandRun = async invocation => {
       return EXIT_FAILED
     }
     const entries = version === 2 ? portEntries(line.result) : entriesOf(version, line.result)
-    const text = () => tableText(args.flag('short') ? shortRows(entries) : rows(entries))
+    const text = () => tableText(args.flag('short') ? shortRows(entries) : rows(entries), out.columns)
     out.report({ address: base.address, version, entries }, text)
     return EXIT_DONE
   }

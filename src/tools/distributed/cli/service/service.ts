@@ -11,7 +11,12 @@ import { findSoon } from '../remote/young-node.ts'
 
 export const serviceList: CommandRun = async invocation => {
   const found = await listServices(await namesStore(invocation))
-  invocation.out.report(found, found.length === 0 ? 'no services' : tableText(found.map(rowOf)))
+  invocation.out.report(
+    found,
+    found.length === 0
+      ? 'no services'
+      : tableText(found.map(rowOf), invocation.out.columns, { hasHead: false }),
+  )
 }
 
 function rowOf({ name, node, candidates, troubles }: ServiceView): string[] {

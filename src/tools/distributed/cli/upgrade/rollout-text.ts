@@ -44,7 +44,7 @@ function resultText(upgrade: UpgradeSummary): string {
 export const upgradeText = (upgrade: UpgradeSummary): string =>
   plain(`${changeText(upgrade)}: ${resultText(upgrade)}`)
 
-export function historyText(history: readonly UpgradeSummary[]): string {
+export function historyText(history: readonly UpgradeSummary[], width: number): string {
   if (history.length === 0) return 'no upgrades yet'
   const rows = history.map(upgrade => [
     String(upgrade.id),
@@ -53,7 +53,7 @@ export function historyText(history: readonly UpgradeSummary[]): string {
     changeText(upgrade),
     resultText(upgrade),
   ])
-  return tableText([['ID', 'STARTED', 'BY', 'PACKAGE', 'RESULT'], ...rows.map(row => row.map(plain))])
+  return tableText([['ID', 'STARTED', 'BY', 'PACKAGE', 'RESULT'], ...rows.map(row => row.map(plain))], width)
 }
 
 function rowsOf({ name, version, groups }: PackageStatus, most: number): string[][] {
@@ -73,14 +73,18 @@ function rowsOf({ name, version, groups }: PackageStatus, most: number): string[
   return [...known, ...unknown]
 }
 
-export function statusText({ upgrade, packages, proposals }: UpgradeStatus, namesAll: boolean): string {
+export function statusText(
+  { upgrade, packages, proposals }: UpgradeStatus,
+  namesAll: boolean,
+  width: number,
+): string {
   const rows = packages
     .flatMap(one => rowsOf(one, namesAll ? Infinity : NAMES_MAX))
     .map(row => row.map(plain))
   return [
     rows.length === 0
       ? 'no packages and no nodes'
-      : tableText([['PACKAGE', 'VERSION', 'NODES', ''], ...rows]),
+      : tableText([['PACKAGE', 'VERSION', 'NODES', ''], ...rows], width),
     ...(upgrade === null ? [] : [`upgrade ${upgrade.id}, ${upgradeText(upgrade)}`]),
     ...proposals.map(({ id, by, lines }) =>
       plain(`proposal ${shortId(id)} of ${by} waits for approval: ${lines.join('; ')}`),

@@ -130,13 +130,13 @@ export const upgradeStatus: CommandRun = async invocation => {
   const last = args.flag('wait') ? (await call<UpgradeSummary[]>('upgrade.history')).at(-1) : undefined
   const ended = last === undefined ? null : await waitForEnd(invocation, call, last)
   const status = await out.waitFor('asking the nodes', call<UpgradeStatus>('upgrade.status'))
-  out.report(status, () => statusText(status, args.flag('all')))
+  out.report(status, () => statusText(status, args.flag('all'), out.columns))
   return exitCodeOf(invocation, ended)
 }
 
 export const upgradeHistory: CommandRun = async invocation => {
   const upgrades = await callCentre<UpgradeSummary[]>(invocation, 'upgrade.history')
-  invocation.out.report({ upgrades }, () => historyText(upgrades))
+  invocation.out.report({ upgrades }, () => historyText(upgrades, invocation.out.columns))
 }
 
 export const upgradeRemove: CommandRun = async invocation => {

@@ -1,10 +1,15 @@
 /** Breaks long lines so that they fit a terminal. */
-import { stripVTControlCharacters } from 'node:util'
 
-const widthOf = (text: string): number => stripVTControlCharacters(text.trimEnd()).length
+// biome-ignore lint/suspicious/noControlCharactersInRegex: a colour begins with ESC
+const COLOUR = /\x1b\[[\d;]*m/g
 
-/** Matches break points: between list items, including in JSON, and between columns. */
-const BETWEEN_ITEMS = /(?<=, | {2}|,(?="))(?! )/
+/** Characters of a text, without its colours. */
+export const visibleWidth = (text: string): number => text.replace(COLOUR, '').length
+
+const widthOf = (text: string): number => visibleWidth(text.trimEnd())
+
+/** Matches break points: between list items, and between columns. */
+const BETWEEN_ITEMS = /(?<=, | {2})(?! )/
 
 /**
  * Breaks between items where it can, else between words. A word that is wider than a line stays whole.

@@ -1,0 +1,38 @@
+/** Formats what a module says about itself as KEY=VALUE words, the form in which `plumb` takes options. */
+import type { InstanceView } from '../../../node/plumbing/plumbing.ts'
+
+/** Most characters of settings that are shown without --verbose. Only whole words are left out. */
+const SETTINGS_MAX = 200
+
+export function settingsText({ module, settings }: InstanceView, isVerbose: boolean): string {
+  if (isVerbose) return wordsOf(settings, '').join(' ')
+  const words = wordsOf(module === 'impair' ? impairments(settings as ImpairDescription) : settings, '')
+  const shown: string[] = []
+  for (const word of words) if ([...shown, word].join(' ').length <= SETTINGS_MAX) shown.push(word)
+  const hidden = words.length - shown.length
+  return [...shown, ...(hidden === 0 ? [] : [`(${hidden} more with --verbose)`])].join(' ')
+}
+
+type ImpairDescription = Readonly<Record<string, unknown>>
+
+/** What `impair` does to packets, without its seed and the state of its queues. */
+function impairments({ out, in: into, match, from, queueFault }: ImpairDescription): object {
+  const isSame = JSON.stringify(out) === JSON.stringify(into)
+  return { ...(isSame ? (out as object) : { out, in: into }), match, from, queueFault }
+}
+
+const isScalar = (value: unknown): boolean => typeof value !== 'object' || value === null
+
+/** A nested value gets a path, as in `out.delay=10ms`. Empty lists and objects give no word. */
+function wordsOf(value: unknown, path: string): string[] {
+  if (value === undefined) return []
+  const list = Array.isArray(value) ? value : [value]
+  if (list.length > 0 && list.every(isScalar)) return [`${path && `${path}=`}${list.map(scalarText).join()}`]
+  return Object.entries(value as object).flatMap(([key, inner]) =>
+    wordsOf(inner, `${path && `${path}.`}${scalarText(key)}`),
+  )
+}
+
+/** Quotes a string unless it is one word of visible characters. */
+const scalarText = (value: unknown): string =>
+  typeof value === 'string' && /^[^\s\p{C}"]+$/u.test(value) ? value : JSON.stringify(value)
