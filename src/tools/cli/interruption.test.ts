@@ -5,8 +5,8 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../entry/commands.ts'
 import type { CommandSpec, Invocation } from './command.ts'
-import { expectsSignal } from './interruption.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
+import { expectsSignal } from './program.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 

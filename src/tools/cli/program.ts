@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
+import type { Arguments } from './arguments.ts'
 import { type CommandSpec, type GroupSpec, PROGRAM_OPTIONS } from './command.ts'
 import type { CommandHost } from './command-host.ts'
 import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
-import { CUT_SHORT, expectsSignal, isCutShort } from './interruption.ts'
 import { type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
@@ -127,6 +127,31 @@ async function blameMissingNode(
   return isNotFound
     ? new StackError(error.code, error.message, { hint, cause: error })
     : new UsageError('NODE is missing', hint)
+}
+
+/** The exit code of a process that SIGTERM has ended before it could handle signals. */
+const KILLED_BY_SIGTERM = 143
+
+const CUT_SHORT: ErrorDocument = {
+  code: 'ERR_INTERRUPTED',
+  message: 'interrupted',
+  hint: 'the command was cut short, so any results are incomplete',
+}
+
+/** Whether the declaration says that a signal is a normal end of this command line, or is left to its program. */
+export function expectsSignal({ runsUntilStopped, runsProgram }: CommandSpec, args: Arguments): boolean {
+  return [runsUntilStopped, runsProgram].some(is => (typeof is === 'function' ? is(args) : is === true))
+}
+
+/**
+ * Whether a signal has cut short a command that does not expect one. Then it fails, whatever it has returned.
+ * @param code - what the command returned
+ */
+function isCutShort(code: number | undefined, out: Output, signal: AbortSignal): boolean {
+  if (!signal.aborted) return false
+  // The other process applies this rule itself.
+  if (out.isHandedOver) return code === KILLED_BY_SIGTERM
+  return !out.hadResultBeforeSignal
 }
 
 function interrupted(command: CommandSpec | null, out: Output, isExpected: boolean): number {
