@@ -1,6 +1,7 @@
 /** Calls a node's service by having the node make the RPC on its own stack. */
 import { setMaxListeners } from 'node:events'
 import type { RpcCallLine } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
+import type { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { FoundStore } from '../../../../distributed/store/client/identity.ts'
@@ -87,17 +88,28 @@ function withoutService(error: unknown, { name, node = 'this node', port, hint }
 
 function refused(
   line: Extract<RpcCallLine, { kind: 'failed' }> | null,
-  { name, hint }: NodeService,
+  service: NodeService,
 ): StackError {
   if (line === null) return new UnansweredCall('ERR_CONN_ABORTED', 'the call was given up')
+  const why = line.message.replace(/^procedure [^:]*: /, '')
   if (line.code === 'ERR_ACCESS') {
-    const reason = line.message.replace(/^procedure [^:]*: (?:the server denied the call: )?/, '')
+    const reason = why.replace(/^the server denied the call: /, '')
     return new StackError('ERR_ACCESS', reason, line.hint === undefined ? {} : { hint: line.hint })
   }
-  return new UnansweredCall('ERR_HOST', `the ${name} did not answer: ${line.message}`, {
+  const place = service.address === undefined ? '' : ` at ${service.address}`
+  return new UnansweredCall('ERR_HOST', `the ${service.name}${place} did not answer: ${why}`, {
     mayHaveRun: line.outcome === 'unknown' || line.status === 'SYSTEM_ERR' || line.status === 'SUCCESS',
-    hint: line.message.includes('SYSTEM_ERR')
-      ? '"putnext node status NODE --events" shows its failure'
-      : hint,
+    hint: hintAfter(line, service),
   })
+}
+
+/** The service's own hint says how to set it up, which does not help if it has accepted the connection. */
+export function hintAfter(
+  { outcome, status }: Pick<RpcError, 'outcome' | 'status'>,
+  { hint }: NodeService,
+): string {
+  if (status === 'SYSTEM_ERR') return '"putnext node status NODE --events" shows its failure'
+  return outcome === 'unknown'
+    ? 'its node may be overloaded, restarting or cut off: "putnext node status NODE --events" shows its state'
+    : hint
 }

@@ -60,3 +60,15 @@ it('a node that goes away after it has made the call: the change may have been d
   expect(stderr).toContain(MAYBE)
   expect((await run('kv get n1 b')).stdout).toBe('1\n')
 })
+
+it('a store that drops the connection is not said to be missing, and no program number is shown', async () => {
+  const failing = vi.spyOn(ControlClient.prototype, 'rpc').mockImplementation(async function* () {
+    const message = 'procedure 1 of program 544239105 version 1: the connection was lost'
+    const failure = { code: 'ERR_CONN_RESET', message, outcome: 'unknown', status: null } as const
+    yield { kind: 'failed', sequence: 1, milliseconds: 1, versions: null, ...failure }
+  })
+  const { stderr } = await run('kv get n1 a')
+  failing.mockRestore()
+  expect(stderr).toContain('the store did not answer: the connection was lost\n')
+  expect(stderr).toContain('hint: its node may be overloaded')
+})

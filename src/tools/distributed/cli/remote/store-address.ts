@@ -13,7 +13,7 @@ import type { CommandHost } from '../../../cli/command-host.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { chooseAddress } from '../../../cli/remote/dial.ts'
 import { parsePort } from '../../../cli/remote/host-port.ts'
-import { CALL_MS, type NodeService, UnansweredCall } from './node-calls.ts'
+import { CALL_MS, hintAfter, type NodeService, UnansweredCall } from './node-calls.ts'
 
 export interface StoreAddress {
   /** An IP address or a host's name. */
@@ -89,7 +89,7 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
           ? new StackError(cause.code, `no ${name} is reached at ${place}: ${why}`, { cause, hint })
           : new UnansweredCall('ERR_HOST', `the ${name} at ${place} did not answer: ${why}`, {
               cause,
-              hint,
+              hint: hintAfter(cause, service),
               mayHaveRun: cause.mayHaveRun,
             })
       } finally {
