@@ -1,15 +1,15 @@
-/** Clients and members on other continents, in virtual time. */
+/** Clients and members that are far away or slow, in virtual time. */
 import { expect, it, vi } from 'vitest'
 import { connectEtcd } from '../../src/distributed/service/etcd-client/connect.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
+import { LeaderLink } from '../../src/distributed/store/client/leader-link.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { StoreService } from '../../src/distributed/store/server/service.ts'
 import { startLab } from '../../src/lab/sim/start-lab.ts'
 
 const at = (number: number) => ({ address: `10.77.${number}.2`, port: 7379 })
 
-async function site(membersDelayMs = 0) {
-  const electionMs = Math.max(500, 10 * membersDelayMs)
+async function site(membersDelayMs = 0, electionMs = Math.max(500, 10 * membersDelayMs)) {
   const member = { services: { store: { directory: '/data', replicated: true, electionMs } } }
   const { world, lab } = await startLab({
     trust: true,
@@ -22,7 +22,7 @@ async function site(membersDelayMs = 0) {
   const moveAway = (): void => {
     for (const number of [1, 2, 3]) lab.impair(`c--n${number}`, { delay: '300ms' })
   }
-  return { world, client: lab.node('c'), moveAway }
+  return { world, lab, client: lab.node('c'), moveAway }
 }
 
 it('600 ms away with TLS: connects through a follower, asks little, and finds the next leader', async () => {
@@ -74,5 +74,46 @@ it.each([
   lab.impair('c--e', { delay: `${roundTripMs / 2}ms` })
   const store = await world.until(connectEtcd(lab.node('c'), `etcd://${at(1).address}`))
   expect(await world.until(store.put('color', 'green'))).toBeGreaterThan(1n)
+  await world.end()
+})
+
+it('members that are starved of CPU time do not get a handshake for each late answer', async () => {
+  const { world, lab, client } = await site(0, 5_000)
+  const store = await world.until(connectStore(client, at(1)))
+  const putWhilePaused = async (names: readonly string[], ms: number): Promise<void> => {
+    for (const name of names) await lab.happen(`pause ${name}`)
+    const put = store.put('color', 'red')
+    await world.run(ms)
+    for (const name of names) await lab.happen(`continue ${name}`)
+    await world.until(put)
+    await world.run(100)
+  }
+  const round = async (): Promise<void> => {
+    // The followers answer at once in between, so the estimate of the round trip stays low.
+    await putWhilePaused(['n1'], 100)
+    await putWhilePaused(['n1', 'n2', 'n3'], 1_000)
+  }
+  const opened = (): number => client.counters().tcp!['active-opens']!
+  await round()
+  const before = opened()
+  for (let i = 0; i < 5; i++) await round()
+  expect(opened() - before).toBe(0)
+  await world.end()
+})
+
+it('a client stays at one address of the leader, until only the other answers', async () => {
+  const { world, client } = await site()
+  const link = await world.until(LeaderLink.connect(client, [at(1), { ...at(1), address: 'fd77:1::2' }]))
+  const search = async (times: number): Promise<void> => {
+    for (let i = 0; i < times; i++) await Promise.all([link.find(), world.run(100)])
+  }
+  await search(1)
+  const { moves, current } = link
+  await search(20)
+  expect(link.moves).toBe(moves)
+  vi.spyOn(current, 'ask').mockResolvedValue()
+  await search(20)
+  expect(link.moves).toBe(moves + 1)
+  link.close()
   await world.end()
 })

@@ -36,6 +36,8 @@ const RETRY_MS = 100
 const REFRESH_MS = 2_000
 /** Delay of an answer after which the round trip to a store on one node is measured again, in ms. */
 const LATE_MS = 100
+/** Time for which the leader must answer only at another of its addresses before the link moves there, in ms. */
+const OTHER_ADDRESS_MS = 1_000
 /** Most addresses besides the given ones. */
 const LEARNED_MAX = 128
 
@@ -67,6 +69,8 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   readonly onReplaced = new Set<() => void>()
   /** The leader's term. A member that claims to lead in an earlier term has not yet noticed that it was replaced. */
   private term = 0
+  /** The member that led at the current address, and since when it has answered only at another. */
+  private leader: { readonly id: bigint; elsewhereSince: Instant | null } | null = null
   private readonly host: SocketHost
   private readonly search: SuccessorSearch<Api>
   private readonly lines = new Map<string, MemberLine<Api>>()
@@ -288,21 +292,36 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     if (this.isClosed) return
     this.search.end()
     if (this.used.length === 0 && reply.cluster !== 0n) this.recognize(reply.cluster, line)
-    if (line === this.current) this.isWaiting = stage === MemberStage.WAITING
+    if (line === this.current) {
+      this.isWaiting = stage === MemberStage.WAITING
+      this.leader = null
+    }
     this.leaderless.note(reply, this.now)
     if (this.used.length > 0 && this.isOther(reply) === null) return
     const leads = stage === MemberStage.ALONE || (stage === MemberStage.LEADING && term >= this.term)
     if (leads || (this.members.length === 0 && reply.cluster !== 0n)) this.members = members
     for (const member of members) this.learn(member)
     if (members.length > 0) this.keepRefreshing()
-    if (!leads) return
+    if (!leads || this.staysAtAddress(reply)) return
     this.term = term
     this.isConfirmed = true
     if (line !== this.current) this.follow(line)
     else if (this.waiting.answer > 0 || this.finding !== null) this.slowness *= 2
+    if (stage === MemberStage.LEADING) this.leader = { id: reply.self, elsewhereSince: null }
     const listed = new Set(members.map(keyOfPlace))
     for (const one of this.learned) if (!listed.has(keyOfPlace(one.place))) this.forget(one)
     this.onFound(true)
+  }
+
+  /**
+   * Whether the reply comes from the current leader at another address, such as its IPv6 one, while the current address
+   * may still work. A move would end the calls in progress, and cost the leader a handshake whenever it is late.
+   */
+  private staysAtAddress({ self }: MembersTold): boolean {
+    const { leader, now } = this
+    if (leader?.id !== self || !this.current.isMember) return false
+    leader.elsewhereSince ??= now
+    return now < after(leader.elsewhereSince, milliseconds(OTHER_ADDRESS_MS))
   }
 
   /** Fixes the link's store, unless it has one. @param line - where that store has just answered */
@@ -316,6 +335,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private follow(line: MemberLine<Api>): void {
     const before = this.current
     this.current = line
+    this.leader = null
     this.moves++
     this.repliedAt = this.now
     this.slowness = 1

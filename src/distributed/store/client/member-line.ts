@@ -14,6 +14,9 @@ import { type MemberAddress, notMember, type Stranger } from './identity.ts'
 const REDIAL_MS = 250
 /** Round trips that a query may take: TCP, the probe for TLS, TLS and the answer, with room to spare. */
 const REDIAL_ROUND_TRIPS = 6
+/** Longest wait before a new connection to a member that has proved slow, and how long that proof counts, in ms. */
+const SLOW_REDIAL_MS_MAX = 4_000
+const SLOW_FOR_MS = 10_000
 /** First and longest pause between connections to an address that serves another store or none, in ms. */
 const REST_MS = 100
 const REST_MS_MAX = 1_000
@@ -82,6 +85,8 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   private connects = 0
   /** The time that the previous query took, in ms. */
   private queryMs = Number.POSITIVE_INFINITY
+  /** The wait before a new connection that late answers call for, and when it lapses. */
+  private slow = { redialMs: 0, until: 0 as Instant }
   private isClosed = false
 
   constructor(host: SocketHost, place: MemberAddress, owner: LineOwner<Api>) {
@@ -199,18 +204,33 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
     const before = this.connection
     const connection = (this.asked = this.open())
     const roundTripMs = Math.max(this.roundTripMs, this.owner.current.roundTripMs)
-    const redialMs = Math.max(REDIAL_MS, REDIAL_ROUND_TRIPS * roundTripMs)
+    const redialMs = Math.max(REDIAL_MS, REDIAL_ROUND_TRIPS * roundTripMs, this.slowRedialMs)
     this.host.runtime.timers.arm(this.redial, after(this.now, milliseconds(redialMs)))
     try {
       // The check of a new connection is itself a query.
       if (connection !== before) await connection.client.ready()
-      this.answered(
-        connection,
-        (connection !== before && connection.greeting) || (await this.query(connection.api)),
-      )
+      const reply = (connection !== before && connection.greeting) || (await this.query(connection.api))
+      const tookMs = (this.now - askedAt) / 1_000
+      if (tookMs > REDIAL_MS) this.noteSlow(tookMs)
+      this.answered(connection, reply)
     } catch (error) {
       this.failed(connection, error, askedAt)
     }
+  }
+
+  private get slowRedialMs(): number {
+    return this.now < this.slow.until ? this.slow.redialMs : 0
+  }
+
+  /**
+   * A late answer shows that the connection works, and that the member may be overloaded. New connections would add
+   * handshakes to its load. Prompt answers in between do not count, since a member that lacks CPU time runs in bursts.
+   */
+  private noteSlow(tookMs: number): void {
+    const redialMs = Math.min(SLOW_REDIAL_MS_MAX, 2 * tookMs)
+    if (2 * redialMs < this.slowRedialMs) return
+    const until = after(this.now, milliseconds(SLOW_FOR_MS))
+    this.slow = { redialMs: Math.max(redialMs, this.slowRedialMs), until }
   }
 
   /** Lets the next query take a new connection, since TCP's retransmission backoff keeps growing on this one. */
