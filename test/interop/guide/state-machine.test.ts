@@ -55,6 +55,13 @@ const typed = (command: string): string =>
 /** On a busy machine, members elect another leader at any time. While clients buy, a follower may lag. */
 const anyRole = (line: string): string => line.replace(/(?:leads|follows)$/, '...')
 
+/** Notes that a command rightly adds while members are slow, or elect a leader. Its result and exit code still count. */
+const PASSING_NOTES = [
+  /^waiting for [^:]+: /,
+  /^warning: there is no leader: /,
+  /^n\d(?: and n\d)* do(?:es)? not answer, so the group of tickets /,
+]
+
 /** Members are listed in the order in which they joined, and the founders join in any order. */
 function membersByName(lines: readonly string[]): string[] {
   const isMember = (line: string): boolean => /^n\d /.test(line)
@@ -82,10 +89,13 @@ function startProject(files: Record<string, string>) {
     shell.close()
     rmSync(project, { recursive: true, force: true })
   })
-  const type = async (command: string, expected: readonly string[]): Promise<void> => {
-    const printed = await shell.run(typed(command))
-    const lines = printed.trim() === '' ? [] : printed.trimEnd().split('\n')
-    expect(mismatch(membersByName(lines), expected.map(anyRole)), `$ ${command}\n${printed}`).toBe('')
+  const type = async (command: string, expected: readonly string[], exitCode = 0): Promise<void> => {
+    const printed = await shell.run(`${typed(command)}; echo "exit $?"`)
+    const lines = printed.trimEnd().split('\n')
+    const session = `$ ${command}\n${printed}`
+    expect(lines.pop(), session).toBe(`exit ${exitCode}`)
+    const result = lines.filter(line => !PASSING_NOTES.some(note => note.test(line)))
+    expect(mismatch(membersByName(result), expected.map(anyRole)), session).toBe('')
   }
   return { project, env, type }
 }
@@ -142,9 +152,18 @@ class Crowd {
     }
   }
 
-  async buysMore(): Promise<void> {
+  buysMore(): Promise<void> {
     const goal = this.tickets.size + 20
-    await until(() => this.failure !== null || this.tickets.size >= goal, 'more tickets are sold')
+    return this.until(() => this.tickets.size >= goal, 'more tickets are sold')
+  }
+
+  isTurnedAway(): Promise<void> {
+    const before = this.notDone.length
+    return this.until(() => this.notDone.length > before, 'a call ends as not done')
+  }
+
+  private async until(isReached: () => boolean, what: string): Promise<void> {
+    await until(() => this.failure !== null || isReached(), what)
     if (this.failure !== null) throw this.failure
   }
 
@@ -165,7 +184,7 @@ it('its test passes, and then names the mistake', async () => {
   const steps = STEPS.filter(({ section }) => section === 'Test it')
   expect(steps).toHaveLength(3)
   const { type } = startProject({})
-  for (const { command, expected } of steps) await type(command, expected)
+  for (const step of steps) await type(step.command, step.expected, step === steps.at(-1) ? 1 : 0)
 })
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip')
@@ -205,6 +224,10 @@ it.skipIf(reason !== '')(
     await crowd.buysMore()
     await type('putnext lab fault kill n3', ['shop: kill n3'])
     await crowd.buysMore()
+    // Without a majority no command ends, so the hasty client must give up calls that it has not sent.
+    await type('putnext lab fault pause n4', ['shop: pause n4'])
+    await crowd.isTurnedAway()
+    await type('putnext lab fault continue n4', ['shop: continue n4'])
     await type('putnext lab fault start n3', ['...'])
     await crowd.buysMore()
     await crowd.stop()
@@ -217,7 +240,6 @@ it.skipIf(reason !== '')(
     expect([...crowd.tickets].filter(([buyer, ticket]) => buyers[ticket - 1] !== buyer)).toEqual([])
     const others = buyers.filter(buyer => !crowd.tickets.has(buyer) && !crowd.unknown.includes(buyer))
     expect(others).toEqual(['anna', 'ben', 'carla', 'dan', 'last'])
-    expect(crowd.notDone).not.toEqual([])
     expect(crowd.notDone.filter(buyer => buyers.includes(buyer))).toEqual([])
 
     // The leader answers queries from its own state.
