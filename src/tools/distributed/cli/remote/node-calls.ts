@@ -86,10 +86,7 @@ function withoutService(error: unknown, { name, node = 'this node', port, hint }
   return new StackError(error.code, `${node} has no ${name} on port ${port}`, { cause: error, hint })
 }
 
-function refused(
-  line: Extract<RpcCallLine, { kind: 'failed' }> | null,
-  service: NodeService,
-): StackError {
+function refused(line: Extract<RpcCallLine, { kind: 'failed' }> | null, service: NodeService): StackError {
   if (line === null) return new UnansweredCall('ERR_CONN_ABORTED', 'the call was given up')
   const why = line.message.replace(/^procedure [^:]*: /, '')
   if (line.code === 'ERR_ACCESS') {
