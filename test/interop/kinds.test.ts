@@ -1,6 +1,7 @@
 /**
  * The same cases for every kind of running lab. A kind gives the same result as the others, or the refusal that
- * docs/reference/lab-file.md lists. The cases of a kind share one lab, in order.
+ * docs/reference/lab-file.md lists. The cases of a kind share one lab, in order. Where `startLab` has started that lab,
+ * its calls are tested beside the commands.
  */
 
 import { spawn } from 'node:child_process'
@@ -11,12 +12,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { LabStatus } from '../../src/lab/inspect/status.ts'
 import { readJournal, summarize } from '../../src/lab/state/journal.ts'
 import { lifeOf } from '../../src/lab/state/node-life.ts'
+import type { LabMode } from '../../src/lab/topology/topology.ts'
 import { MEMORY_DIRECTORY } from '../../src/stack/host/shared-memory.ts'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import { eventually } from '../support/eventually.ts'
 import { type ShellResult, type TestAccount, TestCluster } from '../support/machines/cluster.ts'
 import { startSshd } from '../support/machines/sshd.ts'
 import { until } from '../support/until.ts'
+import { apiCases, LabDriver } from './kinds-api.ts'
 import { withoutEngine } from './machines/session.ts'
 
 interface TestedKind {
@@ -27,14 +30,16 @@ interface TestedKind {
   readonly more?: string
   /** All nodes run in the process of `lab up`. */
   readonly isOneProcess?: true
+  /** A program starts the lab in this mode with `startLab`, in place of `lab up`. */
+  readonly apiMode?: LabMode
 }
 
 const KINDS: readonly TestedKind[] = [
-  { title: "in root's namespaces", account: 'root', flags: '' },
-  { title: 'in a user namespace', account: 'user', flags: '' },
+  { title: "in root's namespaces", account: 'root', flags: '', apiMode: 'netns' },
+  { title: 'in a user namespace', account: 'user', flags: '', apiMode: 'netns' },
   // A fault of a or b has a neighbour in its process, on any number of cores.
   { title: 'in shared processes', account: 'user', flags: '', more: '  c: {}\n  d: {}\nshareProcesses: 2\n' },
-  { title: 'in one process', account: 'root', flags: '--mode inproc', isOneProcess: true },
+  { title: 'in one process', account: 'root', flags: '--mode inproc', isOneProcess: true, apiMode: 'inproc' },
   { title: 'in a paced simulation', account: 'root', flags: '--mode sim --pace 1', isOneProcess: true },
   { title: 'on two machines', account: 'root', flags: '--on ssh:m1,m2 --silence 120s' },
 ]
@@ -265,17 +270,26 @@ describe.skipIf(reason !== '')(titled('a lab', reason), () => {
 
   describe.each(KINDS)('$title', kind => {
     let user: LabUser
-    let up: Job
+    let up: Job | undefined
+    let driver: LabDriver | undefined
 
     beforeAll(async () => {
       user = new LabUser(kind)
-      up = user.start(`putnext lab up lab.yaml ${kind.flags}`)
-      if (kind.isOneProcess) await until(() => up.output().includes('is up in'), 'the lab')
-      else expect(await up.ended, up.output()).toBe(0)
+      if (kind.apiMode !== undefined) {
+        const login = (command: string): string[] =>
+          cluster.login(kind.account, `cd ${user.folder}; ${command}`)
+        driver = await LabDriver.start(login, user.folder, kind.apiMode)
+        return
+      }
+      const job = user.start(`putnext lab up lab.yaml ${kind.flags}`)
+      up = job
+      if (kind.isOneProcess) await until(() => job.output().includes('is up in'), 'the lab')
+      else expect(await job.ended, job.output()).toBe(0)
     })
 
     linkCases(() => user)
     faultCases(() => user, kind)
+    if (kind.apiMode !== undefined) apiCases(() => driver!, kind.apiMode)
     if (kind.flags.includes('--on'))
       it.each(['exec h2 -- true', 'logs h2', 'fault down h1--h2', 'down kinds'])(
         "refuses lab %s in one machine's share",
@@ -287,19 +301,23 @@ describe.skipIf(reason !== '')(titled('a lab', reason), () => {
           ])
         },
       )
-    if (kind.isOneProcess)
-      it.each(['exec h2 -- true', 'logs h2'])('refuses lab %s', async words => {
-        const { code, stderr } = await user.run(`putnext lab ${words}`)
+    if (kind.isOneProcess) {
+      it('refuses lab exec', async () => {
+        const { code, stderr } = await user.run('putnext lab exec h2 -- true')
         expect([code, stderr]).toEqual([1, expect.stringMatching(/in one process.*--mode netns/s)])
       })
-    else {
+      it("keeps a node's events as its log", async () => {
+        await user.sh('putnext plumb b push eth0 null')
+        expect(await user.sh('putnext lab logs b')).toMatch(/Z info .*null/)
+      })
+    } else {
       programCases(() => user)
       deathCases(() => user)
     }
 
     it('ends with lab down, and leaves no process', async () => {
       await user.sh('putnext lab down kinds')
-      await up.ended
+      await (driver?.end() ?? up!.ended)
       expect(await user.sh('putnext lab status --json')).toContain('"labs":[]')
       for (const machine of cluster.all)
         await eventually(() => machine.sh("pgrep -af '[d]ist/|[P]UTNEXT_|[t]alk' || true")).toBe('')

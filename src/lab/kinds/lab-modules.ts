@@ -6,14 +6,16 @@ import { checkCallOptions, optional } from '../../node/config/call-options.ts'
 import type { ControlClient } from '../../node/control/client.ts'
 import { moduleName, refuseToCutOff } from '../../node/control/module-changes.ts'
 import type { PlumbingRequest } from '../../node/plumbing/requests.ts'
+import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { FaultPolicy } from '../../stack/streams/module.ts'
+import { findLink, linksOf } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
 import { stackOf } from './lab-nodes.ts'
 
 /** The options of a lab's `pop`. */
 export interface LabPopOptions {
-  /** A link or another stream of the node, as `putnext plumb NODE` names it. Default: the node's only link. */
+  /** A link of the lab, or a stream of the node as `putnext plumb NODE` names it. Default: the node's only link. */
   readonly link?: string | undefined
 }
 
@@ -28,12 +30,34 @@ export interface LabPushOptions extends LabPopOptions {
 const POP = optional({ link: v.string() })
 const PUSH = optional({ link: v.string(), options: v.looseObject({}), onFault: v.string() })
 
-async function onlyLink(control: ControlClient, node: string): Promise<string> {
-  const names = (await control.links()).map(({ name }) => name)
-  if (names.length === 1) return names[0]!
-  throw new StackError('ERR_BAD_ARGUMENT', `${node} has ${names.length} links`, {
+/** A stack beside a kernel has one link for all the lab's links, so it cannot have a module on only one of several. */
+async function streamOf(
+  lab: LabHandle,
+  node: string,
+  control: ControlClient,
+  link?: string,
+): Promise<string> {
+  const names = (await control.links()).map(({ name }) => name).filter(name => name !== SELF_LINK)
+  if (link !== undefined) {
+    const end = findLink(lab.topology, link)?.ends.find(one => one.node === node)
+    if (end === undefined) return link
+    if (names.includes(end.interface)) return end.interface
+  }
+  if (names.length === 1 && (link === undefined || linksOf(lab.topology, node).length === 1)) return names[0]!
+  throw new StackError('ERR_BAD_ARGUMENT', `which link of the stack of ${node} is meant?`, {
     hint: `choose one with the option "link": ${names.join(', ')}`,
   })
+}
+
+/** In one process, the lowest module of a link is its delay or loss. A pop too many would remove these silently. */
+async function refuseToMend(lab: LabHandle, control: ControlClient, stream: string): Promise<void> {
+  if (lab.topology.mode === 'netns') return
+  const { instances = [] } = (await control.plumbing()).streams.find(({ name }) => name === stream) ?? {}
+  const modules = instances.filter(({ kind }) => kind === 'module')
+  if (modules.length === 1 && modules[0]!.module === 'impair')
+    throw new StackError('ERR_PLUMBING', `${stream} has no module but its impairment`, {
+      hint: "to remove that, use fault('clear LINK')",
+    })
 }
 
 async function change(control: ControlClient, request: PlumbingRequest): Promise<void> {
@@ -60,7 +84,7 @@ export async function pushModule(
   const control = stackOf(lab, node, 'push')
   await change(control, {
     op: 'push',
-    stream: link ?? (await onlyLink(control, node)),
+    stream: await streamOf(lab, node, control, link),
     module: await moduleName(module instanceof URL ? fileURLToPath(module) : module, control),
     ...(options && { options }),
     ...(onFault && { onFault }),
@@ -70,7 +94,8 @@ export async function pushModule(
 export async function popModule(lab: LabHandle, node: string, options: LabPopOptions = {}): Promise<void> {
   checkCallOptions('pop', POP, options)
   const control = stackOf(lab, node, 'pop')
-  const request = { op: 'pop', stream: options.link ?? (await onlyLink(control, node)) } as const
+  const request = { op: 'pop', stream: await streamOf(lab, node, control, options.link) } as const
+  await refuseToMend(lab, control, request.stream)
   await refuseToCutOff(request, control, 'pop only the modules that you have pushed')
   await change(control, request)
 }
