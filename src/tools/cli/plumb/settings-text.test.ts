@@ -19,6 +19,11 @@ describe('the settings of a module', () => {
     expect(textOf({ direction: 'both', out, in: {}, match: [] }, 'impair')).toBe('out.delay=10ms')
   })
 
+  it('shortens a rate without rounding it', () => {
+    const settings = { out: { rate: '20000000bit' }, in: { rate: '1500000bit' } }
+    expect(textOf(settings, 'impair')).toBe('out.rate=20mbit in.rate=1500kbit')
+  })
+
   it('leaves out only whole settings, and says so', () => {
     const settings = { a: 1, long: 'x'.repeat(300), b: 2 }
     expect(textOf(settings)).toBe('a=1 b=2 (1 more with --verbose)')

@@ -18,7 +18,15 @@ type ImpairDescription = Readonly<Record<string, unknown>>
 /** What `impair` does to packets, without its seed and the state of its queues. */
 function impairments({ out, in: into, match, from, queueFault }: ImpairDescription): object {
   const isSame = JSON.stringify(out) === JSON.stringify(into)
-  return { ...(isSame ? (out as object) : { out, in: into }), match, from, queueFault }
+  const sides = isSame ? withShortRate(out) : { out: withShortRate(out), in: withShortRate(into) }
+  return { ...sides, match, from, queueFault }
+}
+
+/** Writes `20000000bit` as `20mbit`. */
+function withShortRate(side: unknown): object {
+  const { rate } = (side ?? {}) as { rate?: string }
+  const short = rate?.replace(/(?:000){1,3}(?=bit$)/, zeros => 'kmg'[zeros.length / 3 - 1]!)
+  return { ...(side as object), rate: short }
 }
 
 const isScalar = (value: unknown): boolean => typeof value !== 'object' || value === null
