@@ -1,18 +1,21 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/lab` reads lab files, and runs a lab in the current process. For a lab in network namespaces, run the
- * command `putnext lab`. See docs/guides/labs.md and docs/guides/faults.md.
+ * `putnext/lab` starts labs from a test or another program: in network namespaces, in one process, or in virtual
+ * time. Begin with `startLab`. See docs/guides/labs.md and docs/guides/faults.md.
  */
 
 import './with-plugins.ts'
 
 export { type LabFileOptions, parseLab, readLab } from '../lab/file/lab-file.ts'
 export { InprocLab, type InprocOptions } from '../lab/inproc/inproc-lab.ts'
-export { type StartLabOptions, startLab } from '../lab/keeper/start-lab.ts'
+export type { LabStatus } from '../lab/inspect/status.ts'
+export { type StartLabOptions, startLab, whyNoLab } from '../lab/keeper/start-lab.ts'
 export type { LabCallOptions, StartedLab } from '../lab/keeper/started-lab.ts'
 export type { LabPopOptions, LabPushOptions } from '../lab/kinds/lab-modules.ts'
 export type { LabExecResult, LabProgram } from '../lab/kinds/programs/lab-program.ts'
 export type { LabExecOptions, LabSpawnOptions } from '../lab/kinds/programs/program-options.ts'
+export type { PlayedReports } from '../lab/play/play.ts'
+export type { LabFileInput } from '../lab/topology/schema.ts'
 export type {
   Dependency,
   LabAction,
@@ -32,10 +35,10 @@ export type {
   Topology,
 } from '../lab/topology/topology.ts'
 
-// @kept A part of the command `putnext lab`. To run a lab in namespaces, call that command.
+// @kept A part of the command `putnext lab`. To run a lab in namespaces, call `startLab`.
 
 export type { NodePlace } from '../lab/inproc/node-place.ts'
-export { type LabStatus, labStatus } from '../lab/inspect/status.ts'
+export { labStatus } from '../lab/inspect/status.ts'
 export { startHostAgain } from '../lab/netns/hosts/life.ts'
 export { setLink, setPartition } from '../lab/netns/link-faults.ts'
 export { clearImpairment, impairLink } from '../lab/netns/live-impairments.ts'

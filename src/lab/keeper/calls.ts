@@ -4,6 +4,7 @@
  */
 export const KEEPER_CALLS = {
   fault: async () => (await import('./lab-calls.ts')).fault,
+  play: async () => (await import('./lab-calls.ts')).play,
   status: async () => (await import('./lab-calls.ts')).status,
   verdict: async () => (await import('./lab-calls.ts')).verdict,
 }

@@ -14,6 +14,7 @@ import { isAlive } from '../state/marks.ts'
 import type { KeeperArgument, KeeperCallName, KeeperResult } from './calls.ts'
 import type { HoldRequest } from './hold.ts'
 import { KeeperProcess } from './keeper-process.ts'
+import { removeNodeData } from './node-data.ts'
 import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.ts'
 import type { HoldNews } from './server.ts'
 
@@ -35,6 +36,7 @@ export class LabKeeper {
   readonly directory: LabDirectory
   /** Reasons why a part of the lab does not work as usual. */
   readonly warnings: string[] = []
+  private readonly request: HoldRequest
   private readonly process: KeeperProcess
   private readonly channel: AgentChannel
   private readonly ending = new AbortController()
@@ -62,6 +64,7 @@ export class LabKeeper {
   }
 
   private constructor(request: HoldRequest) {
+    this.request = request
     this.directory = new LabDirectory(request.topology.name)
     this.process = new KeeperProcess(request.topology)
     const { socket, ended } = this.process
@@ -187,7 +190,9 @@ export class LabKeeper {
   private async removeRemains(): Promise<void> {
     const { id, up, owner } = summarize(readJournal(this.directory.journal))
     const isOurs = this.id === null ? !up && owner !== null && !isAlive(owner) : id === this.id
-    if (isOurs) await removeLab(this.directory, tryShim())
+    if (!isOurs) return
+    await removeLab(this.directory, tryShim())
+    if (this.request.isTemporary) removeNodeData(this.request.topology)
   }
 }
 

@@ -1,8 +1,11 @@
 /** The keeper's side of the calls that concern the whole lab. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
+import { unknownNames } from '../file/events/workload-names.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { readFault } from '../kinds/read-fault.ts'
+import type { PlayedReports } from '../play/play.ts'
+import type { LabEvent } from '../topology/topology.ts'
 import type { KeeperContext } from './context.ts'
 
 export async function fault({ lab, caller }: KeeperContext, words: string): Promise<void> {
@@ -25,3 +28,15 @@ export async function status({ lab, caller }: KeeperContext, _: null): Promise<L
 }
 
 export const verdict = ({ lab }: KeeperContext, _: null): Promise<Verdict> => lab.verdict()
+
+export async function play(
+  { lab, held, signal }: KeeperContext,
+  events: readonly LabEvent[],
+): Promise<PlayedReports> {
+  const unknown = (await unknownNames({ ...lab.topology, events })).find(Boolean)
+  if (unknown) throw new StackError('ERR_BAD_ARGUMENT', unknown)
+  const reports = await held.play(events, signal)
+  // The reports of an interrupted play are incomplete.
+  signal.throwIfAborted()
+  return reports
+}

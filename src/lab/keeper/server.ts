@@ -4,13 +4,14 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { sentError } from '../../stack/base/sent-error.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { unreadVerdict, VerdictError } from '../../stack/base/verdict-rules.ts'
-import { type LabHandle, silentCaller } from '../kinds/lab-handle.ts'
+import { VerdictError } from '../../stack/base/verdict-rules.ts'
+import { silentCaller } from '../kinds/lab-handle.ts'
 import { openLab } from '../kinds/open-lab.ts'
 import { AgentChannel } from '../machines/channel.ts'
 import { messagesOf, send } from '../machines/messages.ts'
 import { KEEPER_CALLS, type KeeperCallName } from './calls.ts'
 import type { KeeperContext } from './context.ts'
+import type { HeldLab } from './held-lab.ts'
 import { type HoldRequest, holdLab } from './hold.ts'
 import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.ts'
 
@@ -28,7 +29,7 @@ export class KeeperServer {
   private readonly calls = new Map<AbortController, Promise<void>>()
   private readonly holding = new AbortController()
   private held: Promise<void> = Promise.resolve()
-  private lab: LabHandle | null = null
+  private up: Pick<KeeperContext, 'lab' | 'held'> | null = null
 
   /** Resolves when the channel has closed and the lab is gone. */
   async serve(socket: Duplex): Promise<void> {
@@ -64,18 +65,15 @@ export class KeeperServer {
     signal: AbortSignal,
     notify: (news: HoldNews) => void,
   ): Promise<Verdict> {
-    let verdict = unreadVerdict(Date.now())
-    const use = async (): Promise<void> => {
+    const use = async (held: HeldLab): Promise<void> => {
       const lab = await openLab(request.topology.name)
-      this.lab = lab
+      this.up = { lab, held }
       notify({ id: lab.summary().id })
       if (!signal.aborted) await once(signal, 'abort')
       for (const abort of this.calls.keys()) abort.abort()
       await Promise.race([Promise.all(this.calls.values()), delay(WIND_UP_MS)])
-      verdict = await lab.verdict().catch(() => unreadVerdict(Date.now()))
     }
-    await holdLab(request, { signal, warn: warning => notify({ warning }), use })
-    return verdict
+    return await holdLab(request, { signal, warn: warning => notify({ warning }), use })
   }
 
   private async run(
@@ -85,8 +83,10 @@ export class KeeperServer {
     notify: (news: unknown) => void,
   ): Promise<unknown> {
     const call = (await KEEPER_CALLS[name]()) as (context: KeeperContext, argument: unknown) => unknown
+    const refusal = this.up!.held.refusal(name)
+    if (refusal !== null) throw refusal
     const stream = (id: number): Duplex => this.streams.get(id)!
-    return await call({ lab: this.lab!, caller: silentCaller(signal), signal, stream, notify }, argument)
+    return await call({ ...this.up!, caller: silentCaller(signal), signal, stream, notify }, argument)
   }
 }
 

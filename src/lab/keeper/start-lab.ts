@@ -1,37 +1,154 @@
 /** Starts a lab for a program, such as a test. */
 import { randomBytes } from 'node:crypto'
-import { dirname, resolve } from 'node:path'
+import { dirname, parse, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { StackError } from '../../stack/base/errors.ts'
+import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
-import { parseLab } from '../file/lab-file.ts'
+import { loadShim } from '../../stack/host/shim.ts'
+import { type LabSource, parseLab } from '../file/lab-file.ts'
+import { findAccess } from '../netns/privileges.ts'
+import { LabDirectory } from '../state/lab-directory.ts'
+import type { LabFileInput } from '../topology/schema.ts'
 import type { LabMode } from '../topology/topology.ts'
 import { LabKeeper } from './client.ts'
 import { StartedLab } from './started-lab.ts'
 
-/** Settings that override those of the lab's file. */
+/** The options of {@link startLab}. Most override a setting of the lab's file, as the flags of `lab up` do. */
 export interface StartLabOptions {
   /** Overrides the file's mode. */
-  readonly mode?: LabMode
-  /** The lab's name. Default: a new one at each call. */
-  readonly name?: string
-  /** Aborts the start. */
-  readonly signal?: AbortSignal
+  readonly mode?: LabMode | undefined
+  /**
+   * The lab's name in commands. By default each lab gets a new one, such as `web-3fa9c1`, and the data of its nodes is
+   * removed with it.
+   */
+  readonly name?: string | undefined
+  /** Overrides the file's seed. */
+  readonly seed?: number | undefined
+  /** Values for the file's `variables`, in place of their defaults. */
+  readonly variables?: Readonly<Record<string, string>> | undefined
+  /** Number that is added to each port of the host under `ports`. Labs that run at once need different ports. */
+  readonly portOffset?: number | undefined
+  /** Base of the relative paths in the lab. Default: the file's folder, or the working directory for an object. */
+  readonly directory?: string | URL | undefined
+  /** Aborts the start, which then leaves nothing and rejects with the signal's reason. It has no effect afterwards. */
+  readonly signal?: AbortSignal | undefined
 }
 
-/** Starts a lab, and resolves when all its nodes are healthy. */
+const OPTIONS: readonly string[] = [
+  'mode',
+  'name',
+  'seed',
+  'variables',
+  'portOffset',
+  'directory',
+  'signal',
+] satisfies (keyof StartLabOptions)[]
+
+/**
+ * Starts a lab, and resolves when all its nodes are healthy. It needs root only where `putnext lab up` does.
+ *
+ * A separate process holds the lab on this machine, and removes it when this process ends, even by SIGKILL. Each call
+ * starts a separate lab, so tests can run in parallel. Events are played only by {@link StartedLab.play}.
+ * @param file - the path of a lab file, or its content as an object
+ * @throws ConfigError for a wrong file; StackError `ERR_PERMISSION` where {@link whyNoLab} gives a reason. If a node
+ * does not start, the error has the last lines of its log, and nothing is left.
+ * @example
+ * ```js
+ * import { startLab } from 'putnext/lab'
+ *
+ * const lab = await startLab({ nodes: { a: {}, b: {} }, links: ['a -- b'] }, { mode: 'sim' })
+ * await lab.fault('impair a--b delay=10ms')
+ * const { traffic } = await lab.play([{ 'at 0s': 'ping a b every=100ms for=1s' }])
+ * console.log(traffic[0].meanMs)
+ * await lab.close()
+ * ```
+ * Output:
+ * ```text
+ * 20
+ * ```
+ */
 export async function startLab(
-  file: string | URL | object,
+  file: string | URL | LabFileInput,
   options: StartLabOptions = {},
 ): Promise<StartedLab> {
-  const path = file instanceof URL ? fileURLToPath(file) : typeof file === 'string' ? resolve(file) : null
-  const text =
-    path === null ? JSON.stringify({ version: 1, name: 'lab', ...(file as object) }) : readTextFile(path)
-  const source = { name: path ?? 'the lab', text }
-  const name = options.name ?? `lab-${randomBytes(3).toString('hex')}`
-  const topology = parseLab(source.name, text, {
-    ...options,
-    name,
-    directory: path ? dirname(path) : resolve(),
+  checkOptions(options)
+  const { mode, seed, variables, portOffset, signal } = options
+  const isFile = typeof file === 'string' || file instanceof URL
+  const source = isFile ? sourceOfFile(pathOf(file)) : sourceOfObject(file)
+  const warnings: string[] = []
+  const topology = parseLab(source.name, source.text, {
+    name: options.name ?? randomName(isFile ? parse(source.name).name : file.name),
+    directory: pathOf(options.directory ?? (isFile ? dirname(source.name) : '.')),
+    variables,
+    portOffset,
+    warn: text => warnings.push(text),
+    ...(mode !== undefined && { mode }),
+    ...(seed !== undefined && { seed }),
   })
-  return new StartedLab(topology, await LabKeeper.start({ source, topology }, options.signal))
+  const keeper = await LabKeeper.start({ source, topology, isTemporary: options.name === undefined }, signal)
+  keeper.warnings.unshift(...warnings)
+  // The start may adapt the lab to this machine, which may lack IPv6.
+  return new StartedLab(keeper.directory.readTopology() ?? topology, keeper)
+}
+
+/**
+ * Checks whether this user can run labs in namespaces on this machine, so that a test can be skipped. The modes
+ * `inproc` and `sim` need no privileges.
+ * @returns null if they work; otherwise the reason, with a remedy
+ */
+export async function whyNoLab(): Promise<string | null> {
+  try {
+    findAccess('start a lab in namespaces', ['tun'])
+    loadShim()
+    new LabDirectory(randomName()).prepare()
+    return null
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error
+    return error.hint === undefined ? error.message : `${error.message}; ${error.hint}`
+  }
+}
+
+function checkOptions(options: StartLabOptions): void {
+  const unknown = Object.keys(options).find(key => !OPTIONS.includes(key))
+  if (unknown === 'on' || unknown === 'machines')
+    throw new StackError('ERR_NOT_SUPPORTED', 'startLab cannot start a lab on several machines', {
+      hint: 'use the command: putnext lab up FILE --on ssh:a,b',
+    })
+  if (unknown !== undefined)
+    throw new StackError('ERR_BAD_ARGUMENT', `startLab has no option "${unknown}"`, {
+      hint: didYouMean(unknown, OPTIONS),
+    })
+  for (const key of ['seed', 'portOffset'] as const) {
+    const { [key]: value = 0 } = options
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw new StackError('ERR_BAD_ARGUMENT', `the option "${key}" must be a whole number, 0 or greater`)
+  }
+}
+
+const pathOf = (place: string | URL): string => resolve(place instanceof URL ? fileURLToPath(place) : place)
+
+const sourceOfFile = (path: string): LabSource => ({ name: path, text: readTextFile(path) })
+
+function sourceOfObject(file: LabFileInput): LabSource {
+  if (typeof file !== 'object' || file === null)
+    throw new StackError(
+      'ERR_BAD_ARGUMENT',
+      'startLab needs the path of a lab file, or its content as an object',
+    )
+  // JSON would drop a function without a word.
+  const refuseCode = (key: string, value: unknown): unknown => {
+    if (typeof value !== 'function') return value
+    throw new StackError('ERR_NOT_SUPPORTED', `"${key}" is a function, but the lab runs in other processes`, {
+      hint: "export the module from a file, and name that file: modules: ['./my-module.ts']",
+    })
+  }
+  const { version = 1, name = 'lab' } = file
+  return { name: 'the lab', text: JSON.stringify({ ...file, version, name }, refuseCode, 2) }
+}
+
+/** A name has at most 15 characters. */
+function randomName(base?: string): string {
+  const start = /[a-z0-9]{1,8}/.exec(String(base ?? '').toLowerCase())?.[0] ?? 'lab'
+  return `${start}-${randomBytes(3).toString('hex')}`
 }

@@ -1,13 +1,19 @@
 /** The object that `startLab` returns. Its calls reach the lab's `LabHandle` through the keeper. */
-import type { Verdict } from '../../stack/base/verdict.ts'
+
+import { StackError } from '../../stack/base/errors.ts'
+import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
+import { judgeVerdict, VerdictError, verdictError } from '../../stack/base/verdict-rules.ts'
 import type { IpcClient } from '../../stack/ipc/index.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import type { LabPopOptions, LabPushOptions } from '../kinds/lab-modules.ts'
 import { LabUse } from '../kinds/lab-use.ts'
 import type { LabExecResult, LabProgram } from '../kinds/programs/lab-program.ts'
 import type { LabExecOptions, LabSpawnOptions } from '../kinds/programs/program-options.ts'
+import type { PlayedReports } from '../play/play.ts'
 import type { Topology } from '../topology/topology.ts'
+import { addressOfKernel, addressOfNode } from './addresses.ts'
 import type { LabKeeper } from './client.ts'
+import { readGivenEvents, withTraces } from './given-events.ts'
 
 /** The options of a call that waits for a lab. */
 export interface LabCallOptions {
@@ -15,12 +21,21 @@ export interface LabCallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** A lab that {@link startLab} has started. It ends with {@link close}, or with this process. */
+/**
+ * A lab that {@link startLab} has started. It ends with {@link close}, or with this process, which it does not keep
+ * alive. After its end, calls reject with `ERR_STREAM_CLOSED`, or with `ERR_HANGUP` if something else has ended it.
+ *
+ * In the mode `sim`, virtual time stands still while your code runs. Prepare the lab with {@link fault}, and then let
+ * {@link play} run it to its end. To run your own code in virtual time, use `putnext/simulate`.
+ * @sealed
+ */
 export class StartedLab implements AsyncDisposable {
   /** The lab's nodes and links, with their addresses. */
   readonly topology: Topology
   private readonly keeper: LabKeeper
   private readonly use: LabUse
+  /** The places of the deviations that the caller has received. */
+  private readonly reported = new Set<string>()
 
   /** @internal */
   constructor(topology: Topology, keeper: LabKeeper) {
@@ -34,13 +49,62 @@ export class StartedLab implements AsyncDisposable {
     return this.topology.name
   }
 
+  /** The notices that `putnext lab up` would print, such as for a key that has no effect in this mode. */
+  get warnings(): readonly string[] {
+    return this.keeper.warnings
+  }
+
+  /**
+   * Returns a node's address, without its prefix length.
+   * @param family - by default 4, or 6 for a node without IPv4
+   * @throws StackError `ERR_NOT_FOUND`
+   */
+  address(node: string, family?: 4 | 6): string {
+    return addressOfNode(this.topology, node, family)
+  }
+
+  /**
+   * Returns the address at which ordinary programs on a node listen. For a stack this is the address of the kernel
+   * beside it, and for a node of kind `linux` the same as {@link address}.
+   * @throws StackError `ERR_NOT_FOUND`; `ERR_NOT_SUPPORTED` without namespaces, or for a stack on an Ethernet
+   */
+  kernelAddress(node: string, family?: 4 | 6): string {
+    return addressOfKernel(this.topology, node, family)
+  }
+
   /**
    * Applies a fault, and resolves when it is in effect.
    * @param event - an event as in a lab file, such as `impair a--b loss=5%` or `kill b`
    * @throws StackError `ERR_BAD_ARGUMENT` for a wrong event, `ERR_NOT_SUPPORTED` if the lab's mode lacks it
    */
   async fault(event: string, { signal }: LabCallOptions = {}): Promise<void> {
-    await this.keeper.call('fault', event, { signal })
+    if (typeof event !== 'string')
+      throw new StackError('ERR_BAD_ARGUMENT', "a fault must be text, such as 'cut a--b'")
+    await this.keeper.call('fault', withTraces([{ now: event }])[0]!['now']!, { signal })
+  }
+
+  /**
+   * Plays events, and resolves when they and their workloads have ended. Their times count from this call. An event
+   * that turns out to be impossible is skipped, and appears in the result's verdict.
+   *
+   * In the mode `sim`, this runs the simulation to its end. After that, only {@link verdict} and {@link close} work.
+   * @param events - as in a lab file, such as `[{ 'at 1s': 'cut a--b' }]`. Default: those of the lab's file.
+   * @returns the measurements, as in `putnext lab up --play --json`
+   * @throws StackError `ERR_MODULE_FAULT` if a module has failed, `ERR_NOT_SUPPORTED` for an event that the mode lacks
+   */
+  async play(
+    events?: readonly Readonly<Record<string, string>>[],
+    { signal }: LabCallOptions = {},
+  ): Promise<PlayedReports> {
+    const due = events === undefined ? this.topology.events : readGivenEvents(events, this.topology)
+    if (due === undefined)
+      throw new StackError('ERR_BAD_ARGUMENT', `the lab ${this.name} has no events to play`, {
+        hint: "give some, as in play([{ 'at 0s': 'ping a b' }])",
+      })
+    return await this.keeper.call('play', due, { signal }).catch(error => {
+      if (error instanceof VerdictError) this.report(error.verdict)
+      throw error
+    })
   }
 
   /**
@@ -98,17 +162,35 @@ export class StartedLab implements AsyncDisposable {
   }
 
   /** Returns the lab's deviations from its settings since its start. After {@link close}, it covers the whole run. */
-  verdict({ signal }: LabCallOptions = {}): Promise<Verdict> {
-    return this.keeper.isClosed ? this.keeper.close() : this.keeper.call('verdict', null, { signal })
+  async verdict({ signal }: LabCallOptions = {}): Promise<Verdict> {
+    const { keeper } = this
+    return this.report(await (keeper.isClosed ? keeper.close() : keeper.call('verdict', null, { signal })))
   }
 
-  /** Removes the lab with all its programs. A second call waits for the same end. */
+  /**
+   * Removes the lab with all its programs. A second call waits for the same end.
+   * @throws StackError after the removal: `ERR_HANGUP` if the process that held the lab has died, and
+   * `ERR_MODULE_FAULT` if a module has failed unnoticed. A failure counts as noticed if {@link verdict} or {@link play}
+   * has reported it, or if the lab has `expect: [code]`.
+   */
   async close(): Promise<void> {
     await this.use.close().finally(() => this.keeper.close())
+    const verdict = await this.keeper.close()
+    const { failures } = judgeVerdict(verdict, { measures: 'real', expect: this.topology.expect })
+    const unnoticed = failures.filter(one => !this.reported.has(placeOf(one)))
+    this.report(verdict)
+    if (unnoticed.length > 0) throw verdictError(unnoticed, verdict)
   }
 
   /** Calls {@link close}. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+
+  private report(verdict: Verdict): Verdict {
+    for (const deviation of verdict.deviations) this.reported.add(placeOf(deviation))
+    return verdict
+  }
 }
+
+const placeOf = ({ kind, node, place }: Deviation): string => `${kind} ${node} ${place}`

@@ -6,7 +6,10 @@ import { findLink, type LabNode } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
 
 /** @throws StackError `ERR_NOT_FOUND` */
-export function namedNode({ name: lab, topology }: LabHandle, name: string): LabNode {
+export function namedNode(
+  { name: lab, topology }: Pick<LabHandle, 'name' | 'topology'>,
+  name: string,
+): LabNode {
   const node = topology.nodes.find(one => one.name === name)
   if (node !== undefined) return node
   const ends = findLink(topology, name)?.ends.map(end => end.node)

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { StackError } from '../../stack/base/errors.ts'
 import { callGuarded } from '../../stack/base/rethrow.ts'
 import { counted } from '../../stack/base/text/counted.ts'
-import type { Shim } from '../../stack/host/shim.ts'
+import { loadShim, type Shim } from '../../stack/host/shim.ts'
 import { stepThrough } from '../base/long-work.ts'
 import { Journal, type JournalEntry, type JournalHook, readJournal, summarize } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
@@ -17,7 +17,7 @@ import { updateCable } from './cable.ts'
 import { setRoutes } from './kernel-routes.ts'
 import { makePieces } from './namespaces.ts'
 import { type LabPlace, startHolder } from './node-process.ts'
-import { checkHolder } from './privileges.ts'
+import { accessFor, checkHolder, isInside } from './privileges.ts'
 import { removeLab } from './remove.ts'
 import { startRouter } from './router-state.ts'
 import { RunningLab } from './running-lab.ts'
@@ -50,14 +50,31 @@ export interface UpOptions {
   readonly healthTimeoutMs?: number
 }
 
+/** Completes the options of a program, which unlike a command has not checked its privileges. */
+function withShim(topology: Topology, options: Partial<UpOptions>): UpOptions {
+  const { shim } = options
+  if (shim !== undefined) return { ...options, shim }
+  if (topology.mode !== 'netns')
+    throw new StackError('ERR_NOT_SUPPORTED', `bringUp cannot start a lab in mode ${topology.mode}`, {
+      hint: 'startLab starts a lab in any mode',
+    })
+  if (accessFor(topology).way !== 'direct')
+    throw new StackError('ERR_PERMISSION', 'bringUp needs the privileges of root', {
+      hint: 'startLab and "putnext lab up" work without them',
+    })
+  return { inUserNamespace: isInside(), ...options, shim: loadShim() }
+}
+
 const SILENT = (): void => {}
 
 /**
- * Starts a lab in network namespaces. If any step fails, it removes everything that it has created.
+ * Starts a lab in network namespaces. If any step fails, it removes everything that it has created. It needs root, and
+ * the lab stays until `putnext lab down`. For a lab that ends with its program, use `startLab`.
  * @returns `already` if this exact lab is already up and nothing was done
  * @throws StackError if the host refuses an operation or a node does not come up
  */
-export async function bringUp(asked: Topology, options: UpOptions): Promise<'up' | 'already'> {
+export async function bringUp(asked: Topology, given: Partial<UpOptions> = {}): Promise<'up' | 'already'> {
+  const options = withShim(asked, given)
   const topology = withUplink(forThisKernel(asked, options.say), options.inUserNamespace)
   const directory = new LabDirectory(topology.name, options.state)
   const owner = recordOf(process.pid)!

@@ -1,4 +1,4 @@
-/** `lab up --play`: the events of a lab file in real time. */
+/** Plays the events of a lab file in real time. */
 
 import { StackError } from '../../stack/base/errors.ts'
 import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
@@ -37,6 +37,7 @@ export interface PlayedLab {
   apply(event: LabEvent): Promise<void>
 }
 
+/** The measurements of played events: pings in `traffic`, and the workloads in `iperf` and `flows`. @sealed */
 export interface PlayedReports extends WorkloadReports {
   /** The verdict of the time in which the events were played. */
   readonly verdict: Verdict

@@ -163,6 +163,8 @@ export interface SimulationPlace {
   readonly mayPlay?: (event: LabEvent) => boolean
   /** If true, nodes send each other no requests unless the file says so. */
   readonly isSilent?: boolean
+  /** If true, no event is played and no request is sent before {@link Simulation.release}. */
+  readonly isHeld?: boolean
   /** A watch that is followed from the lab's start. */
   readonly watch?: LabWatch | undefined
   /** Decide which deviations fail the run. Default: those for a lab's measurement. */
@@ -195,6 +197,7 @@ export class Simulation implements LiveLab, WholeStage {
   /** The time at which the last `timeout=` of the flows played so far is over, in ms. */
   private timeoutsEndMs = 0
   private ending = false
+  private hasStoodStill = false
   readonly random: Random
   private readonly mayPlay: (event: LabEvent) => boolean
   private readonly rules: VerdictRules
@@ -205,9 +208,13 @@ export class Simulation implements LiveLab, WholeStage {
     const simulation = new Simulation(topology, options, [LabFlows, LabMachines, ...brought.flat()])
     for (const player of simulation.players) await player.prepare?.()
     await simulation.startNodes(options)
-    if (!options.isSilent && !simulation.events.some(({ action }) => rulesOf(action).isProgram))
-      simulation.traffic.betweenNeighbours()
+    if (options.isHeld) simulation.events.length = 0
+    else if (!options.isSilent) simulation.beginTraffic()
     return simulation
+  }
+
+  private beginTraffic(): void {
+    if (!this.events.some(({ action }) => rulesOf(action).isProgram)) this.traffic.betweenNeighbours()
   }
 
   private constructor(
@@ -303,7 +310,8 @@ export class Simulation implements LiveLab, WholeStage {
   }
 
   happen(what: string): Promise<void> {
-    if (this.ending) throw new StackError('ERR_BUSY', `the lab ${this.topology.name} is ending`)
+    if (this.ending || this.hasStoodStill)
+      throw new StackError('ERR_BUSY', `the lab ${this.topology.name} is ending`)
     return new Promise((resolve, reject) => {
       this.asked.push(() => this.command(what).then(resolve, reject))
     })
@@ -379,14 +387,34 @@ export class Simulation implements LiveLab, WholeStage {
    * second.
    */
   async runAt({ secondsPerSecond, signal }: Omit<SimPace, 'site'>, endMs: number): Promise<void> {
-    const obey = async (): Promise<void> => {
-      for (const act of this.asked.splice(0)) await act()
-    }
     this.pace = secondsPerSecond
-    await keepPace(this, endMs, signal, obey)
+    await keepPace(this, endMs, signal, () => this.obey())
     this.ending = true
-    await obey()
+    await this.obey()
     await this.runTo(Math.ceil(this.world.nowMs / 1_000) * 1_000)
+  }
+
+  /** Runs commands without advancing the time, until the signal aborts. Later commands are refused. */
+  async standStill(signal: AbortSignal): Promise<void> {
+    this.pace = 0
+    await keepPace(this, Number.POSITIVE_INFINITY, signal, () => this.obey())
+    this.pace = null
+    this.hasStoodStill = true
+    await this.obey()
+  }
+
+  /** Gives a lab that was started with `isHeld` its events, in place of the file's. Their times count from now. */
+  async release(events: readonly LabEvent[]): Promise<void> {
+    const nowMs = Math.ceil(this.world.nowMs)
+    const due = events.map(event => ({ ...event, atMs: nowMs + event.atMs }))
+    this.topology = { ...this.topology, events: due }
+    for (const player of this.players) await player.prepare?.()
+    for (const event of due) this.plan(event)
+    this.beginTraffic()
+  }
+
+  private async obey(): Promise<void> {
+    for (const act of this.asked.splice(0)) await act()
   }
 
   private async play(event: LabEvent): Promise<void> {

@@ -6,6 +6,7 @@ import { filterSchema } from '../../node/config/filter.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import { driverEntrySchema, lowerSchema } from '../../node/config/own-link.ts'
 import { protocolsSchema, replaceSchema } from '../../node/config/replace.ts'
+import type { PluginKeys } from '../../node/config/schema.ts'
 import { dnsSchema, macSchema, processorsSchema, tcpSchema, withKeys } from '../../node/config/schema.ts'
 import type { KeySet } from '../../node/plugin.ts'
 import { byName } from '../../node/services/options.ts'
@@ -462,6 +463,21 @@ export interface LabInput extends OutputOf<typeof labEntries & typeof linksAndEv
 }
 
 /** Makes the schema of a lab file with further keys, at its top level and on its nodes. */
+type InputOf<Entries extends v.ObjectEntries> = v.InferInput<v.StrictObjectSchema<Entries, undefined>>
+/** The keys that plug-ins add. Their values are checked when the lab is read. */
+type AddedKeys<Keys extends PropertyKey, Entries> = { [Key in Exclude<Keys, keyof Entries>]?: unknown }
+
+type WrittenNode = InputOf<typeof nodeEntries> &
+  AddedKeys<keyof NodeInput | keyof PluginKeys, typeof nodeEntries>
+type TopEntries = typeof labEntries & typeof linksAndEvents
+
+/** The content of a lab file, as a program writes it. See docs/reference/lab-file.md. */
+export type LabFileInput = Partial<InputOf<TopEntries>> &
+  AddedKeys<Exclude<keyof LabInput, 'nodes' | 'defaults'>, TopEntries> & {
+    nodes: Record<string, WrittenNode | null>
+    defaults?: { node?: WrittenNode; link?: v.InferInput<typeof linkDefaults> }
+  }
+
 export function labSchemaWith(atTop: readonly KeySet[], onNodes: readonly KeySet[]) {
   const node = v.strictObject(withKeys(nodeEntries, onNodes))
   const nodes = v.pipe(

@@ -1,0 +1,41 @@
+/** Reads the events that a program gives to its lab. Their paths are relative to its working directory. */
+import { resolve } from 'node:path'
+import { loadTraces } from '../../node/config/config.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { readEvent } from '../file/events/events.ts'
+import { withTwinNumber } from '../file/events/workload-plan.ts'
+import type { LabEvent, Topology } from '../topology/topology.ts'
+
+/** An event as in a lab file: `{ 'at 1s': 'cut a--b' }`. */
+export type WrittenEvent = Readonly<Record<string, string>>
+
+/** @returns copies in which each `trace=` is followed by that file's data */
+export function withTraces(written: readonly WrittenEvent[]): WrittenEvent[] {
+  const events = written.map(event => ({ ...event }))
+  const [mistake] = loadTraces({ events }, '.')
+  if (mistake !== undefined) throw new StackError('ERR_BAD_ARGUMENT', mistake.message)
+  return events
+}
+
+const isWritten = (event: unknown): boolean =>
+  typeof event === 'object' && event !== null && Object.values(event).every(what => typeof what === 'string')
+
+/** @throws StackError `ERR_BAD_ARGUMENT` */
+export function readGivenEvents(written: readonly WrittenEvent[], topology: Topology): LabEvent[] {
+  if (!Array.isArray(written) || !written.every(isWritten))
+    throw new StackError('ERR_BAD_ARGUMENT', 'the events must be a list, as in a lab file', {
+      hint: "write play([{ 'at 1s': 'cut a--b' }]); for options alone, write play(undefined, { signal })",
+    })
+  const directory = resolve()
+  const events: LabEvent[] = []
+  for (const [when, what] of withTraces(written).flatMap(Object.entries))
+    try {
+      const event = withTwinNumber(readEvent(when, what, topology, directory), events)
+      events.push('file' in event.options ? { ...event, directory } : event)
+    } catch (error) {
+      throw error instanceof RangeError
+        ? new StackError('ERR_BAD_ARGUMENT', `${when}: ${error.message}`)
+        : error
+    }
+  return events
+}

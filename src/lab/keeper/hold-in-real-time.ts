@@ -1,0 +1,79 @@
+/** Holds a lab in namespaces, or in the keeper's own process. Each function resolves to the lab's last verdict. */
+import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
+import { loadShim } from '../../stack/host/shim.ts'
+import type { InprocLab } from '../inproc/inproc-lab.ts'
+import { openLab } from '../kinds/open-lab.ts'
+import { isInside } from '../netns/privileges.ts'
+import { removeLab } from '../netns/remove.ts'
+import { bringUp } from '../netns/up.ts'
+import type { PlayedLab } from '../play/play.ts'
+import type { Topology } from '../topology/topology.ts'
+import type { HeldLab, HoldSteps } from './held-lab.ts'
+
+/** @param labFor - makes the lab for a play that this signal aborts */
+function playing(topology: Topology, labFor: (signal: AbortSignal) => PlayedLab): HeldLab['play'] {
+  let playCount = 0
+  let isPlaying = false
+  return async (events, signal) => {
+    const { playableEvents, playEvents } = await import('../play/play.ts')
+    const asked = { ...topology, events }
+    playableEvents(asked, text => {
+      throw new StackError('ERR_NOT_SUPPORTED', text.replace('is left out', 'cannot be played'))
+    })
+    if (isPlaying)
+      throw new StackError('ERR_BUSY', `the lab ${topology.name} is playing events already`, {
+        hint: 'give all events to one play(), or await the first',
+      })
+    isPlaying = true
+    try {
+      return await playEvents(asked, { ...labFor(signal), wasUp: playCount++ > 0 }, () => {}, signal)
+    } finally {
+      isPlaying = false
+    }
+  }
+}
+
+export async function holdInNamespaces(
+  topology: Topology,
+  { signal, warn, use }: HoldSteps,
+): Promise<Verdict> {
+  const { name } = topology
+  const shim = loadShim()
+  if ((await bringUp(topology, { shim, inUserNamespace: isInside(), warn, signal })) === 'already')
+    throw new StackError('ERR_ALREADY', `a lab ${name} is up`, {
+      hint: `leave out the option "name", or run: putnext lab down ${name}`,
+    })
+  const lab = await openLab(name)
+  const { id } = lab.summary()
+  // After a `lab down`, the name may belong to another lab.
+  const isOurs = (): boolean => lab.summary().id === id
+  const play = playing(lab.topology, signal => {
+    const running = lab.namespaces()!
+    return {
+      running,
+      apply: async event => (await import('../netns/apply-event.ts')).applyEvent(running, event, signal),
+    }
+  })
+  const refusal = (): StackError | null =>
+    isOurs() ? null : new StackError('ERR_HANGUP', `the lab ${name} was removed by another command`)
+  try {
+    await use({ play, refusal })
+    return isOurs() ? await lab.verdict() : unreadVerdict(Date.now())
+  } finally {
+    if (isOurs()) await removeLab(lab.directory, shim)
+  }
+}
+
+export async function holdInProcess(topology: Topology, { use }: HoldSteps): Promise<Verdict> {
+  const { runInForeground } = await import('../inproc/inproc-foreground.ts')
+  let started!: InprocLab
+  const onUp = (lab: InprocLab): Promise<void> => {
+    started = lab
+    const play = playing(topology, () => ({ running: null, apply: event => lab.perform(event) }))
+    return use({ play, refusal: () => null })
+  }
+  await runInForeground(topology, { say: () => {}, signal: AbortSignal.abort(), onUp })
+  return started.verdict()
+}
