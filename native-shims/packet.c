@@ -8,6 +8,7 @@
 #include <linux/if_packet.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #define SHIM_SOL_PACKET 263
@@ -101,6 +102,47 @@ static napi_value call_packet_receive(napi_env env, napi_callback_info info) {
   return result_int(&a, (int32_t)length);
 }
 
+/* The words that packetCapture reports; src/stack/host/packet-tap.ts has the same table. */
+enum { FACT_INTERFACE, FACT_TYPE, FACT_PROTOCOL, FACT_SECONDS, FACT_MICROS, FACT_STATUS, FACT_NETWORK, FACT_TAG, FACTS };
+
+/* packetCapture(fd, bytes, facts) -> the frame's whole length or -errno; needs SO_TIMESTAMP and PACKET_AUXDATA */
+static napi_value call_packet_capture(napi_env env, napi_callback_info info) {
+  struct args a = args_begin(env, info);
+  int32_t fd = arg_int(&a);
+  size_t room = 0, words = 0;
+  void *bytes = arg_array(&a, napi_uint8_array, &room, NULL);
+  int32_t *facts = arg_array(&a, napi_int32_array, &words, NULL);
+  if (a.failed) return NULL;
+  if (words < FACTS) return result_int(&a, -EINVAL);
+  struct sockaddr_ll from = {0};
+  struct iovec part = {.iov_base = bytes, .iov_len = room};
+  _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct timeval)) + CMSG_SPACE(sizeof(struct tpacket_auxdata))];
+  struct msghdr message = {.msg_name = &from, .msg_namelen = sizeof from, .msg_iov = &part, .msg_iovlen = 1};
+  message.msg_control = control;
+  message.msg_controllen = sizeof control;
+  ssize_t length = recvmsg(fd, &message, MSG_TRUNC);
+  if (length < 0) return result_int(&a, -errno);
+  struct timeval time = {0};
+  struct tpacket_auxdata aux = {0};
+  for (size_t at = 0; at + sizeof(struct cmsghdr) <= message.msg_controllen;) {
+    struct cmsghdr *one = (struct cmsghdr *)(control + at);
+    if (one->cmsg_level == SOL_SOCKET && one->cmsg_type == SCM_TIMESTAMP && one->cmsg_len >= CMSG_LEN(sizeof time))
+      memcpy(&time, CMSG_DATA(one), sizeof time);
+    if (one->cmsg_level == SHIM_SOL_PACKET && one->cmsg_type == PACKET_AUXDATA && one->cmsg_len >= CMSG_LEN(sizeof aux))
+      memcpy(&aux, CMSG_DATA(one), sizeof aux);
+    at += CMSG_ALIGN(one->cmsg_len);
+  }
+  facts[FACT_INTERFACE] = from.sll_ifindex;
+  facts[FACT_TYPE] = from.sll_pkttype;
+  facts[FACT_PROTOCOL] = ntohs(from.sll_protocol);
+  facts[FACT_SECONDS] = (int32_t)(uint32_t)time.tv_sec;
+  facts[FACT_MICROS] = (int32_t)time.tv_usec;
+  facts[FACT_STATUS] = (int32_t)aux.tp_status;
+  facts[FACT_NETWORK] = aux.tp_net;
+  facts[FACT_TAG] = (int32_t)((uint32_t)aux.tp_vlan_tpid << 16 | aux.tp_vlan_tci);
+  return result_int(&a, (int32_t)length);
+}
+
 /* packetDropped(fd) -> frames without room since the last call, or -errno: PACKET_STATISTICS */
 static napi_value call_packet_dropped(napi_env env, napi_callback_info info) {
   struct args a = args_begin(env, info);
@@ -120,6 +162,7 @@ static const struct method methods[] = {
     {"packetFanout", call_packet_fanout},
     {"packetFilter", call_packet_filter},
     {"packetReceive", call_packet_receive},
+    {"packetCapture", call_packet_capture},
     {"packetDropped", call_packet_dropped},
 };
 

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { RunningLab } from '../../src/entry/lab.ts'
-import { hostFrames } from '../../src/lab/netns/hosts/frames.ts'
 import { ControlClient } from '../../src/node/control/client.ts'
 import type { EventEntry, PacketEntry } from '../../src/node/watch/entries.ts'
+import { PacketTap, type TappedFrame } from '../../src/stack/host/packet-tap.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
 import { PacketHead } from '../../src/tools/timeline/packet/head.ts'
@@ -62,13 +62,13 @@ describe.skipIf(reason !== '')(titled('counts of a lab in namespaces', reason), 
 
   /** @returns the IP packets that `putnext capture host` would write, in a list that grows */
   function captureHost(): PacketHead[] {
-    const [socket, frame] = [hostFrames(lab, 'host'), Buffer.alloc(70_000)]
     const heads: PacketHead[] = []
-    socket.open('eth0', '', 10 * 1024 * 1024, frame)
-    socket.on('packet', (length: number) => {
-      heads.push(new PacketHead(Buffer.from(frame.subarray(ETHER_BYTES, length)), length - ETHER_BYTES))
-    })
-    onTestFinished(() => socket.close())
+    const onFrame = ({ bytes, length }: TappedFrame): void =>
+      void heads.push(new PacketHead(Buffer.from(bytes.subarray(ETHER_BYTES)), length - ETHER_BYTES))
+    const { index } = lab.links('host', control => control.get('eth0'))
+    const namespace = lab.namespacePath('host')
+    const tap = new PacketTap(lab.site.shim, { namespace, index, name: 'host', advice: {}, onFrame })
+    onTestFinished(() => void tap.close())
     return heads
   }
 

@@ -4,14 +4,14 @@ import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+import { Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { namespaceRecorder } from '../../src/lab/capture/of-namespace.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { hostFrames } from '../../src/lab/netns/hosts/frames.ts'
 import { RunningLab } from '../../src/lab/netns/running-lab.ts'
 import { bringUp } from '../../src/lab/netns/up.ts'
 import { isAlive, isPaused, recordOf } from '../../src/lab/state/marks.ts'
-import { startKernelCapture } from '../../src/stack/driver/index.ts'
 import { findProgram } from '../../src/stack/host/privilege.ts'
 import { missing, shim, titled } from '../../src/stack/host/testing/requirements.ts'
 import { JournalFaults } from '../../src/tools/view/journal-faults.ts'
@@ -115,7 +115,7 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
       '--filter',
       'icmp',
       '--count',
-      '4',
+      '2',
       '-w',
       file,
     ])
@@ -128,17 +128,21 @@ describe.skipIf(reason !== '')(titled('kernel hosts', reason), () => {
     )
     expect(await ended).toEqual([0, null])
     const kinds = run('tcpdump', ['-Z', 'root', '-nr', file]).text.match(/request|reply/g)
-    expect(kinds?.sort()).toEqual(['reply', 'reply', 'request', 'request'])
+    expect(kinds).toEqual(['request', 'reply'])
     expect(putnext('ping', 'pc', 'web', '-c', '1', '-W', '60s', '--ttl', '1').text).toContain('Time to live')
     expect(putnext('plumb', 'web').text).toMatch(/pnhosts\/web is a kernel host.*lab exec/s)
   })
 
-  it('count the frames that a capture had no room for', () => {
-    const socket = hostFrames(new RunningLab('pnhosts', shim!, STATE), 'pc')
-    const sink = { startedAtUs: 0, write: () => {} }
-    const capture = startKernelCapture({ interface: 'lo', socket, sink, bufferBytes: 1 })
-    run('ip', ['netns', 'exec', 'pnhosts-pc', 'ping', '-fc10', '-s9000', '127.0.0.1'])
-    expect(capture.stop().notRecorded).toBeGreaterThanOrEqual(19)
+  it('count the frames that a capture had no room for', async () => {
+    const record = namespaceRecorder(new RunningLab('pnhosts', shim!, STATE), 'pc', { snaplen: 64 })
+    const sink = new Writable({ write: (_bytes, _encoding, done) => done() })
+    // Nothing is read meanwhile. The loopback shows 4,000 frames of 60 kB, and the buffer holds 64 MiB.
+    const flood = (): void =>
+      void run('ip', ['netns', 'exec', 'pnhosts-pc', 'ping', '-fc1000', '-s60000', '127.0.0.1'])
+    const { recorded, notRecorded } = await record(sink, AbortSignal.abort(), flood)
+    expect(recorded).toBeGreaterThan(0)
+    expect(notRecorded).toBeGreaterThanOrEqual(4_000 - 2 * recorded)
+    expect(recorded).toBeLessThan(1_000)
   })
 
   it('are captured and powered off from the page, and then forward nothing', async () => {

@@ -8,6 +8,7 @@ import { Readable } from 'node:stream'
 import { StackError } from '../../stack/base/errors.ts'
 import { receivedStackError, type SentError } from '../../stack/base/sent-error.ts'
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import type { RecordingOptions } from '../capture/recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { type ByteSink, collector, runOnMachine } from '../machines/client.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
@@ -15,21 +16,12 @@ import type { LabEvent } from '../topology/topology.ts'
 import type { Reached } from './all-pairs.ts'
 import type { LabStatus } from './status.ts'
 
-/** The options of `putnext capture` for a kernel's interface. */
-export interface HostCaptureOptions {
-  readonly at: string | undefined
-  readonly count: number | undefined
-  readonly seconds: number | undefined
-  readonly snaplen: number | undefined
-  readonly filter: string | undefined
-}
-
 export type MachineRequest =
   | { readonly kind: 'status' }
   | { readonly kind: 'faults' }
   | { readonly kind: 'apply'; readonly event: LabEvent }
   | { readonly kind: 'ping'; readonly stopped: readonly string[]; readonly sample: number | null }
-  | { readonly kind: 'capture'; readonly node: string; readonly options: HostCaptureOptions }
+  | { readonly kind: 'capture'; readonly node: string; readonly options: RecordingOptions }
 
 export interface MachineResults {
   readonly status: LabStatus

@@ -2,16 +2,14 @@
  * All that a command may do with a running lab. `openLab` picks the implementation, so commands never ask which kind of
  * lab they have. A kind refuses what it cannot do, and docs/reference/lab-file.md lists these refusals.
  */
-import type { Writable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { tryShim } from '../../stack/host/shim.ts'
-import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import type { Recorder, RecordingOptions } from '../capture/recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
-import type { HostCaptureOptions } from '../inspect/machine-request.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import type { ByteSink } from '../machines/client.ts'
 import type { ExecOptions } from '../netns/exec.ts'
@@ -78,13 +76,6 @@ export interface EndedLab {
   readonly text: string
 }
 
-/** Writes a capture to `sink` until it ends or `signal` is aborted. Calls `onStart` once packets are recorded. */
-export type KernelRecorder = (
-  sink: Writable,
-  signal: AbortSignal,
-  onStart: () => void,
-) => Promise<CaptureTotals>
-
 export abstract class LabHandle {
   readonly directory: LabDirectory
   private readonly saved: Topology | null
@@ -150,8 +141,8 @@ export abstract class LabHandle {
   /** @returns the path of a node's log, or the exit code if the command had to run again on the node's machine */
   abstract log(node: string, caller: LabCaller): Promise<string | number>
 
-  /** @returns a function that captures on a kernel host of another machine, or null if the host is on this machine */
-  farRecorder(_node: string, _options: HostCaptureOptions): KernelRecorder | null {
+  /** @returns a function that captures in a node's namespace on another machine, or null if it is on this machine */
+  farRecorder(_node: string, _options: RecordingOptions): Recorder | null {
     return null
   }
 

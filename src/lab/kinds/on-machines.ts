@@ -6,9 +6,10 @@ import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { tryShim } from '../../stack/host/shim.ts'
+import type { Recorder, RecordingOptions } from '../capture/recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
-import { askMachine, type HostCaptureOptions } from '../inspect/machine-request.ts'
+import { askMachine } from '../inspect/machine-request.ts'
 import { applyToMachines, spreadPing, spreadStatus } from '../inspect/spread.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { runOnMachine } from '../machines/client.ts'
@@ -18,7 +19,6 @@ import { machineOf } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
 import {
   type EndedLab,
-  type KernelRecorder,
   type LabCaller,
   type LabFault,
   LabHandle,
@@ -77,7 +77,7 @@ export class LabOnMachines extends LabHandle {
     )
   }
 
-  override farRecorder(node: string, options: HostCaptureOptions): KernelRecorder {
+  override farRecorder(node: string, options: RecordingOptions): Recorder {
     return (sink, signal, onStart) => {
       let hasStarted = false
       const write = (bytes: Buffer, done: (error?: Error | null) => void): void => {

@@ -1,7 +1,7 @@
 /** Finds a running node by the name that a user gives. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { isFarNode, refuseFarAttach } from './far-node.ts'
@@ -47,20 +47,23 @@ export interface KernelHostName {
 
 const isNamed = (full: string, node: string): boolean => full === node || full.endsWith(`/${node}`)
 
+/** The nodes in a lab's record. There are none unless the folder is that of a lab in namespaces. */
+function nodesInNamespaces(folder: string): Record<'name' | 'kind', string>[] {
+  try {
+    const { mode, nodes } = JSON.parse(readFileSync(join(folder, 'lab.json'), 'utf8'))
+    return mode === 'netns' ? [...nodes] : []
+  } catch {
+    return []
+  }
+}
+
 /** The kernel hosts that NODE may mean, as `LAB/NODE`. They have no socket, but their lab's record lists them. */
 function kernelHostsNamed(node: string, env: Environment): string[] {
   const state = stateDirectory(env)
   return (existsSync(state) ? readdirSync(state) : []).flatMap(lab => {
     if (isOfOtherJob(join(state, lab), env)) return []
-    try {
-      const { mode, nodes } = JSON.parse(readFileSync(join(state, lab, 'lab.json'), 'utf8'))
-      const hosts = (nodes as Record<'name' | 'kind', string>[]).filter(
-        ({ kind }) => kind === 'linux' && mode === 'netns',
-      )
-      return hosts.map(({ name }) => `${lab}/${name}`).filter(name => isNamed(name, node))
-    } catch {
-      return []
-    }
+    const hosts = nodesInNamespaces(join(state, lab)).filter(({ kind }) => kind === 'linux')
+    return hosts.map(({ name }) => `${lab}/${name}`).filter(name => isNamed(name, node))
   })
 }
 
@@ -73,6 +76,20 @@ export function kernelHostOf(node: string, env: Environment = process.env): Kern
   const state = stateDirectory(env)
   const [found, other] = kernelHostsNamed(node, env).map(name => name.split('/'))
   return found && !other ? { lab: found[0]!, name: found[1]!, state } : null
+}
+
+/**
+ * Finds the stack or kernel host of a lab in namespaces that a NODE command-line argument names.
+ * @returns null for any other node
+ * @throws StackError as {@link resolveNode}
+ */
+export function labNodeOf(node: string, env: Environment = process.env): KernelHostName | null {
+  const host = kernelHostOf(node, env)
+  if (host !== null) return host
+  const socket = resolve(resolveNode(node, env))
+  const [folder, name] = [dirname(socket), basename(socket, SOCKET_SUFFIX)]
+  const isListed = nodesInNamespaces(folder).some(one => one.name === name)
+  return isListed ? { lab: basename(folder), name, state: dirname(folder) } : null
 }
 
 const isSocketPath = (node: string): boolean => /^\.?\//.test(node) || node.endsWith(SOCKET_SUFFIX)

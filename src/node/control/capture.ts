@@ -42,8 +42,9 @@ class ResponseSink implements CaptureSink {
     this.onSlow = onSlow
   }
 
+  /** Finer than `Date`, so that the captures of several links agree on the order of their packets. */
   get startedAtUs(): number {
-    return this.wallClockUs()
+    return Math.round((performance.timeOrigin + performance.now()) * 1_000)
   }
 
   wallClockUs(): number {

@@ -3,10 +3,9 @@
  * as the "capture" module.
  */
 
-import { readlinkSync } from 'node:fs'
 import { StackError } from '../base/errors.ts'
 import { loadOptionalPackage, type OptionalPackage } from '../host/optional-package.ts'
-import { numbersIn } from '../host/process/inherited-descriptors.ts'
+import { socketsOf } from '../host/process/inherited-descriptors.ts'
 import { tryShim } from '../host/shim.ts'
 import type { CaptureSink } from '../module/capture/capture-options.ts'
 import type { CaptureTotals } from '../module/capture/capture-recording.ts'
@@ -169,28 +168,16 @@ function countingDrops(cap: CapSocket): CapSocket {
   let fd: number | undefined
   return Object.assign(cap, {
     open(...parameters: Parameters<CapSocket['open']>) {
-      const before = openSockets()
+      const before = socketsOf('self')
       const linkName = open(...parameters)
       // Asking fails for other kinds of socket, and resets the count, which began before the filter was set.
-      fd = [...openSockets()].find(([name, each]) => !before.has(name) && shim.packetDropped(each) >= 0)?.[1]
+      fd = [...socketsOf('self')].find(
+        ([name, each]) => !before.has(name) && shim.packetDropped(each) >= 0,
+      )?.[1]
       return linkName
     },
     drops: () => (fd === undefined ? 0 : Math.max(0, shim.packetDropped(fd))),
   })
-}
-
-/** The descriptors of this process's sockets, by names such as `socket:[4711]`. */
-function openSockets(): Map<string, number> {
-  const sockets = new Map<string, number>()
-  for (const fd of numbersIn('/proc/self/fd')) {
-    try {
-      const name = readlinkSync(`/proc/self/fd/${fd}`)
-      if (name.startsWith('socket:')) sockets.set(name, fd)
-    } catch {
-      // It has been closed meanwhile, like the descriptor of the listing itself.
-    }
-  }
-  return sockets
 }
 
 function openSocket(options: KernelCaptureOptions, packet: Buffer): CapSocket {

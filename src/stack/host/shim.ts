@@ -139,6 +139,8 @@ export interface ShimPacket {
   packetFilter(fd: number, program: Uint8Array): number
   /** Reads one frame. @param origin - gets the index of its interface, and its `PACKET_*` type @returns bytes read */
   packetReceive(fd: number, bytes: Uint8Array, origin: Int32Array): number
+  /** Reads one frame. @param facts - gets its time and origin; see packet-tap.ts @returns its whole length */
+  packetCapture(fd: number, bytes: Uint8Array, facts: Int32Array): number
   /** @returns the frames that passed the filter and found no room, since the last call */
   packetDropped(fd: number): number
 }

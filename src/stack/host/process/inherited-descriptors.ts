@@ -1,5 +1,5 @@
 /** The descriptors that a process has from its parent. @see proc(5) */
-import { readdirSync } from 'node:fs'
+import { readdirSync, readlinkSync } from 'node:fs'
 import { tryShim } from '../shim.ts'
 
 const STDERR = 2
@@ -21,4 +21,18 @@ export function numbersIn(directory: string): number[] {
   } catch {
     return []
   }
+}
+
+/** The descriptors of a process's sockets, by names such as `socket:[4711]`. */
+export function socketsOf(pid: number | 'self'): Map<string, number> {
+  const sockets = new Map<string, number>()
+  for (const fd of numbersIn(`/proc/${pid}/fd`)) {
+    try {
+      const name = readlinkSync(`/proc/${pid}/fd/${fd}`)
+      if (name.startsWith('socket:')) sockets.set(name, fd)
+    } catch {
+      // It has been closed meanwhile, like the descriptor of the listing itself.
+    }
+  }
+  return sockets
 }

@@ -42,10 +42,18 @@ export interface CaptureTotals {
 const WRITE_EVERY_US = 20_000
 /** Clock difference in µs above which a suspend or clock change is assumed, instead of jitter between two reads. */
 const PARTED_US = 1_000_000
-const COMMENTS = {
-  super: new TextEncoder().encode('GSO packet: the device cuts it'),
-  checksum: new TextEncoder().encode('checksum finished for this capture only'),
+/** The comments on packets whose work was left to the device. */
+export const OFFLOAD_COMMENTS = {
+  super: 'GSO packet: the device cuts it',
+  checksum: 'checksum finished for this capture only',
 }
+const COMMENTS = {
+  super: new TextEncoder().encode(OFFLOAD_COMMENTS.super),
+  checksum: new TextEncoder().encode(OFFLOAD_COMMENTS.checksum),
+}
+
+/** The running captures of each stack whose times follow the wall clock. */
+const onWallClock = new WeakMap<Runtime, Set<CaptureRecording>>()
 
 /** One running packet capture. It copies packets to memory on the data path, and writes them to its sink later. */
 export class CaptureRecording {
@@ -80,11 +88,20 @@ export class CaptureRecording {
     this.sink = sink
     this.timer = timer
     this.offsetUs = sink.merges === undefined ? sink.startedAtUs - runtime.clock.now() : 0
+    if (sink.merges === undefined && sink.wallClockUs !== undefined) this.shareOffset()
     this.ring = new CaptureRing(options.bufferBytes, options.ring)
     sink.merges?.(this)
     this.write(sectionBlock(options.comment))
     const linkType = options.frames ? LINKTYPE_ETHERNET : LINKTYPE_RAW
     this.write(interfaceBlock(name, options.snaplen, 'a joint of the plumbing of putnext', linkType))
+  }
+
+  /** Captures that run together use one offset, so that they agree on the order of their packets. */
+  private shareOffset(): void {
+    const running = onWallClock.get(this.runtime) ?? new Set()
+    const [other] = running
+    this.offsetUs = other?.offsetUs ?? this.offsetUs
+    onWallClock.set(this.runtime, running.add(this))
   }
 
   /** Records a passing packet. @param mp - borrowed */
@@ -156,6 +173,7 @@ export class CaptureRecording {
     const { totals, ring } = this
     if (this.stopped) return totals
     this.stopped = true
+    onWallClock.get(this.runtime)?.delete(this)
     this.full = true
     this.runtime.timers.cancel(this.timer)
     totals.recorded -= ring.evicted

@@ -27,10 +27,12 @@ async function perform(request: MachineRequest, { args, host, signal }: Invocati
       return [before, faultState(lab)]
     }
     case 'capture': {
-      const { KernelHostTarget } = await import('../node/kernel-host.ts')
-      const { recordKernel } = await import('../node/capture.ts')
-      const frames = new KernelHostTarget(lab, request.node).frames(request.options.at)
-      return await recordKernel(frames, request.options, host.stdout as Writable, signal)
+      const { namespaceRecorder } = await import('../../../lab/capture/of-namespace.ts')
+      return await namespaceRecorder(lab, request.node, request.options)(
+        host.stdout as Writable,
+        signal,
+        () => {},
+      )
     }
   }
 }

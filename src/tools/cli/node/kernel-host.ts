@@ -1,20 +1,14 @@
-/** `ping` and `capture` on a kernel host of a lab, which has no control port. */
+/** `ping` on a kernel host of a lab, which has no control port. */
 
 import { hostsOf } from '../../../lab/file/hosts.ts'
-import type { LabHandle } from '../../../lab/kinds/lab-handle.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
-import { hostFrames } from '../../../lab/netns/hosts/frames.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
-import { linksOf } from '../../../lab/topology/topology.ts'
 import type { KernelHostName } from '../../../node/base/find-node.ts'
 import { checkPing, pingSeries } from '../../../node/control/ping-statistics.ts'
 import type { EchoResult } from '../../../node/network/network.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import type { KernelCaptureOptions } from '../../../stack/driver/index.ts'
 import type { Invocation } from '../command.ts'
-
-export const labOfHost = ({ lab, state }: KernelHostName): Promise<LabHandle> => openLab(lab, state)
 
 export class KernelHostTarget {
   private readonly lab: RunningLab
@@ -27,7 +21,7 @@ export class KernelHostTarget {
 
   /** @returns an exit code if the command had to run again, on the host's machine or in the lab's user namespace */
   static async open(host: KernelHostName, invocation: Invocation): Promise<KernelHostTarget | number> {
-    const lab = await labOfHost(host)
+    const lab = await openLab(host.lab, host.state)
     const exitCode = await lab.enter(invocation, { node: host.name })
     return exitCode ?? new KernelHostTarget(lab.namespaces()!, host.name)
   }
@@ -48,15 +42,5 @@ export class KernelHostTarget {
     await pingSeries({ ping: hostEcho(lab, name) }, await checkPing(asked), signal, line => {
       if (line.kind !== 'summary') report(line)
     })
-  }
-
-  /** @param device - by default all of the host's interfaces on the lab's links */
-  frames(device: string | undefined): Pick<KernelCaptureOptions, 'interface' | 'socket'> {
-    const { lab, name } = this
-    const ends = linksOf(lab.topology, name).flatMap(link => link.ends.filter(end => end.node === name))
-    return {
-      interface: device || ends.map(end => end.interface).join() || 'lo',
-      socket: hostFrames(lab, name),
-    }
   }
 }

@@ -234,12 +234,15 @@ const capture: CommandSpec = {
     'addresses, protocol, flags and length. The length of TCP and UDP is that of the payload. If the ' +
     'terminal falls about 10,000 lines behind, a line says how many packets are not shown. A file or ' +
     'a pipe gets pcapng; use --text to get the lines there.\n\n' +
+    'Without --at, the command records every packet that crosses the node, on all of its links. In a lab, that ' +
+    'includes the packets of the kernel beside a stack. A forwarded packet is recorded once, where it arrives. ' +
+    'One whose addresses or ports the node rewrites is recorded before and after.\n\n' +
     'Each link of a node is a stack of modules, with IP at the top and the device at the bottom. The ' +
     'command can capture packets at any point in that stack. Use --at to name the module below which ' +
     'to capture. For example, tun0/impair captures below the impair module, and tun0/head captures ' +
     'above all modules.\n\n' +
-    'With --kernel, the command captures on a kernel network interface instead. This needs the ' +
-    'optional package "cap".\n\n' +
+    'With --kernel, the command captures on a kernel network interface instead. The interface "any", and ' +
+    'filters in the full syntax of tcpdump, need the optional package "cap".\n\n' +
     'The --filter option accepts the commonly used part of the pcap-filter(7) syntax. See ' +
     'docs/reference/capture-filter.md.',
   arguments: [
@@ -259,7 +262,7 @@ const capture: CommandSpec = {
       value: 'LINK[/LABEL]',
       related: async line => (await import('./link-names.ts')).jointNames(line),
       summary: 'link to capture on, and the module below which to capture',
-      fallback: "the node's first link that can carry packets, between IP and that link's topmost module",
+      fallback: 'every packet that crosses the node, once',
     },
     count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'stop after N packets' },
     seconds: {

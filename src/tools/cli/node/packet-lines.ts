@@ -4,6 +4,7 @@ import { createWriteStream } from 'node:fs'
 import { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { counted } from '../../../stack/base/text/counted.ts'
+import { linkOfPacket } from '../../../stack/module/capture/link-comment.ts'
 import {
   FLAG_INBOUND,
   FLAG_OUTBOUND,
@@ -130,7 +131,7 @@ export class PacketLines extends Writable {
 }
 
 function lineOf(packet: PcapngPacket, link: PcapngInterface | undefined): string {
-  const name = link?.name.replace(/[^!-~]/g, '?') || '?'
+  const name = linkOfPacket(packet, link).replace(/[^!-~]/g, '?') || '?'
   const direction = DIRECTIONS[packet.flags & 3] ?? '-  '
   return `${timeText(packet.time)} ${name} ${direction} ${contentText(packet, link?.linkType ?? -1)}`
 }

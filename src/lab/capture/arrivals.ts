@@ -1,0 +1,74 @@
+/**
+ * Tells a packet that a node passes on from one that it makes, so that a capture records each packet once: where it
+ * arrives, or else where it leaves.
+ *
+ * Forwarding may cut a packet into segments or fragments, and a link may hold it for seconds. So this compares only
+ * fields that all pieces share, and forgets by count instead of by time. A packet whose addresses or ports the node
+ * rewrites is a new one.
+ */
+import { IPPROTO_TCP, RST } from '../../stack/base/wire.ts'
+import { PacketCursor } from '../../stack/packet/reader.ts'
+
+/** Fewest keys that are remembered. A packet that waits for longer than these take to arrive is recorded twice. */
+export const ARRIVALS_KEPT = 65_536
+/** Bytes of a frame's two addresses. */
+const MAC_BYTES = 12
+
+/** A map that keeps its last {@link ARRIVALS_KEPT} keys at least, and twice as many at most. */
+class RecentMap {
+  private young = new Map<string, number>()
+  private old = new Map<string, number>()
+
+  get(key: string): number | undefined {
+    return this.young.get(key) ?? this.old.get(key)
+  }
+
+  set(key: string, value: number): void {
+    if (this.young.size >= ARRIVALS_KEPT) [this.old, this.young] = [this.young, new Map()]
+    this.young.set(key, value)
+  }
+}
+
+export class Arrivals {
+  private readonly cursor = new PacketCursor()
+  /** The highest hop limit with which a packet of each key has arrived. */
+  private readonly hopLimits = new RecentMap()
+  /** The link on which a frame with each pair of addresses has last arrived. */
+  private readonly links = new RecentMap()
+
+  /**
+   * Call it for every packet, in the order of time.
+   * @param link - any number that stands for the link
+   * @returns false if the packet leaves the node and has arrived before
+   */
+  isNew(packet: Uint8Array, isFrame: boolean, link: number, isSent: boolean): boolean {
+    const bytes = Buffer.from(packet.buffer, packet.byteOffset, packet.length)
+    const isBridged = isFrame && this.isBridged(bytes, link, isSent)
+    return !(this.isRouted(bytes, isFrame, isSent) || isBridged)
+  }
+
+  /** A bridge keeps a frame's addresses. */
+  private isBridged(frame: Buffer, link: number, isSent: boolean): boolean {
+    const key = frame.toString('latin1', 0, MAC_BYTES)
+    if (isSent) return (this.links.get(key) ?? link) !== link
+    this.links.set(key, link)
+    return false
+  }
+
+  /** A router lowers the hop limit. The node's own packet has a higher one than a copy that a loop brought back. */
+  private isRouted(bytes: Buffer, isFrame: boolean, isSent: boolean): boolean {
+    const { cursor, hopLimits } = this
+    cursor.readBytes(bytes, 0, bytes.length, isFrame)
+    const { family, sourceAt, protocol, transportAt, hopLimit } = cursor
+    if (family === 0) return false
+    const hosts = `${protocol} ${bytes.toString('latin1', sourceAt, sourceAt + (family === 4 ? 8 : 32))}`
+    // The ports, or the type and checksum of ICMP. A reset that a filter sends in a peer's name differs in its flag.
+    const head = `${cursor.i32(transportAt)}`
+    const state = protocol === IPPROTO_TCP ? ` ${cursor.acknowledgment} ${cursor.tcpFlags & RST}` : ''
+    const key = transportAt < 0 ? hosts : `${hosts} ${head}${state}`
+    if (isSent) return hopLimit < (hopLimits.get(key) ?? 0)
+    // Later fragments have nothing but the hosts.
+    for (const one of [key, hosts]) hopLimits.set(one, Math.max(hopLimit, hopLimits.get(one) ?? 0))
+    return false
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Captures in the namespace of a kernel host, or of a stack with a kernel beside it. All packets of both halves pass
+ * the kernel's interfaces. One socket reads them all, so it keeps their order and gets those of new links.
+ */
+import { StackError } from '../../stack/base/errors.ts'
+import { namespaceIdentity } from '../../stack/host/namespace.ts'
+import { ARPHRD_ETHER, type KernelLink } from '../../stack/host/netlink/rtnetlink.ts'
+import { PacketTap, type TappedFrame } from '../../stack/host/packet-tap.ts'
+import type { RunningLab } from '../netns/running-lab.ts'
+import { cableAlias, TUN_DEVICE } from '../topology/topology.ts'
+import { Arrivals } from './arrivals.ts'
+import { KernelFrames, type TappedLink } from './kernel-frames.ts'
+import { type Recorder, Recording, type RecordingOptions } from './recording.ts'
+
+/** Interval at which a capture checks that its node still exists, in ms. */
+const CHECK_MS = 500
+
+const hasFrames = ({ type, name }: KernelLink): boolean => type === ARPHRD_ETHER || name === 'lo'
+
+/** Bridges, VLANs and the cable's devices repeat the packets of the interfaces below them. */
+const isEdge = ({ name, kind, alias }: KernelLink): boolean =>
+  name === 'lo' || kind === 'veth' || (kind === 'tun' && !alias.startsWith(cableAlias('')))
+
+/** The loopback shows each packet twice. The cable also discards frames there, and only these have an address. */
+const countsOnLoopback = ({ isSent, bytes }: TappedFrame): boolean => isSent && bytes.readUIntBE(0, 6) === 0
+
+/** A kernel host's file has frames. A stack's has IP packets, like those of its modules. */
+export function namespaceRecorder(lab: RunningLab, node: string, options: RecordingOptions): Recorder {
+  return async (sink, signal, onStart) => {
+    const isHost = lab.node(node).kind === 'linux'
+    const namespace = lab.namespacePath(node)
+    const identity = namespaceIdentity(namespace)
+    const recording = new Recording(sink, options)
+    const frames = new KernelFrames(recording, isHost, options.filter)
+    const named = options.at ? namedInterfaces(lab, node, options.at) : null
+    const isWanted = (link: KernelLink): boolean =>
+      named?.includes(link.name) ?? (isEdge(link) && (!isHost || hasFrames(link)))
+    const links = new Map<number, TappedLink | null>()
+    const learnLinks = (): void => {
+      for (const link of lab.links(node, control => control.list()))
+        links.set(link.index, isWanted(link) ? frames.link(link) : null)
+    }
+    const linkAt = (index: number): TappedLink | null => {
+      if (links.has(index)) return links.get(index)!
+      try {
+        learnLinks()
+      } catch {
+        // The namespace has gone, which ends the capture.
+      }
+      // An interface may be deleted before its first frame is read.
+      if (!links.has(index)) links.set(index, named ? null : frames.link({ name: `if${index}`, mtu: 65_535 }))
+      return links.get(index)!
+    }
+    const arrivals = new Arrivals()
+    const onFrame = (frame: TappedFrame): void => {
+      const link = linkAt(frame.index)
+      const bytes = frames.bytesOf(frame)
+      if (link === null || bytes === null) return
+      const counts =
+        link.name === 'lo'
+          ? countsOnLoopback(frame)
+          : named !== null || arrivals.isNew(bytes, isHost, frame.index, frame.isSent)
+      // The kernel receives what the stack sends.
+      if (counts) frames.add(link, frame, frame.isSent !== (!isHost && link.name === TUN_DEVICE))
+    }
+    const hint = `run it as the user who started the lab${isHost ? '' : `, or capture only the stack: --at ${TUN_DEVICE}`}`
+    const advice = { EPERM: { meaning: 'it needs CAP_NET_RAW', hint } }
+    learnLinks()
+    const tap = new PacketTap(lab.site.shim, { namespace, name: node, advice, onFrame })
+    const check = setInterval(() => {
+      if (namespaceIdentity(namespace) === identity) return
+      // A capture on a stack ends with its node, as one at a module does.
+      if (!isHost) return recording.end()
+      const reason = lab.directory.exists ? 'the host was removed' : 'the lab is gone'
+      recording.fail(new StackError('ERR_DEVICE_GONE', `capture on ${node}: ${reason}`))
+    }, CHECK_MS)
+    onStart()
+    return await recording.run(signal, () => {
+      clearInterval(check)
+      recording.lose(tap.close())
+    })
+  }
+}
+
+/** @throws StackError unless all of them exist and carry frames */
+function namedInterfaces(lab: RunningLab, node: string, at: string): string[] {
+  const names = at.split(',')
+  const other = lab
+    .links(node, control => names.map(name => control.get(name)))
+    .find(link => !hasFrames(link))
+  if (other === undefined) return names
+  throw new StackError('ERR_NOT_SUPPORTED', `${other.name} is not an Ethernet interface`, {
+    hint: `use: putnext lab exec ${lab.name}/${node} -- tcpdump -ni ${other.name}`,
+  })
+}

@@ -1,0 +1,185 @@
+/** Captures through a stack's control port: at one joint between its modules, or on all of its links. */
+import type { IncomingMessage } from 'node:http'
+import { pipeline } from 'node:stream/promises'
+import type { ControlClient } from '../../node/control/client.ts'
+import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../node/plumbing/capture-headers.ts'
+import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import { FLAG_OUTBOUND, LINKTYPE_ETHERNET } from '../../stack/module/capture/pcapng.ts'
+import { PcapngReader } from '../../stack/module/capture/pcapng-reader.ts'
+import { Arrivals } from './arrivals.ts'
+import {
+  brokeOff,
+  type RecordedPacket,
+  type Recorder,
+  Recording,
+  type RecordingOptions,
+} from './recording.ts'
+import { TimeOrder } from './time-order.ts'
+
+/** Intervals in ms at which the packets of several links are merged, and at which new links are looked for. */
+const [MERGE_MS, LINKS_MS] = [20, 250]
+/** Bytes of a packet that {@link Arrivals} needs. */
+const HEADER_BYTES = 256
+
+/** The node checks the request, and knows no `undefined`. */
+const request = (client: ControlClient, asked: object): Promise<IncomingMessage> =>
+  client.capture(JSON.parse(JSON.stringify(asked)) as object)
+
+/** Asks the node to stop instead of disconnecting, so that it sends the rest and its totals. */
+const stop = (client: ControlClient, response: IncomingMessage): void =>
+  void client
+    .stopCapture(String(response.headers[CAPTURE_ID_HEADER]))
+    .catch(() => response.complete || response.destroy())
+
+/** @throws StackError if the capture is incomplete */
+function totalsOf({ trailers }: IncomingMessage): CaptureTotals {
+  const reported = trailers[CAPTURE_TOTALS_TRAILER]
+  if (reported === undefined) throw brokeOff('the node has ended')
+  const totals = JSON.parse(reported) as CaptureTotals
+  if (totals.failure !== undefined) throw brokeOff(totals.failure)
+  return totals
+}
+
+export function stackRecorder(client: ControlClient, options: RecordingOptions): Recorder {
+  return async (sink, signal, onStart) => {
+    const links = options.at ? [] : await linksOf(client)
+    if (links.length === 0) return await jointRecorder(client, options)(sink, signal, onStart)
+    const recording = new Recording(sink, options, links.length === 1 ? links[0] : undefined)
+    const captures = new LinkCaptures(client, recording, options)
+    await captures.start(links)
+    onStart()
+    return await recording.run(signal, () => captures.close())
+  }
+}
+
+/** Passes on the node's own file. */
+function jointRecorder(
+  client: ControlClient,
+  { at, snaplen, filter, count, seconds }: RecordingOptions,
+): Recorder {
+  return async (sink, signal, onStart) => {
+    const [stream, module] = at?.split('/') ?? []
+    const response = await request(client, {
+      stream: stream || undefined,
+      module,
+      snaplen,
+      filter,
+      count,
+      seconds,
+    })
+    onStart()
+    const end = (): void => stop(client, response)
+    signal.addEventListener('abort', end)
+    if (signal.aborted) end()
+    try {
+      await pipeline(response, sink, { end: false })
+    } catch (cause) {
+      response.destroy()
+      throw brokeOff((cause as Error).message, cause)
+    } finally {
+      signal.removeEventListener('abort', end)
+    }
+    return totalsOf(response)
+  }
+}
+
+/** The links that carry packets to IP or to a switch. A lower link would repeat those of the link above it. */
+const linksOf = async (client: ControlClient): Promise<string[]> =>
+  (await client.links()).filter(({ joined, upper }) => joined && upper === undefined).map(({ name }) => name)
+
+interface LinkPacket extends RecordedPacket {
+  readonly id: number
+  readonly isFrame: boolean
+}
+
+/** One capture on each link, merged into one recording. */
+class LinkCaptures {
+  private readonly client: ControlClient
+  private readonly recording: Recording
+  private readonly options: RecordingOptions
+  private readonly running = new Map<string, { response: IncomingMessage; ended: Promise<void> }>()
+  private readonly order = new TimeOrder<LinkPacket>()
+  private readonly arrivals = new Arrivals()
+  private readonly timers: NodeJS.Timeout[] = []
+  private isLooking = false
+  private isClosed = false
+
+  constructor(client: ControlClient, recording: Recording, options: RecordingOptions) {
+    this.client = client
+    this.recording = recording
+    this.options = options
+  }
+
+  async start(links: readonly string[]): Promise<void> {
+    try {
+      for (const link of links) await this.open(link)
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+    // After a stall of this process, the sockets must be read before a link counts as idle.
+    const merge = (): void => void setImmediate(() => this.write(this.order.take(performance.now())))
+    this.timers.push(
+      setInterval(merge, MERGE_MS),
+      setInterval(() => void this.openNew(), LINKS_MS),
+    )
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true
+    for (const timer of this.timers) clearInterval(timer)
+    const running = [...this.running.values()]
+    for (const { response } of running) stop(this.client, response)
+    await Promise.all(running.map(({ ended }) => ended))
+    this.write(this.order.take(Number.POSITIVE_INFINITY))
+  }
+
+  private async openNew(): Promise<void> {
+    if (this.isLooking) return
+    this.isLooking = true
+    // A node that is paused gets no links, and the running captures report one that has ended.
+    const links = await linksOf(this.client).catch(() => [])
+    for (const link of links)
+      if (!this.running.has(link) && !this.isClosed)
+        await this.open(link).catch(error => error.code === 'ERR_NOT_FOUND' || this.recording.fail(error))
+    this.isLooking = false
+  }
+
+  private async open(link: string): Promise<void> {
+    const { snaplen, filter } = this.options
+    const asked = { stream: link, filter, snaplen: snaplen && Math.max(snaplen, HEADER_BYTES) }
+    const response = await request(this.client, asked)
+    if (this.isClosed) return void response.destroy()
+    const ended = this.read(link, response)
+      .catch(cause => this.recording.fail(cause.hint === undefined ? brokeOff(cause.message, cause) : cause))
+      .finally(() => {
+        this.running.delete(link)
+        if (this.running.size === 0) this.recording.end()
+      })
+    this.running.set(link, { response, ended })
+  }
+
+  private async read(name: string, response: IncomingMessage): Promise<void> {
+    const reader = new PcapngReader()
+    for await (const chunk of response) {
+      const packets = reader.read(chunk)
+      const [link] = reader.interfaces
+      if (link === undefined) continue
+      const [id, isFrame] = [this.recording.linkId({ ...link, name }), link.linkType === LINKTYPE_ETHERNET]
+      const read = packets.map(({ time, flags, bytes, original, comment }) => {
+        const isSent = (flags & FLAG_OUTBOUND) !== 0
+        return { id, isFrame, timeUs: Number(time), isSent, bytes, original, comment }
+      })
+      this.order.add(name, read, performance.now())
+      if (this.running.size === 1 && this.timers.length > 0)
+        this.write(this.order.take(Number.POSITIVE_INFINITY))
+    }
+    this.recording.lose(totalsOf(response).notRecorded)
+  }
+
+  private write(packets: readonly LinkPacket[]): void {
+    for (const packet of packets)
+      if (this.arrivals.isNew(packet.bytes, packet.isFrame, packet.id, packet.isSent))
+        this.recording.add(packet.id, packet)
+  }
+}

@@ -1,0 +1,29 @@
+/** Chooses how the packets of a lab's node are captured. */
+import { ControlClient } from '../../node/control/client.ts'
+import { namespaceRecorder } from '../capture/of-namespace.ts'
+import { stackRecorder } from '../capture/of-stack.ts'
+import type { Recorder, RecordingOptions } from '../capture/recording.ts'
+import { kernelAddresses } from '../file/hosts.ts'
+import { nodeOf, type Topology, TUN_DEVICE } from '../topology/topology.ts'
+import type { LabHandle } from './lab-handle.ts'
+
+/** Whether the capture reads the interfaces of the node's kernel. The caller must then have entered the lab. */
+export function tapsKernel(topology: Topology, name: string, { at }: RecordingOptions): boolean {
+  const node = nodeOf(topology, name)
+  if (node.kind === 'linux') return topology.mode === 'netns'
+  return !at && kernelAddresses(topology, node).length > 0
+}
+
+/** @returns what a user must know about the packets of this capture; null if nothing */
+export function captureNote(topology: Topology, name: string, options: RecordingOptions): string | null {
+  const { kind, modules } = nodeOf(topology, name)
+  if (kind === 'linux' || modules.length === 0 || !tapsKernel(topology, name, options)) return null
+  return `these are the packets below the modules of ${name}; to see them above, add --at ${TUN_DEVICE}`
+}
+
+/** Without `at`, it records every packet that crosses the node once, in any kind of lab. */
+export function nodeRecorder(lab: LabHandle, node: string, options: RecordingOptions): Recorder {
+  if (!tapsKernel(lab.topology, node, options))
+    return stackRecorder(new ControlClient(lab.directory.socket(node)), options)
+  return lab.farRecorder(node, options) ?? namespaceRecorder(lab.namespaces()!, node, options)
+}
