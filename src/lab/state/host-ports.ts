@@ -42,7 +42,7 @@ export async function openHostPorts({ name, ports = [] }: LabNode): Promise<Host
     close()
     const { code, address, port } = error as NodeJS.ErrnoException & { address: string; port: number }
     throw new StackError('ERR_ADDR_IN_USE', `${name} cannot have port ${port} of ${address}: ${code}`, {
-      hint: 'choose another one in "ports" of the lab file, or move them all with "lab up --port-offset N"',
+      hint: 'choose another one in "ports" of the lab file, or move them all with "lab up --port-offset N" or the option portOffset of startLab',
       cause: error,
     })
   }
