@@ -92,6 +92,12 @@ describe.skipIf(reason !== '')(titled("the kernel's half of a node", reason), ()
     })
   })
 
+  it('is suggested when its stack refuses a connection', () => {
+    const env = { ...process.env, PUTNEXT_STATE_DIR: state.path }
+    const { stderr } = spawnSync(process.execPath, [MAIN, 'nc', 'a', 'b', '8000'], { env, encoding: 'utf8' })
+    expect(stderr).toMatch(/nothing listens on .*\n.*hint: .*listens at b\.kernel/)
+  })
+
   it('is captured together with its stack, each packet once', async () => {
     const seen = await crossing('pnhalf', ['a', 'r', 'b'], () => {
       putnext('ping', 'a', 'b.kernel', '-c', '1', '-W', '60s')

@@ -37,7 +37,7 @@ export function knownNodes(env: Environment = process.env): string[] {
   ].sort()
 }
 
-/** Identifies a kernel host in a running lab. */
+/** Identifies a node of a running lab in namespaces. */
 export interface KernelHostName {
   readonly lab: string
   readonly name: string
@@ -84,9 +84,12 @@ export function kernelHostOf(node: string, env: Environment = process.env): Kern
  * @throws StackError as {@link resolveNode}
  */
 export function labNodeOf(node: string, env: Environment = process.env): KernelHostName | null {
-  const host = kernelHostOf(node, env)
-  if (host !== null) return host
-  const socket = resolve(resolveNode(node, env))
+  return kernelHostOf(node, env) ?? labNodeAt(resolveNode(node, env))
+}
+
+/** @returns the stack of a lab in namespaces that has this control socket; null for any other node */
+export function labNodeAt(path: string): KernelHostName | null {
+  const socket = resolve(path)
   const [folder, name] = [dirname(socket), basename(socket, SOCKET_SUFFIX)]
   const isListed = nodesInNamespaces(folder).some(one => one.name === name)
   return isListed ? { lab: basename(folder), name, state: dirname(folder) } : null

@@ -6,6 +6,7 @@ import type { ControlClient } from '../../../node/control/client.ts'
 import type { Invocation } from '../command.ts'
 import { dialNode } from '../remote/dial.ts'
 import { findHost } from '../remote/host-port.ts'
+import { rethrowRefusal } from '../remote/refused-by-stack.ts'
 import { readCertificates, readResolves, readUrl, zoneOf } from './curl-arguments.ts'
 import type { Connector, ConnectTarget } from './http-client.ts'
 
@@ -48,14 +49,15 @@ export class NodeConnections {
     const began = performance.now()
     const given = this.resolves.get(`${hostname}:${port}`) ?? this.resolves.get(`*:${port}`)
     const addresses = given === undefined ? await this.addressesOf(hostname) : [given]
+    const host = { name: hostname, addresses }
     const timeoutMs = args.number('connect-timeout') ?? CONNECT_TIMEOUT_MS
     const isTrusted = args.flag('trust')
     const { socket, local, remote } = await dialNode(
       this.client,
-      { name: hostname, addresses },
+      host,
       { toPort: port, timeoutMs, ...(isTrusted ? { trust: 1 } : {}) },
       signal,
-    )
+    ).catch(error => rethrowRefusal(error, this.client, host))
     out.detail(
       `* connected from ${local.address} port ${local.port} to ${remote.address} port ${remote.port}`,
     )

@@ -9,6 +9,7 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import { dialNode } from '../remote/dial.ts'
 import { type FoundHost, findHost, parsePort, portsOf } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import { rethrowRefusal } from '../remote/refused-by-stack.ts'
 
 const SCAN_TIMEOUT_MS = 5_000
 
@@ -38,9 +39,10 @@ async function connect(invocation: Invocation, to: FoundHost, toPort: number): P
     ...(args.flag('trust') ? { trust: 1 } : {}),
     ...(wait === undefined || wait === 0 ? {} : { timeoutMs: wait }),
   }
+  const client = nodeClient(invocation)
   const { socket, local, remote } = await out.waitFor(
     `connecting to ${to.name} port ${toPort}`,
-    dialNode(nodeClient(invocation), to, query, signal),
+    dialNode(client, to, query, signal).catch(error => rethrowRefusal(error, client, to)),
   )
   out.detail(`connected from ${local.address} port ${local.port} to ${remote.address} port ${remote.port}`)
   const counts = await converse(invocation, socket, true)
