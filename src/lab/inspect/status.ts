@@ -89,6 +89,7 @@ const HELPER_LOGS = { cable: FABRIC, router: `${FABRIC}.router`, gateway: `${FAB
 type LabHelper = keyof typeof HELPER_LOGS
 type HelperEnd = ProcessEnd & { readonly process: LabHelper; readonly machine?: string }
 
+/** The state of a lab's nodes and links, as `putnext lab status --json` prints it. @sealed */
 export interface LabStatus {
   readonly name: string
   readonly mode: LabMode

@@ -1,4 +1,5 @@
 /** Starts a lab of any mode in its keeper, holds it for a while, and removes it. */
+import { spawn } from 'node:child_process'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { LabSource } from '../file/lab-file.ts'
 import { checkOwnOptions } from '../inspect/own-options.ts'
@@ -20,11 +21,23 @@ const HOLDERS: Readonly<Record<LabMode, (topology: Topology, steps: HoldSteps) =
   sim: async (...all) => (await import('./hold-simulation.ts')).holdSimulation(...all),
 }
 
+/**
+ * A user's module in an endless loop keeps the keeper from seeing its channel close, but the stall monitor still acts
+ * on a signal. So a shell sends one to the keeper's process group when the keeper's input ends.
+ */
+function signalAtEndOfInput(): void {
+  spawn('sh', ['-c', 'read _; kill -TERM 0'], { stdio: ['inherit', 'ignore', 'ignore'] }).on(
+    'error',
+    () => {},
+  )
+}
+
 /** @returns the lab's last verdict */
 export async function holdLab(
   { source, topology, isTemporary }: HoldRequest,
   steps: HoldSteps,
 ): Promise<Verdict> {
+  if (topology.mode !== 'netns') signalAtEndOfInput()
   await checkOwnOptions(source, topology)
   steps.signal.throwIfAborted()
   try {

@@ -27,11 +27,14 @@ export class KeeperProcess {
     const child = spawn(process.execPath, words, {
       // In a session of its own, it survives a signal to the test runner's process group.
       detached: true,
-      stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+      // Its input stays empty, and ends with this process.
+      stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
       env: { ...process.env, ...uplinkVariables(topology), PUTNEXT_STATE_DIR: stateDirectory() },
     }).on('error', () => {})
     if (child.pid === undefined) throw cannotStart(`the keeper of the lab ${topology.name}`)
     this.child = child
+    const input = child.stdin as Socket
+    input.unref()
     this.socket = child.stdio[CHANNEL_DESCRIPTOR] as Socket
     this.ended = new Promise(resolve => child.once('exit', (code, by) => resolve(describeEnd(code, by))))
     for (const output of [child.stdout, child.stderr] as Socket[])

@@ -469,13 +469,16 @@ type AddedKeys<Keys extends PropertyKey, Entries> = { [Key in Exclude<Keys, keyo
 
 type WrittenNode = InputOf<typeof nodeEntries> &
   AddedKeys<keyof NodeInput | keyof PluginKeys, typeof nodeEntries>
+type WrittenLink = v.InferInput<typeof linkDefaults>
 type TopEntries = typeof labEntries & typeof linksAndEvents
 
-/** The content of a lab file, as a program writes it. See docs/reference/lab-file.md. */
+/** The content of a lab file, as a program writes it. `version` and `name` may be left out. See docs/reference/lab-file.md. */
 export type LabFileInput = Partial<InputOf<TopEntries>> &
   AddedKeys<Exclude<keyof LabInput, 'nodes' | 'defaults'>, TopEntries> & {
+    /** The settings of each node, by its name. */
     nodes: Record<string, WrittenNode | null>
-    defaults?: { node?: WrittenNode; link?: v.InferInput<typeof linkDefaults> }
+    /** Settings for all nodes and all links. */
+    defaults?: { node?: WrittenNode; link?: WrittenLink }
   }
 
 export function labSchemaWith(atTop: readonly KeySet[], onNodes: readonly KeySet[]) {
