@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ARRIVALS_KEPT, Arrivals } from './arrivals.ts'
+import { ARRIVALS_KEPT, SeenArrivals } from './arrivals.ts'
 import { HOLD_MS, TimeOrder } from './time-order.ts'
 
 /** A TCP segment from 10.0.0.1 to 10.0.0.2. @param fragment - its offset in units of 8 bytes */
@@ -23,20 +23,20 @@ describe('capture/arrivals', () => {
     ["a reset in the sender's name", { flags: 0x14 }, true],
     ["the node's own packet, of which a loop has brought back a copy", { ttl: 66 }, true],
   ])('after an arrival, %s leaves', (_, fields, isNew) => {
-    const arrivals = new Arrivals()
+    const arrivals = new SeenArrivals()
     expect(arrivals.isNew(segment(), false, 0, false)).toBe(true)
     expect(arrivals.isNew(segment({ ttl: 63, ...fields }), false, 1, true)).toBe(isNew)
   })
 
   it('a flooded frame counts once, and a retransmission again', () => {
-    const arrivals = new Arrivals()
+    const arrivals = new SeenArrivals()
     const frame = Buffer.from(`ffffffffffff0200000000010806${'00'.repeat(28)}`, 'hex')
     const flood = (): boolean[] => [0, 1, 2].map(link => arrivals.isNew(frame, true, link, link > 0))
     expect([flood(), flood()]).toEqual(Array(2).fill([true, false, false]))
   })
 
   it('remembers a packet while a link holds it, but not for ever', () => {
-    const arrivals = new Arrivals()
+    const arrivals = new SeenArrivals()
     const packet = segment()
     const arrive = (from: number, to: number): void => {
       for (let ack = from; ack < to; ack++) {

@@ -29,7 +29,7 @@ class RecentMap {
   }
 }
 
-export class Arrivals {
+export class SeenArrivals {
   private readonly cursor = new PacketCursor()
   /** The highest hop limit with which a packet of each key has arrived. */
   private readonly hopLimits = new RecentMap()

@@ -10,7 +10,7 @@ import { LINKTYPE_ETHERNET, LINKTYPE_RAW } from '../../stack/module/capture/pcap
 import { PacketCursor } from '../../stack/packet/reader.ts'
 import type { BorrowedMblk } from '../../stack/streams/mblk/mblk.ts'
 import { pseudoHeaderSum } from '../../stack/streams/mblk/segmentation.ts'
-import type { Recording } from './recording.ts'
+import type { PcapngRecording } from './recording.ts'
 
 const IP_TYPES = [0x0800, 0x86dd]
 const cursor = new PacketCursor()
@@ -21,12 +21,12 @@ export interface TappedLink extends Pick<KernelLink, 'name' | 'mtu'> {
 }
 
 export class KernelFrames {
-  private readonly recording: Recording
+  private readonly recording: PcapngRecording
   private readonly keepsFrames: boolean
   private readonly filter: (packet: BorrowedMblk) => boolean
 
   /** @param keepsFrames - false to record only IP packets, without the link's header @throws StackError for the filter */
-  constructor(recording: Recording, keepsFrames: boolean, filter = '') {
+  constructor(recording: PcapngRecording, keepsFrames: boolean, filter = '') {
     this.recording = recording
     this.keepsFrames = keepsFrames
     this.filter = parseCaptureFilter(filter)

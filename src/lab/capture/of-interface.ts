@@ -7,7 +7,13 @@ import { PacketTap, type TappedFrame } from '../../stack/host/packet-tap.ts'
 import { type Shim, tryShim } from '../../stack/host/shim.ts'
 import { parseCaptureFilter } from '../../stack/module/capture/capture-filter.ts'
 import { KernelFrames } from './kernel-frames.ts'
-import { brokeOff, type Recorder, Recording, type RecordingOptions, UNWRITTEN_MAX } from './recording.ts'
+import {
+  brokeOff,
+  type PacketRecorder,
+  PcapngRecording,
+  type RecordingOptions,
+  UNWRITTEN_MAX,
+} from './recording.ts'
 
 const [ARPHRD_LOOPBACK, ARPHRD_NONE] = [772, 0xfffe]
 const LIBPCAP_SNAPLEN_MAX = 65_535
@@ -32,7 +38,7 @@ function needsLibpcap(filter = ''): boolean {
 }
 
 /** Uses a packet socket. Only other systems, link types and filters need libpcap. @throws StackError */
-export function interfaceRecorder(name: string, options: RecordingOptions): Recorder {
+export function interfaceRecorder(name: string, options: RecordingOptions): PacketRecorder {
   const shim = tryShim()
   if (shim === null || name === 'any' || needsLibpcap(options.filter)) return libpcapRecorder(name, options)
   using control = new LinkControl(shim)
@@ -41,11 +47,11 @@ export function interfaceRecorder(name: string, options: RecordingOptions): Reco
   return isKnown ? socketRecorder(shim, link, options) : libpcapRecorder(name, options)
 }
 
-function socketRecorder(shim: Shim, link: KernelLink, options: RecordingOptions): Recorder {
+function socketRecorder(shim: Shim, link: KernelLink, options: RecordingOptions): PacketRecorder {
   return async (sink, signal, onStart) => {
     const { name, index, type } = link
     if (!link.up) throw new StackError('ERR_NOT_FOUND', `capture on ${name}: the interface is down`)
-    const recording = new Recording(sink, options, name)
+    const recording = new PcapngRecording(sink, options, name)
     const frames = new KernelFrames(recording, type !== ARPHRD_NONE, options.filter)
     const tapped = frames.link(link)
     const onFrame = (frame: TappedFrame): void => {
@@ -65,7 +71,10 @@ function socketRecorder(shim: Shim, link: KernelLink, options: RecordingOptions)
   }
 }
 
-function libpcapRecorder(name: string, { count, filter, seconds, snaplen }: RecordingOptions): Recorder {
+function libpcapRecorder(
+  name: string,
+  { count, filter, seconds, snaplen }: RecordingOptions,
+): PacketRecorder {
   return async (sink, signal, onStart) => {
     const { startKernelCapture } = await import('../../stack/driver/index.ts')
     const write = (bytes: Uint8Array): void => {

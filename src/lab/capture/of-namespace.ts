@@ -8,9 +8,9 @@ import { ARPHRD_ETHER, type KernelLink } from '../../stack/host/netlink/rtnetlin
 import { PacketTap, type TappedFrame } from '../../stack/host/packet-tap.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { cableAlias, TUN_DEVICE } from '../topology/topology.ts'
-import { Arrivals } from './arrivals.ts'
+import { SeenArrivals } from './arrivals.ts'
 import { KernelFrames, type TappedLink } from './kernel-frames.ts'
-import { type Recorder, Recording, type RecordingOptions } from './recording.ts'
+import { type PacketRecorder, PcapngRecording, type RecordingOptions } from './recording.ts'
 
 /** Interval at which a capture checks that its node still exists, in ms. */
 const CHECK_MS = 500
@@ -25,12 +25,12 @@ const isEdge = ({ name, kind, alias }: KernelLink): boolean =>
 const countsOnLoopback = ({ isSent, bytes }: TappedFrame): boolean => isSent && bytes.readUIntBE(0, 6) === 0
 
 /** A kernel host's file has frames. A stack's has IP packets, like those of its modules. */
-export function namespaceRecorder(lab: RunningLab, node: string, options: RecordingOptions): Recorder {
+export function namespaceRecorder(lab: RunningLab, node: string, options: RecordingOptions): PacketRecorder {
   return async (sink, signal, onStart) => {
     const isHost = lab.node(node).kind === 'linux'
     const namespace = lab.namespacePath(node)
     const identity = namespaceIdentity(namespace)
-    const recording = new Recording(sink, options)
+    const recording = new PcapngRecording(sink, options)
     const frames = new KernelFrames(recording, isHost, options.filter)
     const named = options.at ? namedInterfaces(lab, node, options.at) : null
     const isWanted = (link: KernelLink): boolean =>
@@ -51,7 +51,7 @@ export function namespaceRecorder(lab: RunningLab, node: string, options: Record
       if (!links.has(index)) links.set(index, named ? null : frames.link({ name: `if${index}`, mtu: 65_535 }))
       return links.get(index)!
     }
-    const arrivals = new Arrivals()
+    const arrivals = new SeenArrivals()
     const onFrame = (frame: TappedFrame): void => {
       const link = linkAt(frame.index)
       const bytes = frames.bytesOf(frame)

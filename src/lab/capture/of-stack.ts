@@ -6,19 +6,19 @@ import { CAPTURE_ID_HEADER, CAPTURE_TOTALS_TRAILER } from '../../node/plumbing/c
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
 import { FLAG_OUTBOUND, LINKTYPE_ETHERNET } from '../../stack/module/capture/pcapng.ts'
 import { PcapngReader } from '../../stack/module/capture/pcapng-reader.ts'
-import { Arrivals } from './arrivals.ts'
+import { SeenArrivals } from './arrivals.ts'
 import {
   brokeOff,
+  type PacketRecorder,
+  PcapngRecording,
   type RecordedPacket,
-  type Recorder,
-  Recording,
   type RecordingOptions,
 } from './recording.ts'
 import { TimeOrder } from './time-order.ts'
 
 /** Intervals in ms at which the packets of several links are merged, and at which new links are looked for. */
 const [MERGE_MS, LINKS_MS] = [20, 250]
-/** Bytes of a packet that {@link Arrivals} needs. */
+/** Bytes of a packet that {@link SeenArrivals} needs. */
 const HEADER_BYTES = 256
 
 /** The node checks the request, and knows no `undefined`. */
@@ -40,11 +40,11 @@ function totalsOf({ trailers }: IncomingMessage): CaptureTotals {
   return totals
 }
 
-export function stackRecorder(client: ControlClient, options: RecordingOptions): Recorder {
+export function stackRecorder(client: ControlClient, options: RecordingOptions): PacketRecorder {
   return async (sink, signal, onStart) => {
     const links = options.at ? [] : await linksOf(client)
     if (links.length === 0) return await jointRecorder(client, options)(sink, signal, onStart)
-    const recording = new Recording(sink, options, links.length === 1 ? links[0] : undefined)
+    const recording = new PcapngRecording(sink, options, links.length === 1 ? links[0] : undefined)
     const captures = new LinkCaptures(client, recording, options)
     await captures.start(links)
     onStart()
@@ -56,7 +56,7 @@ export function stackRecorder(client: ControlClient, options: RecordingOptions):
 function jointRecorder(
   client: ControlClient,
   { at, snaplen, filter, count, seconds }: RecordingOptions,
-): Recorder {
+): PacketRecorder {
   return async (sink, signal, onStart) => {
     const [stream, module] = at?.split('/') ?? []
     const response = await request(client, {
@@ -95,16 +95,16 @@ interface LinkPacket extends RecordedPacket {
 /** One capture on each link, merged into one recording. */
 class LinkCaptures {
   private readonly client: ControlClient
-  private readonly recording: Recording
+  private readonly recording: PcapngRecording
   private readonly options: RecordingOptions
   private readonly running = new Map<string, { response: IncomingMessage; ended: Promise<void> }>()
   private readonly order = new TimeOrder<LinkPacket>()
-  private readonly arrivals = new Arrivals()
+  private readonly arrivals = new SeenArrivals()
   private readonly timers: NodeJS.Timeout[] = []
   private isLooking = false
   private isClosed = false
 
-  constructor(client: ControlClient, recording: Recording, options: RecordingOptions) {
+  constructor(client: ControlClient, recording: PcapngRecording, options: RecordingOptions) {
     this.client = client
     this.recording = recording
     this.options = options

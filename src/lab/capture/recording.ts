@@ -20,7 +20,11 @@ export interface RecordingOptions {
  * Writes a capture to `sink`, which it leaves open, until it ends or `signal` is aborted. Calls `onStart` once packets
  * are recorded.
  */
-export type Recorder = (sink: Writable, signal: AbortSignal, onStart: () => void) => Promise<CaptureTotals>
+export type PacketRecorder = (
+  sink: Writable,
+  signal: AbortSignal,
+  onStart: () => void,
+) => Promise<CaptureTotals>
 
 export interface RecordedLink {
   readonly name: string
@@ -51,7 +55,7 @@ export const brokeOff = (reason: string, cause?: unknown): StackError =>
     hint: 'the output is incomplete, and has no closing statistics block',
   })
 
-export class Recording {
+export class PcapngRecording {
   private readonly sink: Writable
   private readonly options: RecordingOptions
   private readonly snaplen: number

@@ -7,7 +7,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { tryShim } from '../../stack/host/shim.ts'
-import type { Recorder, RecordingOptions } from '../capture/recording.ts'
+import type { PacketRecorder, RecordingOptions } from '../capture/recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
 import type { LabStatus } from '../inspect/status.ts'
@@ -142,7 +142,7 @@ export abstract class LabHandle {
   abstract log(node: string, caller: LabCaller): Promise<string | number>
 
   /** @returns a function that captures in a node's namespace on another machine, or null if it is on this machine */
-  farRecorder(_node: string, _options: RecordingOptions): Recorder | null {
+  farRecorder(_node: string, _options: RecordingOptions): PacketRecorder | null {
     return null
   }
 

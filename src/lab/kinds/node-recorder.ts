@@ -2,7 +2,7 @@
 import { ControlClient } from '../../node/control/client.ts'
 import { namespaceRecorder } from '../capture/of-namespace.ts'
 import { stackRecorder } from '../capture/of-stack.ts'
-import type { Recorder, RecordingOptions } from '../capture/recording.ts'
+import type { PacketRecorder, RecordingOptions } from '../capture/recording.ts'
 import { kernelAddresses } from '../file/hosts.ts'
 import { nodeOf, type Topology, TUN_DEVICE } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
@@ -22,7 +22,7 @@ export function captureNote(topology: Topology, name: string, options: Recording
 }
 
 /** Without `at`, it records every packet that crosses the node once, in any kind of lab. */
-export function nodeRecorder(lab: LabHandle, node: string, options: RecordingOptions): Recorder {
+export function nodeRecorder(lab: LabHandle, node: string, options: RecordingOptions): PacketRecorder {
   if (!tapsKernel(lab.topology, node, options))
     return stackRecorder(new ControlClient(lab.directory.socket(node)), options)
   return lab.farRecorder(node, options) ?? namespaceRecorder(lab.namespaces()!, node, options)

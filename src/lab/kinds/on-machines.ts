@@ -6,7 +6,7 @@ import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { tryShim } from '../../stack/host/shim.ts'
-import type { Recorder, RecordingOptions } from '../capture/recording.ts'
+import type { PacketRecorder, RecordingOptions } from '../capture/recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
 import { askMachine } from '../inspect/machine-request.ts'
@@ -77,7 +77,7 @@ export class LabOnMachines extends LabHandle {
     )
   }
 
-  override farRecorder(node: string, options: RecordingOptions): Recorder {
+  override farRecorder(node: string, options: RecordingOptions): PacketRecorder {
     return (sink, signal, onStart) => {
       let hasStarted = false
       const write = (bytes: Buffer, done: (error?: Error | null) => void): void => {

@@ -37,7 +37,7 @@ export interface TappedFrame {
   readonly needsChecksum: boolean
 }
 
-export interface TapOptions {
+export interface PacketTapOptions {
   /** Path of the network namespace; empty for the current one. */
   readonly namespace: string
   /** The only interface, which becomes promiscuous. Default: all, including those that are added later. */
@@ -50,7 +50,7 @@ export interface TapOptions {
 
 export class PacketTap {
   private readonly shim: Shim
-  private readonly onFrame: TapOptions['onFrame']
+  private readonly onFrame: PacketTapOptions['onFrame']
   private readonly fd: number
   private readonly arena: number
   private readonly port: PortId
@@ -60,7 +60,7 @@ export class PacketTap {
   private readonly facts = new Int32Array(FACTS)
 
   /** @throws StackError */
-  constructor(shim: Shim, { namespace, index = 0, name, advice, onFrame }: TapOptions) {
+  constructor(shim: Shim, { namespace, index = 0, name, advice, onFrame }: PacketTapOptions) {
     if ((shim as Partial<Shim>).packetCapture === undefined)
       throw new StackError('ERR_SHIM_MISSING', 'the native addon is older than this program', {
         hint: shimHint(),

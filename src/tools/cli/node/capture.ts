@@ -3,7 +3,7 @@
 import { createWriteStream, openSync } from 'node:fs'
 import type { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
-import { brokeOff, type Recorder, type RecordingOptions } from '../../../lab/capture/recording.ts'
+import { brokeOff, type PacketRecorder, type RecordingOptions } from '../../../lab/capture/recording.ts'
 import { labNodeOf } from '../../../node/base/find-node.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
@@ -50,7 +50,7 @@ async function capturePcapng(
 }
 
 /** @returns an exit code if the command had to run again, in the lab's user namespace */
-async function recorderOf(invocation: Invocation): Promise<Recorder | number> {
+async function recorderOf(invocation: Invocation): Promise<PacketRecorder | number> {
   const { args, out, host } = invocation
   const options: RecordingOptions = {
     at: args.string('at'),
@@ -87,7 +87,11 @@ async function recorderOf(invocation: Invocation): Promise<Recorder | number> {
     })
 }
 
-async function recordTo(file: string, record: Recorder, invocation: Invocation): Promise<CaptureTotals> {
+async function recordTo(
+  file: string,
+  record: PacketRecorder,
+  invocation: Invocation,
+): Promise<CaptureTotals> {
   const { out, host, signal } = invocation
   const onStart = (): void => out.note(`capturing${file === '-' ? '' : ` to ${file}`}; press Ctrl-C to stop`)
   if (file === '-') return await record(host.stdout as Writable, signal, onStart)
