@@ -107,7 +107,7 @@ describe('cli/interruption: the exceptions', () => {
     ['lab logs n1 --follow', 'lab logs n1'],
     ['lab record l', 'lab record l --seconds 5'],
     ['lab up l.yaml --pace 1', 'lab up l.yaml --pace 1 --seconds 5'],
-    ['nc n1 -l -k 7', 'nc n1 -l 7'],
+    ['nc n1 -l 7', 'nc n1 b 7'],
     ['nc n1 -u -l 7', 'nc n1 -u b 7'],
     ['node run n.yaml', 'node run n.yaml --dry-run'],
     ['plumb n1 reload m.ts --watch', 'plumb n1 reload m.ts'],
@@ -130,7 +130,7 @@ describe('cli/interruption: labs whose file decides whether they end', () => {
     return { folder, file, env: { PUTNEXT_STATE_DIR: folder } }
   }
 
-  it('a play with events left is cut short', async () => {
+  it('a lab in one process keeps its code, and warns of events that are left', async () => {
     const { file, env } = labIn('inproc')
     const stop = new AbortController()
     const said = await runLine(PROGRAM, `lab up ${file} --play`, {
@@ -138,7 +138,7 @@ describe('cli/interruption: labs whose file decides whether they end', () => {
       signal: stop.signal,
       onOutput: () => stop.abort(),
     })
-    expect(said).toMatchObject({ code: 130, stderr: expect.stringContaining('the play was cut short') })
+    expect(said).toMatchObject({ code: 0, stderr: expect.stringContaining('the play was cut short') })
   })
 
   it('a recording of a simulation says where it was cut short', async () => {

@@ -135,7 +135,7 @@ const KILLED_BY_SIGTERM = 143
 const CUT_SHORT: ErrorDocument = {
   code: 'ERR_INTERRUPTED',
   message: 'interrupted',
-  hint: 'the command was cut short, so any results are incomplete',
+  hint: 'the command was cut short: results may be incomplete, and changes may have been made',
 }
 
 /** Whether the declaration says that a signal is a normal end of this command line, or is left to its program. */

@@ -57,15 +57,15 @@ If \`ok\` is false, the document has an \`error\`. [Errors](errors.md) explains 
 
 SIGINT (Ctrl-C) or SIGTERM shuts a command down gracefully. A second signal ends the command immediately. One signal is enough for a command that is [stuck in a module](node-config.md#when-a-module-never-returns).
 
-A command that is cut short says so, and exits with 130. A measurement such as \`iperf\` or \`ping\` first prints what it has. With \`--json\`, that is the \`result\`, and \`ok\` is false. \`curl\` renames an unfinished download to \`FILE.partial\`.
+A command that is cut short says so, and exits with 130. A measurement such as \`iperf\` or \`ping\` first prints what it has. With \`--json\`, that is the \`result\`, and \`ok\` is false. A command that changes something, such as \`kv put\`, may have made its change. \`curl\` renames an unfinished download to \`FILE.partial\`.
 
 These commands are not cut short by a signal:
 
 | Command | Exit code |
 | --- | --- |
 | one that has its result already | as without the signal |
-| \`node run\`, \`node boot\`, \`serve\`, \`view\`, \`course start\`, \`sim replay --view\`, \`iperf -s\` without \`-1\`, \`nc -l\` with \`-k\` or \`-u\` | 0 |
-| \`lab record\` of a running lab, and \`lab up\` in mode inproc or with \`--pace\`, both without \`--seconds\` | 0, unless the run has failed or \`--play\` has events left |
+| \`node run\`, \`node boot\`, \`serve\`, \`view\`, \`course start\`, \`sim replay --view\`, \`iperf -s\` without \`-1\`, \`nc -l\` | 0, but 130 if \`nc -l\` without \`-k\` has a TCP connection |
+| \`lab record\` of a running lab, and \`lab up\` in mode inproc or with \`--pace\`, both without \`--seconds\` | 0, unless the run has failed or \`--play\` is still measuring |
 | others that run until Ctrl-C, such as \`kv watch\`, or \`capture\` without a limit | 130 |
 | one that runs your program, such as \`exec\` or \`lab exec\` | that of the program |`
 

@@ -177,7 +177,7 @@ async function upOrRun(topology: Topology, invocation: Invocation): Promise<numb
   out.report({ ...describe(topology), result, ...played.reports })
   if (running.directory.exists)
     say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
-  return exitCodeOf(played, out)
+  return signal.aborted ? EXIT_INTERRUPTED : exitCodeOf(played, out)
 }
 
 /** Names the faults of a lab that was up before. @returns whether it is healthy */
@@ -193,13 +193,10 @@ function reportState(lab: string, status: LabStatus, { out }: Invocation): boole
 interface JudgedReports {
   readonly reports: PlayedReports
   readonly hasPassed: boolean
-  readonly isCutShort?: boolean
 }
 
-const exitCodeOf = ({ reports, hasPassed, isCutShort }: JudgedReports, out: Output): number =>
-  isCutShort
-    ? EXIT_INTERRUPTED
-    : workloadExitCode(reports, out) || (hasPassed ? EXIT_DONE : EXIT_CHECK_FAILED)
+const exitCodeOf = ({ reports, hasPassed }: JudgedReports, out: Output): number =>
+  workloadExitCode(reports, out) || (hasPassed ? EXIT_DONE : EXIT_CHECK_FAILED)
 
 type PlayFile = (lab: PlayedLab) => Promise<JudgedReports>
 
@@ -221,7 +218,7 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
     const reports = await playEvents(topology, lab, eventPrinter(out), signal)
     for (const line of workloadLines(reports)) out.line(line)
     if (signal.aborted) out.warn('the play was cut short, so its results are incomplete')
-    return { reports, hasPassed: passes(topology, reports.verdict, invocation), isCutShort: signal.aborted }
+    return { reports, hasPassed: passes(topology, reports.verdict, invocation) }
   }
 }
 

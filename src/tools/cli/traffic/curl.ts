@@ -190,11 +190,12 @@ async function drained(body: Readable): Promise<void> {
   await new Promise(resolve => body.on('close', resolve))
 }
 
-/** Renames an interrupted download, so that nobody takes it for the whole file. @returns the warning */
+/** Gives an interrupted download an unused name, so that nobody takes it for the whole file. @returns the warning */
 function setAside(target: string): string {
-  const partial = `${target}.partial`
   try {
     if (lstatSync(target).isFile()) {
+      let partial = `${target}.partial`
+      for (let n = 2; lstatSync(partial, { throwIfNoEntry: false }); n++) partial = `${target}.${n}.partial`
       renameSync(target, partial)
       return `the download is incomplete, and is kept as ${partial}`
     }

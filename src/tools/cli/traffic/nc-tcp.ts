@@ -5,7 +5,7 @@ import type { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
+import { EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
 import { dialNode } from '../remote/dial.ts'
 import { type FoundHost, findHost, parsePort, portsOf } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -57,6 +57,7 @@ async function listen(invocation: Invocation, port: number): Promise<number> {
   const options = { port, ...(args.flag('ipv6') ? { address: '::' } : {}), ...(keep ? {} : { count: 1 }) }
   const connections: unknown[] = []
   let stopWaiting = (): void => {}
+  let isCutShort = false
   try {
     for await (const line of client.listenStreams(options, signal)) {
       stopWaiting()
@@ -70,6 +71,7 @@ async function listen(invocation: Invocation, port: number): Promise<number> {
       // Stdin goes to the first connection; the others are only read.
       const counts = await converse(invocation, socket, connections.length === 0)
       connections.push({ local, remote, ...counts })
+      isCutShort = signal.aborted
     }
   } catch (error) {
     if (!signal.aborted) throw error
@@ -77,7 +79,8 @@ async function listen(invocation: Invocation, port: number): Promise<number> {
     stopWaiting()
   }
   out.report({ port, connections })
-  return EXIT_DONE
+  if (isCutShort) out.warn('the connection was cut short, so its data may be incomplete')
+  return isCutShort && !keep ? EXIT_INTERRUPTED : EXIT_DONE
 }
 
 interface Counts {

@@ -60,7 +60,7 @@ const nc: CommandSpec = {
     { command: 'nc -z n1 10.77.1.1 20-25', text: 'Check which of the ports 20 to 25 are open' },
     { command: 'nc -u n1 10.77.1.1 7', text: 'Exchange datagrams with a UDP echo service' },
   ],
-  runsUntilStopped: args => args.flag('listen') && (args.flag('keep') || args.flag('udp')),
+  runsUntilStopped: args => args.flag('listen'),
   load: async () => {
     const [{ ncTcp }, { ncUdp }] = await Promise.all([import('./nc-tcp.ts'), import('./nc-udp.ts')])
     return invocation => {

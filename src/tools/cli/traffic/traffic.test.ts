@@ -311,7 +311,17 @@ describe('cli: commands that are cut short', () => {
     },
   )
 
-  it('half a download does not get the name of the file', async () => {
+  it('nc -l ends well while it has no connection', async () => {
+    const interrupt = new AbortController()
+    const host = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() }
+    host.stderr.on('data', text => String(text).includes('listening') && interrupt.abort())
+    const env = { PUTNEXT_STATE_DIR: directory }
+    expect(await runCli(PROGRAM, ['nc', 'n1', '-l', '8080', '-v'], { ...host, env }, interrupt.signal)).toBe(
+      0,
+    )
+  })
+
+  it('half a download gets neither the name of the file nor that of another one', async () => {
     const stdin = new PassThrough()
     stdin.write('HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\nhalf')
     const [stdout, stderr] = [new PassThrough().resume(), new PassThrough()]
@@ -320,11 +330,13 @@ describe('cli: commands that are cut short', () => {
     const serving = runCli(PROGRAM, ['nc', 'n1', '-l', '8080', '-v'], host, interrupt.signal)
     await until(() => String(stderr.read()).includes('listening'), 'it listens')
     const file = join(directory, 'got')
+    writeFileSync(`${file}.partial`, 'older')
     const fetching = run(`curl n1 http://10.0.0.1:8080/ -o ${file}`, { signal: interrupt.signal })
     await until(() => existsSync(file) && readFileSync(file, 'utf8') === 'half', 'a part has arrived')
     interrupt.abort()
     expect([(await fetching).code, await serving]).toEqual([130, 130])
-    expect([existsSync(file), readFileSync(`${file}.partial`, 'utf8')]).toEqual([false, 'half'])
+    expect([existsSync(file), readFileSync(`${file}.partial`, 'utf8')]).toEqual([false, 'older'])
+    expect(readFileSync(`${file}.2.partial`, 'utf8')).toBe('half')
   })
 })
 
