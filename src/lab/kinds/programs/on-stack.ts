@@ -1,5 +1,6 @@
 /** Starts a program on the stack of a node: in a guest, whose gateway in this process has the node's sockets. */
 import { setTimeout as delay } from 'node:timers/promises'
+import { EventLog } from '../../../node/base/event-log.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
 import { NODE_CODE } from '../../../node/gateway/network/guest-node.ts'
 import { openNetwork } from '../../../node/gateway/network/open-network.ts'
@@ -27,7 +28,7 @@ export async function startOnStack(
   let network: GuestNetwork
   let guest: GuestProgram
   try {
-    network = new GuestNetwork(opened, await opened.startNode())
+    network = new GuestNetwork(opened, await opened.startNode({ events: new EventLog() }))
     guest = network.spawn(program!, args, { env: { ...process.env, ...env }, ...(cwd && { cwd }) })
   } catch (error) {
     await opened.close()

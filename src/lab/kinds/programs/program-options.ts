@@ -13,7 +13,8 @@ export interface LabSpawnOptions {
    *   stack and its modules, and a server is reached at `kernelAddress(node)`. It needs the mode `netns`.
    * - `stack`: those of the node's stack, as with `putnext exec --node`. The program's traffic passes through the
    *   node's modules, and a TCP server is reached by the node's name. A UDP server cannot be reached. Each such program
-   *   has a loopback of its own, and the calling process relays its data, so that process must not block.
+   *   has a loopback of its own, and the calling process relays its data, so that process must not block. If the
+   *   node is killed or stopped, the program has no network until it is started anew.
    */
   readonly on?: 'kernel' | 'stack' | undefined
   readonly cwd?: string | undefined

@@ -49,6 +49,10 @@ export class ServedPorts implements GatewayPart {
   /** @throws StackError if the guest listens on the port, and the node cannot serve it */
   async serves(port: number): Promise<boolean> {
     await this.settle()
+    if (this.outside.isGone)
+      throw new StackError('ERR_HANGUP', `the node ${this.outside.client.node.name} has ended under the program`, {
+        hint: 'start the program again after the node',
+      })
     if (!this.listening.has(port)) return false
     const served = this.ports.get(port)
     if (served === undefined)
@@ -65,7 +69,7 @@ export class ServedPorts implements GatewayPart {
   }
 
   private look(): void {
-    if (this.timer === null) return
+    if (this.timer === null || this.outside.isGone) return
     const wanted = new Map<number, string[]>()
     const listeners = this.guestListeners()
     for (const { address, port } of listeners)

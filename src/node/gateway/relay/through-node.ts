@@ -38,6 +38,8 @@ export class OutsideNode {
   readonly counters = makeCounters(['connections', 'pings-full'])
   /** Connections that ended with unsent data while a close waited for them. */
   broken = 0
+  /** True once the node has ended. A node that starts again is another one. */
+  isGone = false
   readonly client: IpcClient
   readonly dns: NodeDns
   private readonly control: ControlClient
@@ -59,13 +61,16 @@ export class OutsideNode {
   static async attach(path: string, events?: EventLog): Promise<OutsideNode> {
     const control = new ControlClient(path)
     const client = await attachToNode(control)
-    client.onDown = () =>
+    const outside = new OutsideNode(control, client)
+    client.onDown = () => {
+      outside.isGone = true
       events?.add(
         'warn',
         'gateway.node-gone',
         `the node ${client.node.name} is gone, so the program has no network`,
       )
-    return new OutsideNode(control, client)
+    }
+    return outside
   }
 
   /** Named ports of the host's loopback, and redirects to it, stay with the host. */
