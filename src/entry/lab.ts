@@ -5,10 +5,14 @@
  */
 
 import './with-plugins.ts'
+import { givePacketTexts } from '../lab/keeper/packet-text.ts'
+
+givePacketTexts(() => import('../tools/timeline/packet/line.ts'))
 
 export { type LabFileOptions, parseLab, readLab } from '../lab/file/lab-file.ts'
 export { InprocLab, type InprocOptions } from '../lab/inproc/inproc-lab.ts'
 export type { LabStatus } from '../lab/inspect/status.ts'
+export type { LabCapture, LabCaptureOptions, LabPacket } from '../lab/keeper/lab-capture.ts'
 export { type StartLabOptions, startLab, whyNoLab } from '../lab/keeper/start-lab.ts'
 export type { LabCallOptions, StartedLab } from '../lab/keeper/started-lab.ts'
 export type { LabPopOptions, LabPushOptions } from '../lab/kinds/lab-modules.ts'

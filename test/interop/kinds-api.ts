@@ -1,13 +1,14 @@
 /** The cases of kinds.test.ts for the calls of `startLab`. They run as the kind's user, in kinds-api.mjs. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, it } from 'vitest'
 import type { StartedLab } from '../../src/lab/keeper/started-lab.ts'
 import type { LabMode } from '../../src/lab/topology/topology.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
+import { readPcapng } from '../../src/stack/module/capture/pcapng-reader.ts'
 import type * as stackNet from '../../src/stack/socket/net/net.ts'
 
 /** Replaces one text by another of the same length, in the packets that a node sends. */
@@ -22,11 +23,13 @@ export default definePacketModule({
 })`
 
 export class LabDriver {
+  readonly folder: string
   private readonly child: ChildProcess
   private readonly lines: AsyncIterator<string>
   private readonly closed: Promise<unknown>
 
-  private constructor(child: ChildProcess) {
+  private constructor(child: ChildProcess, folder: string) {
+    this.folder = folder
     this.child = child
     this.lines = createInterface({ input: child.stdout! })[Symbol.asyncIterator]()
     this.closed = once(child, 'close')
@@ -40,7 +43,10 @@ export class LabDriver {
   ): Promise<LabDriver> {
     writeFileSync(join(folder, 'swap.ts'), SWAP)
     const command = `exec node ${PACKAGE_ROOT}test/interop/kinds-api.mjs ${mode}`
-    const driver = new LabDriver(spawn('nsenter', login(command), { stdio: ['pipe', 'pipe', 'inherit'] }))
+    const driver = new LabDriver(
+      spawn('nsenter', login(command), { stdio: ['pipe', 'pipe', 'inherit'] }),
+      folder,
+    )
     await driver.answer()
     return driver
   }
@@ -198,6 +204,31 @@ export function apiCases(driver: () => LabDriver, mode: LabMode): void {
       return [wrong, await lab.pop('a').catch(error => error.code), await lab.logs('a')]
     })
     expect(result).toEqual([expect.stringContaining('100'), 'ERR_PLUMBING', expect.stringContaining('swap')])
+  })
+
+  it('captures the packets that match on a stack and on a router, each once', async () => {
+    const [lines, wrong] = await driver().run(async lab => {
+      const filter = 'icmp'
+      const captures = [
+        await lab.capture('a', { filter, file: 'a.pcapng' }),
+        await lab.capture('h1', { filter }),
+      ]
+      await lab.play([{ 'at 0s': 'ping a b count=1' }]).catch(error => {
+        // On a busy machine, the link is late.
+        if (error.code !== 'ERR_DEVIATION') throw error
+      })
+      const packets = await Promise.all(captures.map(capture => capture.stop()))
+      return [
+        packets.map(some => some.map(({ direction, text }) => `${direction} ${/request|reply/.exec(text)}`)),
+        await lab.capture('a', { filter: 'port x y' }).catch(error => error.code),
+      ]
+    })
+    expect(lines).toEqual([
+      ['out request', 'in reply'],
+      ['in request', 'out reply'],
+    ])
+    expect(wrong).toBe('ERR_BAD_ARGUMENT')
+    expect(readPcapng(readFileSync(join(driver().folder, 'a.pcapng'))).packets).toHaveLength(2)
   })
 
   if (mode === 'netns') kernelCases(driver)

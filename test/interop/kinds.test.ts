@@ -40,7 +40,13 @@ const KINDS: readonly TestedKind[] = [
   // A fault of a or b has a neighbour in its process, on any number of cores.
   { title: 'in shared processes', account: 'user', flags: '', more: '  c: {}\n  d: {}\nshareProcesses: 2\n' },
   { title: 'in one process', account: 'root', flags: '--mode inproc', isOneProcess: true, apiMode: 'inproc' },
-  { title: 'in a paced simulation', account: 'root', flags: '--mode sim --pace 1', isOneProcess: true },
+  {
+    title: 'in a paced simulation',
+    account: 'root',
+    flags: '--mode sim --pace 1',
+    isOneProcess: true,
+    apiMode: 'sim',
+  },
   { title: 'on two machines', account: 'root', flags: '--on ssh:m1,m2 --silence 120s' },
 ]
 

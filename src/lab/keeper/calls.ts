@@ -3,6 +3,7 @@
  * Their code is loaded at first use.
  */
 export const KEEPER_CALLS = {
+  capture: async () => (await import('./capture-call.ts')).capture,
   fault: async () => (await import('./lab-calls.ts')).fault,
   play: async () => (await import('./lab-calls.ts')).play,
   status: async () => (await import('./lab-calls.ts')).status,

@@ -14,6 +14,7 @@ import type { Topology } from '../topology/topology.ts'
 import { addressOfKernel, addressOfNode } from './addresses.ts'
 import type { LabKeeper } from './client.ts'
 import { readGivenEvents, withTraces } from './given-events.ts'
+import type { LabCapture, LabCaptureOptions } from './lab-capture.ts'
 
 /** The options of a call that waits for a lab. */
 export interface LabCallOptions {
@@ -146,6 +147,15 @@ export class StartedLab implements AsyncDisposable {
    */
   host(node: string): Promise<IpcClient> {
     return this.use.host(node)
+  }
+
+  /**
+   * Starts to record the packets that cross a node, as `putnext capture` does. It resolves once packets are recorded.
+   * @throws StackError `ERR_BAD_ARGUMENT` for a wrong filter
+   */
+  async capture(node: string, options?: LabCaptureOptions): Promise<LabCapture> {
+    const { startCapture } = await import('./lab-capture.ts')
+    return await this.use.keep(await startCapture(this.keeper, node, options))
   }
 
   /**

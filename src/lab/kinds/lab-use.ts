@@ -1,6 +1,6 @@
 /**
  * What a program does with a lab's nodes from its own process, which need not be in the lab's user namespace. It owns
- * the programs and sockets that it opens there. The code of each call is loaded at first use.
+ * the programs, sockets and captures that it opens there. The code of each call is loaded at first use.
  */
 import { createReadStream, statSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -23,7 +23,7 @@ const LOG_BYTES = 16 * 1024 * 1024
 export class LabUse {
   private readonly directory: LabDirectory
   private readonly checkOpen: () => Promise<void>
-  private readonly hosts = new Set<IpcClient>()
+  private readonly kept: AsyncDisposable[] = []
   private programs: Promise<LabPrograms> | null = null
   /** The nodes that got a module, and those on which a program ran without the option `on`. */
   private readonly withModule = new Set<string>()
@@ -88,12 +88,14 @@ export class LabUse {
 
   async host(node: string): Promise<IpcClient> {
     const control = socketsOf(await this.lab(), node, 'host()')
-    const client = await (await import('../../node/control/attach-to-node.ts')).attachToNode(control)
-    if (!this.isClosed) {
-      this.hosts.add(client)
-      return client
-    }
-    await client.close()
+    return await this.keep(await (await import('../../node/control/attach-to-node.ts')).attachToNode(control))
+  }
+
+  /** Lets {@link close} dispose of `opened`, which must bear that twice. */
+  async keep<T extends AsyncDisposable>(opened: T): Promise<T> {
+    this.kept.push(opened)
+    if (!this.isClosed) return opened
+    await opened[Symbol.asyncDispose]()
     throw this.closedError()
   }
 
@@ -107,13 +109,12 @@ export class LabUse {
     return await text(createReadStream(path, { start: Math.max(0, statSync(path).size - LOG_BYTES) }))
   }
 
-  /** @throws StackError for a program that has failed unnoticed, after all is closed */
+  /** @throws StackError for a program or a capture that has failed unnoticed, after all is closed */
   async close(): Promise<void> {
     this.isClosed = true
-    try {
-      await (await this.programs)?.close()
-    } finally {
-      await Promise.all([...this.hosts].map(host => host.close()))
-    }
+    // A capture also records the end of the programs' connections.
+    const ends = await Promise.allSettled([this.programs?.then(programs => programs.close())])
+    ends.push(...(await Promise.allSettled(this.kept.splice(0).map(async one => one[Symbol.asyncDispose]()))))
+    for (const end of ends) if (end.status === 'rejected') throw end.reason
   }
 }

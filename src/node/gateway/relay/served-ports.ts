@@ -50,9 +50,13 @@ export class ServedPorts implements GatewayPart {
   async serves(port: number): Promise<boolean> {
     await this.settle()
     if (this.outside.isGone)
-      throw new StackError('ERR_HANGUP', `the node ${this.outside.client.node.name} has ended under the program`, {
-        hint: 'start the program again after the node',
-      })
+      throw new StackError(
+        'ERR_HANGUP',
+        `the node ${this.outside.client.node.name} has ended under the program`,
+        {
+          hint: 'start the program again after the node',
+        },
+      )
     if (!this.listening.has(port)) return false
     const served = this.ports.get(port)
     if (served === undefined)
