@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, it } from 'vitest'
+import type { LabCapture } from '../../src/lab/keeper/lab-capture.ts'
 import type { StartedLab } from '../../src/lab/keeper/started-lab.ts'
 import type { LabMode } from '../../src/lab/topology/topology.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
@@ -185,7 +186,8 @@ function socketCases(driver: () => LabDriver): void {
   })
 }
 
-export function apiCases(driver: () => LabDriver, mode: LabMode): void {
+/** @param ping - sends one echo request from a to b, over IPv4 */
+export function apiCases(driver: () => LabDriver, mode: LabMode, ping: () => Promise<unknown>): void {
   it('applies a fault, and gives the status', async () => {
     const states = await driver().run(async lab => {
       await lab.fault('down h1--h2')
@@ -207,25 +209,34 @@ export function apiCases(driver: () => LabDriver, mode: LabMode): void {
   })
 
   it('captures the packets that match on a stack and on a router, each once', async () => {
-    const [lines, wrong] = await driver().run(async lab => {
+    await driver().run(async lab => {
+      await lab.push('a', 'null')
       const filter = 'icmp'
       const captures = [
         await lab.capture('a', { filter, file: 'a.pcapng' }),
         await lab.capture('h1', { filter }),
       ]
-      await lab.play([{ 'at 0s': 'ping a b count=1' }]).catch(error => {
-        // On a busy machine, the link is late.
-        if (error.code !== 'ERR_DEVIATION') throw error
-      })
+      Object.assign(lab, { captures })
+      // It must not remove the capture.
+      await lab.pop('a')
+    })
+    await ping()
+    const [lines, wrong] = await driver().run(async lab => {
+      const { captures } = lab as unknown as { captures: LabCapture[] }
       const packets = await Promise.all(captures.map(capture => capture.stop()))
       return [
-        packets.map(some => some.map(({ direction, text }) => `${direction} ${/request|reply/.exec(text)}`)),
+        packets.map(some =>
+          some.map(
+            ({ direction, text }) =>
+              `${direction} ${/reply/.test(text) ? 'reply' : /ICMP/.test(text) && 'request'}`,
+          ),
+        ),
         await lab.capture('a', { filter: 'port x y' }).catch(error => error.code),
       ]
     })
     expect(lines).toEqual([
       ['out request', 'in reply'],
-      ['in request', 'out reply'],
+      ['in request', 'in reply'],
     ])
     expect(wrong).toBe('ERR_BAD_ARGUMENT')
     expect(readPcapng(readFileSync(join(driver().folder, 'a.pcapng'))).packets).toHaveLength(2)

@@ -45,7 +45,6 @@ const KINDS: readonly TestedKind[] = [
     account: 'root',
     flags: '--mode sim --pace 1',
     isOneProcess: true,
-    apiMode: 'sim',
   },
   { title: 'on two machines', account: 'root', flags: '--on ssh:m1,m2 --silence 120s' },
 ]
@@ -274,6 +273,25 @@ describe.skipIf(reason !== '')(titled('a lab', reason), () => {
   })
   afterAll(() => cluster?.stop())
 
+  // Its time passes only in `play`, so the cases of the commands need the paced simulation.
+  describe('in a simulation of startLab', () => {
+    let driver: LabDriver
+    beforeAll(async () => {
+      const { folder } = new LabUser({ title: 'simulation', account: 'root', flags: '' })
+      driver = await LabDriver.start(
+        command => cluster.login('root', `cd ${folder}; ${command}`),
+        folder,
+        'sim',
+      )
+    })
+    afterAll(() => driver?.end())
+    apiCases(
+      () => driver,
+      'sim',
+      () => driver.run(lab => lab.play([{ 'at 0s': 'ping a b for=500ms' }])),
+    )
+  })
+
   describe.each(KINDS)('$title', kind => {
     let user: LabUser
     let up: Job | undefined
@@ -295,7 +313,12 @@ describe.skipIf(reason !== '')(titled('a lab', reason), () => {
 
     linkCases(() => user)
     faultCases(() => user, kind)
-    if (kind.apiMode !== undefined) apiCases(() => driver!, kind.apiMode)
+    if (kind.apiMode !== undefined)
+      apiCases(
+        () => driver!,
+        kind.apiMode,
+        () => user.sh('putnext ping a 10.9.0.2 -c 1 -W 60s'),
+      )
     if (kind.flags.includes('--on'))
       it.each(['exec h2 -- true', 'logs h2', 'fault down h1--h2', 'down kinds'])(
         "refuses lab %s in one machine's share",

@@ -2,7 +2,7 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
-import { loadShim } from '../../stack/host/shim.ts'
+import { loadShim, tryShim } from '../../stack/host/shim.ts'
 import type { InprocLab } from '../inproc/inproc-lab.ts'
 import { openLab } from '../kinds/open-lab.ts'
 import { isInside } from '../netns/privileges.ts'
@@ -74,6 +74,9 @@ export async function holdInProcess(topology: Topology, { use }: HoldSteps): Pro
     const play = playing(topology, () => ({ running: null, apply: event => lab.perform(event) }))
     return use({ play, refusal: () => null })
   }
-  await runInForeground(topology, { say: () => {}, signal: AbortSignal.abort(), onUp })
+  // A node in this process gets its port for programs only at its start, and the caller may ask for any node's sockets.
+  const ipc = tryShim() !== null
+  const nodes = topology.nodes.map(node => ({ ...node, ipc: node.ipc || (ipc && node.kind !== 'switch') }))
+  await runInForeground({ ...topology, nodes }, { say: () => {}, signal: AbortSignal.abort(), onUp })
   return started.verdict()
 }

@@ -49,15 +49,18 @@ async function streamOf(
   })
 }
 
-/** In one process, the lowest module of a link is its delay or loss. A pop too many would remove these silently. */
-async function refuseToMend(lab: LabHandle, control: ControlClient, stream: string): Promise<void> {
-  if (lab.topology.mode === 'netns') return
-  const { instances = [] } = (await control.plumbing()).streams.find(({ name }) => name === stream) ?? {}
-  const modules = instances.filter(({ kind }) => kind === 'module')
-  if (modules.length === 1 && modules[0]!.module === 'impair')
+/** A running capture is a module too, and so is a link's delay or loss in one process. A pop must not remove these. */
+async function popRequest(lab: LabHandle, control: ControlClient, stream: string): Promise<PlumbingRequest> {
+  const { instances } = (await control.plumbing()).streams.find(({ name }) => name === stream) ?? {}
+  // The node reports an unknown stream.
+  if (instances === undefined) return { op: 'pop', stream }
+  const [top, next] = instances.filter(({ kind, module }) => kind === 'module' && module !== 'capture')
+  if (top === undefined) throw new StackError('ERR_PLUMBING', `${stream} has no module to pop`)
+  if (top.module === 'impair' && next === undefined && lab.topology.mode !== 'netns')
     throw new StackError('ERR_PLUMBING', `${stream} has no module but its impairment`, {
       hint: "to remove that, use fault('clear LINK')",
     })
+  return { op: 'remove', stream, module: top.label }
 }
 
 async function change(control: ControlClient, request: PlumbingRequest): Promise<void> {
@@ -94,8 +97,7 @@ export async function pushModule(
 export async function popModule(lab: LabHandle, node: string, options: LabPopOptions = {}): Promise<void> {
   checkCallOptions('pop', POP, options)
   const control = stackOf(lab, node, 'pop')
-  const request = { op: 'pop', stream: await streamOf(lab, node, control, options.link) } as const
-  await refuseToMend(lab, control, request.stream)
+  const request = await popRequest(lab, control, await streamOf(lab, node, control, options.link))
   await refuseToCutOff(request, control, 'pop only the modules that you have pushed')
   await change(control, request)
 }

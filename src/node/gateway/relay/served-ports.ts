@@ -13,12 +13,13 @@ import type { OutsideNode } from './through-node.ts'
 const LOOK_MS = 100
 
 interface ServedPort {
-  readonly listener: TcpListener
+  close(): void
   /** Resolves with null once the node listens, or with the reason why it does not. */
   readonly opened: Promise<StackError | null>
-  /** The addresses at which the guest listens. */
-  addresses: readonly string[]
+  readonly hasV6: boolean
 }
+
+const isV6 = (address: string): boolean => address.includes(':')
 
 export class ServedPorts implements GatewayPart {
   readonly counters = makeCounters(['accepted'])
@@ -69,25 +70,23 @@ export class ServedPorts implements GatewayPart {
       )
     const failure = await served.opened
     if (failure !== null) throw failure
-    return true
+    return this.ports.get(port) === served
   }
 
   private look(): void {
     if (this.timer === null || this.outside.isGone) return
-    const wanted = new Map<number, string[]>()
+    /** For each port, whether the guest listens on it with IPv6. */
+    const wanted = new Map<number, boolean>()
     const listeners = this.guestListeners()
     for (const { address, port } of listeners)
-      if (!isLoopback(parseAddress(address)!)) wanted.set(port, [...(wanted.get(port) ?? []), address])
+      if (!isLoopback(parseAddress(address)!)) wanted.set(port, wanted.get(port) || isV6(address))
     this.listening = new Set(listeners.map(({ port }) => port))
-    for (const [port, { listener }] of this.ports)
-      if (!wanted.has(port)) {
-        listener.close()
+    for (const [port, { close, hasV6 }] of this.ports)
+      if (wanted.get(port) !== hasV6) {
+        close()
         this.ports.delete(port)
       }
-    for (const [port, addresses] of wanted) {
-      if (!this.ports.has(port)) this.listen(port, addresses)
-      this.ports.get(port)!.addresses = addresses
-    }
+    for (const [port, hasV6] of wanted) if (!this.ports.has(port)) this.listen(port, hasV6)
   }
 
   private guestListeners(): { address: string; port: number }[] {
@@ -99,10 +98,16 @@ export class ServedPorts implements GatewayPart {
     }
   }
 
-  private listen(port: number, addresses: readonly string[]): void {
+  private listen(port: number, hasV6: boolean): void {
     const { client } = this.outside
-    const listener = TcpListener.open(client.runtime, { port, reuseAddress: true, service: null })
+    const address = hasV6 ? '::' : '0.0.0.0'
+    const listener = TcpListener.open(client.runtime, { address, port, reuseAddress: true, service: null })
+    let close = (): void => {}
     const opened = new Promise<StackError | null>(resolve => {
+      close = () => {
+        listener.close()
+        resolve(null)
+      }
       listener.onOpen = error => {
         if (error === null) return resolve(null)
         const text = `the node ${client.node.name} cannot listen on the program's port ${port}: ${error.message}`
@@ -110,24 +115,21 @@ export class ServedPorts implements GatewayPart {
         resolve(new StackError(error.code, text, { cause: error }))
       }
     })
-    const served: ServedPort = { listener, opened, addresses }
-    this.ports.set(port, served)
+    this.ports.set(port, { close, opened, hasV6 })
     listener.onConnection = () => {
       for (let outer = listener.accept(); outer !== null; outer = listener.accept()) {
         this.counters.accepted++
-        this.outside.carryInward(outer, this.inside, this.call(outer, port, served))
+        this.outside.carryInward(outer, this.inside, this.call(outer, port))
       }
     }
   }
 
   /** The program sees its client's own address and port, where the guest can send to these. */
-  private call({ remote }: TcpConnection, port: number, { addresses }: ServedPort): TcpConnection {
+  private call({ remote }: TcpConnection, port: number): TcpConnection {
     const client = remote.address.replace(/^::ffff:(?=.*\.)/, '')
-    const isV6 = (address: string): boolean => address.includes(':')
-    const hasV6 = addresses.some(isV6)
-    const address = this.guestAddresses.find(one => isV6(one) === (isV6(client) && hasV6))!
+    const address = this.guestAddresses.find(one => isV6(one) === isV6(client))!
     const { runtime } = this.inside
-    if (isV6(client) === isV6(address) && !isLoopback(parseAddress(client)!))
+    if (!isLoopback(parseAddress(client)!))
       try {
         return TcpConnection.connect(runtime, { address, port, localAddress: client, localPort: remote.port })
       } catch {
@@ -140,7 +142,7 @@ export class ServedPorts implements GatewayPart {
   close(): void {
     if (this.timer !== null) clearInterval(this.timer)
     this.timer = null
-    for (const { listener } of this.ports.values()) listener.close()
+    for (const { close } of this.ports.values()) close()
     this.ports.clear()
   }
 }
