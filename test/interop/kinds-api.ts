@@ -208,40 +208,6 @@ export function apiCases(driver: () => LabDriver, mode: LabMode, ping: () => Pro
     expect(result).toEqual([expect.stringContaining('100'), 'ERR_PLUMBING', expect.stringContaining('swap')])
   })
 
-  it('captures the packets that match on a stack and on a router, each once', async () => {
-    await driver().run(async lab => {
-      await lab.push('a', 'null')
-      const filter = 'icmp'
-      const captures = [
-        await lab.capture('a', { filter, file: 'a.pcapng' }),
-        await lab.capture('h1', { filter }),
-      ]
-      Object.assign(lab, { captures })
-      // It must not remove the capture.
-      await lab.pop('a')
-    })
-    await ping()
-    const [lines, wrong] = await driver().run(async lab => {
-      const { captures } = lab as unknown as { captures: LabCapture[] }
-      const packets = await Promise.all(captures.map(capture => capture.stop()))
-      return [
-        packets.map(some =>
-          some.map(
-            ({ direction, text }) =>
-              `${direction} ${/reply/.test(text) ? 'reply' : /ICMP/.test(text) && 'request'}`,
-          ),
-        ),
-        await lab.capture('a', { filter: 'port x y' }).catch(error => error.code),
-      ]
-    })
-    expect(lines).toEqual([
-      ['out request', 'in reply'],
-      ['in request', 'in reply'],
-    ])
-    expect(wrong).toBe('ERR_BAD_ARGUMENT')
-    expect(readPcapng(readFileSync(join(driver().folder, 'a.pcapng'))).packets).toHaveLength(2)
-  })
-
   if (mode === 'netns') kernelCases(driver)
   else
     it("refuses a program on the kernel, and to pop a link's impairment", async () => {
@@ -256,4 +222,37 @@ export function apiCases(driver: () => LabDriver, mode: LabMode, ping: () => Pro
     it('refuses sockets', async () => {
       await expect(driver().run(lab => lab.host('a'))).rejects.toMatchObject({ code: 'ERR_NOT_SUPPORTED' })
     })
+
+  // It comes last, because a simulation ends with its play.
+  it('captures the packets that match on a stack and on a router, each once', async () => {
+    const wrong = await driver().run(async lab => {
+      await lab.push('a', 'null')
+      const filter = 'icmp'
+      const captures = [
+        await lab.capture('a', { filter, file: 'a.pcapng' }),
+        await lab.capture('h1', { filter }),
+      ]
+      Object.assign(lab, { captures })
+      // It must not remove the capture.
+      await lab.pop('a')
+      return await lab.capture('a', { filter: 'port x y' }).catch(error => error.code)
+    })
+    await ping()
+    const lines = await driver().run(async lab => {
+      const { captures } = lab as unknown as { captures: LabCapture[] }
+      const packets = await Promise.all(captures.map(capture => capture.stop()))
+      return packets.map(some =>
+        some.map(
+          ({ direction, text }) =>
+            `${direction} ${/reply/.test(text) ? 'reply' : /ICMP/.test(text) && 'request'}`,
+        ),
+      )
+    })
+    expect(lines).toEqual([
+      ['out request', 'in reply'],
+      ['in request', 'in reply'],
+    ])
+    expect(wrong).toBe('ERR_BAD_CONFIG')
+    expect(readPcapng(readFileSync(join(driver().folder, 'a.pcapng'))).packets).toHaveLength(2)
+  })
 }

@@ -111,7 +111,11 @@ export async function startCapture(
     { stop: ending.signal, onNews, isBackground: true },
   )
   const ended = Promise.allSettled([call, read()])
-  await keeper.waitFor(Promise.race([started, call]))
+  await keeper.waitFor(Promise.race([started, call])).catch(error => {
+    // The keeper may have refused the call without claiming the stream.
+    stream.destroy()
+    throw error
+  })
 
   const finish = async (): Promise<LabPacket[]> => {
     ending.abort()

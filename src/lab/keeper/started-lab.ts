@@ -151,7 +151,7 @@ export class StartedLab implements AsyncDisposable {
 
   /**
    * Starts to record the packets that cross a node, as `putnext capture` does. It resolves once packets are recorded.
-   * @throws StackError `ERR_BAD_ARGUMENT` for a wrong filter
+   * @throws StackError `ERR_BAD_CONFIG` for a wrong filter
    */
   async capture(node: string, options?: LabCaptureOptions): Promise<LabCapture> {
     const { startCapture } = await import('./lab-capture.ts')
