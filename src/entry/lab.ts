@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/lab` starts labs from a test or another program: in network namespaces, in one process, or in virtual
- * time. Begin with `startLab`. See docs/guides/labs.md and docs/guides/faults.md.
+ * time. Begin with `startLab`. See docs/guides/labs-in-tests.md and docs/guides/labs.md.
  */
 
 import './with-plugins.ts'
