@@ -19,6 +19,8 @@ import type { LabNode } from '../../topology/topology.ts'
 import type { LabSpawnOptions } from './program-options.ts'
 import type { LabExit, StartedProgram } from './started-program.ts'
 
+const NO_SESSION = -1
+
 /** The helper that enters the namespaces could report these mistakes only as an exit code. */
 function checkStart({ name, host }: LabNode, program: string, { cwd, env }: LabSpawnOptions): void {
   if (cwd !== undefined && (host?.workdir ?? host?.image) !== undefined)
@@ -80,7 +82,8 @@ export async function startOnKernel(
     for (const { far } of pipes) lab.site.shim.fdClose(far)
   }
   const pid = child.pid!
-  const family = () => processesOfProgram(id, pid)
+  /** After the program's exit, its id may become that of a stranger's session. */
+  const session = (): number => (child.exitCode === null && child.signalCode === null ? pid : NO_SESSION)
   return {
     pid,
     stdin: pipes[0]!.near,
@@ -93,11 +96,14 @@ export async function startOnKernel(
     kill(signal) {
       if (!isContainer) return void child.kill(signal)
       // Podman passes no signal on.
-      for (const record of processesOfProgram(id, -1)) signalProcess(record, signal)
+      for (const record of processesOfProgram(id, NO_SESSION)) signalProcess(record, signal)
     },
-    listens: async port => family().some(one => hasListener(one.pid, port)),
+    listens: async port => processesOfProgram(id, session()).some(one => hasListener(one.pid, port)),
     settle: async () => {},
     finish: async () => {},
-    end: async () => void (await endProcesses(family)),
+    async end() {
+      const own = session()
+      await endProcesses(() => processesOfProgram(id, own))
+    },
   }
 }
