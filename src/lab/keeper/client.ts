@@ -1,5 +1,6 @@
 /** The caller's end of the channel to a lab's keeper. */
 import type { Duplex } from 'node:stream'
+import { clearTimeout, setTimeout } from 'node:timers'
 import { StackError } from '../../stack/base/errors.ts'
 import { receivedError } from '../../stack/base/sent-error.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -20,6 +21,8 @@ import type { HoldNews } from './server.ts'
 
 /** Time for the keeper to remove its lab, in ms. After that it is killed, and this process removes the lab. */
 const END_MS = 60_000
+/** Time in ms after which a keeper that has not ended gets SIGTERM. If a module has stalled it, its monitor ends it. */
+const REMIND_MS = 1_000
 
 export interface KeeperCallOptions {
   /** Aborts the call in the keeper, and rejects at once with the signal's reason. */
@@ -139,8 +142,14 @@ export class LabKeeper {
   /** Ends the lab and the keeper. It may be called again. @returns the lab's last verdict */
   async close(): Promise<Verdict> {
     this.ending.abort()
-    const timer = setTimeout(() => this.process.kill(), END_MS)
-    return await this.waitFor(this.gone).finally(() => clearTimeout(timer))
+    const reminder = setTimeout(() => this.process.askToEnd(), REMIND_MS)
+    const limit = setTimeout(() => this.process.kill(), END_MS)
+    try {
+      return await this.waitFor(this.gone)
+    } finally {
+      clearTimeout(reminder)
+      clearTimeout(limit)
+    }
   }
 
   private async exchange(name: string, argument: unknown, options: KeeperCallOptions): Promise<unknown> {

@@ -19,6 +19,7 @@ export class KeeperProcess {
   /** The end of all that it has printed. */
   output = ''
   private readonly child: ChildProcess
+  private readonly runsNodes: boolean
 
   /** @throws StackError `ERR_PERMISSION` if this user cannot start the lab */
   constructor(topology: Topology) {
@@ -33,6 +34,7 @@ export class KeeperProcess {
     }).on('error', () => {})
     if (child.pid === undefined) throw cannotStart(`the keeper of the lab ${topology.name}`)
     this.child = child
+    this.runsNodes = topology.mode !== 'netns'
     const input = child.stdin as Socket
     input.unref()
     this.socket = child.stdio[CHANNEL_DESCRIPTOR] as Socket
@@ -51,6 +53,11 @@ export class KeeperProcess {
     for (const handle of [this.child, this.socket])
       if (isNeeded) handle.ref()
       else handle.unref()
+  }
+
+  /** Only one signal is sent, because a second one would end a keeper that is merely busy. */
+  askToEnd(): void {
+    if (this.runsNodes && !this.child.killed) this.child.kill('SIGTERM')
   }
 
   kill(): void {
