@@ -132,6 +132,28 @@ describe.skipIf(reason !== '')(titled('startLab in namespaces', reason), () => {
     for (const { name } of labs) expect(remainsOf(name)).toEqual(NOTHING)
   })
 
+  it('warns of results that would mislead, and keeps its time limits under fake timers', async () => {
+    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    vi.useFakeTimers()
+    try {
+      const nodes = { ...HOSTS.nodes, r: { modules: ['null'] } }
+      await using lab = await startLab({ nodes, links: ['a -- r', 'r -- b'] })
+      await lab.push('r', 'null')
+      await (await lab.spawn('a', ['head', '-c', '17M', '/dev/zero'])).wait()
+      expect(warned.mock.calls.map(([text]) => text)).toEqual(
+        expect.arrayContaining([
+          expect.stringMatching(/modules.* no effect on the packets that r forwards/),
+          expect.stringContaining('the module on r has no effect'),
+          expect.stringContaining('its oldest output is lost'),
+        ]),
+      )
+      await expect(lab.exec('a', ['sleep', '1000'], { timeout: 1 })).rejects.toThrow('still ran after')
+    } finally {
+      vi.useRealTimers()
+      warned.mockRestore()
+    }
+  })
+
   it('leaves nothing of a start that fails or is aborted', async () => {
     const failing = {
       nodes: { a: { kind: 'linux', exec: ['echo $((6 * 7)) is wrong; exit 3'] } },

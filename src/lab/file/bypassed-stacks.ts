@@ -26,17 +26,23 @@ function routersOf(topology: Topology): Set<string> {
   return routers
 }
 
-/** Names each such key once, at its first router. */
-export function bypassedStacks(topology: Topology): Complaint[] {
-  if (topology.mode !== 'netns' || topology.ethernet === true) return []
-  const stacks = topology.nodes.filter(
-    ({ kind, name }) => kind === 'stack' && linksOf(topology, name).length > 1,
-  )
+export const bypassText = (name: string): string =>
+  `has no effect on the packets that ${name} forwards, because Linux forwards them; to route through its stack, add "ethernet: true"`
+
+/** @returns a test for the stacks beside which Linux forwards packets */
+export function isBypassedIn(topology: Topology): (node: LabNode) => boolean {
+  if (topology.mode !== 'netns' || topology.ethernet === true) return () => false
   // The search takes a while in a large lab.
   let routers: Set<string> | undefined
+  return ({ kind, name }) =>
+    kind === 'stack' && linksOf(topology, name).length > 1 && (routers ??= routersOf(topology)).has(name)
+}
+
+/** Names each such key once, at its first router. */
+export function bypassedStacks(topology: Topology): Complaint[] {
+  const isBypassed = isBypassedIn(topology)
   return Object.entries(KEYS).flatMap(([key, isUsed]) => {
-    const name = stacks.filter(isUsed).find(node => (routers ??= routersOf(topology)).has(node.name))?.name
-    const message = `has no effect on the packets that ${name} forwards, because Linux forwards them; to route through its stack, add "ethernet: true"`
-    return name === undefined ? [] : { path: ['nodes', name, key], message }
+    const name = topology.nodes.filter(isUsed).find(isBypassed)?.name
+    return name === undefined ? [] : { path: ['nodes', name, key], message: bypassText(name) }
   })
 }

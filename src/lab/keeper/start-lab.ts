@@ -88,6 +88,7 @@ export async function startLab(
   })
   const keeper = await LabKeeper.start({ source, topology, isTemporary: options.name === undefined }, signal)
   keeper.warnings.unshift(...warnings)
+  for (const text of keeper.warnings) process.emitWarning(text, 'PutnextWarning')
   // The start may adapt the lab to this machine, which may lack IPv6.
   return new StartedLab(keeper.directory.readTopology() ?? topology, keeper)
 }

@@ -50,7 +50,10 @@ export class StartedLab implements AsyncDisposable {
     return this.topology.name
   }
 
-  /** The notices that `putnext lab up` would print, such as for a key that has no effect in this mode. */
+  /**
+   * The notices that `putnext lab up` would print, such as for a key that has no effect in this mode. The start emits
+   * them as warnings of the process too.
+   */
   get warnings(): readonly string[] {
     return this.keeper.warnings
   }

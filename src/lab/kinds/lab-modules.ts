@@ -9,9 +9,10 @@ import type { PlumbingRequest } from '../../node/plumbing/requests.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { FaultPolicy } from '../../stack/streams/module.ts'
+import { bypassText, isBypassedIn } from '../file/bypassed-stacks.ts'
 import { findLink, linksOf } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
-import { stackOf } from './lab-nodes.ts'
+import { namedNode, stackOf } from './lab-nodes.ts'
 
 /** The options of a lab's `pop`. */
 export interface LabPopOptions {
@@ -92,6 +93,8 @@ export async function pushModule(
     ...(options && { options }),
     ...(onFault && { onFault }),
   })
+  if (isBypassedIn(lab.topology)(namedNode(lab, node)))
+    process.emitWarning(`the module on ${node} ${bypassText(node)}`, 'PutnextWarning')
 }
 
 export async function popModule(lab: LabHandle, node: string, options: LabPopOptions = {}): Promise<void> {

@@ -6,6 +6,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
 import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
 import { namespaceOf } from '../../stack/host/namespace.ts'

@@ -1,5 +1,6 @@
 /** A program that runs in a lab, as its caller sees it. */
 import { constants } from 'node:os'
+import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isPort } from '../../../stack/base/address/port-mapping.ts'
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
@@ -29,7 +30,7 @@ export interface LabExecResult {
 /** A program that runs in the background of a lab. It ends at the latest with the lab. */
 export interface LabProgram extends AsyncDisposable {
   readonly pid: number
-  /** What the program has written so far. */
+  /** What the program has written so far. Beyond `maxBuffer`, only the newest part. */
   readonly stdout: string
   readonly stderr: string
   /** Waits for the program's exit. The caller then judges the exit code, so {@link close} does not. */
@@ -177,6 +178,14 @@ export class WatchedProgram implements LabProgram {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  warnOfCut(): void {
+    this.onOverflow = null
+    process.emitWarning(
+      `${this.title} has printed too much, so its oldest output is lost; set "maxBuffer"`,
+      'PutnextWarning',
+    )
   }
 
   /** The error for a program that has exited with a failure. */

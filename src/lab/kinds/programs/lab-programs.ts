@@ -1,4 +1,5 @@
 /** The programs that one caller runs in a lab. */
+import { clearTimeout, setTimeout } from 'node:timers'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { LabHandle } from '../lab-handle.ts'
 import { namedNode, socketsOf } from '../lab-nodes.ts'
@@ -44,7 +45,10 @@ export class LabPrograms {
 
   async spawn(node: string, command: readonly string[], options: LabSpawnOptions = {}): Promise<LabProgram> {
     checkProgram('spawn', command, options)
-    return await this.begin(node, command, options)
+    const program = await this.begin(node, command, options)
+    // A caller who sets the limit knows of it.
+    if (options.maxBuffer === undefined) program.onOverflow = () => program.warnOfCut()
+    return program
   }
 
   async exec(node: string, command: readonly string[], options: LabExecOptions = {}): Promise<LabExecResult> {
