@@ -38,7 +38,7 @@ type NodeParts = Partial<
  * const machine = defineStateMachine({
  *   name: 'tickets',
  *   initial: () => ({ sold: 0 }),
- *   commands: { buy: (state, count) => (state.sold += count) },
+ *   commands: { buy: state => ++state.sold },
  *   queries: { sold: state => state.sold },
  * })
  * const folder = mkdtempSync('/tmp/tickets-')
@@ -46,7 +46,7 @@ type NodeParts = Partial<
  * const members = ['127.0.0.1'] // A real group has three or five.
  * const member = await startStateMachine(node, machine, { directory: `${folder}/data`, members })
  * const tickets = await connectStateMachine(node, machine, { members })
- * await Promise.all([tickets.buy(2), tickets.buy(3)])
+ * await Promise.all([tickets.buy(), tickets.buy()])
  * console.log(await tickets.sold())
  * await tickets.close()
  * await member.close()
@@ -55,7 +55,7 @@ type NodeParts = Partial<
  * ```
  * Output:
  * ```text
- * 5
+ * 2
  * ```
  */
 export async function startStateMachine(
