@@ -84,7 +84,7 @@ describe.skipIf(reason !== '')(titled("the kernel's half of a node", reason), ()
     const server = `require('net').createServer(s => s.end('hi')).listen(8000, () => console.log('up'))`
     const start = '("$0" -e "$1" 2>&1 &) | head -n 1'
     const { stderr } = putnext('lab', 'exec', 'b', '--', 'sh', '-c', start, process.execPath, server)
-    expect(stderr.match(/b\.kernel:8000 \(10\.77\.3\.1.*putnext exec/g)).toHaveLength(1)
+    expect(stderr.match(/b\.kernel:8000 \(10\.77\.3\.1.*not at b\./g)).toHaveLength(1)
     const client = `require('net').connect(8000, 'b.kernel').pipe(process.stdout)`
     expect(putnext('lab', 'exec', 'b', '--', process.execPath, '-e', client)).toMatchObject({
       stdout: 'hi',

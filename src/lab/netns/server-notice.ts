@@ -38,7 +38,7 @@ export function watchForServer(lab: RunningLab, node: string, say: (text: string
     isSaid = true
     say(
       `this server listens on the kernel beside the stack of ${node}: reach it at ${kernelName(lab.name, node)}:${server.port} ` +
-        `(${addresses.join(', ')}), not at ${node}. To run a server on a Putnext stack, use "putnext exec"`,
+        `(${addresses.join(', ')}), not at ${node}. Its packets do not pass the stack's modules`,
     )
   }
   let timer: NodeJS.Timeout

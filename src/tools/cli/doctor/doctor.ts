@@ -320,7 +320,7 @@ export function toolChecks(): DoctorCheck[] {
       : {
           name: 'package cap',
           state: 'optional',
-          detail: 'not available; needed only for "putnext capture --kernel"',
+          detail: 'not available; needed only for "putnext capture --kernel any" and full tcpdump filters',
           remedy: cap.remedy,
         },
   ]
