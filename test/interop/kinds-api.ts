@@ -243,8 +243,8 @@ export function apiCases(driver: () => LabDriver, mode: LabMode, ping: () => Pro
       const packets = await Promise.all(captures.map(capture => capture.stop()))
       return packets.map(some =>
         some.map(
-          ({ direction, text }) =>
-            `${direction} ${/reply/.test(text) ? 'reply' : /ICMP/.test(text) && 'request'}`,
+          ({ link, direction, text }) =>
+            `${link === 'any' ? 'no link' : direction} ${/reply/.test(text) ? 'reply' : /ICMP/.test(text) && 'request'}`,
         ),
       )
     })

@@ -8,6 +8,7 @@ import { checkCallOptions, optional } from '../../node/config/call-options.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import { checkWritable, writeError } from '../../stack/host/file/write-error.ts'
+import { linkOfPacket } from '../../stack/module/capture/link-comment.ts'
 import { FLAG_OUTBOUND, LINKTYPE_ETHERNET } from '../../stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../stack/module/capture/pcapng-reader.ts'
 import type { LabKeeper } from './client.ts'
@@ -64,12 +65,13 @@ const OPTIONS = optional({
 
 function packetsOf(pcapng: Uint8Array, { frameLine, packetLine }: PacketTexts): LabPacket[] {
   const { interfaces, packets } = readPcapng(pcapng)
-  return packets.map(({ interfaceId, time, flags, bytes, original }) => {
-    const { name, linkType } = interfaces[interfaceId]!
-    const isFrame = linkType === LINKTYPE_ETHERNET
+  return packets.map(packet => {
+    const { interfaceId, time, flags, bytes, original } = packet
+    const own = interfaces[interfaceId]!
+    const isFrame = own.linkType === LINKTYPE_ETHERNET
     return {
       timeUs: Number(time),
-      link: name,
+      link: linkOfPacket(packet, own),
       direction: (flags & FLAG_OUTBOUND) === 0 ? 'in' : 'out',
       isFrame,
       bytes,
