@@ -1,5 +1,6 @@
 /** The authority of a lab with `trust`. It certifies each node at each start, with all its names and addresses. */
 
+import { kernelAddresses, kernelName } from '../../../lab/file/hosts.ts'
 import { announcedAddresses } from '../../../lab/file/plugin-settings.ts'
 import type { CertifierFiles } from '../../../lab/plugin.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
@@ -73,6 +74,7 @@ export class LabAuthority {
     const names = [
       name,
       `${name}.${topology.name}`,
+      ...(kernelAddresses(topology, node).length > 0 ? [kernelName(topology.name, name)] : []),
       ...own,
       ...announcedAddresses(node),
       ...servedAddresses(topology, node),
