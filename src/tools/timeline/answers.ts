@@ -222,3 +222,6 @@ export interface PlumbingAnswer {
   readonly now: PlumbingEntry | null
   readonly before: PlumbingEntry | null
 }
+
+/** The page asks for this in place of a stream's name, to capture every packet that crosses a node. */
+export const WHOLE_NODE = 'the links'

@@ -1,8 +1,10 @@
 /** The controls of a lab in namespaces, on one machine or on several. They use commands and control ports. */
+
+import { WHOLE_NODE } from '../timeline/answers.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import { causeFault } from './fault-command.ts'
 import { type CommandedLab, labNodeClient } from './lab-clients.ts'
-import { captureHost, type PagePings } from './node-commands.ts'
+import { captureNode, type PagePings } from './node-commands.ts'
 import { portControls } from './port-controls.ts'
 import type { LabControls } from './service/shown.ts'
 
@@ -16,8 +18,10 @@ export function namespaceControls(
   return {
     ...ofStacks,
     capture: (at, signal) =>
-      lab().topology.nodes.some(({ name, kind }) => name === at.node && kind === 'linux')
-        ? captureHost(lab(), at.node, signal)
+      lab().topology.nodes.some(
+        ({ name, kind }) => name === at.node && (kind === 'linux' || at.stream === WHOLE_NODE),
+      )
+        ? captureNode(lab(), at.node, signal)
         : ofStacks.capture(at, signal),
     abilities: () => ({ actions: [...actionsOf('netns'), 'ping', 'stop-ping'], canPlumb: true, pace: null }),
     happen: async what => {

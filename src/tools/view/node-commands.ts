@@ -49,8 +49,8 @@ export class PagePings {
   }
 }
 
-/** Captures on all links of a kernel host. */
-export async function* captureHost(
+/** Captures every packet that crosses a node. */
+export async function* captureNode(
   lab: CommandedLab,
   node: string,
   signal: AbortSignal,

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact'
 import type { OutlineLink, OutlineNode } from '../../../node/watch/entries.ts'
 import type { Moment } from '../../timeline/answers.ts'
+import { WHOLE_NODE } from '../../timeline/answers.ts'
 import { Card, CardForm, type Fact, Facts, perform } from '../canvas/card.tsx'
 import { closeCard } from '../canvas/spots.ts'
 import { captureJoint, isCapturing } from '../plumbing/capture.tsx'
@@ -81,9 +82,9 @@ const PastNote = (): VNode | null =>
     <p>This is the past. An action happens now, and returns there.</p>
   ) : null
 
-function HostCapture({ node }: { readonly node: string }): VNode | null {
+function NodeCapture({ node }: { readonly node: string }): VNode | null {
   const start = (): void => {
-    void captureJoint({ node, stream: 'the links', module: 'kernel' })
+    void captureJoint({ node, stream: WHOLE_NODE, module: 'kernel' })
     closeCard()
   }
   return now.value?.abilities?.canPlumb ? (
@@ -125,9 +126,8 @@ export function NodeCard({ node, moment }: { readonly node: OutlineNode; readonl
       <PastNote />
       <NodeActions name={name} moment={moment} />
       <div class="actions">
-        {kind === 'linux' && lab.outline.mode === 'netns' ? (
-          <HostCapture node={name} />
-        ) : (
+        {lab.outline.mode === 'netns' && <NodeCapture node={name} />}
+        {(kind !== 'linux' || lab.outline.mode !== 'netns') && (
           <button type="button" onClick={() => (plumbed.value = name)}>
             Show plumbing
           </button>
