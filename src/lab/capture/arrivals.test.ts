@@ -35,6 +35,14 @@ describe('capture/arrivals', () => {
     expect([flood(), flood()]).toEqual(Array(2).fill([true, false, false]))
   })
 
+  it("the node's own broadcast counts each time, though it comes back on another link", () => {
+    const arrivals = new SeenArrivals()
+    const frame = Buffer.from(`ffffffffffff0200000000010806${'00'.repeat(28)}`, 'hex')
+    arrivals.addOwnMac(frame.subarray(6, 12))
+    const ask = (): boolean[] => [0, 1].map(link => arrivals.isNew(frame, true, link, link === 0))
+    expect([ask(), ask()]).toEqual(Array(2).fill([true, true]))
+  })
+
   it('remembers a packet while a link holds it, but not for ever', () => {
     const arrivals = new SeenArrivals()
     const packet = segment()

@@ -35,6 +35,12 @@ export class SeenArrivals {
   private readonly hopLimits = new RecentMap()
   /** The link on which a frame with each pair of addresses has last arrived. */
   private readonly links = new RecentMap()
+  private readonly ownMacs = new Set<string>()
+
+  /** Frames from this address are the node's own, even if a switch brings them back on another link. */
+  addOwnMac(mac: Uint8Array): void {
+    this.ownMacs.add(Buffer.from(mac).toString('latin1'))
+  }
 
   /**
    * Call it for every packet, in the order of time.
@@ -50,6 +56,7 @@ export class SeenArrivals {
   /** A bridge keeps a frame's addresses. */
   private isBridged(frame: Buffer, link: number, isSent: boolean): boolean {
     const key = frame.toString('latin1', 0, MAC_BYTES)
+    if (this.ownMacs.has(key.slice(MAC_BYTES / 2))) return false
     if (isSent) return (this.links.get(key) ?? link) !== link
     this.links.set(key, link)
     return false

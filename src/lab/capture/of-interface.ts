@@ -26,18 +26,21 @@ function listLinks(shim: Shim): KernelLink[] {
   return control.list()
 }
 
-/** @throws StackError for a filter that is not of our subset, unless libpcap is there to try it */
+/**
+ * libpcap takes every filter if it is there, because its `host` and `len` differ from ours on frames.
+ * @throws StackError for a filter that is not of our subset, unless libpcap is there to try it
+ */
 function needsLibpcap(filter = ''): boolean {
   try {
     parseCaptureFilter(filter)
-    return false
+    return filter.trim() !== '' && loadOptionalPackage('cap').kind === 'loaded'
   } catch (error) {
     if (loadOptionalPackage('cap').kind === 'missing') throw error
     return true
   }
 }
 
-/** Uses a packet socket. Only other systems, link types and filters need libpcap. @throws StackError */
+/** Uses a packet socket. Only other systems, other link types and filters use libpcap. @throws StackError */
 export function interfaceRecorder(name: string, options: RecordingOptions): PacketRecorder {
   const shim = tryShim()
   if (shim === null || name === 'any' || needsLibpcap(options.filter)) return libpcapRecorder(name, options)

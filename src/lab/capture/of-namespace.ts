@@ -36,9 +36,12 @@ export function namespaceRecorder(lab: RunningLab, node: string, options: Record
     const isWanted = (link: KernelLink): boolean =>
       named?.includes(link.name) ?? (isEdge(link) && (!isHost || hasFrames(link)))
     const links = new Map<number, TappedLink | null>()
+    const arrivals = new SeenArrivals()
     const learnLinks = (): void => {
-      for (const link of lab.links(node, control => control.list()))
+      for (const link of lab.links(node, control => control.list())) {
         links.set(link.index, isWanted(link) ? frames.link(link) : null)
+        arrivals.addOwnMac(link.hardwareAddress)
+      }
     }
     const linkAt = (index: number): TappedLink | null => {
       if (links.has(index)) return links.get(index)!
@@ -51,7 +54,6 @@ export function namespaceRecorder(lab: RunningLab, node: string, options: Record
       if (!links.has(index)) links.set(index, named ? null : frames.link({ name: `if${index}`, mtu: 65_535 }))
       return links.get(index)!
     }
-    const arrivals = new SeenArrivals()
     const onFrame = (frame: TappedFrame): void => {
       const link = linkAt(frame.index)
       const bytes = frames.bytesOf(frame)

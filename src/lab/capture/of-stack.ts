@@ -41,12 +41,14 @@ function totalsOf({ trailers }: IncomingMessage): CaptureTotals {
 }
 
 export function stackRecorder(client: ControlClient, options: RecordingOptions): PacketRecorder {
-  return async (sink, signal, onStart) => {
+  return async (sink, signal, onStart, warn) => {
     const links = options.at ? [] : await linksOf(client)
     if (links.length === 0) return await jointRecorder(client, options)(sink, signal, onStart)
     const recording = new PcapngRecording(sink, options, links.length === 1 ? links[0] : undefined)
     const captures = new LinkCaptures(client, recording, options)
-    await captures.start(links)
+    await captures.start(links, link =>
+      warn?.(`the link ${link} is new: the packets of about its first ${LINKS_MS} ms may be missing`),
+    )
     onStart()
     return await recording.run(signal, () => captures.close())
   }
@@ -110,7 +112,8 @@ class LinkCaptures {
     this.options = options
   }
 
-  async start(links: readonly string[]): Promise<void> {
+  /** @param onLate - called for a link that was found after the start */
+  async start(links: readonly string[], onLate: (link: string) => void): Promise<void> {
     try {
       for (const link of links) await this.open(link)
     } catch (error) {
@@ -121,7 +124,7 @@ class LinkCaptures {
     const merge = (): void => void setImmediate(() => this.write(this.order.take(performance.now())))
     this.timers.push(
       setInterval(merge, MERGE_MS),
-      setInterval(() => void this.openNew(), LINKS_MS),
+      setInterval(() => void this.openNew(onLate), LINKS_MS),
     )
   }
 
@@ -134,14 +137,17 @@ class LinkCaptures {
     this.write(this.order.take(Number.POSITIVE_INFINITY))
   }
 
-  private async openNew(): Promise<void> {
+  private async openNew(onLate: (link: string) => void): Promise<void> {
     if (this.isLooking) return
     this.isLooking = true
     // A node that is paused gets no links, and the running captures report one that has ended.
     const links = await linksOf(this.client).catch(() => [])
     for (const link of links)
       if (!this.running.has(link) && !this.isClosed)
-        await this.open(link).catch(error => error.code === 'ERR_NOT_FOUND' || this.recording.fail(error))
+        await this.open(link).then(
+          () => onLate(link),
+          error => error.code === 'ERR_NOT_FOUND' || this.recording.fail(error),
+        )
     this.isLooking = false
   }
 

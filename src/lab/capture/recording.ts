@@ -18,12 +18,13 @@ export interface RecordingOptions {
 
 /**
  * Writes a capture to `sink`, which it leaves open, until it ends or `signal` is aborted. Calls `onStart` once packets
- * are recorded.
+ * are recorded, and `warn` if it may have missed some that it cannot count.
  */
 export type PacketRecorder = (
   sink: Writable,
   signal: AbortSignal,
   onStart: () => void,
+  warn?: (text: string) => void,
 ) => Promise<CaptureTotals>
 
 export interface RecordedLink {

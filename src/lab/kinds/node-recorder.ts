@@ -7,6 +7,9 @@ import { kernelAddresses } from '../file/hosts.ts'
 import { nodeOf, type Topology, TUN_DEVICE } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
 
+/** Longest wait for a node's list of modules, in ms. */
+const ASK_MS = 1_000
+
 /** Whether the capture reads the interfaces of the node's kernel. The caller must then have entered the lab. */
 export function tapsKernel(topology: Topology, name: string, { at }: RecordingOptions): boolean {
   const node = nodeOf(topology, name)
@@ -15,9 +18,16 @@ export function tapsKernel(topology: Topology, name: string, { at }: RecordingOp
 }
 
 /** @returns what a user must know about the packets of this capture; null if nothing */
-export function captureNote(topology: Topology, name: string, options: RecordingOptions): string | null {
-  const { kind, modules } = nodeOf(topology, name)
-  if (kind === 'linux' || modules.length === 0 || !tapsKernel(topology, name, options)) return null
+export async function captureNote(
+  { topology, directory }: LabHandle,
+  name: string,
+  options: RecordingOptions,
+): Promise<string | null> {
+  const node = nodeOf(topology, name)
+  if (node.kind === 'linux' || !tapsKernel(topology, name, options)) return null
+  // Only the node knows the modules that were pushed since its start. It may be paused.
+  const links = await new ControlClient(directory.socket(name), ASK_MS).links().catch(() => [node])
+  if (links.every(({ modules }) => modules.length === 0)) return null
   return `these are the packets below the modules of ${name}; to see them above, add --at ${TUN_DEVICE}`
 }
 

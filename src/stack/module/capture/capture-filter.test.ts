@@ -164,3 +164,21 @@ describe('driver/capture filter, after pcap-filter(7)', () => {
     }
   })
 })
+
+describe('capture-filter on ARP', () => {
+  // Who has 10.0.0.2? Tell 10.0.0.1.
+  const bytes = Buffer.from('00010800060400010200000000010a0000010000000000000a000002', 'hex')
+
+  it.each([
+    ['arp', true],
+    ['rarp', false],
+    ['not arp', false],
+    ['arp src host 10.0.0.1', true],
+    ['arp dst host 10.0.0.1', false],
+    ['arp dst net 10.0.0.2/31', true],
+  ])('%s', (filter, isMatch) => {
+    expect(parseCaptureFilter(filter)({ bytes, rptr: 0, wptr: bytes.length, cont: null } as never)).toBe(
+      isMatch,
+    )
+  })
+})

@@ -8,13 +8,14 @@ import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import {
   all,
   any,
+  arpFromTo,
   type FilterDirection,
   fromTo,
   hasLength,
   hasPort,
   hasProtocol,
   hasVersion,
-  never,
+  isArp,
   opposite,
   PROTOCOLS,
   readFilterPrefix,
@@ -225,7 +226,9 @@ class FilterParser {
     if ((family === 'ip' && version === 6) || (family === 'ip6' && version === 4))
       throw bad(`${word} is not an address of "${family}"`)
     if (mask !== undefined) this.at += 2
-    return family === 'arp' || family === 'rarp' ? never : fromTo(prefix, side)
+    return family === 'arp' || family === 'rarp'
+      ? all(ofFamily(family), arpFromTo(prefix, side))
+      : fromTo(prefix, side)
   }
 
   private number(most: number): number {
@@ -268,6 +271,5 @@ function ofFamily(family: string): Test {
   if (family === 'ip') return hasVersion(4)
   if (family === 'ip6') return hasVersion(6)
   const number = PROTOCOLS[family]
-  // Accept the keyword but match nothing, since an IP-only link has no ARP.
-  return number === undefined ? never : hasProtocol(number)
+  return number === undefined ? isArp(family === 'rarp') : hasProtocol(number)
 }

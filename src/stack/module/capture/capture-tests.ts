@@ -164,6 +164,28 @@ export function fromTo(prefix: IpPrefix, side: FilterDirection): Test {
   return sided(side, has(source), has(destination))
 }
 
+/** The fixed start of ARP and RARP for IPv4 on Ethernet (RFC 826, RFC 903). No IP packet begins like it. */
+const ARP_START = [0, 1, 8, 0, 6, 4, 0]
+const [ARP_SENDER, ARP_TARGET, ARP_BYTES] = [14, 24, 28]
+
+/** @param isReverse - true for RARP, whose operations are 3 and 4 */
+export const isArp =
+  (isReverse: boolean): Test =>
+  ({ bytes, rptr, wptr }) =>
+    wptr - rptr >= ARP_BYTES &&
+    ARP_START.every((byte, at) => bytes[rptr + at] === byte) &&
+    (isReverse ? [3, 4] : [1, 2]).includes(bytes[rptr + ARP_START.length]!)
+
+/** Tests the addresses of a packet that has passed {@link isArp}. */
+export function arpFromTo(prefix: IpPrefix, side: FilterDirection): Test {
+  if (prefix.address.length !== 4) return never
+  return sided(
+    side,
+    mp => hasPrefix(mp, ARP_SENDER, prefix),
+    mp => hasPrefix(mp, ARP_TARGET, prefix),
+  )
+}
+
 const MULTICAST = {
   ip: fromTo(prefixBytes('224.0.0.0/4'), 'dst'),
   ip6: fromTo(prefixBytes('ff00::/8'), 'dst'),

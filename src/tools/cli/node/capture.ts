@@ -78,13 +78,15 @@ async function recorderOf(invocation: Invocation): Promise<PacketRecorder | numb
     const exitCode = await lab.enter(invocation, { node: named.name })
     if (exitCode !== null) return exitCode
   }
-  const note = captureNote(lab.topology, named.name, options)
+  const note = await captureNote(lab, named.name, options)
   const record = nodeRecorder(lab, named.name, options)
-  return (sink, signal, onStart) =>
-    record(sink, signal, () => {
+  return (sink, signal, onStart, warn) => {
+    const start = (): void => {
       onStart()
       if (note !== null) out.note(note)
-    })
+    }
+    return record(sink, signal, start, warn)
+  }
 }
 
 async function recordTo(
@@ -94,7 +96,8 @@ async function recordTo(
 ): Promise<CaptureTotals> {
   const { out, host, signal } = invocation
   const onStart = (): void => out.note(`capturing${file === '-' ? '' : ` to ${file}`}; press Ctrl-C to stop`)
-  if (file === '-') return await record(host.stdout as Writable, signal, onStart)
+  const warn = (text: string): void => out.warn(text)
+  if (file === '-') return await record(host.stdout as Writable, signal, onStart, warn)
   const sink = openFile(file)
   const failed = new AbortController()
   const written = finished(sink).catch(error => {
@@ -105,7 +108,7 @@ async function recordTo(
   })
   written.catch(() => {})
   try {
-    return await record(sink, AbortSignal.any([signal, failed.signal]), onStart)
+    return await record(sink, AbortSignal.any([signal, failed.signal]), onStart, warn)
   } finally {
     sink.end()
     await written
