@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { bringUp, type LabFileInput, parseLab, readLab, startLab, whyNoLab } from '../../src/entry/lab.ts'
 import { removeLab } from '../../src/lab/netns/remove.ts'
 import { simulateLab } from '../../src/lab/sim/lab.ts'
@@ -76,11 +76,14 @@ describe('startLab without namespaces', () => {
       await simulateLab(readLab(file, { mode: 'sim', seed: 7, name: lab.name })),
     )
     await expect(lab.fault('cut a--b')).rejects.toThrow('to its end')
+    await expect(lab.push('a', 'null')).rejects.toThrow('to its end')
     expect(await lab.verdict()).toMatchObject({ deviations: [] })
   })
 
-  it('fails at its end for a module that has failed unnoticed, and keeps the verdict', async () => {
-    const put = "put() { throw new Error('broken') }"
+  it('fails at its end for a module that has failed unnoticed, shows its output, and keeps the verdict', async () => {
+    const printed = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+    onTestFinished(() => printed.mockRestore())
+    const put = "put() { console.log('a packet'); throw new Error('broken') }"
     written(
       'bad.mjs',
       `export default { name: 'bad', hiwat: 9, lowat: 1, open() {}, close() {}, read: { ${put} }, write: { ${put} } }`,
@@ -90,6 +93,7 @@ describe('startLab without namespaces', () => {
     await lab.fault('ping a b for=1s')
     await expect(lab.close()).rejects.toMatchObject({ code: 'ERR_MODULE_FAULT' })
     expect((await lab.verdict()).deviations).toMatchObject([{ kind: 'code', node: 'a' }])
+    await until(() => printed.mock.calls.some(([text]) => `${text}`.includes('a packet')), 'its output')
     await expect(lab.status()).rejects.toMatchObject({ code: 'ERR_STREAM_CLOSED' })
   })
 

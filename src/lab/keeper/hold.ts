@@ -1,6 +1,7 @@
 /** Starts a lab of any mode in its keeper, holds it for a while, and removes it. */
 import { spawn } from 'node:child_process'
 import type { Verdict } from '../../stack/base/verdict.ts'
+import { reportStalls } from '../../stack/host/process/own-process.ts'
 import type { LabSource } from '../file/lab-file.ts'
 import { checkOwnOptions } from '../inspect/own-options.ts'
 import type { LabMode, Topology } from '../topology/topology.ts'
@@ -38,6 +39,7 @@ export async function holdLab(
   steps: HoldSteps,
 ): Promise<Verdict> {
   if (topology.mode !== 'netns') signalAtEndOfInput()
+  if (topology.mode === 'inproc') reportStalls()
   await checkOwnOptions(source, topology)
   steps.signal.throwIfAborted()
   try {

@@ -39,13 +39,17 @@ export class KeeperProcess {
     input.unref()
     this.socket = child.stdio[CHANNEL_DESCRIPTOR] as Socket
     this.ended = new Promise(resolve => child.once('exit', (code, by) => resolve(describeEnd(code, by))))
-    for (const output of [child.stdout, child.stderr] as Socket[])
-      output
-        .unref()
-        .setEncoding('utf8')
-        .on('data', text => {
-          this.output = (this.output + text).slice(-OUTPUT_MAX)
-        })
+    this.read(child.stdout as Socket, process.stdout)
+    this.read(child.stderr as Socket, process.stderr)
+  }
+
+  /** A keeper that runs the nodes prints what the user's modules print, and the line at which one of them is stuck. */
+  private read(from: Socket, own: NodeJS.WriteStream): void {
+    from.unref().setEncoding('utf8')
+    from.on('data', (text: string) => {
+      this.output = (this.output + text).slice(-OUTPUT_MAX)
+      if (this.runsNodes) own.write(text)
+    })
   }
 
   /** Decides whether the keeper prevents this process from exiting. */

@@ -134,13 +134,20 @@ export class StartedLab implements AsyncDisposable {
    * @param module - the name of a module or package, or a file of JavaScript or TypeScript. A path is relative to the
    * working directory
    */
-  push(node: string, module: string | URL, options?: LabPushOptions): Promise<void> {
-    return this.use.push(node, module, options)
+  async push(node: string, module: string | URL, options?: LabPushOptions): Promise<void> {
+    await this.checkNodesRun()
+    await this.use.push(node, module, options)
   }
 
   /** Removes the topmost module from a link of a node's stack. */
-  pop(node: string, options?: LabPopOptions): Promise<void> {
-    return this.use.pop(node, options)
+  async pop(node: string, options?: LabPopOptions): Promise<void> {
+    await this.checkNodesRun()
+    await this.use.pop(node, options)
+  }
+
+  /** Only the keeper knows whether a simulation has run to its end. It then refuses the call, with that reason. */
+  private async checkNodesRun(): Promise<void> {
+    if (this.topology.mode === 'sim') await this.status()
   }
 
   /**
