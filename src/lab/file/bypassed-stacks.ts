@@ -2,7 +2,7 @@
 
 import { cidrAddress } from '../topology/cidr-address.ts'
 import type { Complaint } from '../topology/complaints.ts'
-import { type LabNode, linksOf, type Topology } from '../topology/topology.ts'
+import { type LabNode, linksOf, nodeOf, type Topology } from '../topology/topology.ts'
 import { ShortestPaths } from './routes/paths.ts'
 
 /** For each key, a test for the nodes on which it would act on forwarded packets. */
@@ -26,16 +26,22 @@ function routersOf(topology: Topology): Set<string> {
   return routers
 }
 
-export const bypassText = (name: string): string =>
+const bypassText = (name: string): string =>
   `has no effect on the packets that ${name} forwards, because Linux forwards them; to route through its stack, add "ethernet: true"`
 
 /** @returns a test for the stacks beside which Linux forwards packets */
-export function isBypassedIn(topology: Topology): (node: LabNode) => boolean {
+function isBypassedIn(topology: Topology): (node: LabNode) => boolean {
   if (topology.mode !== 'netns' || topology.ethernet === true) return () => false
   // The search takes a while in a large lab.
   let routers: Set<string> | undefined
   return ({ kind, name }) =>
     kind === 'stack' && linksOf(topology, name).length > 1 && (routers ??= routersOf(topology)).has(name)
+}
+
+/** @returns the warning for a module that is pushed on a running node; null if it needs none */
+export function pushWarning(topology: Topology, name: string): string | null {
+  const isBypassed = isBypassedIn(topology)(nodeOf(topology, name))
+  return isBypassed ? `the module on ${name} ${bypassText(name)}` : null
 }
 
 /** Names each such key once, at its first router. */

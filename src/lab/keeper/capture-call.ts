@@ -2,7 +2,7 @@
 import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
 import type { RecordingOptions } from '../capture/recording.ts'
 import { namedNode } from '../kinds/lab-nodes.ts'
-import { nodeRecorder } from '../kinds/node-recorder.ts'
+import { captureNote, nodeRecorder } from '../kinds/node-recorder.ts'
 import type { KeeperContext } from './context.ts'
 
 interface CaptureCall {
@@ -12,7 +12,9 @@ interface CaptureCall {
   readonly id: number
 }
 
-/** It notifies once packets are recorded. */
+/** `started` comes once packets are recorded. */
+export type CaptureNews = 'started' | { readonly warning: string }
+
 export async function capture(
   { lab, signal, stream, notify }: KeeperContext,
   { node, options, id }: CaptureCall,
@@ -20,7 +22,11 @@ export async function capture(
   const sink = stream(id)
   try {
     namedNode(lab, node)
-    return await nodeRecorder(lab, node, options)(sink, signal, () => notify(true))
+    const record = nodeRecorder(lab, node, options)
+    const warn = (warning: string): void => notify({ warning } satisfies CaptureNews)
+    const note = await captureNote(lab, node, options, at => `{ at: '${at}' }`)
+    if (note !== null) warn(`capture: ${note}`)
+    return await record(sink, signal, () => notify('started' satisfies CaptureNews), warn)
   } finally {
     sink.end()
   }

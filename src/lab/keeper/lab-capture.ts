@@ -11,6 +11,7 @@ import { checkWritable, writeError } from '../../stack/host/file/write-error.ts'
 import { linkOfPacket } from '../../stack/module/capture/link-comment.ts'
 import { FLAG_OUTBOUND, LINKTYPE_ETHERNET } from '../../stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../stack/module/capture/pcapng-reader.ts'
+import type { CaptureNews } from './capture-call.ts'
 import type { LabKeeper } from './client.ts'
 import { type PacketTexts, packetTexts } from './packet-text.ts'
 
@@ -20,7 +21,10 @@ const LESS_HINT = 'capture less with the option "filter" or "snaplen"'
 
 /** The options of a lab's `capture`. */
 export interface LabCaptureOptions {
-  /** Records only the packets that match, as in `tcp port 80`. The syntax is tcpdump's. */
+  /**
+   * Records only the packets that match, as in `host web and tcp port 80`. The syntax is tcpdump's. A node's name stands
+   * for all its addresses.
+   */
   readonly filter?: string | undefined
   /** Where to record, as `--at` of `putnext capture`. Default: each packet that crosses the node, once. */
   readonly at?: string | undefined
@@ -103,10 +107,12 @@ export async function startCapture(
       else ending.abort()
     }
   }
-  let onNews = (): void => {}
+  let onStart = (): void => {}
   const started = new Promise<void>(done => {
-    onNews = done
+    onStart = done
   })
+  const onNews = (news: CaptureNews): void =>
+    news === 'started' ? onStart() : process.emitWarning(news.warning, 'PutnextWarning')
   const call = keeper.call(
     'capture',
     { node, options, id },

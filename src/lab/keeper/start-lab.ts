@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { dirname, parse, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { NO_FILE } from '../../node/config/yaml-reader.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
@@ -145,7 +146,7 @@ function sourceOfObject(file: LabFileInput): LabSource {
     })
   }
   const { version = 1, name = 'lab' } = file
-  return { name: 'the lab', text: JSON.stringify({ ...file, version, name }, refuseCode, 2) }
+  return { name: NO_FILE, text: JSON.stringify({ ...file, version, name }, refuseCode, 2) }
 }
 
 /** A name has at most 15 characters. */

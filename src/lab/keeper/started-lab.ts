@@ -1,5 +1,6 @@
 /** The object that `startLab` returns. Its calls reach the lab's `LabHandle` through the keeper. */
 
+import type { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { judgeVerdict, VerdictError, verdictError } from '../../stack/base/verdict-rules.ts'
@@ -79,7 +80,8 @@ export class StartedLab implements AsyncDisposable {
   /**
    * Applies a fault, and resolves when it is in effect.
    * @param event - an event as in a lab file, such as `impair a--b loss=5%` or `kill b`
-   * @throws StackError `ERR_BAD_ARGUMENT` for a wrong event, `ERR_NOT_SUPPORTED` if the lab's mode lacks it
+   * @throws StackError `ERR_BAD_ARGUMENT` for a wrong event, `ERR_NOT_SUPPORTED` if the lab's mode lacks it,
+   * `ERR_PERMISSION` for an impairment where `whyNoLab` gives a reason
    */
   async fault(event: string, { signal }: LabCallOptions = {}): Promise<void> {
     if (typeof event !== 'string')
@@ -160,7 +162,17 @@ export class StartedLab implements AsyncDisposable {
   }
 
   /**
+   * Returns a client for the control port of a node's stack. Its `plumbing()` has the counters of the node's modules.
+   * @throws StackError `ERR_NOT_SUPPORTED` for a kernel host
+   */
+  async control(node: string): Promise<ControlClient> {
+    await this.checkNodesRun()
+    return await this.use.control(node)
+  }
+
+  /**
    * Starts to record the packets that cross a node, as `putnext capture` does. It resolves once packets are recorded.
+   * The command's notices become warnings of the process.
    * @throws StackError `ERR_BAD_CONFIG` for a wrong filter
    */
   async capture(node: string, options?: LabCaptureOptions): Promise<LabCapture> {

@@ -9,10 +9,10 @@ import type { PlumbingRequest } from '../../node/plumbing/requests.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { FaultPolicy } from '../../stack/streams/module.ts'
-import { bypassText, isBypassedIn } from '../file/bypassed-stacks.ts'
+import { pushWarning } from '../file/bypassed-stacks.ts'
 import { findLink, linksOf } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
-import { namedNode, stackOf } from './lab-nodes.ts'
+import { stackOf } from './lab-nodes.ts'
 
 /** The options of a lab's `pop`. */
 export interface LabPopOptions {
@@ -43,8 +43,13 @@ async function streamOf(
     const end = findLink(lab.topology, link)?.ends.find(one => one.node === node)
     if (end === undefined) return link
     if (names.includes(end.interface)) return end.interface
+    if (names.length === 1 && linksOf(lab.topology, node).length === 1) return names[0]!
+    const message = `the link ${link} ends at the kernel of ${node}; its stack has only ${names.join(', ')}, for all its links`
+    throw new StackError('ERR_BAD_ARGUMENT', message, {
+      hint: `give the link "at: { ${node}: { modules: [...] } }" in the lab, or add "ethernet: true" so that the stack has each link`,
+    })
   }
-  if (names.length === 1 && (link === undefined || linksOf(lab.topology, node).length === 1)) return names[0]!
+  if (names.length === 1) return names[0]!
   throw new StackError('ERR_BAD_ARGUMENT', `which link of the stack of ${node} is meant?`, {
     hint: `choose one with the option "link": ${names.join(', ')}`,
   })
@@ -93,8 +98,8 @@ export async function pushModule(
     ...(options && { options }),
     ...(onFault && { onFault }),
   })
-  if (isBypassedIn(lab.topology)(namedNode(lab, node)))
-    process.emitWarning(`the module on ${node} ${bypassText(node)}`, 'PutnextWarning')
+  const warning = pushWarning(lab.topology, node)
+  if (warning !== null) process.emitWarning(warning, 'PutnextWarning')
 }
 
 export async function popModule(lab: LabHandle, node: string, options: LabPopOptions = {}): Promise<void> {

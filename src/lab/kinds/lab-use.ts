@@ -5,13 +5,14 @@
 import { createReadStream, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { text } from 'node:stream/consumers'
+import type { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { IpcClient } from '../../stack/ipc/index.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { type LabHandle, silentCaller } from './lab-handle.ts'
 import type { LabPopOptions, LabPushOptions } from './lab-modules.ts'
-import { namedNode, socketsOf } from './lab-nodes.ts'
+import { namedNode, socketsOf, stackOf } from './lab-nodes.ts'
 import { openLab } from './open-lab.ts'
 import type { LabExecResult, LabProgram } from './programs/lab-program.ts'
 import type { LabPrograms } from './programs/lab-programs.ts'
@@ -89,6 +90,10 @@ export class LabUse {
   async host(node: string): Promise<IpcClient> {
     const control = socketsOf(await this.lab(), node, 'host()')
     return await this.keep(await (await import('../../node/control/attach-to-node.ts')).attachToNode(control))
+  }
+
+  async control(node: string): Promise<ControlClient> {
+    return stackOf(await this.lab(), node, 'control()')
   }
 
   /** Lets {@link close} dispose of `opened`, which must bear that twice. */

@@ -6,6 +6,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { ControlClient } from '../../node/control/client.ts'
 import type { Counters } from '../../stack/base/counters.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { tunCause } from '../../stack/host/namespace-failure.ts'
+import { TUN_PATH } from '../../stack/host/privilege.ts'
 import { isListening } from '../../stack/host/socket-file.ts'
 import { compiledFile } from '../base/compiled-file.ts'
 import { impairedNow, isImpairedInCable, needsCable } from '../file/impairments.ts'
@@ -96,6 +98,12 @@ export async function restartCableTrace(
 }
 
 async function startCable(lab: RunningLab): Promise<void> {
+  // A lab of kernel hosts starts without the TUN device, and a fault may be the first to need it.
+  const cause = tunCause('lab')
+  if (cause !== null)
+    throw new StackError('ERR_PERMISSION', `cannot impair a link: ${TUN_PATH} does not open: ${cause[0]}`, {
+      hint: cause[1],
+    })
   const { directory, name, site } = lab
   const end = performance.now() + UPDATE_MS
   // A dying cable process still holds the socket, and so does one that another command is starting.

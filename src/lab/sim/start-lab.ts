@@ -10,11 +10,12 @@ import type { World } from './world.ts'
  * @throws ConfigError for a wrong file; StackError of a node that cannot be started
  */
 export async function startLab(file: object): Promise<{ readonly world: World; readonly lab: InprocLab }> {
-  const [{ parseLab }, { Simulation }] = await Promise.all([
+  const [{ parseLab }, { Simulation }, { NO_FILE }] = await Promise.all([
     import('../file/lab-file.ts'),
     import('./lab.ts'),
+    import('../../node/config/yaml-reader.ts'),
   ])
-  const topology = parseLab('the lab', JSON.stringify({ version: 1, name: 'lab', ...file }), { mode: 'sim' })
+  const topology = parseLab(NO_FILE, JSON.stringify({ version: 1, name: 'lab', ...file }), { mode: 'sim' })
   const { world, lab } = await Simulation.start(topology, { say: () => {}, isSilent: true })
   return { world, lab }
 }

@@ -30,10 +30,14 @@ export interface ConfigProblem {
   readonly message: string
 }
 
+/** Stands for the file's name if a program gave an object. Its text is generated, so a position would not help. */
+export const NO_FILE = 'the lab'
+
 /** Text of a problem as compilers write it, so that editors find the place. */
 export function problemText(file: string, problem: ConfigProblem): string {
   const where = problem.where === '' ? '' : `${problem.where}: `
-  return `${file}:${problem.line}:${problem.column}: ${where}${problem.message}`
+  const position = file === NO_FILE ? '' : `:${problem.line}:${problem.column}`
+  return `${file}${position}: ${where}${problem.message}`
 }
 
 /** Bad configuration with every problem found; the message has one line for each. */

@@ -104,6 +104,8 @@ export interface CommandSpec {
    * program; read them with `Arguments.rest`.
    */
   readonly passThrough?: string
+  /** The option that a user probably meant with words after the last argument. The error proposes it. */
+  readonly optionForExtraWords?: string
   /** The words after `--` stand in place of the arguments. */
   readonly isPassThroughAlone?: boolean
   /** With `--json`, the command streams one JSON document per line instead of writing one at the end. */

@@ -21,7 +21,10 @@ type Resolved =
   | { readonly kind: 'none'; readonly args: readonly string[] }
 
 /** The part of a command that the parser needs. */
-type Syntax = Pick<CommandSpec, 'name' | 'arguments' | 'options' | 'passThrough' | 'isPassThroughAlone'>
+type Syntax = Pick<
+  CommandSpec,
+  'name' | 'arguments' | 'options' | 'passThrough' | 'isPassThroughAlone' | 'optionForExtraWords'
+>
 
 /**
  * Finds the command that a command line names.
@@ -253,6 +256,13 @@ function extraWord(
   places: readonly number[],
 ): UsageError {
   const message = `"${args[at]}" is one argument too many`
+  if (command?.optionForExtraWords !== undefined) {
+    const extra = places.filter(place => place >= at)
+    const value = extra.map(place => args[place]).join(' ')
+    const others = args.filter((word, place) => !extra.includes(place) && word !== '--')
+    const line = [...others, `--${command.optionForExtraWords}`, value].map(forShell).join(' ')
+    return new UsageError(message, `write: putnext ${command.name} ${line}`)
+  }
   if (command?.passThrough === undefined) return new UsageError(message)
   if (args.includes('--') || /^\w+=/.test(args[at]!))
     return new UsageError(

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { chainOf } from '../../checks/testing/messages.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { Arena } from '../../streams/mblk/arena.ts'
-import { parseCaptureFilter } from './capture-filter.ts'
+import { parseCaptureFilter, replaceFilterHosts } from './capture-filter.ts'
 
 const arena = new Arena({ sizeBytes: 1024 * 1024 })
 
@@ -181,4 +181,14 @@ describe('capture-filter on ARP', () => {
       isMatch,
     )
   })
+})
+
+it('replaces names wherever an address of a host may stand', () => {
+  const own = { 4: ['10.0.0.1'], 6: ['fd00::1'], both: ['10.0.0.1', 'fd00::1'] }
+  const replace = (text: string): string =>
+    replaceFilterHosts(text, (word, family) => (word === 'ssh' ? own[family ?? 'both'] : null))
+  expect(replace('not src SSH and port ssh')).toBe('not src (10.0.0.1 or fd00::1) and port ssh')
+  expect(replace('ip6 host ::1 or ssh')).toBe('ip6 host ::1 or (fd00::1)')
+  expect(() => parseCaptureFilter(replace('ip6 host ::1 or ssh'))).not.toThrow()
+  expect(() => replace(`host ssh${' or ssh'.repeat(60)}`)).toThrow('with the addresses of its names')
 })

@@ -32,6 +32,7 @@ export type PacketFilter = (mp: BorrowedMblk) => boolean
 
 const TEXT_MAX = 1_000
 const WORDS_MAX = 200
+const TOO_LONG = `longer than ${TEXT_MAX} characters or ${WORDS_MAX} words`
 const LENGTH_MAX = 65_535
 
 type Kind = 'host' | 'net' | 'port' | 'portrange' | 'proto'
@@ -87,18 +88,9 @@ const bad = (message: string, hint: string = EXAMPLES): StackError =>
  * @throws StackError `ERR_BAD_CONFIG` that names the offending word
  */
 export function parseCaptureFilter(text: string): PacketFilter {
-  if (ARITHMETIC.test(text))
-    throw bad(
-      'comparisons of bytes, as tcp[tcpflags], are not supported',
-      'record more, and let tcpdump or Wireshark choose: putnext capture NODE -w - | tcpdump -r - FILTER',
-    )
-  const words = text.toLowerCase().match(/[()!]|&&|\|\||[^\s()!&|]+/g) ?? []
-  if (text.length > TEXT_MAX || words.length > WORDS_MAX)
-    throw bad(`longer than ${TEXT_MAX} characters or ${WORDS_MAX} words`)
+  const words = wordsOf(text)
   if (words.length === 0) return () => true
-  const parser = new FilterParser(words)
-  const test = parser.expression()
-  parser.expectEnd()
+  const test = new FilterParser(words).whole()
   const fields = new PacketCursor()
   return mp => {
     fields.read(mp)
@@ -106,25 +98,66 @@ export function parseCaptureFilter(text: string): PacketFilter {
   }
 }
 
+/**
+ * @param word - a value of `host`, in lower case
+ * @param family - the only family that its qualifiers allow, if any
+ * @returns at least one address that the word stands for; null to leave it as it is
+ */
+type HostLookup = (word: string, family: 4 | 6 | null) => readonly string[] | null
+
+/**
+ * Writes addresses in place of the names in a filter, so that a process that knows no names can parse it.
+ * @throws StackError `ERR_BAD_CONFIG`
+ */
+export function replaceFilterHosts(text: string, lookUp: HostLookup): string {
+  const words = wordsOf(text)
+  if (words.length === 0) return text
+  const parser = new FilterParser(words, lookUp)
+  parser.whole()
+  if (parser.replaced.size === 0) return text
+  const result = words.map((word, at) => parser.replaced.get(at) ?? word).join(' ')
+  if (isTooLong(result))
+    throw bad(`with the addresses of its names, it is ${TOO_LONG}`, 'name fewer hosts, or use "net"')
+  return result
+}
+
+const split = (text: string): string[] => text.toLowerCase().match(/[()!]|&&|\|\||[^\s()!&|]+/g) ?? []
+const isTooLong = (text: string): boolean => text.length > TEXT_MAX || split(text).length > WORDS_MAX
+
+function wordsOf(text: string): string[] {
+  if (ARITHMETIC.test(text))
+    throw bad(
+      'comparisons of bytes, as tcp[tcpflags], are not supported',
+      'record more, and let tcpdump or Wireshark choose: putnext capture NODE -w - | tcpdump -r - FILTER',
+    )
+  if (isTooLong(text)) throw bad(TOO_LONG)
+  return split(text)
+}
+
 class FilterParser {
+  /** The addresses of each name as text, by the index of its word. */
+  readonly replaced = new Map<number, string>()
   private readonly words: readonly string[]
+  private readonly lookUp: HostLookup | undefined
   private at = 0
   private last: Qualifiers | null = null
 
-  constructor(words: readonly string[]) {
+  constructor(words: readonly string[], lookUp?: HostLookup) {
     this.words = words
+    this.lookUp = lookUp
   }
 
   /** "and" and "or" have equal precedence and associate left to right, as in pcap-filter(7). */
-  expression(): Test {
+  private expression(): Test {
     return this.joined(() => this.term())
   }
 
-  expectEnd(): void {
-    if (this.at === this.words.length) return
+  whole(): Test {
+    const test = this.expression()
+    if (this.at === this.words.length) return test
     const word = this.words[this.at]!
     if (OPERATORS.includes(word)) this.fail('the end')
-    this.fail('"and", "or" or the end')
+    return this.fail('"and", "or" or the end')
   }
 
   private joined(operand: () => Test): Test {
@@ -201,7 +234,12 @@ class FilterParser {
 
   private value({ family, side, kind }: Qualifiers): Test {
     const word = this.words[this.at] ?? ''
-    const test = this.valueTest(word, family, side, kind)
+    const isHost = kind === 'host' && word !== '' && !OPERATORS.includes(word)
+    const addresses = isHost && this.lookUp?.(word, family === null ? null : family === 'ip6' ? 6 : 4)
+    if (addresses) this.replaced.set(this.at, `(${addresses.join(' or ')})`)
+    const test = addresses
+      ? addresses.map(one => this.valueTest(one, family, side, kind)!).reduce((a, b) => any(a, b))
+      : this.valueTest(word, family, side, kind)
     if (test === null) return this.fail(EXPECTED[kind])
     this.at++
     return test
@@ -260,7 +298,7 @@ class FilterParser {
 }
 
 const EXPECTED: Readonly<Record<Kind, string>> = {
-  host: 'an address (names are not looked up)',
+  host: 'an address (names are not looked up, except by a capture on a lab)',
   net: 'a prefix, such as 10.0.0.0/8',
   port: 'a port from 0 to 65535, or the name of a common service',
   portrange: 'two ports, such as 6000-6008,',

@@ -10,6 +10,7 @@ import { writeError } from '../../../stack/host/file/write-error.ts'
 import type { CaptureTotals } from '../../../stack/module/capture/capture-recording.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
+import { labOfNode } from '../remote/lab-of-node.ts'
 import { nodeClient } from '../remote/node-target.ts'
 
 export const capture: CommandRun = async invocation => {
@@ -68,7 +69,11 @@ async function recorderOf(invocation: Invocation): Promise<PacketRecorder | numb
   const named = labNodeOf(args.required('NODE'), host.env)
   if (named === null) {
     const { stackRecorder } = await import('../../../lab/capture/of-stack.ts')
-    return stackRecorder(nodeClient(invocation), options)
+    const client = nodeClient(invocation)
+    const inLab = options.filter === undefined ? null : await labOfNode(client)
+    if (inLab === null) return stackRecorder(client, options)
+    const { withNodeNames } = await import('../../../lab/capture/node-names.ts')
+    return withNodeNames(inLab.topology, options, resolved => stackRecorder(client, resolved))
   }
   await host.loadPlugins?.()
   const { openLab } = await import('../../../lab/kinds/open-lab.ts')
@@ -78,7 +83,7 @@ async function recorderOf(invocation: Invocation): Promise<PacketRecorder | numb
     const exitCode = await lab.enter(invocation, { node: named.name })
     if (exitCode !== null) return exitCode
   }
-  const note = await captureNote(lab, named.name, options)
+  const note = await captureNote(lab, named.name, options, at => `--at ${at}`)
   const record = nodeRecorder(lab, named.name, options)
   return (sink, signal, onStart, warn) => {
     const start = (): void => {

@@ -248,6 +248,7 @@ const capture: CommandSpec = {
   arguments: [
     { name: 'NODE', summary: 'name of a node or, with --kernel, of a network interface', names: 'nodes' },
   ],
+  optionForExtraWords: 'filter',
   options: {
     write: {
       type: 'string',
