@@ -6,8 +6,8 @@ import { expect, it } from 'vitest'
 import { missing, missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 
-const FOR_VITEST = 'docs/examples/labs/nginx/nginx.test.ts'
-const FOR_NODE = 'docs/examples/labs/lossy.test.mjs'
+const FOR_VITEST = 'docs/examples/labs/nginx/nginx.spec.ts'
+const FOR_NODE = 'docs/examples/labs/lossy.spec.mjs'
 
 const read = (path: string): string => readFileSync(path, 'utf8')
 const reason = missing('shim', 'tun') || missingProgram('curl')

@@ -8,5 +8,5 @@ const reason =
   missing('shim', 'tun') || missingProgram('curl') || (existsSync('/usr/sbin/nginx') ? '' : 'no nginx')
 
 describe.skipIf(reason !== '')(titled('docs/examples/labs/nginx', reason), async () => {
-  await import(`${PACKAGE_ROOT}docs/examples/labs/nginx/nginx.test.ts`)
+  await import(`${PACKAGE_ROOT}docs/examples/labs/nginx/nginx.spec.ts`)
 })

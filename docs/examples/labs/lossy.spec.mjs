@@ -1,4 +1,4 @@
-// Puts a Node.js server behind a lossy link. Run it with: node --test lossy.test.mjs
+// Puts a Node.js server behind a lossy link. Run it with: node --test lossy.spec.mjs
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startLab, whyNoLab } from 'putnext/lab'
