@@ -5,7 +5,7 @@
 import { RUN_ONCE } from './as-script.ts'
 
 /** A match may lie in a comment, so this leaves out the two entry points whose import changes the process. */
-const ENTRY_IMPORT = /^import (?!type )[\w$\s,*{}]*['"](putnext(?:\/(?!simulate|testing)[a-z]+)?)['"]/gm
+const ENTRY_IMPORT = /^import (?!type )[\w$\s,*{}]*['"](putnext(?:\/(?!simulate|testing)[a-z-]+)?)['"]/gm
 
 type LoadHook = (url: string, context: object, next: (url: string, context: object) => object) => object
 
