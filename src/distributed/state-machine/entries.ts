@@ -99,7 +99,7 @@ function readBatches(reader: CborReader): CallBatch[] {
     const calls: CommandCall[] = []
     batches.push({ session: number(), version: number(), firstOpen: number(), calls })
     for (let left = reader.head(ARRAY); left > 0; left -= 3)
-      calls.push({ number: number(), name: reader.value() as string, argument: reader.byteString() })
+      calls.push({ number: number(), name: reader.name(), argument: reader.byteString() })
   }
   return batches
 }

@@ -50,8 +50,14 @@ export class Sessions {
   }
 
   close(id: number): void {
-    for (const reply of this.byId.get(id)?.replies.values() ?? []) this.keptBytes -= weightOf(reply)
+    const session = this.byId.get(id)
+    if (session !== undefined) this.dropAll(session)
     this.byId.delete(id)
+  }
+
+  private dropAll({ replies }: MachineSession): void {
+    for (const reply of replies.values()) this.keptBytes -= weightOf(reply)
+    replies.clear()
   }
 
   /** Marks a session as used, and drops the replies below `firstOpen`. @returns null if the session has ended */
@@ -61,7 +67,8 @@ export class Sessions {
     session.usedMs = this.nowMs
     this.byId.delete(id)
     this.byId.set(id, session)
-    if (firstOpen - session.firstOpen > session.replies.size) {
+    if (firstOpen > session.lastNumber) this.dropAll(session)
+    else if (firstOpen - session.firstOpen > session.replies.size) {
       for (const number of session.replies.keys()) if (number < firstOpen) this.drop(session, number)
     } else for (let number = session.firstOpen; number < firstOpen; number++) this.drop(session, number)
     session.firstOpen = Math.max(session.firstOpen, firstOpen)

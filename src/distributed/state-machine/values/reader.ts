@@ -5,6 +5,9 @@ import { DEPTH_MAX } from '../limits.ts'
 import * as cbor from './cbor.ts'
 
 const scratch = new DataView(new ArrayBuffer(8))
+const NAME_SLOTS = 256
+/** Recent short ASCII texts, by a hash of their bytes. */
+const NAMES = new Array<string>(NAME_SLOTS).fill('')
 const ABSENT = [(cbor.TAG << 5) | 24, cbor.TAG_ABSENT, cbor.UNDEFINED]
 
 const malformed = (what: string): StackError =>
@@ -98,6 +101,23 @@ export class CborReader {
     return textOf(this.bytes, start, this.at)
   }
 
+  /** Reads a text that is likely to recur, such as a key. V8 would have to look up a new string at each use. */
+  name(): string {
+    const { bytes } = this
+    const start = this.skip(this.head(cbor.TEXT))
+    const length = this.at - start
+    if (length > cbor.SHORT_TEXT) return textOf(bytes, start, this.at)
+    let slot = 0
+    for (let at = start; at < this.at; at++) slot = (slot * 31 + bytes[at]!) & (NAME_SLOTS - 1)
+    const known = NAMES[slot]!
+    let same = 0
+    while (same < length && known.charCodeAt(same) === bytes[start + same]) same++
+    if (same === length && known.length === length) return known
+    const text = textOf(bytes, start, this.at)
+    if (text.length === length) NAMES[slot] = text
+    return text
+  }
+
   private items(array: unknown[], depth: number): unknown[] {
     for (let left = this.head(cbor.ARRAY); left > 0; left--) {
       if (this.bytes[this.at] === ABSENT[0] && ABSENT.every((byte, i) => this.bytes[this.at + i] === byte)) {
@@ -110,7 +130,7 @@ export class CborReader {
 
   private fields(object: Record<string, unknown>, depth: number): object {
     for (let left = this.head(cbor.MAP); left > 0; left--) {
-      const key = this.value(depth)
+      const key = this.bytes[this.at]! >> 5 === cbor.TEXT ? this.name() : this.value(depth)
       if (typeof key !== 'string') throw malformed('the key of an object is not text')
       const value = this.value(depth)
       // An assignment to this key would replace the prototype.
