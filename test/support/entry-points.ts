@@ -8,7 +8,7 @@ export const API_PAGES = 'docs/reference/api'
 /** The name of an entry point's file in {@link API_PAGES}. */
 export const apiPageOf = (entry: string): string => `${posix.basename(entry)}.md`
 
-const SECTION = /^##? `(putnext[/\w]*)`\n([\s\S]*?)(?=^##? `putnext|(?![\s\S]))/gm
+const SECTION = /^##? `(putnext[/\w-]*)`\n([\s\S]*?)(?=^##? `putnext|(?![\s\S]))/gm
 const EXAMPLE = /^```js\n((?:(?!```).*\n)*)```\n\n```text\n([\s\S]*?)^```/gm
 
 export interface EntryPointExample {
