@@ -69,7 +69,7 @@ describe.skipIf(NOT_BUILT !== '')(titled('the types', NOT_BUILT), () => {
         (owner, member) => owner === 'COMMANDS' || keptMembers.has(`${owner}.${member}`),
       )
     expect(find(new Set(supported))).toEqual([])
-    expect(find(new Set(['putnext/lab bringUp']))).toEqual([expect.stringMatching(/\.shim needs Shim$/)])
+    expect(find(new Set(['putnext/lab setLink']))).toEqual([expect.stringMatching(/ needs RunningLab$/)])
   })
 
   it('still differ in each way that is accepted', () => {

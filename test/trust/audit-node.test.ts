@@ -139,6 +139,7 @@ describe('audit log of a node', () => {
       '/join': { authority: '', root: '', code: '' },
       '/rpc': { address: '127.0.0.1', program: 1, version: 1, procedure: 1 },
       '/farm': { op: 'drain', backend: '127.0.0.1' },
+      '/state-machines/call': { machine: 'tickets', call: 'buy' },
     }
     const refused = 'only signed changes'
     for (const { method, path } of controlRoutes())

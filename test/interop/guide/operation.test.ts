@@ -34,6 +34,6 @@ it.skipIf(noPromtool !== '')(titled('promtool accepts the alert rules', noPromto
   const { status, stdout } = spawnSync('promtool', ['check', 'rules', example('alerts.yaml')], {
     encoding: 'utf8',
   })
-  expect(stdout).toContain('SUCCESS: 9 rules found')
+  expect(stdout).toContain('SUCCESS: 10 rules found')
   expect(status).toBe(0)
 })
