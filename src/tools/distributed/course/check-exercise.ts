@@ -18,6 +18,8 @@ export interface ExerciseRun {
 const PROGRAM = join(PACKAGE_ROOT, 'dist', 'course', 'check-process.js')
 const OUTPUT_MAX = 16_384
 const HEAP_MIB = 512
+/** Time to exit after the last check. Node 24 can deadlock in `process.exit` if a compiler thread needs a collection. */
+const EXIT_MS = 5_000
 
 /**
  * Runs the checks of a part in their order. A check that ends the process, or takes too long, is the last one.
@@ -44,8 +46,11 @@ export async function checkExercise(part: PartName, file: string, run: ExerciseR
   let timer: NodeJS.Timeout | undefined
   let isLate = false
   child.on('message', (report: CheckReport) => {
-    if (report === 'done') sentence = null
-    else if ('verdict' in report) add(report.verdict)
+    if (report === 'done') {
+      sentence = null
+      clearTimeout(timer)
+      timer = setTimeout(kill, EXIT_MS)
+    } else if ('verdict' in report) add(report.verdict)
     else {
       sentence = report.begins
       clearTimeout(timer)
