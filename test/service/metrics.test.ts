@@ -1,5 +1,6 @@
 /** The service `metrics`, and the gauges of the example's alert rules; in virtual time. */
 import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { expect, it } from 'vitest'
 import { makePackage } from '../../src/distributed/service/centre/package/release.ts'
 import { sendPackage } from '../../src/distributed/service/centre/upgrade/send-package.ts'
@@ -64,7 +65,16 @@ it('a centre has absent nodes and the last upgrade; every alert rule names a met
   const signed = await makePackage({ kind: 'service', name: 'shop', version: '1.0.0', files }, key)
   await sendPackage((name, request) => site.command(name, request), signed, {})
   expect(sampleOf(active, 'upgrade_state{package="shop",state="stored"}')).toBe(1)
-  const served = active.metrics() + site.world.node('store').metrics()
+  const tickets = { module: resolve('docs/examples/services/tickets.ts'), directory: '/tickets' }
+  const member = await site.world.start(
+    checkNodeConfig({
+      version: 1,
+      name: 'm1',
+      arena: { size: '8MiB' },
+      services: { stateMachines: { tickets } },
+    }),
+  )
+  const served = active.metrics() + site.world.node('store').metrics() + member.metrics()
   const rules = readFileSync(new URL('../../docs/examples/nodes/alerts.yaml', import.meta.url), 'utf8')
   for (const name of rules.match(/putnext_\w+/g)!) expect(served).toContain(`# TYPE ${name} `)
   await site.end()
