@@ -368,8 +368,11 @@ export class Leader {
 
   snapshotSent(member: bigint, index: number): void {
     const peer = this.replication.peer(member)
+    if (peer === undefined) return
     // Probe in any state: the peer may have been marked unreachable while it reopened its store.
-    if (peer !== undefined && peer.next <= index) peer.probe(index + 1)
+    if (peer.next <= index) peer.probe(index + 1)
+    // A slow transfer has delivered an older snapshot than the peer needs by now. The probe asks for the latest.
+    else if (peer.state === 'restoring') peer.probe(peer.next)
   }
 
   unreachable(member: bigint): void {
