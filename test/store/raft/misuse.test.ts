@@ -254,6 +254,19 @@ it.each([
   expect(() => new Members().start(1n, THREE, new MemoryLog(), wrong(more))).toThrow(reason)
 })
 
+it('a leader asks for another transfer if the snapshot that arrived is too old by now', () => {
+  const { group, raft, log } = three()
+  const behind = raft.id === 1n ? 2n : 1n
+  group.cutOff = behind
+  for (const text of ['one', 'two', 'three']) raft.submit(bytes(text))
+  group.run(30)
+  log.baseIndex = 3
+  raft.unreachable(behind, group.now)
+  group.run(30)
+  raft.snapshotSent(behind, 1, group.now)
+  expect(raft.take().toSnapshot).toEqual([behind])
+})
+
 describe('a running member refuses', () => {
   it('IDs, times and changes of the wrong type', () => {
     const { group, raft } = three()
