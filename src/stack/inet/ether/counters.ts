@@ -1,53 +1,69 @@
 /** All counters of the "ether" module: traffic and drop reasons. */
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import {
+  type CountersOf,
+  declareCounters,
+  limit,
+  NO_MEMORY,
+  PROTOCOL,
+  TALLY,
+} from '../../base/counter-classes.ts'
 
-export const ETHER_COUNTERS = [
-  'frames-in',
-  'frames-out',
+export const ETHER_COUNTERS = declareCounters({
+  'frames-in': TALLY,
+  'frames-out': TALLY,
   // Frames
-  'frame-truncated',
-  'frame-not-ours',
-  'frame-from-us',
-  'frame-source-group',
-  'frame-type-unknown',
-  'frame-vlan',
-  'frame-802.2',
-  'frame-version',
-  'frame-group-to-host',
+  'frame-truncated': PROTOCOL,
+  'frame-not-ours': PROTOCOL,
+  'frame-from-us': PROTOCOL,
+  'frame-source-group': PROTOCOL,
+  'frame-type-unknown': PROTOCOL,
+  'frame-vlan': PROTOCOL,
+  'frame-802.2': PROTOCOL,
+  'frame-version': PROTOCOL,
+  'frame-group-to-host': PROTOCOL,
   // ARP
-  'arp-requests-in',
-  'arp-replies-in',
-  'arp-requests-out',
-  'arp-replies-out',
-  'arp-malformed',
+  'arp-requests-in': TALLY,
+  'arp-replies-in': TALLY,
+  'arp-requests-out': TALLY,
+  'arp-replies-out': TALLY,
+  'arp-malformed': PROTOCOL,
   // IPv6 neighbour discovery
-  'ndp-solicitations-in',
-  'ndp-advertisements-in',
-  'ndp-solicitations-out',
-  'ndp-advertisements-out',
-  'ndp-router-advertisements-in',
-  'ndp-router-solicitations-out',
-  'ndp-malformed',
+  'ndp-solicitations-in': TALLY,
+  'ndp-advertisements-in': TALLY,
+  'ndp-solicitations-out': TALLY,
+  'ndp-advertisements-out': TALLY,
+  'ndp-router-advertisements-in': TALLY,
+  'ndp-router-solicitations-out': TALLY,
+  'ndp-malformed': PROTOCOL,
   // Multicast groups: IGMP, MLD
-  'group-queries-in',
-  'group-reports-out',
-  'group-messages-ignored',
+  'group-queries-in': TALLY,
+  'group-reports-out': TALLY,
+  'group-messages-ignored': PROTOCOL,
   // DHCP
-  'dhcp-in',
-  'dhcp-out',
-  'dhcp-ignored',
+  'dhcp-in': TALLY,
+  'dhcp-out': TALLY,
+  'dhcp-ignored': PROTOCOL,
   // Neighbours and addresses
-  'neighbours-unanswered',
-  'neighbours-evicted',
-  'waiting-dropped',
-  'addresses-lost',
-  'addresses-defended',
+  'neighbours-unanswered': PROTOCOL,
+  'neighbours-evicted': limit(
+    'cap',
+    "forgotten, because the link's table of neighbours was full",
+    'put fewer hosts on one network, or leave out "ethernet"',
+    'neighbour',
+  ),
+  'waiting-dropped': PROTOCOL,
+  // Those of `waiting-dropped` whose neighbour then answered.
+  'waiting-overflow': limit(
+    'cap',
+    'dropped by the full queue for ARP or neighbour discovery',
+    'let the neighbours meet first, as with a ping before the traffic starts',
+  ),
+  'addresses-lost': TALLY,
+  'addresses-defended': TALLY,
   // Packets from above
-  'packet-malformed',
-  'no-buffers',
-] as const
+  'packet-malformed': PROTOCOL,
+  'no-buffers': NO_MEMORY,
+})
 
-export type EtherCounter = (typeof ETHER_COUNTERS)[number]
-export type EtherCounters = Counters<EtherCounter>
-
-export const makeEtherCounters = (): EtherCounters => makeCounters(ETHER_COUNTERS)
+export type EtherCounter = keyof EtherCounters
+export type EtherCounters = CountersOf<typeof ETHER_COUNTERS>

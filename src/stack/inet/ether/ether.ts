@@ -53,6 +53,8 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
   readonly neighbours: Neighbours
   readonly claims: Claims
   readonly waiting: WaitingPackets
+  /** By entry, the packets that found no room while it is resolved. They were lost anyway unless it answers. */
+  readonly overflows = new Map<number, number>()
   readonly groups: LinkGroups
   private readonly deadGateways = new DeadGateways(this)
   readonly lostAddresses = new LostAddresses()
@@ -263,6 +265,8 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
     const { neighbours, waiting } = this
     const type = isV4Neighbour(neighbours, entry) ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6
     markReleased(this, entry, 'resolved')
+    this.counters['waiting-overflow'] += this.overflows.get(entry) ?? 0
+    this.overflows.delete(entry)
     for (let mp = waiting.shift(entry); mp !== null; mp = waiting.shift(entry))
       this.send(mp, neighbours.macHigh(entry), neighbours.macLow(entry), type)
   }
@@ -282,6 +286,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   unresolved(entry: number): void {
     this.counters['neighbours-unanswered']++
+    this.overflows.delete(entry)
     markReleased(this, entry, 'unresolved')
     const isAvoided = this.deadGateways.failed(this.neighbours.address(entry), this.ip.now())
     for (let mp = this.waiting.takeAll(entry); mp !== null; ) {
@@ -296,6 +301,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   evicted(entry: number): void {
     this.counters['neighbours-evicted']++
+    this.overflows.delete(entry)
     this.counters['waiting-dropped'] += this.waiting.drop(entry)
   }
 

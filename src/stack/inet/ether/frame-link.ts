@@ -8,17 +8,18 @@ import { prepend } from '../../streams/mblk/message.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { emitEthernet } from '../wire/ethernet.ts'
-import { type EtherCounter, type EtherCounters, makeEtherCounters } from './counters.ts'
+import { ETHER_COUNTERS, type EtherCounter, type EtherCounters } from './counters.ts'
 
 export abstract class FrameLink {
   /** Write queue of the module. */
   readonly out: AnyQueue
   readonly mac: MacAddress
-  readonly counters: EtherCounters = makeEtherCounters()
+  readonly counters: EtherCounters
 
   constructor(out: AnyQueue, mac: MacAddress) {
     this.out = out
     this.mac = mac
+    this.counters = out.stream.runtime.drops.counters(ETHER_COUNTERS, out)
   }
 
   /** Allocates a block for an outgoing message. @returns null, and counts the failure, if no block is free */

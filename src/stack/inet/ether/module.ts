@@ -50,7 +50,6 @@ function open(ip: Ip, q: Queue<Ether>, options: unknown): Ether {
   const { mac, slaac, dhcp, eager, hostName } = checkEtherOptions(options)
   const { identity } = ip.runtime
   const ether = new Ether(ip, q, mac ?? localMac(identity.int32(), identity.int32()), eager, reroute)
-  ip.runtime.drops.watch(q, ether.counters)
   if (slaac) ether.slaac = makeRouters(ether)
   if (dhcp) ether.dhcp = new Dhcp(ether, hostName)
   if (slaac || dhcp) ether.learned = new LearnedLink(ether)

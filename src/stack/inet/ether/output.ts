@@ -102,7 +102,9 @@ function sendTo(ether: Ether, mp: Mblk, w0: number, w1: number, w2: number, w3: 
   const isNew = entry < 0
   if (isNew) entry = neighbours.add(w0, w1, w2, w3, ether.now)
   markHeld(ether, entry)
-  ether.counters['waiting-dropped'] += ether.waiting.add(entry, mp)
+  const dropped = ether.waiting.add(entry, mp)
+  ether.counters['waiting-dropped'] += dropped
+  if (dropped > 0) ether.overflows.set(entry, dropped + (ether.overflows.get(entry) ?? 0))
   // Solicit last, because this module may be removed while the solicitation is sent.
   if (isNew) neighbours.ask(entry)
 }

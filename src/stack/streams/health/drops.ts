@@ -2,7 +2,8 @@
  * Counts the drops that no setting asked for, and gives them to the verdict. A part either has its counters watched, or
  * calls {@link UnaskedDrops.count}, which allocates nothing after the first drop of a place.
  */
-import type { Counters } from '../../base/counters.ts'
+import { type DeclaredCounters, type Limit, NO_MEMORY, OVERRUN } from '../../base/counter-classes.ts'
+import { type Counters, makeCounters } from '../../base/counters.ts'
 import type { Deviation, DeviationKind } from '../../base/verdict.ts'
 import type { AnyQueue } from '../module.ts'
 
@@ -16,15 +17,10 @@ const cause = (kind: DeviationKind, text: string, remedy: string, unit = 'packet
   remedy,
 })
 
-const MORE_MEMORY = 'let fewer packets wait, as with a lower "limit"; in a node file, raise "arena: {size}"'
 const MORE_TCP_MEMORY =
   'raise "tcp: {memoryBytes}" and, in a node file, "arena: {size}"; or use fewer connections'
-export const NO_MEMORY = cause('memory', 'dropped for lack of memory', MORE_MEMORY)
-export const OVERRUN = cause(
-  'overrun',
-  'dropped by a full queue of Putnext',
-  'send less or in smaller bursts, as with a lower "rate" for the link',
-)
+
+export { NO_MEMORY, OVERRUN }
 export const GSO_REFUSED = cause(
   'skipped',
   'refused by the kernel, so offload was turned off',
@@ -79,7 +75,7 @@ interface Watched {
   /** A place, or the queue of an instance, with which the watch ends. */
   readonly owner: string | AnyQueue
   readonly counters: Readonly<Counters>
-  readonly names: readonly string[]
+  readonly limits: readonly { readonly name: string; readonly limit: Limit }[]
   readonly seen: number[]
 }
 
@@ -95,7 +91,18 @@ export class UnaskedDrops {
   /** Reports those of these counters that {@link DROP_COUNTERS} names. */
   watch(owner: string | AnyQueue, counters: Readonly<Counters>): void {
     const names = Object.keys(DROP_COUNTERS).filter(name => name in counters)
-    this.watched.add({ owner, counters, names, seen: names.map(name => counters[name]!) })
+    const limits = names.map(name => ({ name, limit: DROP_COUNTERS[name]! }))
+    this.watched.add({ owner, counters, limits, seen: names.map(name => counters[name]!) })
+  }
+
+  /** Makes counters whose limits reach the verdict. @param owner - a place, or the queue of an instance */
+  counters<Name extends string>(
+    { names, limits }: DeclaredCounters<Name>,
+    owner: string | AnyQueue,
+  ): Counters<Name> {
+    const counters = makeCounters(names)
+    this.watched.add({ owner, counters, limits, seen: limits.map(() => 0) })
+    return counters
   }
 
   /** @param place - one of a bounded number, such as a link */
@@ -120,13 +127,13 @@ export class UnaskedDrops {
   /** Reads the watched counters. @param idleMs - time since they can last have changed */
   poll(idleMs = 0): void {
     for (const one of this.watched) {
-      const { owner, counters, names, seen } = one
-      for (let i = 0; i < names.length; i++) {
-        const more = counters[names[i]!]! - seen[i]!
+      const { owner, counters, limits, seen } = one
+      for (let i = 0; i < limits.length; i++) {
+        const more = counters[limits[i]!.name]! - seen[i]!
         if (more === 0) continue
         seen[i]! += more
         const place = typeof owner === 'string' ? owner : owner.stream.name
-        this.count(DROP_COUNTERS[names[i]!]!, place, more, Math.round(this.wallMs() - idleMs))
+        this.count(limits[i]!.limit, place, more, Math.round(this.wallMs() - idleMs))
       }
       if (typeof owner !== 'string' && owner.removed) this.watched.delete(one)
     }
