@@ -2,7 +2,8 @@
 
 import { dirname } from 'node:path'
 import * as v from 'valibot'
-import { idleImpairKeys, loadTraces } from '../../node/config/config.ts'
+import { loadTraces } from '../../node/config/config.ts'
+import { loneImpairKeys, tinyBursts } from '../../node/config/impair-places.ts'
 import { unitlessNumbers } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
 import { type ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
@@ -10,6 +11,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import type { Complain, Complaint } from '../topology/complaints.ts'
 import { hostField } from '../topology/kernel-host.ts'
+import { advice, type FileNotice, ignored, withIgnored } from '../topology/notices.ts'
 import type { LabInput } from '../topology/schema.ts'
 import type { LabMode, Topology } from '../topology/topology.ts'
 import { bypassedStacks } from './bypassed-stacks.ts'
@@ -103,17 +105,25 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   // Node files can be built and checked only for a consistent lab.
   refuse(checkNodes(placed))
   if (input.modules === undefined) refuse(queueComplaints(input))
-  if (options.warn !== undefined)
-    for (const { path, message } of [
-      ...unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
-      ...unitlessNumbers(file.value),
-      ...idleImpairKeys(file.value),
-      ...droppedByEvents(input, placed),
-      ...bypassedStacks(placed),
-      ...idleKeys(file.value as LabInput, mode, options.onMachines),
-    ])
-      options.warn(problemText(name, file.problem(path, message)))
-  return options.seed === undefined ? placed : { ...placed, seed: options.seed }
+  const notices: FileNotice[] = [
+    ...unused.map(key => ({
+      path: ['variables', key],
+      message: `is not used: write $${key} somewhere`,
+      isIgnored: options.variables?.[key] !== undefined,
+    })),
+    ...advice(unitlessNumbers(file.value)),
+    ...ignored(loneImpairKeys(file.value)),
+    ...advice(tinyBursts(file.value)),
+    ...advice(droppedByEvents(input, placed)),
+    ...ignored(bypassedStacks(placed)),
+    ...ignored(idleKeys(file.value as LabInput, mode, options.onMachines)),
+  ]
+  for (const { path, message } of notices) options.warn?.(problemText(name, file.problem(path, message)))
+  // Without line numbers, so that a new comment does not make it another lab.
+  const settings = notices.flatMap(({ path, message, isIgnored }) =>
+    isIgnored ? { place: path.join('.'), text: message } : [],
+  )
+  return withIgnored(options.seed === undefined ? placed : { ...placed, seed: options.seed }, settings)
 }
 
 /**

@@ -12,6 +12,7 @@ import { takeOver } from '../../node/links/take-over.ts'
 import { nameModules } from '../../node/modules/module-names.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { ignoredSetting } from '../../stack/base/ignored-setting.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { holdWireEnd } from '../../stack/driver/wire.ts'
@@ -121,6 +122,7 @@ export class InprocLab implements LiveLab {
     this.verdicts =
       this.place.verdicts ?? new LabVerdicts(this.place.virtualMs ?? (() => new HostMachine(null).wallMs()))
     this.deviations = this.verdicts.own
+    for (const setting of topology.ignored ?? []) this.deviations.note(ignoredSetting(setting))
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
     this.faults = new WireFaults(topology, this.wires, name => this.running.get(name)?.node ?? null)
@@ -150,10 +152,11 @@ export class InprocLab implements LiveLab {
       )
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
-        if (node.kind === 'linux')
-          say(
-            `${node.name} is a kernel host: a single-process lab replaces it with a stack, and does not run its programs`,
-          )
+        if (node.kind === 'linux') {
+          const text = 'a single-process lab replaces it with a stack, and does not run its programs'
+          say(`${node.name} is a kernel host: ${text}`)
+          lab.deviations.note(ignoredSetting({ place: `the kernel host ${node.name}`, text }))
+        }
         await lab.run(node)
         // The page of a large lab loads and moves while its nodes start.
         lab.watch.report()

@@ -141,7 +141,7 @@ export async function alreadyUp(
     throw new StackError('ERR_ALREADY', `the lab ${topology.name} was only partly reconfigured`, {
       hint: `"lab up --reconfigure" finishes the change; "lab down ${topology.name}" removes it`,
     })
-  if (isDeepStrictEqual(running, topology)) return true
+  if (isDeepStrictEqual({ ...running, ignored: [] }, { ...topology, ignored: [] })) return true
   if (isDeepStrictEqual({ ...running, shareProcesses: 0 }, { ...topology, shareProcesses: 0 }))
     throw new StackError(
       'ERR_ALREADY',

@@ -8,6 +8,7 @@ import { verdictAt } from '../../stack/base/verdict-span.ts'
 import { LOST_PLACE, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { JournalSummary } from '../state/journal.ts'
 import { lifeOf, lifeOfProcess, type NodeLife, stateOfLife } from '../state/node-life.ts'
+import { ignoredDeviations } from '../topology/notices.ts'
 import { nodesHere } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { CONTROL_TIMEOUT_MS } from './health.ts'
@@ -88,5 +89,7 @@ export async function askVerdict(lab: RunningLab, silent: readonly string[] = []
     return [verdictAt({ node }, answer ?? unreadVerdict(Date.now()))]
   })
   const answers = (await Promise.all(asked)).flat()
-  return uniteVerdicts([...verdicts.values(), ...answers])
+  // One machine speaks for the file.
+  const deviations = lab.topology.machines?.here ? [] : ignoredDeviations(lab.topology, Date.now())
+  return uniteVerdicts([{ deviations }, ...verdicts.values(), ...answers])
 }

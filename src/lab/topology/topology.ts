@@ -2,6 +2,7 @@
 
 import type { SigningConfig } from '../../node/base/code-source.ts'
 import type { NodeConfigInput } from '../../node/config/schema.ts'
+import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
 import type { DeviationKind } from '../../stack/base/verdict.ts'
 import type { HostSettings } from './kernel-host.ts'
 import type { LinkValues } from './link-keys.ts'
@@ -258,6 +259,8 @@ export interface Topology {
   readonly code?: Pick<LabNode, 'load' | 'signing' | 'verify' | 'replace'>
   /** The kinds of deviation that the file asks for; absent for none. */
   readonly expect?: readonly DeviationKind[]
+  /** The settings that this lab ignores or replaces, which are in the verdict of each run; absent for none. */
+  readonly ignored?: readonly IgnoredSetting[]
   /** The node whose namespace leads out of the lab; absent for none. */
   readonly uplink?: string
   /** Kind of the uplink. If absent, it is `nat` for root and `gateway` for other users. */

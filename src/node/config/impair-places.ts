@@ -29,8 +29,8 @@ const isBelowPacket = (bytes: number): boolean => bytes > 0 && bytes < 68
 /** The link or module whose directions are laid over each other. */
 const ownerOf = (path: ConfigPath): string => path.join(' ').replace(/ (from \S+ )?impair( in| out)?$/, '')
 
-/** Returns a warning for each impairment key in a lab file or node file that has no effect. */
-export function idleImpairKeys(content: unknown): ImpairRemark[] {
+/** Finds the keys that are ignored, because the key that they modify is missing. */
+export function loneImpairKeys(content: unknown): ImpairRemark[] {
   const places = impairPlaces(content)
   const has = (owner: string, key: string): boolean =>
     places.some(
@@ -38,17 +38,24 @@ export function idleImpairKeys(content: unknown): ImpairRemark[] {
         (values[key] ?? (key === 'rate' ? values['preset'] : undefined)) !== undefined &&
         ownerOf(path) === owner,
     )
-  const small = places
-    .filter(([, { burst }]) => isBelowPacket(parseBytes(String(burst))))
-    .map(([path, { burst }]) => ({
-      path: [...path, 'burst'],
-      message: `burst counts bytes, and ${burst} is less than a packet; for losses in a row, use lossBurst`,
-    }))
-  const alone = places.flatMap(([path, values]) =>
+  return places.flatMap(([path, values]) =>
     MODIFIERS.filter(([key, needed]) => values[key] && !has(ownerOf(path), needed)).map(([key, needed]) => ({
       path: [...path, key],
       message: `${key} does nothing without ${needed}`,
     })),
   )
-  return [...alone, ...small]
+}
+
+/** Finds the values of `burst` that were probably meant as packets. */
+export const tinyBursts = (content: unknown): ImpairRemark[] =>
+  impairPlaces(content)
+    .filter(([, { burst }]) => isBelowPacket(parseBytes(String(burst))))
+    .map(([path, { burst }]) => ({
+      path: [...path, 'burst'],
+      message: `burst counts bytes, and ${burst} is less than a packet; for losses in a row, use lossBurst`,
+    }))
+
+/** Returns a warning for each impairment key in a lab file or node file that has no effect. */
+export function idleImpairKeys(content: unknown): ImpairRemark[] {
+  return [...loneImpairKeys(content), ...tinyBursts(content)]
 }

@@ -4,11 +4,13 @@ import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { type LabFileOptions, parseLab } from '../../lab/file/lab-file.ts'
+import { withIgnored } from '../../lab/topology/notices.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
 import { importedNames } from '../../stack/base/text/imports.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
-import type { Combination } from './plan.ts'
+import type { Combination, SweepPlan } from './plan.ts'
 
 const SCRIPT_IN_JSON = /"([^"]+\.[cm]?[jt]s)"/g
 /** Endings that `require` tries. */
@@ -36,6 +38,9 @@ export class SweepInputs {
   private readonly tables = new Map<string, string>()
   /** Hashes of the expanded labs, which contain their traces and filter rules. */
   private readonly labs = new Map<Combination, string>()
+  /** The same without what the sweep itself sets, so that equal hashes mean equal experiments. */
+  private readonly experiments = new Map<Combination, string>()
+  private idle: readonly IgnoredSetting[] = []
   private latest: readonly [Combination, Topology] | null = null
 
   constructor(file: string, options: LabFileOptions) {
@@ -48,7 +53,7 @@ export class SweepInputs {
 
   /** @throws ConfigError for a wrong lab; StackError if it differs from that of an earlier call */
   labOf(variables: Combination): Topology {
-    if (this.latest?.[0] === variables) return this.latest[1]
+    if (this.latest?.[0] === variables) return withIgnored(this.latest[1], this.idle)
     const topology = parseLab(this.file, this.text, { ...this.options, directory: this.directory, variables })
     const json = JSON.stringify(topology)
     // Without the folder, so that a sweep can go on after its files have moved.
@@ -58,8 +63,25 @@ export class SweepInputs {
     for (const [, path] of json.matchAll(SCRIPT_IN_JSON)) this.addScript(resolve(this.directory, path!))
     for (const { sizes, options } of topology.events ?? [])
       if (sizes !== undefined) this.addTable(resolve(this.directory, options['sizes']!))
+    if (!this.experiments.has(variables))
+      this.experiments.set(variables, sha256(JSON.stringify({ ...topology, variables: null, seed: null })))
     this.latest = [variables, topology]
-    return topology
+    return withIgnored(topology, this.idle)
+  }
+
+  /**
+   * Finds the variables whose values all give the same lab. Each later lab lists them as ignored.
+   * Call it when all combinations have been read.
+   */
+  findIdleVariables(values: SweepPlan['values']): readonly IgnoredSetting[] {
+    const isIdle = (name: string): boolean => {
+      const others = [...this.experiments].map(([one, hash]) => [JSON.stringify({ ...one, [name]: null }), hash])
+      return new Set(others.map(String)).size === new Set(others.map(([rest]) => rest)).size
+    }
+    this.idle = Object.keys(values)
+      .filter(name => values[name]!.length > 1 && isIdle(name))
+      .map(name => ({ place: `--set ${name}`, text: 'has no effect: all its values give the same lab' }))
+    return this.idle
   }
 
   private addTable(path: string): void {

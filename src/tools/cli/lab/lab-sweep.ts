@@ -117,6 +117,8 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
     }
     await nextTurn(null, { signal })
   }
+  for (const { place, text } of inputs.findIdleVariables(plan.values))
+    if (!isInside()) out.warn(`${place} ${text}`)
   return first!
 }
 

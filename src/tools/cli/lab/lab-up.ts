@@ -13,8 +13,10 @@ import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import type { PlayedLab, PlayedReports } from '../../../lab/play/play.ts'
 import { labPlugins } from '../../../lab/plugin.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { withIgnored } from '../../../lab/topology/notices.ts'
 import { machineOf } from '../../../lab/topology/placement.ts'
-import type { Topology } from '../../../lab/topology/topology.ts'
+import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
+import { type IgnoredSetting, isIgnoredSetting } from '../../../stack/base/ignored-setting.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { Verdict } from '../../../stack/base/verdict.ts'
@@ -82,9 +84,23 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
   return reportState(lab.name, status, invocation) ? EXIT_DONE : EXIT_FAILED
 }
 
+/** The options that have no effect in a mode. */
+function idleOptions({ mode }: Topology, { args }: Invocation): IgnoredSetting[] {
+  const idle = (place: string, needed: LabMode, isGiven: boolean): IgnoredSetting[] =>
+    isGiven && mode !== needed ? [{ place, text: `has no effect without --mode ${needed}` }] : []
+  return [
+    ...idle('--share-processes', 'netns', args.flag('share-processes')),
+    ...['seconds', 'pace'].flatMap(option => idle(`--${option}`, 'sim', args.number(option) !== undefined)),
+  ]
+}
+
 export const labUp: CommandRun = async invocation => {
   const { args, out } = invocation
-  const topology = readTopology(invocation)
+  const written = readTopology(invocation)
+  const idle = idleOptions(written, invocation)
+  if (!isInside()) for (const { place, text } of idle) out.warn(`${place} ${text}`)
+  // A lab in namespaces outlasts this command, so there they belong only to the play.
+  const topology = written.mode === 'netns' ? written : withIgnored(written, idle)
   const hasVerdict = !args.flag('dry-run') && (topology.mode !== 'netns' || args.flag('play'))
   if (verdictRules(invocation).isStrict && !hasVerdict)
     throw new UsageError(
@@ -102,9 +118,9 @@ export const labUp: CommandRun = async invocation => {
   })
 }
 
-/** Prints a run's verdict. @returns whether it has passed */
+/** Prints a run's verdict. Its ignored settings were named at the start. @returns whether it has passed */
 const passes = ({ expect }: Topology, verdict: Verdict, invocation: Invocation): boolean =>
-  showVerdict(invocation.out, verdict, verdictRules(invocation, expect))
+  showVerdict(invocation.out, verdict, verdictRules(invocation, expect), isIgnoredSetting)
 
 /** Prints the warnings that would otherwise be only in the log of a node. */
 async function warnOfTrials(topology: Topology, { out }: Invocation): Promise<void> {
@@ -121,11 +137,9 @@ async function warnOfTrials(topology: Topology, { out }: Invocation): Promise<vo
 /** Smallest number of stacks for which `lab up` suggests shared processes. */
 const MANY_STACKS = 50
 
-function adviseOnSharing({ name, mode, nodes, shareProcesses }: Topology, { args, out }: Invocation): void {
+function adviseOnSharing({ name, mode, nodes, shareProcesses }: Topology, { out }: Invocation): void {
   const { length } = nodes.filter(({ kind, load, ownProcess }) => kind !== 'linux' && !load && !ownProcess)
-  if (mode !== 'netns') {
-    if (args.flag('share-processes')) out.warn('--share-processes has no effect without --mode netns')
-  } else if (shareProcesses === undefined && length >= MANY_STACKS && !new LabDirectory(name).exists)
+  if (mode === 'netns' && shareProcesses === undefined && length >= MANY_STACKS && !new LabDirectory(name).exists)
     out.note(
       `${length} stacks get a process each; with --share-processes they start faster and need less memory`,
     )
@@ -205,8 +219,6 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
   const { args, out, signal } = invocation
   if (topology.mode === 'sim') return null
   const warn = (text: string): void => void (isInside() || out.warn(text))
-  for (const option of ['seconds', 'pace'])
-    if (args.number(option) !== undefined) warn(`--${option} has no effect without --mode sim`)
   if (!args.flag('play')) {
     if (topology.events !== undefined && !isInside() && !args.flag('dry-run'))
       out.note(`the events of ${topology.name} are not played: they need --play, or --mode sim`)
@@ -215,7 +227,8 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
   const { playableEvents, playEvents } = await import('../../../lab/play/play.ts')
   playableEvents(topology, warn)
   return async lab => {
-    const reports = await playEvents(topology, lab, eventPrinter(out), signal)
+    const asked = lab.running ? withIgnored(topology, idleOptions(topology, invocation)) : topology
+    const reports = await playEvents(asked, lab, eventPrinter(out), signal)
     for (const line of workloadLines(reports)) out.line(line)
     if (signal.aborted) out.warn('the play was cut short, so its results are incomplete')
     return { reports, hasPassed: passes(topology, reports.verdict, invocation) }
