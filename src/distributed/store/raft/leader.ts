@@ -21,7 +21,10 @@ const QUIET_TIMEOUTS = 2
 const ANSWER_TIMEOUTS = 0.5
 /** Election timeouts for which an answer is overdue when a member is shown as silent: a busy machine is late at times. */
 const SILENT_TIMEOUTS = 1
-/** Maximum wait for a message on which to piggyback the commit index. */
+/**
+ * Maximum wait for a message on which to piggyback the commit index. `announceCommit` skips the wait, for example if
+ * the change came from a member or through etcd's API.
+ */
 const COMMIT_NEWS: Duration = milliseconds(10)
 /** Maximum entries that a learner may lag when it is promoted. With more, it would hold up the others. */
 const PROMOTE_LAG = 10_000
