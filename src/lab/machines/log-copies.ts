@@ -1,4 +1,7 @@
-/** Copies the machines' logs to the launcher while the lab runs, because a machine that has died cannot be asked. */
+/**
+ * Copies the machines' logs to the launcher while the lab runs, because a machine that has died cannot be asked. If the
+ * lab ends by itself, the machines that still answer are asked once more.
+ */
 import {
   appendFileSync,
   closeSync,

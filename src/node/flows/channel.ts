@@ -1,6 +1,16 @@
 /**
  * The channel by which a lab in real time drives the ends of its workloads in another process. Both directions carry
- * lines of JSON; see docs/reference/control-port.md.
+ * lines of JSON, after `GET /flows` on the control port with the headers `Connection: Upgrade` and
+ * `Upgrade: putnext-flows`. Each call of the lab gets the answer `{call}` or `{call, error}`:
+ *
+ * - `sink`: when the sink listens.
+ * - `source`: when the source waits for its first flow.
+ * - `done`: when a source has ended all its flows, or a sink is closed.
+ * - `drain`: when a sink has received `expected` flows or datagrams, or has stopped waiting for them.
+ * - `close`: when the end is closed, and has sent all its records.
+ *
+ * Times in orders and records are in µs since `zeroUs`. When the channel closes, the node closes all its ends. The
+ * audit log records the request, but not the calls. The channel's limits are here and in channel-server.ts.
  */
 
 import type { Duplex } from 'node:stream'

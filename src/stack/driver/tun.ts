@@ -136,6 +136,7 @@ export class Tun {
   passed = 0
   /** Whether the event loop has reported the device since the last run. */
   polled = false
+  /** The device is full, so nothing is written to it. */
   waitingToWrite = false
   /** Whether an exchange has moved a packet since the loop last began to poll. If so, more may follow soon. */
   active = false

@@ -74,6 +74,7 @@ export class Scheduler {
   readonly devices = new RunLevel()
   /** Procedures that have overtaken the later levels; see {@link OVERTAKES_MAX}. */
   private overtakes = 0
+  /** While the run queue runs, new work needs no wake-up. */
   private running = false
   /** Called when work appears while the run queue is not running, so that the host can come back. */
   private readonly wake: () => void
@@ -107,6 +108,7 @@ export class Scheduler {
   /** The write in progress is probably followed by another from an immediate, and may wait for it. */
   expectsMore = false
 
+  /** An event is being delivered. Its replies may share one exchange with the device with those of the next events. */
   private reporting = false
   /** Number of events delivered since replies were last sent. */
   private reported = 0

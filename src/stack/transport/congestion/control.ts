@@ -9,39 +9,53 @@ export interface CongestionFlow<State = unknown> {
   state: State
   /** The control's options, with the values that this connection's setting gives. TCP always sets them. */
   readonly options?: object
-  /** Congestion window. */
+  /**
+   * The congestion window, in bytes. It must be above 0, and may be fractional so that small increases add up. TCP uses
+   * at least one segment and at most 1 GiB.
+   */
   cwnd: number
-  /** Slow start threshold; 0x7fffffff until it is first set. */
+  /**
+   * The window at which slow start ends. It starts at 0x7fffffff, and is at least two segments. To leave slow start,
+   * set it to `cwnd`.
+   */
   ssthresh: number
-  /** Payload bytes per second, at least 100. 0 leaves pacing to the stack's setting. */
+  /**
+   * The sending rate in payload bytes per second, at least 100. With the initial value 0, the TCP setting `pacing`
+   * decides. Each burst holds 1 ms of data at this rate, but at least two segments and at most 64 KiB. If the pacing
+   * timer is up to 3 ms late, the connection catches up.
+   */
   pacingRate: number
   /** A window to remember. It outlives a lazy control's state; TCP clears it at a timeout and restores it at an undo. */
   wMax: number
-  /** Monotonic time, which does not wrap. */
+  /** Monotonic time, which does not wrap. In a simulation, this is virtual time. */
   readonly nowUs: number
   /** Payload of a full segment. */
   readonly mss: number
-  /** Smoothed round trip, and the least of the last five minutes; 0 if unknown. */
+  /** The smoothed round-trip time (RTT), or 0 if it is unknown. */
   readonly srttUs: number
+  /** The lowest RTT of about the last five minutes, or 0 if it is unknown. */
   readonly minRttUs: number
-  /** Sent, and neither delivered nor lost. */
+  /** Bytes that were sent, and are neither delivered nor lost. */
   readonly inFlight: number
-  /** Totals since `init`. Counted only for a control that has `ack` or `lost`. */
+  /** Bytes delivered since `init`. This stays 0 unless the control has `ack` or `lost`. */
   readonly delivered: number
+  /** Bytes lost since `init`. This stays 0 unless the control has `ack` or `lost`. */
   readonly lost: number
   /** TCP is repairing a loss, in fast recovery or after a timeout. */
   readonly inRecovery: boolean
   /** The window has limited the sender within the last round trip. */
   readonly isCwndLimited: boolean
+  /** The peer sends SACKs. */
   readonly hasSack: boolean
-  /** Marks samples as limited by the program, until what is in flight now is delivered. */
+  /** Marks the data sent from now on as `isAppLimited`, until the data now in flight is delivered. */
   markAppLimited(): void
   /** A number from 0 to below 1. In a simulation it follows the seed. */
   random(): number
 }
 
-/** A piece of data that was lost. @sealed */
+/** A piece of data that was lost. A piece is one segment, or several segments that were sent together. @sealed */
 export interface LossSample {
+  /** The size of the piece. In an `AckSample`, all bytes that this ACK revealed as lost. */
   readonly newlyLost: number
   /** In flight when the piece was sent, itself included. */
   readonly txInFlight: number
@@ -49,13 +63,13 @@ export interface LossSample {
   readonly lost: number
   /** The flow's `delivered` when the piece was sent. */
   readonly priorDelivered: number
-  /** The piece was sent while the program did not fill the path. */
+  /** The piece was sent while the program did not fill the path. The measured rate may then be too low. */
   readonly isAppLimited: boolean
 }
 
 /** The measurements of one ACK. "The piece" is the last sent of those that it delivers. @sealed */
 export interface AckSample extends LossSample {
-  /** Acknowledged or SACKed by this ACK. */
+  /** Bytes that this ACK acknowledged or SACKed. During recovery without SACK, this is an estimate. */
   readonly newlyAcked: number
   /** `newlyAcked` if the ACK echoes an ECN mark, else 0. */
   readonly newlyMarked: number
@@ -63,10 +77,14 @@ export interface AckSample extends LossSample {
   readonly deliveryRate: number
   /** Delivered since the piece was sent. */
   readonly delivered: number
+  /** The time that the delivery of `delivered` took. */
   readonly intervalUs: number
   /** Round trip of the newest delivered data that was sent only once; -1 if there is none. */
   readonly rttUs: number
-  /** Delay towards the peer, less that of the first sample, in steps of 1 ms. Always 0 without timestamps. */
+  /**
+   * The one-way delay to the peer, relative to the first sample, as LEDBAT needs it. TCP assumes that the peer's
+   * timestamps count milliseconds. Without timestamps, the value is 0.
+   */
   readonly oneWayUs: number
   /** The first ACK of a new round trip. */
   readonly isRoundStart: boolean
@@ -103,33 +121,48 @@ export type FlowWithOptions<State, Options> = CongestionFlow<State> &
 
 /** A control has `grow` and `ssthresh` and keeps TCP's slow start and recovery, or has `ownsWindow` and `ack`. */
 export interface CongestionControl<State = unknown, Options = object> {
+  /** Up to 32 lower-case letters, digits and dashes, starting with a letter. */
   readonly name: string
-  /** The options with their defaults: numbers, booleans and strings. A setting changes them as `name:key=value`. */
+  /**
+   * The options with their defaults: numbers, booleans and strings. A setting changes them as `name:key=value`, and a
+   * value must have the type of its default. For ranges, choices and lists, use `defineOptions`. After a reload, new
+   * connections get the new defaults.
+   */
   readonly options?: Options
   /** TCP never changes the window: no slow start, no reduction in recovery, at a timeout or after a pause. */
   readonly ownsWindow?: boolean
-  /** `init` waits for the first `grow` or `ssthresh`, and an idle connection drops the state. */
+  /**
+   * Saves memory. TCP delays `init` until the first `grow` or `ssthresh`, and discards the state after 500 ms of idle
+   * time. A control without state receives no events. A lazy control cannot have `ack` or `lost`.
+   */
   readonly lazy?: boolean
   /** As a receiver, echoes ECN marks for exactly the marked segments (RFC 8257 §3.2). */
   readonly exactEcn?: boolean
   /**
    * Connections request ECN, and one that sends without it is reported in the verdict. Default: true with `exactEcn` or
-   * `ect1`.
+   * `ect1`. If a SYN is lost, TCP repeats the request three times before it tries without ECN.
    */
   readonly needsEcn?: boolean
   /** Sends data as ECT(1), which identifies L4S (RFC 9331), in place of ECT(0). */
   readonly ect1?: boolean
-  /** Called when a setting names the control, before any connection uses it. Throw an error to refuse the options. */
+  /**
+   * Throw an error here to refuse the options. Called when a setting names the control, and again before `init`. An
+   * attached program cannot run this function, so its connection or listener ends with the node's error.
+   */
   checkOptions?(options: Readonly<Options>): void
-  /** Makes the state of one connection, before it first sends with this control. */
+  /** Returns `flow.state`. Called before the connection first sends with this control. */
   init?(flow: FlowWithOptions<unknown, Options>): State
-  /** Grows the window after slow start, outside fast recovery, while it limits the sender. */
+  /** Increases `flow.cwnd`. Called after slow start, while the window is the bottleneck and is not being reduced. */
   grow?(flow: FlowWithOptions<State, Options>, ackedBytes: number): void
-  /** Returns the window to shrink to, after a loss or an ECN mark. */
+  /**
+   * Returns the size to which the window should shrink. Called once per recovery, per timeout, or per round trip with
+   * ECN marks. `flightBytes` is the part of the window that was in use.
+   */
   ssthresh?(flow: FlowWithOptions<State, Options>, flightBytes: number, cause: CongestionCause): number
   /** Called last for each ACK that delivers data, also in recovery. */
   ack?(flow: FlowWithOptions<State, Options>, sample: AckSample): void
   /** Called for each piece that TCP marks as lost. */
   lost?(flow: FlowWithOptions<State, Options>, sample: LossSample): void
+  /** Called for each event. See docs/reference/congestion.md#events. */
   event?(flow: FlowWithOptions<State, Options>, event: CongestionEvent): void
 }

@@ -95,6 +95,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
    * Timer for the core's earliest deadline. It may fire too early, which is cheaper than moving it for every segment.
    */
   private timer: Timer | null = null
+  /** A deadline has moved, so the next flush sets the timer, once. */
   private timerIsLate = false
   /** The core is processing a segment, so no other may enter. */
   receiving = false
