@@ -5,10 +5,10 @@
  */
 
 import './with-plugins.ts'
+import { outlineOf } from '../lab/inspect/outline.ts'
 import { type PrepareServer, serverPreparer } from '../lab/simulate/server/prepare.ts'
 import { type Simulate, simulator } from '../lab/simulate/simulate.ts'
 import { entryLines, headerLine } from '../tools/timeline/recording.ts'
-import { outlineOf } from '../tools/view/outline.ts'
 
 export type { HostEnd } from '../lab/simulate/ending.ts'
 export type { SimFaultEffect } from '../lab/simulate/fault-effects.ts'

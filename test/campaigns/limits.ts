@@ -1,12 +1,12 @@
 /** Runs a planned lab in virtual time, and judges the explanation of each flow by trying the remedies. */
 import '../../src/entry/with-plugins.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
+import { outlineOf } from '../../src/lab/inspect/outline.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import type { ConnectionEntry, Outline, RateQueueEntry } from '../../src/node/watch/entries.ts'
+import { limitOf, type TcpLimit } from '../../src/node/watch/tcp-limit.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
-import { limitOf, type TcpLimit } from '../../src/tools/timeline/tcp-limit.ts'
-import { outlineOf } from '../../src/tools/view/outline.ts'
 import {
   around,
   CAUSES,

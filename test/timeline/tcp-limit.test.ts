@@ -6,6 +6,7 @@ import { withTrace } from '../../src/node/config/trace-file.ts'
 import { REPORTED_MAX } from '../../src/node/watch/connection-reports.ts'
 import type { ConnectionEntry, Outline, RateQueueEntry } from '../../src/node/watch/entries.ts'
 import { NodeWatch } from '../../src/node/watch/node-watch.ts'
+import { type LimitCause, limitOf } from '../../src/node/watch/tcp-limit.ts'
 import { milliseconds } from '../../src/stack/base/time.ts'
 import { impairModule } from '../../src/stack/driver/index.ts'
 import { FOLLOWED_MAX } from '../../src/stack/inet/tcp/sampler.ts'
@@ -13,7 +14,6 @@ import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import type { ConnectionSettings } from '../../src/stack/transport/settings.ts'
 import { readEntry } from '../../src/tools/timeline/recording.ts'
-import { type LimitCause, limitOf } from '../../src/tools/timeline/tcp-limit.ts'
 
 interface Transfer {
   readonly link?: object

@@ -1,5 +1,5 @@
 /** The page's questions about TCP connections, and their answers. Times are seconds since the timeline's start. */
-import type { TcpLimit } from './tcp-limit.ts'
+import type { TcpLimit } from '../../node/watch/tcp-limit.ts'
 
 export type SecondsSpan = readonly [from: number, until: number]
 

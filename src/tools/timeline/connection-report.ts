@@ -1,12 +1,12 @@
 /** Answers the page's questions about connections: their list, and the plots of one. */
 import type { ConnectionEntry, FaultEntry, Outline } from '../../node/watch/entries.ts'
+import { limitOf, TUNNEL_REPORT_US } from '../../node/watch/tcp-limit.ts'
 import { isFaultOrRepair } from './conditions.ts'
 import type { ConnectionsAnswer, ListedConnection, PlotsAnswer, SecondsSpan } from './connection-answers.ts'
 import { curvesOf, pointsOf } from './connection-curves.ts'
 import type { ConnectionLog, SampledConnection } from './connection-log.ts'
 import { type Describer, faultText } from './describe.ts'
 import { Series } from './samples.ts'
-import { limitOf, TUNNEL_REPORT_US } from './tcp-limit.ts'
 
 const LISTED_MAX = 50
 const FAULTS_KEPT = 10_000

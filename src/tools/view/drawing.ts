@@ -1,12 +1,12 @@
 /** Draws a lab as a self-contained SVG, with the layout of the page's map. */
 
 import { linkAddresses, ownAddresses } from '../../lab/file/expand/own-addresses.ts'
+import { outlineOf } from '../../lab/inspect/outline.ts'
 import { cidrAddress } from '../../lab/topology/cidr-address.ts'
 import type { LabNode, Topology } from '../../lab/topology/topology.ts'
 import { type CanvasSize, type CentredBox, linesPath } from '../map/geometry.ts'
 import { LINE_HEIGHT, nameLines, type PlacedLabel, settingLines, textSize, textStart } from '../map/labels.ts'
 import { layOutMap, linkId, nodeId } from '../map/layout.ts'
-import { outlineOf } from './outline.ts'
 
 const ASPECT = 1.5
 /** Maximum interfaces or ports listed per node. A node with more also shows their count. */

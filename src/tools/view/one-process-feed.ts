@@ -2,13 +2,13 @@
 
 import { askInprocVerdict, askLab, labClient } from '../../lab/inproc/lab-client.ts'
 import type { LabNews } from '../../lab/inproc/lab-port.ts'
+import { outlineOf } from '../../lab/inspect/outline.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
 import type { Feed } from './feed.ts'
 import { labNodeClient } from './lab-clients.ts'
-import { outlineOf } from './outline.ts'
 import { portControls } from './port-controls.ts'
 import { followVerdict } from './verdict-follower.ts'
 

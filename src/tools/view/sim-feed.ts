@@ -2,12 +2,12 @@
 import { setImmediate } from 'node:timers/promises'
 import { type LabSite, withSite } from '../../lab/inproc/inproc-foreground.ts'
 import { LabWatch } from '../../lab/inproc/lab-watch.ts'
+import { outlineOf } from '../../lab/inspect/outline.ts'
 import { Simulation, type SimulationReport } from '../../lab/sim/lab.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import type { Feed } from './feed.ts'
-import { outlineOf } from './outline.ts'
 import { OwnControls } from './own-controls.ts'
 
 /** Virtual time between two looks at the signal in a run without a pace, in ms. */

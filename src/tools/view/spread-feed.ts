@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { outlineOf } from '../../lab/inspect/outline.ts'
 import { spreadStatus } from '../../lab/inspect/spread.ts'
 import { readJournal, summarize } from '../../lab/state/journal.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
@@ -18,7 +19,6 @@ import { type Feed, finding } from './feed.ts'
 import { MachineFollower } from './machine-follower.ts'
 import { namespaceControls } from './namespace-controls.ts'
 import { PagePings } from './node-commands.ts'
-import { outlineOf } from './outline.ts'
 import type { LabControls } from './service/shown.ts'
 
 const LOOK_MS = 100

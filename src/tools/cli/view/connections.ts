@@ -1,15 +1,15 @@
 /** `putnext connections`: watches a node for a moment, with its lab, and lists its TCP connections. */
 
 import { TUN_DEVICE } from '../../../lab/topology/topology.ts'
+import { groupsOf } from '../../../node/watch/bottleneck.ts'
 import type { ConnectionEntry, TimelineEntry } from '../../../node/watch/entries.ts'
+import { bitsText, usText } from '../../../node/watch/figures.ts'
 import { unsampledKey } from '../../../node/watch/node-watch.ts'
+import { lacksSamples, limitOf, type TcpLimit } from '../../../node/watch/tcp-limit.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { bytesText } from '../../../stack/base/text/size.ts'
 import { tableRows } from '../../../stack/base/text/table.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
-import { groupsOf } from '../../timeline/bottleneck.ts'
-import { bitsText, usText } from '../../timeline/figures.ts'
-import { lacksSamples, limitOf, type TcpLimit } from '../../timeline/tcp-limit.ts'
 import type { Feed } from '../../view/feed.ts'
 import type { Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED } from '../exit-codes.ts'

@@ -3,11 +3,11 @@
 import { historyProblems } from '../../../../distributed/plugins/store/campaign/judge.ts'
 import { type CampaignResult, runCampaign } from '../../../../distributed/plugins/store/campaign/run.ts'
 import { LabWatch } from '../../../../lab/inproc/lab-watch.ts'
+import { outlineOf } from '../../../../lab/inspect/outline.ts'
 import type { Topology } from '../../../../lab/topology/topology.ts'
 import type { FindingEntry } from '../../../../node/watch/entries.ts'
 import type { Opening } from '../../../timeline/answers.ts'
 import { Timeline } from '../../../timeline/timeline.ts'
-import { outlineOf } from '../../../view/outline.ts'
 
 export interface ReplayedRun {
   readonly timeline: Timeline

@@ -1,19 +1,13 @@
 /** A lab's topology as the page needs it. */
 
-import { optionTexts } from '../../lab/file/events/events.ts'
-import { impairOf } from '../../lab/file/impairments.ts'
-import { type PlannedWire, wireLinkName, wiresOf } from '../../lab/file/inproc-wiring.ts'
-import { cidrAddress } from '../../lab/topology/cidr-address.ts'
-import { machineOf } from '../../lab/topology/placement.ts'
-import {
-  isInOneProcess,
-  type LabLink,
-  type LinkEnd,
-  nodeOf,
-  type Topology,
-} from '../../lab/topology/topology.ts'
 import type { Outline } from '../../node/watch/entries.ts'
 import { joinDirections } from '../../node/watch/link-values.ts'
+import { optionTexts } from '../file/events/events.ts'
+import { impairOf } from '../file/impairments.ts'
+import { type PlannedWire, wireLinkName, wiresOf } from '../file/inproc-wiring.ts'
+import { cidrAddress } from '../topology/cidr-address.ts'
+import { machineOf } from '../topology/placement.ts'
+import { isInOneProcess, type LabLink, type LinkEnd, nodeOf, type Topology } from '../topology/topology.ts'
 
 export function outlineOf(topology: Topology): Outline {
   const { name, mode, nodes, links, machines } = topology

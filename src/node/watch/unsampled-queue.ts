@@ -1,7 +1,8 @@
 /** Infers a queue that a lab in namespaces does not sample, such as one of `tc`, from a connection's round trips. */
-import type { ConnectionEntry, FaultEntry, Outline } from '../../node/watch/entries.ts'
+
 import { parseTime } from '../../stack/base/text/units.ts'
 import { FULL, meanOf, type QueueLoad } from './bottleneck.ts'
+import type { ConnectionEntry, FaultEntry, Outline } from './entries.ts'
 
 /** A `long` queue makes up most of the round trip. A `short` one explains losses, but not a full window. */
 export type UnsampledQueue = 'long' | 'short' | null

@@ -1,10 +1,5 @@
 /** Finds the queues that a connection's packets have passed, and what each has left for the connection. */
-import {
-  OTHER_TRAFFIC,
-  type Outline,
-  type OutlineLink,
-  type RateQueueEntry,
-} from '../../node/watch/entries.ts'
+import { OTHER_TRAFFIC, type Outline, type OutlineLink, type RateQueueEntry } from './entries.ts'
 
 /** Bytes from which a queue holds more than the packet that is leaving. */
 const STANDING_BYTES = 1_600

@@ -1,5 +1,7 @@
 /** Says what limits a TCP connection over a span of samples. */
 
+import { bytesText } from '../../stack/base/text/size.ts'
+import { FULL, meanOf, type QueueLoad, queuesOnWay } from './bottleneck.ts'
 import type {
   ConnectionEntry,
   FaultEntry,
@@ -7,9 +9,7 @@ import type {
   OutlineLink,
   RateQueueEntry,
   TunnelEntry,
-} from '../../node/watch/entries.ts'
-import { bytesText } from '../../stack/base/text/size.ts'
-import { FULL, meanOf, type QueueLoad, queuesOnWay } from './bottleneck.ts'
+} from './entries.ts'
 import { bitsText, usText } from './figures.ts'
 import { type UnsampledQueue, unsampledQueueOf } from './unsampled-queue.ts'
 
