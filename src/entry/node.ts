@@ -64,7 +64,7 @@ export {
 export type { InstanceView, QueueView, StreamView } from '../node/plumbing/plumbing.ts'
 export type { RunningService, ServiceContext } from '../node/services/declaration.ts'
 export type { OwnService, OwnServiceContext } from '../node/services/own/start.ts'
-export type { Deviation, DeviationKind, LinkLateness, Verdict } from '../stack/base/verdict.ts'
+export type { Deviation, DeviationKind, LinkLateness, ProcessStall, Verdict } from '../stack/base/verdict.ts'
 export { makeStateDirectory } from '../stack/host/socket-file.ts'
 
 // @kept A part of the control port or of the commands.

@@ -5,8 +5,9 @@
  */
 
 import type { LabNodeKeys } from '../plugin.ts'
-import type { Complaint, LabKeyPath } from '../topology/complaints.ts'
+import type { LabKeyPath } from '../topology/complaints.ts'
 import { LINK_KEYS } from '../topology/link-keys.ts'
+import type { FileNotice } from '../topology/notices.ts'
 import type { LabInput } from '../topology/schema.ts'
 import type { LabMode, NodeKind } from '../topology/topology.ts'
 import { declaredNodeKeys } from './plugin-settings.ts'
@@ -103,10 +104,13 @@ export function suitsKind(key: string, kind: NodeKind): boolean {
   return ![stack, kernelHost, noSwitch].some(need => needs.includes(need) && need(use))
 }
 
+/** These keys only let in programs from outside the lab. A run without such programs is the same without them. */
+const ENTRANCES = ['ipc', 'ports']
+
 /** Names each key without an effect once, at its first place. @param input - as it is written */
-export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): Complaint[] {
+export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): FileNotice[] {
   const ethernet = input.ethernet === true
-  const found = new Map<string, Complaint[]>()
+  const found = new Map<string, FileNotice[]>()
   const look = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
     for (const [key, value] of Object.entries(keys)) {
       const needs = value === undefined ? [] : (needsOf(level, key) ?? [])
@@ -115,7 +119,8 @@ export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): Co
       )
       if (lacks.includes(undefined)) continue
       const message = `has no effect ${lacks[0]}`
-      found.set(key + message, [...(found.get(key + message) ?? []), { path: [...path, key], message }])
+      const notice = { path: [...path, key], message, isIgnored: !ENTRANCES.includes(key) }
+      found.set(key + message, [...(found.get(key + message) ?? []), notice])
     }
   }
   const usual = input.defaults?.node?.kind ?? 'stack'

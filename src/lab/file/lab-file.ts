@@ -116,7 +116,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...advice(tinyBursts(file.value)),
     ...advice(droppedByEvents(input, placed)),
     ...ignored(bypassedStacks(placed)),
-    ...ignored(idleKeys(file.value as LabInput, mode, options.onMachines)),
+    ...idleKeys(file.value as LabInput, mode, options.onMachines),
   ]
   for (const { path, message } of notices) options.warn?.(problemText(name, file.problem(path, message)))
   // Without line numbers, so that a new comment does not make it another lab.

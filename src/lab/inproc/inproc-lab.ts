@@ -12,7 +12,6 @@ import { takeOver } from '../../node/links/take-over.ts'
 import { nameModules } from '../../node/modules/module-names.ts'
 import type { Node } from '../../node/node.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { ignoredSetting } from '../../stack/base/ignored-setting.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { holdWireEnd } from '../../stack/driver/wire.ts'
@@ -29,6 +28,7 @@ import { hostsOf } from '../file/hosts.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from '../file/inproc-wiring.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
 import { type InprocCertifier, type LifeListener, labCertifier, labPlugins } from '../plugin.ts'
+import { HOST_REPLACED, ignoredDeviations } from '../topology/notices.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../topology/topology.ts'
 import type { LiveLab } from './lab-port.ts'
@@ -122,7 +122,8 @@ export class InprocLab implements LiveLab {
     this.verdicts =
       this.place.verdicts ?? new LabVerdicts(this.place.virtualMs ?? (() => new HostMachine(null).wallMs()))
     this.deviations = this.verdicts.own
-    for (const setting of topology.ignored ?? []) this.deviations.note(ignoredSetting(setting))
+    const nowMs = this.place.virtualMs?.() ?? new HostMachine(null).wallMs()
+    for (const one of ignoredDeviations(topology, nowMs)) this.deviations.note(one)
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
     this.faults = new WireFaults(topology, this.wires, name => this.running.get(name)?.node ?? null)
@@ -152,11 +153,7 @@ export class InprocLab implements LiveLab {
       )
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
-        if (node.kind === 'linux') {
-          const text = 'a single-process lab replaces it with a stack, and does not run its programs'
-          say(`${node.name} is a kernel host: ${text}`)
-          lab.deviations.note(ignoredSetting({ place: `the kernel host ${node.name}`, text }))
-        }
+        if (node.kind === 'linux') say(`${node.name} is a kernel host: ${HOST_REPLACED}`)
         await lab.run(node)
         // The page of a large lab loads and moves while its nodes start.
         lab.watch.report()

@@ -42,6 +42,7 @@ import {
   type Topology,
 } from '../topology/topology.ts'
 import { askFailedModules, type LabFailure } from './failed-modules.ts'
+import { ailmentsOf } from './ill-health.ts'
 import { type MachineStatus, machineStatus } from './machine-status.ts'
 import { askQueueFaults } from './queue-faults.ts'
 import { cableSilence, nodeSilence, sharedProblem } from './silence.ts'
@@ -328,16 +329,7 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
 }
 
 export function isHealthy(status: LabStatus): boolean {
-  return (
-    ![status.cable, status.router, status.gateway].includes('dead') &&
-    status.cableProblem === undefined &&
-    status.nodes.every(node => node.healthy) &&
-    (status.wrongPackets ?? []).length === 0 &&
-    status.queueFaults === undefined &&
-    status.failedModules === undefined &&
-    (status.machines ?? []).every(({ problem }) => problem === undefined) &&
-    status.halfApplied === undefined
-  )
+  return ailmentsOf(status).length === 0
 }
 
 export function differenceLines({

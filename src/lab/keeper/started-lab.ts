@@ -4,6 +4,7 @@ import type { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { judgeVerdict, VerdictError, verdictError } from '../../stack/base/verdict-rules.ts'
+import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { IpcClient } from '../../stack/ipc/index.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import type { LabPopOptions, LabPushOptions } from '../kinds/lab-modules.ts'
@@ -196,7 +197,8 @@ export class StartedLab implements AsyncDisposable {
   /** Returns the lab's deviations from its settings since its start. After {@link close}, it covers the whole run. */
   async verdict({ signal }: LabCallOptions = {}): Promise<Verdict> {
     const { keeper } = this
-    return this.report(await (keeper.isClosed ? keeper.close() : keeper.call('verdict', null, { signal })))
+    const ofLab = await (keeper.isClosed ? keeper.close() : keeper.call('verdict', null, { signal }))
+    return this.report(uniteVerdicts([ofLab, await this.use.verdict()]))
   }
 
   /**

@@ -3,10 +3,12 @@ import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
+import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { loadShim } from '../../stack/host/shim.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
+import { untoldAilments } from '../inspect/ill-health.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { type ExecOptions, execInNode } from '../netns/exec.ts'
 import { completeLog } from '../netns/node-log.ts'
@@ -31,7 +33,8 @@ export class LabInNamespaces extends LabHandle {
   }
 
   async verdict(): Promise<Verdict> {
-    return await (await import('../netns/verdicts.ts')).askVerdict(this.namespaces())
+    const status = await (await import('../inspect/status.ts')).labStatus(this.namespaces())
+    return uniteVerdicts([status.verdict!, { deviations: untoldAilments(status, Date.now()) }])
   }
 
   async enter({ out, signal }: LabCaller, _visit?: LabVisit): Promise<number | null> {

@@ -2,11 +2,13 @@
  * What a program does with a lab's nodes from its own process, which need not be in the lab's user namespace. It owns
  * the programs, sockets and captures that it opens there. The code of each call is loaded at first use.
  */
+
 import { createReadStream, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
 import type { IpcClient } from '../../stack/ipc/index.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { FABRIC } from '../topology/topology.ts'
@@ -46,6 +48,11 @@ export class LabUse {
 
   private closedError(): StackError {
     return new StackError('ERR_STREAM_CLOSED', `the lab ${this.directory.lab} is closed`)
+  }
+
+  /** The deviations of the relays that run in this process. */
+  async verdict(): Promise<Partial<Verdict>> {
+    return (await this.programs)?.verdict() ?? {}
   }
 
   private async runner(): Promise<LabPrograms> {

@@ -1,27 +1,30 @@
 /** Plays the events of a lab file in real time. */
 
 import { StackError } from '../../stack/base/errors.ts'
+import { isIgnoredSetting } from '../../stack/base/ignored-setting.ts'
 import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
-import type { Verdict } from '../../stack/base/verdict.ts'
+import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { checkVerdict, unreadVerdict, VerdictError } from '../../stack/base/verdict-rules.ts'
 import { verdictBetween } from '../../stack/base/verdict-span.ts'
-import { uniteVerdicts } from '../../stack/base/verdict-sum.ts'
+import { deviationKey, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { Deviations } from '../../stack/streams/health/deviations.ts'
 import { eventText, eventWords } from '../file/events/events.ts'
 import { endingEvents, traceRestarts } from '../file/events/plain-events.ts'
 import { isWorkload, planOf } from '../file/events/workload-plan.ts'
-import { askInprocVerdict } from '../inproc/lab-client.ts'
 import { askFailedModules, labFailureText } from '../inspect/failed-modules.ts'
 import { askQueueFaults } from '../inspect/queue-faults.ts'
+import { inprocStatus, type LabStatus, labStatus } from '../inspect/status.ts'
 import { canApply } from '../netns/apply-event.ts'
 import { kernelObstacle, pauseObstacle } from '../netns/flows/obstacles.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
-import { askVerdict } from '../netns/verdicts.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
+import { ignoredDeviations } from '../topology/notices.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
+import { conditionDeviations } from './lab-condition.ts'
 import { PlayClock } from './play-clock.ts'
 import { iperf3Obstacle, usesIperf3 } from './played-iperf.ts'
+import { PlayedStalls } from './played-stalls.ts'
 import { measures, type WorkloadReports, Workloads } from './workloads.ts'
 
 /** Time for which pings without an end go on after the last event, in ms, as in a simulation. */
@@ -90,9 +93,10 @@ export async function playEvents(
     noted.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
   for (const event of events) if (!isPlayable(event, topology)) skip(event, 'it needs --mode sim')
   const directory = lab.running?.directory ?? new LabDirectory(topology.name)
-  const readVerdict = (): Promise<Verdict> =>
-    lab.running ? askVerdict(lab.running) : askInprocVerdict(directory)
-  const before = lab.wasUp ? await readVerdict() : withoutStart(await readVerdict())
+  const readStatus = (): Promise<LabStatus> =>
+    lab.running ? labStatus(lab.running) : inprocStatus(directory, topology)
+  const first = await readStatus()
+  const stalls = new PlayedStalls(lab.running)
   const id = lab.running?.summary().id
   const clock = new PlayClock()
   const reach = async (ms: number): Promise<boolean> => {
@@ -106,12 +110,13 @@ export async function playEvents(
     running: lab.running,
     clock,
     note: one => noted.note(one),
+    noteStall: stalls.note,
     signal,
   })
   const play = async (event: LabEvent): Promise<void> => {
     say(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
     try {
-      await workloads.play(event, () => lab.apply(event))
+      await workloads.play(event, () => stalls.around(event, () => lab.apply(event)))
       due.push(...endingEvents(event, topology))
     } catch (error) {
       if (error instanceof StackError) {
@@ -122,14 +127,17 @@ export async function playEvents(
   }
   // The traces have run while the nodes started.
   const begin = async (): Promise<void> => {
-    for (const restart of traceRestarts(topology)) await lab.apply(restart)
+    for (const restart of traceRestarts(topology)) await stalls.around(restart, () => lab.apply(restart))
   }
-  const reports = await playInTurn(due, workloads, { clock, reach, begin, play }).finally(() =>
-    workloads.close(),
-  )
-  const isGone = lab.running?.summary().id !== id
-  const after = isGone ? unreadVerdict(Date.now()) : await readVerdict()
-  const verdict = uniteVerdicts([verdictBetween(before, after), noted.read()])
+  const prepared = (): Promise<void> => stalls.start(due)
+  const reports = await playInTurn(due, workloads, { clock, reach, prepared, begin, play }).finally(() => {
+    workloads.close()
+    return stalls.stop()
+  })
+  const isGone = (): boolean => lab.running?.summary().id !== id
+  const last = isGone() ? null : await readStatus().catch(error => (isGone() ? null : Promise.reject(error)))
+  const ofLab = verdictOfPlay(topology, lab.wasUp ?? false, first, last)
+  const verdict = stalls.complete(uniteVerdicts([ofLab, noted.read()]))
   // A module that failed before the first event is missing from this verdict, and from the measurement too.
   const fault = topology.expect?.includes('code')
     ? undefined
@@ -145,6 +153,8 @@ interface PlaySteps {
   readonly clock: PlayClock
   /** Waits for a time, in ms. @returns false if the play is over */
   reach(ms: number): Promise<boolean>
+  /** Called when the nodes are ready, before the clock starts. */
+  prepared(): Promise<void>
   /** Called at 0 s, before the first event. */
   begin(): Promise<void>
   play(event: LabEvent): Promise<void>
@@ -153,7 +163,7 @@ interface PlaySteps {
 /** @param due - the events; playing one may add its end to them */
 async function playInTurn(due: LabEvent[], workloads: Workloads, steps: PlaySteps): Promise<WorkloadReports> {
   const sorted = (): LabEvent[] => due.sort((a, b) => a.atMs - b.atMs)
-  await workloads.start(sorted())
+  await workloads.start(sorted(), steps.prepared)
   await workloads.openAhead(due)
   if (await steps.reach(0)) await steps.begin()
   while (sorted().length > 0) {
@@ -175,8 +185,24 @@ async function askFault(
   return queueFault ?? (await askFailedModules(directory, topology.nodes)).map(labFailureText)[0]
 }
 
-/** Code that failed or was skipped while a lab started for a measurement belongs to that measurement. */
-const withoutStart = ({ deviations, lateness }: Verdict): Verdict => ({
-  deviations: deviations.filter(({ kind }) => kind !== 'code' && kind !== 'skipped'),
-  lateness,
-})
+/** @param last - null if the lab has gone */
+function verdictOfPlay(
+  topology: Topology,
+  wasUp: boolean,
+  first: LabStatus,
+  last: LabStatus | null,
+): Verdict {
+  const now = Date.now()
+  // Code that failed or was skipped while a lab started for a measurement belongs to that measurement.
+  const isPast = (one: Deviation): boolean =>
+    !isIgnoredSetting(one) && (wasUp || (one.kind !== 'code' && one.kind !== 'skipped'))
+  const before = { ...first.verdict!, deviations: first.verdict!.deviations.filter(isPast) }
+  const span = verdictBetween(before, last?.verdict ?? unreadVerdict(now))
+  // A lab in namespaces knows only the settings of the command that started it.
+  const known = new Set(span.deviations.map(deviationKey))
+  const settings = ignoredDeviations(topology, now).filter(one => !known.has(deviationKey(one)))
+  return uniteVerdicts([
+    span,
+    { deviations: [...settings, ...conditionDeviations(topology, span, first, last, now)] },
+  ])
+}

@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { NoteDeviation } from '../../node/flows/channel-client.ts'
+import type { NoteDeviation, NoteStall } from '../../node/flows/channel-client.ts'
 import { eventText } from '../file/events/events.ts'
 import { planOf } from '../file/events/workload-plan.ts'
 import type { AskedLinks } from '../flows/asked-links.ts'
@@ -34,6 +34,7 @@ export interface PlayPlace {
   readonly running: RunningLab | null
   readonly clock: PlayClock
   readonly note: NoteDeviation
+  readonly noteStall?: NoteStall
   readonly signal: AbortSignal
 }
 
@@ -50,7 +51,7 @@ export class PlayedFlows {
   constructor(place: PlayPlace, flowNames: FlowNames, links: AskedLinks) {
     const { topology, running, clock, note, signal } = place
     this.place = place
-    this.nodes = new RealTimeNodes(topology, running, note)
+    this.nodes = new RealTimeNodes(topology, running, note, place.noteStall)
     this.iperf3 = new PlayedIperf(topology, running, this.over.signal)
     setMaxListeners(0, this.over.signal)
     this.played = new PlayedWorkloads({

@@ -64,12 +64,16 @@ export class Workloads {
     return this.pings.size > 0
   }
 
-  /** Prepares the nodes, and sets the clock so that the first workloads can be opened before their time. */
-  async start(due: readonly LabEvent[]): Promise<void> {
+  /**
+   * Prepares the nodes, and sets the clock so that the first workloads can be opened before their time.
+   * @param onPrepared - awaited between the two
+   */
+  async start(due: readonly LabEvent[], onPrepared?: () => Promise<void>): Promise<void> {
     await Promise.all([
       this.flows.connect(due.filter(isWorkload)),
       due.some(measures) && this.links.prepare(),
     ])
+    await onPrepared?.()
     const first = this.nextGroup(due).filter(isWorkload)
     this.clock.start(Math.max(0, this.flows.leadMs(first) - (first[0]?.atMs ?? 0)))
   }

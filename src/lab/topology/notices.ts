@@ -20,6 +20,14 @@ export const ignored = (remarks: readonly Complaint[]): FileNotice[] =>
 export const withIgnored = (topology: Topology, more: readonly IgnoredSetting[]): Topology =>
   more.length === 0 ? topology : { ...topology, ignored: [...(topology.ignored ?? []), ...more] }
 
-/** The deviations with which every run of the lab begins. */
-export const ignoredDeviations = ({ ignored = [] }: Topology, lastMs: number): Deviation[] =>
-  ignored.map(one => ({ ...ignoredSetting(one), lastMs }))
+export const HOST_REPLACED = 'a single-process lab replaces it with a stack, and does not run its programs'
+
+/** The deviations with which every run of the lab begins. Without events, no result depends on a kernel host. */
+export function ignoredDeviations(
+  { ignored = [], mode, nodes, events }: Topology,
+  lastMs: number,
+): Deviation[] {
+  const hosts = mode === 'netns' || events === undefined ? [] : nodes.filter(({ kind }) => kind === 'linux')
+  const replaced = hosts.map(({ name }) => ({ place: `the kernel host ${name}`, text: HOST_REPLACED }))
+  return [...ignored, ...replaced].map(one => ({ ...ignoredSetting(one), lastMs }))
+}

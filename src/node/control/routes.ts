@@ -34,6 +34,12 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   },
   {
     method: 'GET',
+    path: '/stalls',
+    summary: 'watches for stalls, for the verdict: ?since=MS&for=MS',
+    run: async context => (await import('./stalls.ts')).getStalls(context),
+  },
+  {
+    method: 'GET',
     path: '/names',
     summary: 'names that the node knows, and its name servers',
     run: ({ node }) => ({ hosts: node.hosts, dns: nameServersOf(node.config, node.links.values()) }),

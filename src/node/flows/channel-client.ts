@@ -1,7 +1,7 @@
 /** The lab's side of a channel to sources and sinks in another process. */
 
 import type { Duplex } from 'node:stream'
-import type { Deviation } from '../../stack/base/verdict.ts'
+import type { Deviation, ProcessStall } from '../../stack/base/verdict.ts'
 import { type ChannelLine, type EndCommand, type OpenCommand, readLines } from './channel.ts'
 import type { OpenSink, ReceivedFlow, SentFlow } from './orders.ts'
 
@@ -13,6 +13,8 @@ export const silence = (owner: string): string =>
 
 export type NoteDeviation = (deviation: Omit<Deviation, 'lastMs'>) => void
 
+export type NoteStall = (stall: ProcessStall) => void
+
 export class ChannelClient {
   private readonly carrier: Duplex
   private readonly owner: string
@@ -23,13 +25,14 @@ export class ChannelClient {
   ended: string | null = null
 
   /** @param owner - names the other side in messages */
-  constructor(carrier: Duplex, owner: string, note: NoteDeviation) {
+  constructor(carrier: Duplex, owner: string, note: NoteDeviation, noteStall?: NoteStall) {
     this.carrier = carrier
     this.owner = owner
     readLines(carrier, text => {
       const line = JSON.parse(text) as ChannelLine
       if ('flow' in line) this.readers.get(line.end)?.(line.flow as never)
       else if ('deviation' in line) note(line.deviation)
+      else if ('stall' in line) noteStall?.(line.stall)
       else if (line.call !== null) this.waiting.get(line.call)?.(line.error)
     })
     carrier.on('close', () => this.end(`${owner} has gone: it was stopped, or it crashed`))

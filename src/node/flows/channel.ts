@@ -15,7 +15,7 @@
 
 import type { Duplex } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
-import type { Deviation } from '../../stack/base/verdict.ts'
+import type { Deviation, ProcessStall } from '../../stack/base/verdict.ts'
 import type { ReceivedFlow, SentFlow, SinkOrder, SourceOrder } from './orders.ts'
 
 export const FLOWS_PROTOCOL = 'putnext-flows'
@@ -47,6 +47,7 @@ export type ChannelLine =
   | { readonly call: number | null; readonly error?: string }
   | { readonly end: number; readonly flow: SentFlow | ReceivedFlow }
   | { readonly deviation: Omit<Deviation, 'lastMs'> }
+  | { readonly stall: ProcessStall }
 
 /** Longest line, in characters. An order lists all pairs of its workload. */
 const LINE_LENGTH_MAX = 16 * 1024 * 1024

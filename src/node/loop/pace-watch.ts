@@ -91,6 +91,14 @@ export class PaceWatch {
     this.drops.delete(tun)
   }
 
+  /** The packets that the open devices have moved. */
+  packets(): number {
+    return this.devices.reduce(
+      (sum, { state: { counters } }) => sum + counters['rx-packets'] + counters['tx-packets'],
+      0,
+    )
+  }
+
   /** Notices even a stall that begins while no link has traffic. */
   pulseAlways(): void {
     this.pulsesAlways = true

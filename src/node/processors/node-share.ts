@@ -3,12 +3,17 @@
 import type { Stream } from '../../stack/streams/stream.ts'
 import { kindOfStream } from '../../stack/streams/stream-kinds.ts'
 import type { EventLog } from '../base/event-log.ts'
+import type { NodeLoop } from '../loop/loop.ts'
 import type { PartCounters } from '../network/network.ts'
 import type { ConfiguredNode, ConfiguredParts } from '../running/apply-settings.ts'
 import type { Processors } from '../tasks/tasks.ts'
 
 export interface NodeShare extends ConfiguredParts {
-  readonly node: ConfiguredNode & { readonly events: EventLog; removeLink(name: string): void }
+  readonly node: ConfiguredNode & {
+    readonly loop: NodeLoop
+    readonly events: EventLog
+    removeLink(name: string): void
+  }
   readonly processors: Processors
 }
 

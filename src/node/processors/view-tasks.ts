@@ -8,6 +8,7 @@ import type { SiblingStacks } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { FailureChoice } from '../base/failed-module.ts'
 import type { NodeConfig } from '../config/config.ts'
+import type { StallRequest } from '../loop/node-stalls.ts'
 import { captureAt } from '../plumbing/capture-point.ts'
 import { dismissOn } from '../plumbing/failed-modules.ts'
 import { findFilter } from '../plumbing/find-filter.ts'
@@ -58,6 +59,7 @@ export const TRACE_STOP = processorTask<number>('view.trace-stop')
 export const SETTINGS = processorTask<ConfigChange>('view.settings')
 export const LINK_NAMES = processorTask<void, string[]>('view.link-names')
 export const LINK_USE = processorTask<LinkUseRequest, StreamUse[] | null>('view.link-use')
+export const STALLS = processorTask<StallRequest>('view.stalls')
 const FALLEN = processorTask<FallenInstance>('view.fallen')
 
 export const streamNamed = ({ node }: NodeShare, name: string): Stream | undefined =>
@@ -88,6 +90,9 @@ export function serveView(share: NodeShare) {
   processors.handle(LINK_NAMES, () => [...share.links.keys()])
   processors.handle(LINK_USE, async request =>
     (await import('../watch/link-use.ts')).measureLinks(runtime, request),
+  )
+  processors.handle(STALLS, async request =>
+    (await import('../loop/node-stalls.ts')).watchStalls(node.loop, request),
   )
   processors.handle(SETTINGS, async ({ config, keys }) => {
     try {

@@ -12,6 +12,7 @@ import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
 import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
 import { type FailedModule, type FailureChoice, withFailures } from '../base/failed-module.ts'
 import type { NodeConfig } from '../config/config.ts'
+import type { StallRequest } from '../loop/node-stalls.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { PartCounters } from '../network/network.ts'
 import type { CapturePoint } from '../plumbing/capture-point.ts'
@@ -44,6 +45,7 @@ import {
   LINK_NAMES,
   LINK_USE,
   SETTINGS,
+  STALLS,
   serveView,
   streamNamed,
   TRACE_LINE,
@@ -201,6 +203,10 @@ export class WholeNode {
 
   measureLinks(request: LinkUseRequest): Promise<(StreamUse[] | null)[]> {
     return this.callOthers(LINK_USE, request)
+  }
+
+  async watchStalls(request: StallRequest): Promise<void> {
+    await this.callOthers(STALLS, request)
   }
 
   /** @returns a function that ends the trace */

@@ -1,5 +1,5 @@
 /** Sums of verdicts. */
-import type { Deviation, LinkLateness, Verdict } from './verdict.ts'
+import type { Deviation, LinkLateness, ProcessStall, Verdict } from './verdict.ts'
 
 export const CLEAN_VERDICT: Verdict = { deviations: [], lateness: [] }
 
@@ -8,7 +8,7 @@ export const UNREAD_PLACE = 'verdict'
 /** The same for a process that has since been replaced. */
 export const LOST_PLACE = 'verdict of an earlier process'
 
-export const placeKey = ({ machine, node, place }: Deviation | LinkLateness): string =>
+export const placeKey = ({ machine, node, place }: Deviation | LinkLateness | ProcessStall): string =>
   `${machine} ${node} ${place}`
 
 /** Identifies a deviation while its count grows. */
@@ -35,6 +35,9 @@ export function addLateness(a: LinkLateness, b: LinkLateness, sign = 1): LinkLat
   }
 }
 
+export const withStalls = (stalls: readonly ProcessStall[]): Pick<Verdict, 'stalls'> =>
+  stalls.length === 0 ? {} : { stalls }
+
 /** Adds up the entries of the same kind and place. The latest occurrence gives the text. */
 export const uniteVerdicts = (verdicts: readonly Partial<Verdict>[]): Verdict => ({
   deviations: summed(
@@ -46,5 +49,12 @@ export const uniteVerdicts = (verdicts: readonly Partial<Verdict>[]): Verdict =>
     verdicts.flatMap(({ lateness = [] }) => lateness),
     placeKey,
     addLateness,
+  ),
+  ...withStalls(
+    summed(
+      verdicts.flatMap(({ stalls = [] }) => stalls),
+      placeKey,
+      (a, b) => ((a.sinceMs - b.sinceMs || a.longestMs - b.longestMs) > 0 ? a : b),
+    ),
   ),
 })

@@ -4,7 +4,7 @@
  * The ways in which a run can differ from its settings.
  * - `memory`: packets were dropped for lack of memory.
  * - `overrun`: packets were dropped by a queue that no setting describes, such as the kernel's in front of a device.
- * - `late`: a link delivered its packets late, or a workload sent or read late.
+ * - `late`: a link delivered its packets late, a workload sent or read late, or a process stood still.
  * - `cpu`: a process was saturated, so the CPU set the rate.
  * - `code`: a user's code failed.
  * - `network`: the real network between machines lost or delayed frames.
@@ -43,8 +43,20 @@ export interface LinkLateness {
   readonly maxUs: number
 }
 
+/** The longest time for which a process or thread stood still during a measurement, even if it is harmless. @sealed */
+export interface ProcessStall {
+  readonly node?: string
+  readonly machine?: string
+  readonly place: string
+  /** The beginning of the measurement, in ms since 1970. */
+  readonly sinceMs: number
+  readonly longestMs: number
+}
+
 /** The result of a run's check of itself. Without deviations, the run was the experiment that was asked for. */
 export interface Verdict {
   readonly deviations: readonly Deviation[]
   readonly lateness: readonly LinkLateness[]
+  /** Of the latest measurement in real time; absent without one. */
+  readonly stalls?: readonly ProcessStall[]
 }

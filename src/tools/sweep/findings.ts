@@ -52,7 +52,12 @@ export class SweepFindings {
     const textOf = (names: readonly string[]): string =>
       combinationText(Object.fromEntries(names.map(name => [name, String(rows[0]![name])])))
     const variables = Object.keys(this.plan.values)
-    this.verdict = uniteVerdicts([this.verdict, verdict ?? {}])
+    // As parts of one measurement, the runs give the longest stall of all.
+    const stalls = (verdict?.stalls ?? []).map(one => ({
+      ...one,
+      sinceMs: this.verdict.stalls?.[0]?.sinceMs ?? one.sinceMs,
+    }))
+    this.verdict = uniteVerdicts([this.verdict, { ...verdict, stalls }])
     this.warned = uniteVerdicts([this.warned, { deviations }])
     if (deviations.length > 0) this.deviating++
     for (const row of rows) {

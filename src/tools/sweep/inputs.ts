@@ -75,7 +75,10 @@ export class SweepInputs {
    */
   findIdleVariables(values: SweepPlan['values']): readonly IgnoredSetting[] {
     const isIdle = (name: string): boolean => {
-      const others = [...this.experiments].map(([one, hash]) => [JSON.stringify({ ...one, [name]: null }), hash])
+      const others = [...this.experiments].map(([one, hash]) => [
+        JSON.stringify({ ...one, [name]: null }),
+        hash,
+      ])
       return new Set(others.map(String)).size === new Set(others.map(([rest]) => rest)).size
     }
     this.idle = Object.keys(values)

@@ -1,6 +1,8 @@
 /** The programs that one caller runs in a lab. */
 import { clearTimeout, setTimeout } from 'node:timers'
 import { StackError } from '../../../stack/base/errors.ts'
+import type { Verdict } from '../../../stack/base/verdict.ts'
+import { CLEAN_VERDICT, uniteVerdicts } from '../../../stack/base/verdict-sum.ts'
 import type { LabHandle } from '../lab-handle.ts'
 import { namedNode, socketsOf } from '../lab-nodes.ts'
 import { type LabExecResult, type LabProgram, WatchedProgram } from './lab-program.ts'
@@ -37,6 +39,9 @@ export class LabPrograms {
   private readonly lab: LabHandle
   private readonly running = new Set<WatchedProgram>()
   private readonly starting = new Set<Promise<unknown>>()
+  /** Reads the verdict of the relay of each program that is still in {@link running}. */
+  private readonly relays = new Map<WatchedProgram, () => Partial<Verdict>>()
+  private pastRelays = CLEAN_VERDICT
   private isClosed = false
 
   constructor(lab: LabHandle) {
@@ -63,13 +68,24 @@ export class LabPrograms {
     program.onOverflow = () => stop('ERR_NO_BUFFERS', 'has printed too much', 'raise "maxBuffer"')
     const timer = timeout && setTimeout(() => stop('ERR_TIMED_OUT', `still ran after ${timeout} ms`), timeout)
     void program.exited.then(() => clearTimeout(timer))
-    const result = await program.wait().finally(() => this.running.delete(program))
+    const result = await program.wait().finally(() => this.forget(program))
     signal?.throwIfAborted()
     if (explain !== undefined) throw explain()
     if (this.isClosed)
       throw program.error('ERR_STREAM_CLOSED', 'still ran when the lab ended', 'await the call')
     if (reject && result.exitCode !== 0) throw program.failure('if that is intended, pass { reject: false }')
     return result
+  }
+
+  /** The deviations of the relays between programs and stacks, also of those that have ended. */
+  verdict(): Verdict {
+    return uniteVerdicts([this.pastRelays, ...[...this.relays.values()].map(read => read())])
+  }
+
+  private forget(program: WatchedProgram): void {
+    this.pastRelays = uniteVerdicts([this.pastRelays, this.relays.get(program)?.() ?? {}])
+    this.relays.delete(program)
+    this.running.delete(program)
   }
 
   private begin(node: string, command: readonly string[], options: LabSpawnOptions): Promise<WatchedProgram> {
@@ -84,6 +100,13 @@ export class LabPrograms {
       )
       const end = (): void => void program.end()
       this.running.add(program)
+      this.relays.set(program, () => ({
+        deviations: (started.verdict?.().deviations ?? []).map(one => ({
+          ...one,
+          node,
+          place: `${one.place} in the relay of ${command[0]}`,
+        })),
+      }))
       signal?.addEventListener('abort', end)
       void program.exited.then(() => signal?.removeEventListener('abort', end))
       if (signal?.aborted) end()
@@ -98,7 +121,7 @@ export class LabPrograms {
     this.isClosed = true
     await Promise.allSettled(this.starting)
     const ends = await Promise.allSettled([...this.running].map(program => program.close()))
-    this.running.clear()
+    for (const program of this.running) this.forget(program)
     for (const end of ends) if (end.status === 'rejected') throw end.reason
   }
 }

@@ -45,6 +45,7 @@ export async function startOnStack(
     stderr: guest.stderr!,
     exited: guest.exited.then(({ status, signal }) => ({ exitCode: status, signal })),
     advice: null,
+    verdict: () => network.verdict(),
     kill: signal => guest.kill(signal),
     listens: port => ports.serves(port),
     settle: () => ports.settle(),

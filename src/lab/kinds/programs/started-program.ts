@@ -1,5 +1,6 @@
 /** A program that has been started on a node, on the kernel or on the stack. */
 import type { Readable, Writable } from 'node:stream'
+import type { Verdict } from '../../../stack/base/verdict.ts'
 
 /** How a program in a lab has ended. */
 export interface LabExit {
@@ -17,6 +18,8 @@ export interface StartedProgram {
   readonly exited: Promise<LabExit>
   /** A likely cause if the program fails. */
   readonly advice: string | null
+  /** The verdict of the relay, for a program on a stack. It still works after the end. */
+  verdict?(): Verdict
   kill(signal: NodeJS.Signals): void
   /** True if the program, or one of its children, accepts TCP connections on this port. */
   listens(port: number): Promise<boolean>

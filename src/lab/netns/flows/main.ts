@@ -15,9 +15,9 @@ import { shortenSlice } from '../../../stack/machine/precise-alarm.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { flowNameWriter } from '../../state/flow-name-file.ts'
 import { LabDirectory } from '../../state/lab-directory.ts'
+import { EndStalls } from './end-stalls.ts'
 import { KernelNetwork } from './kernel-network.ts'
 import { FlowSockets } from './kernel-sockets.ts'
-import { SinkStalls } from './sink-stalls.ts'
 
 const shim = loadShim()
 // The loop has no protocols. It provides the timers, and the memory through which the sockets read and write.
@@ -28,7 +28,7 @@ const sockets = new FlowSockets(loop)
 const writeName = flowNameWriter(new LabDirectory(process.argv[2]!))
 const portsOfHosts = new Map<unknown, FlowPlace['datagramPorts']>()
 const carrier = new Socket({ fd: 3 })
-const stalls = new SinkStalls(deviation => server.send({ deviation }))
+const stalls = new EndStalls(line => server.send(line))
 const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {
   const network = new KernelNetwork(sockets, namespace!, deviation => server.send({ deviation }))
   if (!portsOfHosts.has(host)) portsOfHosts.set(host, new Map())
@@ -39,8 +39,8 @@ const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, ho
     nameConnection: writeName.bind(null, host!),
   }
   return {
-    openSink: async (order, onFlow) => stalls.watch(await openFlowSink(place, order, onFlow)),
-    openSource: async (order, onFlow) => new FlowSource(place, order, onFlow),
+    openSink: async (order, onFlow) => stalls.watch('sink', await openFlowSink(place, order, onFlow)),
+    openSource: async (order, onFlow) => stalls.watch('source', new FlowSource(place, order, onFlow)),
   }
 })
 carrier.on('close', () => process.exit())

@@ -12,6 +12,7 @@ import {
   CHANNEL_ANSWER_MS,
   ChannelClient,
   type NoteDeviation,
+  type NoteStall,
   silence,
 } from '../../../node/flows/channel-client.ts'
 import type { FlowNode, OpenSink, ReceivedFlow, SentFlow } from '../../../node/flows/orders.ts'
@@ -31,15 +32,17 @@ export class RealTimeNodes {
   private readonly topology: Topology
   private readonly running: RunningLab | null
   private readonly note: NoteDeviation
+  private readonly noteStall: NoteStall | undefined
   /** By the name of a stack, or by the title of a process for kernel hosts. */
   private readonly channels = new Map<string, Promise<ChannelClient>>()
   private readonly closing = new AbortController()
 
   /** @param running - null for a lab in this process */
-  constructor(topology: Topology, running: RunningLab | null, note: NoteDeviation) {
+  constructor(topology: Topology, running: RunningLab | null, note: NoteDeviation, noteStall?: NoteStall) {
     this.topology = topology
     this.running = running
     this.note = note
+    this.noteStall = noteStall
     this.hostEnds = running && new HostEnds(running)
     setMaxListeners(0, this.closing.signal)
   }
@@ -89,7 +92,7 @@ export class RealTimeNodes {
   private async connect(owner: string, isKernel: boolean): Promise<ChannelClient> {
     this.closing.signal.throwIfAborted()
     if (!isKernel) return new ChannelClient(await this.upgrade(owner), owner, this.note)
-    const channel = new ChannelClient(this.startProcess(), owner, this.note)
+    const channel = new ChannelClient(this.startProcess(), owner, this.note, this.noteStall)
     await channel.ready()
     return channel
   }

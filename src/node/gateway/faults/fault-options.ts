@@ -1,10 +1,12 @@
 /** Faults as users write them: the keys of `impair`, and destinations in `to`. It loads no stack. */
 
 import { StackError } from '../../../stack/base/errors.ts'
+import { ignoredSetting } from '../../../stack/base/ignored-setting.ts'
 import { readWord } from '../../../stack/base/text/json.ts'
 import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
-import { impairPlaces } from '../../config/impair-places.ts'
+import type { Deviations } from '../../../stack/streams/health/deviations.ts'
+import { impairPlaces, loneImpairKeys } from '../../config/impair-places.ts'
 import { impairWarnings, splitWords } from '../../config/impair-words.ts'
 import { withTrace } from '../../config/trace-file.ts'
 import { type DestinationRule, parseRule } from '../rules/rules.ts'
@@ -64,15 +66,27 @@ interface WrittenFaults {
 /** Keys on which others depend. An event with `keep=yes` may find them in force. */
 const MAY_BE_KEPT = { rate: true, jitter: true, reorder: true }
 
+/** Each set of values, with those that may be in force beside them. */
+const valuesOf = ({
+  faults = [],
+  modules = [],
+  events = [],
+}: WrittenFaults): [values: object, kept: object][] => [
+  ...[...faults, ...modules.map(module => impairPlaces(module)[0]?.[1] ?? {})].map(
+    (values): [object, object] => [values, {}],
+  ),
+  ...events.map(({ values, keeps }): [object, object] => [values, keeps ? MAY_BE_KEPT : {}]),
+]
+
 /** Gives the warnings that labs give for such values. */
-export function warnOfValues(
-  { faults = [], modules = [], events = [] }: WrittenFaults,
-  warn: WarnOfFault,
-): void {
-  const pushed = modules.map(module => impairPlaces(module)[0]?.[1] ?? {})
-  const texts = [
-    ...[...faults, ...pushed].flatMap(values => impairWarnings(values)),
-    ...events.flatMap(({ values, keeps }) => impairWarnings(values, keeps ? MAY_BE_KEPT : {})),
-  ]
-  for (const text of texts) warn('gateway.impair-value', `impair: ${text}`)
+export function warnOfValues(written: WrittenFaults, warn: WarnOfFault): void {
+  for (const [values, kept] of valuesOf(written))
+    for (const text of impairWarnings(values, kept)) warn('gateway.impair-value', `impair: ${text}`)
+}
+
+/** Puts the values that have no effect in a verdict. */
+export function noteIgnoredValues(written: WrittenFaults, deviations: Deviations): void {
+  for (const [values, kept] of valuesOf(written))
+    for (const { path, message } of loneImpairKeys({ impair: { ...kept, ...values } }))
+      deviations.note(ignoredSetting({ place: path.join('.'), text: message }))
 }

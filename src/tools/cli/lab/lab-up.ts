@@ -139,7 +139,12 @@ const MANY_STACKS = 50
 
 function adviseOnSharing({ name, mode, nodes, shareProcesses }: Topology, { out }: Invocation): void {
   const { length } = nodes.filter(({ kind, load, ownProcess }) => kind !== 'linux' && !load && !ownProcess)
-  if (mode === 'netns' && shareProcesses === undefined && length >= MANY_STACKS && !new LabDirectory(name).exists)
+  if (
+    mode === 'netns' &&
+    shareProcesses === undefined &&
+    length >= MANY_STACKS &&
+    !new LabDirectory(name).exists
+  )
     out.note(
       `${length} stacks get a process each; with --share-processes they start faster and need less memory`,
     )

@@ -1,12 +1,18 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import type { ChannelLine } from '../../../node/flows/channel.ts'
 import type { OpenSink } from '../../../node/flows/orders.ts'
-import { SinkStalls } from './sink-stalls.ts'
+import { EndStalls } from './end-stalls.ts'
 
 let nowMs = 0
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  vi.spyOn(performance, 'eventLoopUtilization').mockImplementation(() => ({
+    active: nowMs,
+    idle: 0,
+    utilization: 1,
+  }))
 })
 afterEach(() => {
   vi.useRealTimers()
@@ -27,21 +33,23 @@ function run(ms: number): void {
 }
 
 it('reports each long stall while a sink is open, also one just before its end', async () => {
-  const kinds: string[] = []
-  const stalls = new SinkStalls(({ kind }) => kinds.push(kind))
+  const lines: ChannelLine[] = []
+  const stalls = new EndStalls(line => lines.push(line))
   nowMs += 5_000
-  const [first, second] = [stalls.watch(makeSink()), stalls.watch(makeSink())]
+  const [first, second] = [stalls.watch('sink', makeSink()), stalls.watch('sink', makeSink())]
   run(1_000)
   nowMs += 60
   run(100)
-  expect(kinds).toEqual([])
 
   await first.close()
   nowMs += 500
   run(100)
-  expect(kinds).toEqual(['late'])
 
-  nowMs += 500
+  nowMs += 700
   await second.close()
-  expect([kinds, vi.getTimerCount()]).toEqual([['late', 'late'], 0])
+  expect(lines).toMatchObject([
+    { deviation: { kind: 'late', place: 'the sinks of kernel hosts', count: 2 } },
+    { stall: { longestMs: expect.closeTo(700, -2) } },
+  ])
+  expect(vi.getTimerCount()).toBe(0)
 })

@@ -1,0 +1,64 @@
+/** All that makes a lab unhealthy. `lab status` and the verdict of a measurement both read this list. */
+
+import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
+import { UNREAD_PLACE } from '../../stack/base/verdict-sum.ts'
+import { FABRIC } from '../topology/topology.ts'
+import type { LabStatus } from './status.ts'
+
+export interface Ailment extends Pick<Deviation, 'node' | 'place' | 'text'> {
+  /** `fault`: a node is stopped or paused. `code`: a user's code has failed. */
+  readonly cause: 'fault' | 'code' | 'other'
+}
+
+const HELPERS = {
+  cable: 'the process that impairs links',
+  router: 'the process that routes around faults',
+  gateway: 'the gateway of the uplink',
+} as const
+
+export function ailmentsOf(status: LabStatus): Ailment[] {
+  const found: Ailment[] = []
+  const add = (cause: Ailment['cause'], place: string, text: string, node?: string): void =>
+    void found.push({ cause, place, text, ...(node !== undefined && { node }) })
+  for (const { name, healthy, state, problem } of status.nodes) {
+    const isFaulted = problem === undefined && (state === 'stopped' || state === 'paused')
+    if (!healthy) add(isFaulted ? 'fault' : 'other', 'health', problem ?? `it is ${state}`, name)
+  }
+  for (const [key, title] of Object.entries(HELPERS))
+    if (status[key as keyof typeof HELPERS] === 'dead') add('other', title, 'it does not run')
+  if (status.cableProblem !== undefined) add('other', 'health', status.cableProblem, FABRIC)
+  for (const { node, module, packets } of status.wrongPackets ?? [])
+    add('other', module, `wrong-packets ${packets}`, node)
+  for (const text of status.queueFaults ?? []) add('code', 'queues', text)
+  for (const { node, stream, module } of status.failedModules ?? [])
+    add('code', `${stream}/${module}`, 'the module has failed', node)
+  for (const { name, problem } of status.machines ?? [])
+    if (problem !== undefined) add('other', `the machine ${name}`, problem)
+  if (status.halfApplied) add('other', 'links', 'a fault has reached only some machines')
+  return found
+}
+
+/** @param when - such as `after the measurement` */
+export const ailmentDeviation = (
+  { cause: _, text, ...where }: Ailment,
+  when: string,
+  lastMs: number,
+): Deviation => ({
+  ...{ kind: 'skipped', ...where, count: 1, unit: 'problem', lastMs },
+  text: `${when}: ${text}`,
+  remedy: '"putnext lab status" has the details; repair the lab, and repeat the run',
+})
+
+/** Whether a verdict reports this already, in other words. */
+export const isTold = ({ node, place, cause }: Ailment, { deviations }: Verdict): boolean =>
+  deviations.some(one =>
+    cause === 'code'
+      ? one.kind === 'code' && (node === undefined || one.node === node)
+      : one.node === node && one.place === (place === 'health' ? UNREAD_PLACE : place),
+  )
+
+/** The ill health that no process has reported in its own verdict, such as a program that has died. */
+export const untoldAilments = (status: LabStatus, lastMs: number): Deviation[] =>
+  ailmentsOf(status)
+    .filter(one => one.cause === 'other' && !isTold(one, status.verdict!))
+    .map(one => ailmentDeviation(one, 'in the lab', lastMs))

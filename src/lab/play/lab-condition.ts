@@ -1,0 +1,72 @@
+/** The faults and the ill health that a lab has before or after a measurement, as deviations. Pure. */
+
+import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
+import { placeKey } from '../../stack/base/verdict-sum.ts'
+import type { FileDifference } from '../file/events/differences.ts'
+import { ailmentDeviation, ailmentsOf, isTold } from '../inspect/ill-health.ts'
+import type { LabStatus } from '../inspect/status.ts'
+import { findLink, type LabAction, type Topology } from '../topology/topology.ts'
+
+/** The events that cause each kind of difference. A node that has died or failed by itself is ill instead. */
+const CAUSES: Readonly<Record<FileDifference['kind'], readonly LabAction[]>> = {
+  pause: ['pause'],
+  clock: ['clock'],
+  disk: ['disk'],
+  ended: ['kill', 'stop', 'power-off'],
+  failed: [],
+  cut: ['cut'],
+  impair: ['impair', 'clear'],
+  partition: ['partition'],
+}
+
+function isAskedFor({ kind, target }: FileDifference, topology: Topology): boolean {
+  const names = (word: string): boolean => word === target || findLink(topology, word)?.name === target
+  return (topology.events ?? []).some(
+    ({ action, targets }) => CAUSES[kind].includes(action) && (kind === 'partition' || targets.some(names)),
+  )
+}
+
+function faultsOf({ differences, nodes }: LabStatus): FileDifference[] {
+  const isDead = (target: string): boolean =>
+    nodes.some(({ name, state }) => name === target && state === 'dead')
+  return differences.filter(({ kind, target }) => kind !== 'failed' && !(kind === 'ended' && isDead(target)))
+}
+
+/**
+ * @param topology - with the events that were played
+ * @param verdict - of the measurement; what it says already is left out
+ * @param after - null if the lab has gone
+ */
+export function conditionDeviations(
+  topology: Topology,
+  verdict: Verdict,
+  before: LabStatus,
+  after: LabStatus | null,
+  lastMs: number,
+): Deviation[] {
+  const found = new Map<string, Deviation>()
+  const add = (one: Deviation): void => {
+    if (!found.has(placeKey(one))) found.set(placeKey(one), one)
+  }
+  const addFault = ({ kind, target, text }: FileDifference, when: string): void =>
+    add({
+      ...{ kind: 'skipped', place: `${target} (${kind})`.trim(), count: 1, unit: 'fault', lastMs },
+      text: `${when}: ${text}`,
+      remedy: `undo it with "putnext lab fault reset --lab ${topology.name}", or make it an event of the file`,
+    })
+  const addAilments = (status: LabStatus, when: string): void => {
+    for (const one of ailmentsOf(status)) {
+      if (one.cause === 'fault' || isTold(one, verdict)) continue
+      const isExpected = one.cause === 'code' && topology.expect?.includes('code')
+      add({ ...ailmentDeviation(one, when, lastMs), ...(isExpected && { kind: 'code' }) })
+    }
+  }
+  for (const fault of faultsOf(before)) addFault(fault, 'in force from before the measurement')
+  addAilments(before, 'before the measurement')
+  if (after !== null) {
+    for (const fault of faultsOf(after))
+      if (!isAskedFor(fault, topology)) addFault(fault, 'that no event asked for')
+    addAilments(after, 'after the measurement')
+  }
+  return [...found.values()]
+}

@@ -1,0 +1,99 @@
+/** Measures the times in which this thread stands still. It runs only during a measurement. */
+import type { Deviations, VerdictProbe } from '../../stack/streams/health/deviations.ts'
+
+/** Intervals between two looks while the thread works, and while it is idle, in ms. A stall may seem that much shorter. */
+const [BUSY_MS, IDLE_MS] = [25, 200]
+/** Time of work between two looks from which the thread counts as busy, in ms. */
+const WORK_MS = 0.5
+/** Shortest stall that is a deviation, in ms. */
+const STALL_MS = 100
+
+/** The watches of this thread share one timer, since a process may have hundreds of nodes. */
+const watches = new Set<(lateMs: number) => void>()
+let timer: NodeJS.Timeout | undefined
+let [dueMs, workedMs] = [0, 0]
+
+const activeMs = (): number => performance.eventLoopUtilization().active
+
+function look(): void {
+  clearTimeout(timer)
+  const nowMs = performance.now()
+  const ms = activeMs() - workedMs < WORK_MS ? IDLE_MS : BUSY_MS
+  for (const tell of watches) tell(Math.max(0, nowMs - dueMs))
+  dueMs = nowMs + ms
+  if (watches.size > 0) timer = setTimeout(look, ms).unref()
+  workedMs = activeMs()
+}
+
+export interface WatchedThread {
+  readonly place: string
+  /** Gets the figure and the deviations. */
+  readonly deviations: Deviations
+  /** Whether a pause that the user asked for explains a stall of the last `ms`. */
+  isExcused?(ms: number): boolean
+  /** False while the measurement has not depended on this thread. By default it does. */
+  matters?(): boolean
+}
+
+export class StallWatch {
+  /** The beginning of the measurement, in ms since 1970. */
+  readonly sinceMs: number
+  private readonly thread: WatchedThread
+  private longestMs = 0
+  /** Long stalls that are no deviations so far. */
+  private pending = 0
+  private lastMs = 0
+
+  constructor(thread: WatchedThread, sinceMs: number) {
+    this.thread = thread
+    this.sinceMs = sinceMs
+    look()
+    watches.add(this.take)
+    look()
+    thread.deviations.probes.add(this.probe)
+  }
+
+  /** Ends the watch. Its findings stay in the verdict. Idempotent. */
+  stop(): void {
+    if (!watches.has(this.take)) return
+    look()
+    watches.delete(this.take)
+    this.report()
+    if (watches.size === 0) clearTimeout(timer)
+  }
+
+  /** Ends the watch, and takes its figure out of the verdict. */
+  close(): void {
+    this.stop()
+    this.thread.deviations.probes.delete(this.probe)
+  }
+
+  private readonly take = (lateMs: number): void => {
+    if (this.thread.isExcused?.(lateMs)) return
+    this.longestMs = Math.max(this.longestMs, Math.round(lateMs))
+    if (lateMs < STALL_MS) return
+    this.pending++
+    this.lastMs = Date.now()
+  }
+
+  private readonly probe: VerdictProbe = () => {
+    if (watches.has(this.take)) {
+      // After a stall, a request may come before the timer.
+      if (performance.now() > dueMs) look()
+      this.report()
+    }
+    return { stalls: [{ place: this.thread.place, sinceMs: this.sinceMs, longestMs: this.longestMs }] }
+  }
+
+  private report(): void {
+    const { thread, pending: count, lastMs } = this
+    if (count === 0 || thread.matters?.() === false) return
+    this.pending = 0
+    thread.deviations.note({
+      ...{ kind: 'late', place: thread.place, count, unit: 'stall', lastMs },
+      text: `of ${count === 1 ? '' : 'up to '}${(this.longestMs / 1_000).toFixed(2)} s during the measurement`,
+      remedy:
+        'stop other work on the machine, look for code that blocks, or simulate the lab in virtual time',
+    })
+  }
+}

@@ -1,0 +1,23 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { SweepInputs } from './inputs.ts'
+import { planSweep } from './plan.ts'
+
+it('marks each run if all values of a variable give the same lab', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'putnext-inputs-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(
+    join(folder, 'l.yaml'),
+    `{ version: 1, name: l, variables: { near: 1ms, usual: 1ms, one: 1mbit }, nodes: { a: {}, b: {} },
+       defaults: { link: { impair: { delay: $usual } } },
+       links: [{ endpoints: [a, b], impair: { delay: $near, rate: $one } }] }`,
+  )
+  const plan = planSweep({ near: '1ms,2ms', usual: '3ms,4ms', one: '2mbit' }, [1])
+  const inputs = new SweepInputs(join(folder, 'l.yaml'), { mode: 'sim' })
+  for (const combination of plan.combinations) inputs.labOf(combination)
+  inputs.findIdleVariables(plan.values)
+  for (const combination of plan.combinations)
+    expect(inputs.labOf(combination).ignored).toMatchObject([{ place: '--set usual' }])
+})
