@@ -106,11 +106,9 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   refuse(checkNodes(placed))
   if (input.modules === undefined) refuse(queueComplaints(input))
   const notices: FileNotice[] = [
-    ...unused.map(key => ({
-      path: ['variables', key],
-      message: `is not used: write $${key} somewhere`,
-      isIgnored: options.variables?.[key] !== undefined,
-    })),
+    ...advice(
+      unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
+    ),
     ...advice(unitlessNumbers(file.value)),
     ...ignored(loneImpairKeys(file.value)),
     ...advice(tinyBursts(file.value)),

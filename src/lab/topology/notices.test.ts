@@ -16,7 +16,6 @@ it('counts ignored and replaced settings, in the modes that ignore them', () => 
   expect(placesOf(keys)).toEqual([])
   expect(placesOf(keys, { mode: 'inproc' })).toEqual(['nodes.a.congestion', 'the kernel host a'])
   expect(placesOf({ links: [{ endpoints: ['a', 'b'], impair: { gap: 3 } }] })).toEqual(['links.0.impair.gap'])
-  expect(placesOf({ variables: { x: 1 } }, { variables: { x: '2' } })).toEqual(['variables.x'])
 })
 
 it('does not count advice', () => {

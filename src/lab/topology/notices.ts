@@ -20,6 +20,8 @@ export const ignored = (remarks: readonly Complaint[]): FileNotice[] =>
 export const withIgnored = (topology: Topology, more: readonly IgnoredSetting[]): Topology =>
   more.length === 0 ? topology : { ...topology, ignored: [...(topology.ignored ?? []), ...more] }
 
+const REMEDY = 'change or remove the setting; a file for several modes can accept it with "expect: [skipped]"'
+
 export const HOST_REPLACED = 'a single-process lab replaces it with a stack, and does not run its programs'
 
 /** The deviations with which every run of the lab begins. Without events, no result depends on a kernel host. */
@@ -29,5 +31,5 @@ export function ignoredDeviations(
 ): Deviation[] {
   const hosts = mode === 'netns' || events === undefined ? [] : nodes.filter(({ kind }) => kind === 'linux')
   const replaced = hosts.map(({ name }) => ({ place: `the kernel host ${name}`, text: HOST_REPLACED }))
-  return [...ignored, ...replaced].map(one => ({ ...ignoredSetting(one), lastMs }))
+  return [...ignored, ...replaced].map(one => ({ ...ignoredSetting(one), remedy: REMEDY, lastMs }))
 }

@@ -17,8 +17,7 @@ export const ignoredSetting = ({ place, text }: IgnoredSetting): Omit<Deviation,
   count: 1,
   unit: UNIT,
   text: `not honoured: ${text}`,
-  remedy:
-    'change or remove the setting; a lab file that is meant for several modes may say "expect: [skipped]"',
+  remedy: 'change or remove the setting',
 })
 
 export const isIgnoredSetting = ({ kind, unit }: Deviation): boolean => kind === 'skipped' && unit === UNIT
