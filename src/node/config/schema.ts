@@ -355,9 +355,9 @@ const limits = v.strictObject({
   ),
   reassemblyBytes: v.pipe(
     v.optional(size(65_536, 2 ** 30)),
-    described('Maximum memory for fragment reassembly, from 64KiB to 1GiB (1MiB)'),
+    described('Maximum memory for fragment reassembly, from 64KiB to 1GiB (4MiB)'),
   ),
-  reassemblyDatagrams: v.optional(integer(2, 65_536, 'Maximum number of incomplete datagrams (512)')),
+  reassemblyDatagrams: v.optional(integer(2, 65_536, 'Maximum number of incomplete datagrams (4096)')),
   reassemblyTimeout: v.pipe(
     v.optional(duration(30_000, 60_000)),
     described('Time to wait for all fragments of a datagram, from 30s to 60s (30s)'),

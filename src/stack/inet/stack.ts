@@ -373,15 +373,12 @@ export class InetStack {
   }
 
   /** Sets the limits of IP. Those that are left out get their defaults again. @throws StackError */
-  setLimits(
-    hopLimit?: number,
-    errorsPerSecond = RATE_LIMIT_DEFAULTS.perSecond,
-    { reassembly }: IpOptions = {},
-  ): void {
+  setLimits(hopLimit?: number, errorsPerSecond?: number, { reassembly }: IpOptions = {}): void {
     this.ip.reassembly.setLimits(reassembly)
     if (hopLimit === undefined) resetHopLimit(this.ip)
     else this.setHopLimit(hopLimit)
-    this.setErrorLimit({ perSecond: errorsPerSecond })
+    this.setErrorLimit({ perSecond: errorsPerSecond ?? RATE_LIMIT_DEFAULTS.perSecond })
+    this.ip.errorLimit.isDefault = errorsPerSecond === undefined
   }
 
   /** Sets the ephemeral port range. */

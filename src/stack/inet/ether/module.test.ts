@@ -173,8 +173,21 @@ describe('ether: packets down', () => {
 
   it('no packet that waits outlives the link', () => {
     for (let i = 1; i < 200; i++) f.send(udp, pattern(900), { remote: `192.0.2.${3 + (i % 3)}` })
-    expect(f.counted('waiting-dropped')).toBe(199 - 3 * 64)
+    expect(f.counted('waiting-dropped')).toBe(0)
     f.eth.stream.remove(f.eth.stream.find('ether'))
+  })
+
+  it.each([
+    ['one silent neighbour', 1],
+    ['many', 200],
+  ])('a flood for %s leaves memory, and room for one that answers', (_whom, count) => {
+    for (let i = 0; i < 6_000; i++) f.send(udp, pattern(200), { remote: `192.0.2.${10 + (i % count)}` })
+    expect(f.counted('waiting-dropped')).toBeGreaterThan(0)
+    expect(f.test.arena.fullness).toBeLessThan(85)
+    f.send(udp, pattern(20), { remote: PEER })
+    f.frames()
+    f.bring(ETHERTYPE_ARP, arp(ARP_REPLY, PEER, OURS))
+    expect(f.frames().map(({ to }) => to)).toEqual([PEER_MAC])
   })
 })
 

@@ -270,10 +270,10 @@ describe.each([FOUR, SIX])('filter: fragments of $from', ends => {
 
   it('wait for their first in bounded numbers, and not for long', () => {
     forwarding('accept')
-    for (let id = 0; id < 100; id++) passed(piece(80, 24, 64, id))
+    for (let id = 0; id < 1_060; id++) passed(piece(80, 24, 64, id))
     expect(router.filter.counters['fragment-without-first']).toBe(36)
     router.wait(3_000)
-    expect(router.filter.counters['fragment-without-first']).toBe(100)
+    expect(router.filter.counters['fragment-without-first']).toBe(1_060)
   })
 })
 

@@ -14,8 +14,9 @@ import type { RuleCounter } from './rules/rule-set.ts'
 /** Verdicts that are kept. A new one replaces the one in its slot. */
 const SLOTS = 4_096
 const VERDICT_SECONDS = 30
-/** Fragments that wait for their first one, and for how long. */
-const WAITING_MAX = 64
+/** Most fragments that wait for their first one, the most if the arena is not roomy, and for how long. */
+const WAITING_MAX = 1_024
+const WAITING_BUSY_MAX = 64
 const WAITING_SECONDS = 2
 
 /** Words of a slot: 64 bits of a keyed hash in place of the key, the expiry, the verdict, and the datagram's end. */
@@ -111,7 +112,7 @@ export class FragmentVerdicts {
 
   /** Keeps the fragment of the last {@link find}. @param mp - consumed */
   hold(mp: Mblk, nowSeconds: number, resume: (mp: Mblk) => void): void {
-    if (this.waiting.length === WAITING_MAX) this.dropOldest()
+    if (this.waiting.length >= (mp.dblk.arena.isRoomy ? WAITING_MAX : WAITING_BUSY_MAX)) this.dropOldest()
     // Without a holder, the message is not freed if the module that passed it fails.
     mp.at = null
     this.waiting.push({ mp, tag: this.tag, expires: nowSeconds + WAITING_SECONDS, resume })

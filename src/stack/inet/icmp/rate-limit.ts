@@ -26,6 +26,13 @@ export const RATE_LIMIT_DEFAULTS: RateLimitOptions = {
 /** Number of destination groups. Each group has a separate token bucket. */
 export const BUCKETS = 256
 const SECOND_US = 1_000_000
+/**
+ * A bucket for the errors "too big" that the others refuse. Linux does not limit these errors at all, because TCP
+ * stalls without them. RFC 4443 §2.4 f asks for some limit.
+ */
+const TOO_BIG = BUCKETS + 1
+const TOO_BIG_PER_SECOND = 100_000
+const TOO_BIG_BURST = 16_384
 
 /**
  * Limits the rate of outgoing ICMP errors with token buckets. The stack has one bucket, and so does each group of
@@ -33,11 +40,13 @@ const SECOND_US = 1_000_000
  */
 export class RateLimit {
   private limits: RateLimitOptions
+  /** False once a user has set the limits, which then hold for all errors. @internal */
+  isDefault = true
   private readonly random: Random
   private readonly seed: number
-  /** Token count and last refill time per bucket. The last bucket is the stack-wide one. */
-  private readonly tokens = new Float64Array(BUCKETS + 1)
-  private readonly looked = new Float64Array(BUCKETS + 1)
+  /** Token count and last refill time per bucket. The stack-wide bucket follows those of the groups. */
+  private readonly tokens = new Float64Array(TOO_BIG + 1)
+  private readonly looked = new Float64Array(TOO_BIG + 1)
 
   constructor(limits: RateLimitOptions, random: Random) {
     this.limits = limits
@@ -52,12 +61,14 @@ export class RateLimit {
 
   configure(limits: RateLimitOptions): void {
     this.limits = limits
+    this.isDefault = false
     this.refill()
   }
 
   private refill(): void {
     this.tokens.fill(this.limits.perDestinationBurst)
     this.tokens[BUCKETS] = this.limits.burst
+    this.tokens[TOO_BIG] = TOO_BIG_BURST
   }
 
   /**
@@ -74,6 +85,14 @@ export class RateLimit {
     this.tokens[group]!--
     // Randomize the cost of each error: a measurable shared limit reveals which ports are open (CVE-2020-25705).
     this.tokens[BUCKETS]! -= 1 + 0.5 * this.random.unit()
+    return true
+  }
+
+  /** Whether an error "too big" may leave although {@link allow} has refused it, and if so counts it. @internal */
+  allowTooBig(now: Instant): boolean {
+    this.look(TOO_BIG, TOO_BIG_PER_SECOND, TOO_BIG_BURST, now)
+    if (!this.isDefault || this.tokens[TOO_BIG]! < 1) return false
+    this.tokens[TOO_BIG]!--
     return true
   }
 

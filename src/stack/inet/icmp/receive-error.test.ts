@@ -356,8 +356,8 @@ describe('icmp/receive-error', () => {
     })
 
     it('the cache is bounded', () => {
-      for (let i = 0; i < 1_000; i++) fixture.ip.pathMtu.set(0, 0, 0xffff, i, 1_400, 0)
-      expect((mtuTo() as unknown[]).length).toBeLessThanOrEqual(256)
+      for (let i = 0; i < 20_000; i++) fixture.ip.pathMtu.set(0, 0, 0xffff, i, 1_400, 0)
+      expect((mtuTo() as unknown[]).length).toBeLessThanOrEqual(8_192)
     })
   })
 

@@ -100,7 +100,10 @@ export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, z
     ip.counters['icmp-error-suppressed']++
     return freemsg(mp)
   }
-  if (!ip.errorLimit.allow(path.to0 ^ path.to1 ^ path.to3, ip.now())) {
+  const { errorLimit } = ip
+  const now = ip.now()
+  const isInRate = errorLimit.allow(path.to0 ^ path.to1 ^ path.to3, now)
+  if (!isInRate && !(error === ERROR_TOO_BIG && errorLimit.allowTooBig(now))) {
     ip.counters['icmp-error-rate-limited']++
     return freemsg(mp)
   }

@@ -103,10 +103,10 @@ export function fragmentMemory(
   return { bytesHigh: bytes, bytesLow: share, sourceBytes: share }
 }
 
-/** The default limits of reassembly. If no limit of memory is set, a stack takes an eighth of its arena, up to 1 MiB. */
+/** The default limits of reassembly. If no limit of memory is set, a stack takes an eighth of its arena, up to 4 MiB. */
 export const REASSEMBLY_LIMITS: ReassemblyLimits = {
   ...fragmentMemory(256 * 1024),
-  datagrams: 512,
+  datagrams: 4_096,
   fragments: 128,
   timeout: seconds(30),
 }
@@ -128,8 +128,8 @@ export interface ReassemblyOptions {
 
 /** A fragment that pins more than this multiple of its size is copied into smaller blocks. */
 const WASTE_MAX = 2
-/** The largest default for the memory. One datagram of 64 KiB can pin 512 KiB in its fragments. */
-const DEFAULT_BYTES_MAX = 2 ** 20
+/** The largest default for the memory: Linux's `ipfrag_high_thresh`. */
+const DEFAULT_BYTES_MAX = 4 * 1024 * 1024
 
 /** @throws StackError `ERR_BAD_CONFIG` */
 function withDefaults(given: Partial<ReassemblyLimits> = {}, arenaBytes = 0): ReassemblyLimits {

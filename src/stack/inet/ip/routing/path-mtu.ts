@@ -5,13 +5,13 @@
 import { formatAddress, fromWords, isMapped } from '../../../base/address/address.ts'
 
 /** Cache capacity. The entry closest to expiry is evicted first. */
-export const PATH_MTU_ENTRIES = 256
+export const PATH_MTU_ENTRIES = 8_192
 /**
  * Smallest accepted IPv4 path MTU. A smaller claim is treated as an attempt to make us send only headers. In case the
  * claim is true, routers may fragment our packets on such a path.
  */
 export const PATH_MTU_MIN4 = 552
-const WAYS = 4
+const WAYS = 8
 const SETS = PATH_MTU_ENTRIES / WAYS
 export const PATH_MTU_LIFETIME_S = 600
 /** RFC 1191 §7.1: if a router reports no MTU, use the largest of these below the packet's size. */
@@ -27,12 +27,13 @@ class Entry {
   w2 = 0
   w3 = 0
   mtu = 0
-  /** Expiry time in seconds on the stack's clock. 0 if the entry is free. */
+  /** Expiry time in seconds on the stack's clock. */
   expiresAt = 0
 }
 
 export class PathMtuCache {
-  private readonly entries: readonly Entry[] = Array.from({ length: PATH_MTU_ENTRIES }, () => new Entry())
+  /** By number. An entry is made when it is first needed, since most stacks never learn a path's MTU. */
+  private readonly entries = new Map<number, Entry>()
   private readonly seed: number
 
   /** @param seed - secret, so that an attacker cannot choose addresses that displace one another */
@@ -44,7 +45,8 @@ export class PathMtuCache {
   find(w0: number, w1: number, w2: number, w3: number, nowSeconds: number): number {
     const start = this.start(w0, w1, w2, w3)
     for (let i = start; i < start + WAYS; i++) {
-      const entry = this.entries[i]!
+      const entry = this.entries.get(i)
+      if (entry === undefined) break
       if (entry.w3 !== w3 || entry.w2 !== w2 || entry.w1 !== w1 || entry.w0 !== w0) continue
       if (entry.expiresAt > nowSeconds) return i
     }
@@ -52,25 +54,16 @@ export class PathMtuCache {
   }
 
   mtu(index: number): number {
-    return this.entries[index]!.mtu
+    return this.entries.get(index)!.mtu
   }
 
   expiresAt(index: number): number {
-    return this.entries[index]!.expiresAt
+    return this.entries.get(index)!.expiresAt
   }
 
   /** @returns the entry's expiry time, in seconds */
   set(w0: number, w1: number, w2: number, w3: number, mtu: number, nowSeconds: number): number {
-    const start = this.start(w0, w1, w2, w3)
-    let entry = this.entries[start]!
-    for (let i = start; i < start + WAYS; i++) {
-      const each = this.entries[i]!
-      if (each.w3 === w3 && each.w2 === w2 && each.w1 === w1 && each.w0 === w0) {
-        entry = each
-        break
-      }
-      if (each.expiresAt < entry.expiresAt) entry = each
-    }
+    const entry = this.entryFor(w0, w1, w2, w3)
     entry.w0 = w0
     entry.w1 = w1
     entry.w2 = w2
@@ -80,13 +73,26 @@ export class PathMtuCache {
     return entry.expiresAt
   }
 
+  /** The address's own entry, or else a new one, or else the one of its set that expires first. */
+  private entryFor(w0: number, w1: number, w2: number, w3: number): Entry {
+    const start = this.start(w0, w1, w2, w3)
+    let oldest: Entry | null = null
+    for (let i = start; i < start + WAYS; i++) {
+      if (!this.entries.has(i)) return this.entries.set(i, new Entry()).get(i)!
+      const each = this.entries.get(i)!
+      if (each.w3 === w3 && each.w2 === w2 && each.w1 === w1 && each.w0 === w0) return each
+      if (oldest === null || each.expiresAt < oldest.expiresAt) oldest = each
+    }
+    return oldest!
+  }
+
   clear(): void {
-    for (const entry of this.entries) entry.expiresAt = 0
+    this.entries.clear()
   }
 
   /** The current entries, for display. */
   describe(nowSeconds: number): { destination: string; mtu: number; expiresInSeconds: number }[] {
-    return this.entries
+    return [...this.entries.values()]
       .filter(entry => entry.expiresAt > nowSeconds)
       .map(({ w0, w1, w2, w3, mtu, expiresAt }) => ({
         destination: formatAddress(fromWords(isMapped(w0, w1, w2) ? 4 : 6, w0, w1, w2, w3)),
