@@ -35,12 +35,12 @@ function faultsOf({ differences, nodes }: LabStatus): FileDifference[] {
 /**
  * @param topology - with the events that were played
  * @param verdict - of the measurement; what it says already is left out
- * @param after - null if the lab has gone
+ * @param before - null if it could not be read, and so is `after`
  */
 export function conditionDeviations(
   topology: Topology,
   verdict: Verdict,
-  before: LabStatus,
+  before: LabStatus | null,
   after: LabStatus | null,
   lastMs: number,
 ): Deviation[] {
@@ -61,8 +61,10 @@ export function conditionDeviations(
       add({ ...ailmentDeviation(one, when, lastMs), ...(isExpected && { kind: 'code' }) })
     }
   }
-  for (const fault of faultsOf(before)) addFault(fault, 'in force from before the measurement')
-  addAilments(before, 'before the measurement')
+  if (before !== null) {
+    for (const fault of faultsOf(before)) addFault(fault, 'in force from before the measurement')
+    addAilments(before, 'before the measurement')
+  }
   if (after !== null) {
     for (const fault of faultsOf(after))
       if (!isAskedFor(fault, topology)) addFault(fault, 'that no event asked for')

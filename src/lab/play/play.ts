@@ -6,7 +6,7 @@ import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { checkVerdict, unreadVerdict, VerdictError } from '../../stack/base/verdict-rules.ts'
 import { verdictBetween } from '../../stack/base/verdict-span.ts'
-import { deviationKey, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
+import { CLEAN_VERDICT, deviationKey, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { Deviations } from '../../stack/streams/health/deviations.ts'
 import { eventText, eventWords } from '../file/events/events.ts'
@@ -93,8 +93,9 @@ export async function playEvents(
     noted.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
   for (const event of events) if (!isPlayable(event, topology)) skip(event, 'it needs --mode sim')
   const directory = lab.running?.directory ?? new LabDirectory(topology.name)
-  const readStatus = (): Promise<LabStatus> =>
-    lab.running ? labStatus(lab.running) : inprocStatus(directory, topology)
+  // A lab that cannot be read gets a verdict that says so.
+  const readStatus = (): Promise<LabStatus | null> =>
+    (lab.running ? labStatus(lab.running) : inprocStatus(directory, topology)).catch(() => null)
   const first = await readStatus()
   const stalls = new PlayedStalls(lab.running)
   const id = lab.running?.summary().id
@@ -134,8 +135,7 @@ export async function playEvents(
     workloads.close()
     return stalls.stop()
   })
-  const isGone = (): boolean => lab.running?.summary().id !== id
-  const last = isGone() ? null : await readStatus().catch(error => (isGone() ? null : Promise.reject(error)))
+  const last = lab.running?.summary().id === id ? await readStatus() : null
   const ofLab = verdictOfPlay(topology, lab.wasUp ?? false, first, last)
   const verdict = stalls.complete(uniteVerdicts([ofLab, noted.read()]))
   // A module that failed before the first event is missing from this verdict, and from the measurement too.
@@ -185,18 +185,19 @@ async function askFault(
   return queueFault ?? (await askFailedModules(directory, topology.nodes)).map(labFailureText)[0]
 }
 
-/** @param last - null if the lab has gone */
+/** A status is null if it could not be read. */
 function verdictOfPlay(
   topology: Topology,
   wasUp: boolean,
-  first: LabStatus,
+  first: LabStatus | null,
   last: LabStatus | null,
 ): Verdict {
   const now = Date.now()
   // Code that failed or was skipped while a lab started for a measurement belongs to that measurement.
   const isPast = (one: Deviation): boolean =>
     !isIgnoredSetting(one) && (wasUp || (one.kind !== 'code' && one.kind !== 'skipped'))
-  const before = { ...first.verdict!, deviations: first.verdict!.deviations.filter(isPast) }
+  const start = first?.verdict ?? CLEAN_VERDICT
+  const before = { ...start, deviations: start.deviations.filter(isPast) }
   const span = verdictBetween(before, last?.verdict ?? unreadVerdict(now))
   // A lab in namespaces knows only the settings of the command that started it.
   const known = new Set(span.deviations.map(deviationKey))
