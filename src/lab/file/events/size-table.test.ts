@@ -28,6 +28,20 @@ describe('a table of sizes', () => {
       'Web search,\n"bytes","cdf"\n"1000","0%"\n10000, 50%,\n1000000,100%\n,\n',
     ],
     ['semicolons and decimal commas', 'Größe;Anteil\r\n1000;0\r\n10000;0,5\r\n1000000;1\r\n'],
+    ...['# KB  share', 'sizeKB,cdf', 'size_kb cdf', '// flow size [kB]\tCDF', '# Sizes are in kilobytes.']
+      .concat('# KB F', '# CDF, sizes in KB', 'SizeInKBytes;p', '# unit: kB\nsize cdf', 'size cdf # in KB')
+      .map(header => [header, `${header}\n1 0\n10 0.5\n1000 1`]),
+    ['megabytes', '"size (MB)","cdf (%)"\n0.001,0\n0.010,50\n1.000,100'],
+    ['bits', '# kbit share\n8 0\n80 0.5\n8000 1'],
+    ['units on the values', '1000B 0 %\n10 kB 50 %\n1MB 100 %'],
+    ['columns in another order', '# cdf kB\n0 1\n0.5 10\n1 1000'],
+    ['other columns', ',pdf,cdf_bytes,cdf,size,note\n0,0,0,0,1000\n1,.5,.1,.5,10000,a b\n2,.5,1,1,1e6,'],
+    ['a column of labels', 'app,bytes,cdf\nweb,1000,0\nweb,10000,0.5\nweb,1000000,1'],
+    ["Homa's mean", `255250.0\n${plain}`],
+    ['three decimals', '1000.000 0.000\n10000.000 0.500\n1000000.000 1.000'],
+    ...['CDF of web search, mean 1.6 MB', 'Packets were captured at 10 Gbit/s', 'most flows have a few KB']
+      .concat('CDF from packet traces', 'sizes in bytes, converted from packets', 'originally in KB', 'CDF sizes')
+      .map(prose => [prose, `# ${prose}\n${plain}`]),
     ['a byte-order mark', `\uFEFF${plain}`],
     ['UTF-16', Buffer.from(`\uFEFF${plain.replaceAll('\n', '\r\n')}`, 'utf16le')],
   ])('is read with %s', (_, table) => {
@@ -42,7 +56,23 @@ describe('a table of sizes', () => {
     ['', 'web.txt:1: the table is empty'],
     ['6 1 0\n13 1 1', 'web.txt:1: three columns'],
     ['6,1,0\n13,1,1', 'web.txt:1: three columns'],
-    ['size_KB,cdf\n10,1', 'web.txt:1: the header says "KB"'],
+    ['# size (packets) cdf\n10 1', 'web.txt:1: the sizes count "packets"'],
+    ['# size in packets of 1460 bytes\n10 1', 'web.txt:1: the sizes count "packets"'],
+    ['Mb,cdf\n10,1', 'web.txt:1: "Mb" may be bits or bytes'],
+    ['size (x1000),cdf\n10,1', 'web.txt:1: "x1000" is not a unit'],
+    ['# in units of 100 bytes\n10 1', 'web.txt:1: "100 bytes" is not a unit'],
+    ['# sizes in KB\nbytes cdf\n10 1', 'web.txt:2: this says "bytes", but line 1 says "KB"'],
+    ['# sizes in KB (1 KB = 1024 bytes)\n10 1', 'for 1,024, write KiB'],
+    ['# KB against the share of flows\n10 1', 'web.txt:1: "KB" may be the unit'],
+    ['size,cdf a,cdf b\n10,1,1', 'web.txt:1: the columns "cdf a" and "cdf b" both fit'],
+    ['size count\n10 30\n20 100', 'web.txt:1: the column "count" is not cumulative'],
+    ['10 0.2\n20 0.3\n30 0.5', 'These add up to the whole'],
+    ['10 0.5\n20 100%', 'web.txt:1: 0.5 may be a fraction or a percentage'],
+    ['5\n1000 0.5\n2000 1', "web.txt:1: a single number must be the table's mean"],
+    ['500\t0%\n10.000\t100%', 'web.txt:2: the point in the size may separate thousands'],
+    ...['"1,000",1', '1,000,1', '1,000 1', '1,000;1', '1,000, 1'].map(line => [line, 'the comma in the size']),
+    ['1 000 1', 'the blank in the size'],
+    ['1000,0,5\n2000,1', 'web.txt:1: commas separate both'],
     ['1.000;0,5\n2.000;1', 'web.txt:1: the point in the size may separate thousands'],
     ['10 0.5\nmany 1', 'web.txt:2: not a size and a share'],
     ['-10 1', 'web.txt:1: not a size and a share'],
@@ -54,6 +84,11 @@ describe('a table of sizes', () => {
     ['10 1\n'.repeat(4_097), 'web.txt:4097: a table has at most 4096 points'],
   ])('is refused at its line: %#', (table, message) => {
     expect(() => labWith(table)).toThrow(message)
+  })
+
+  it('knows binary units', () => {
+    for (const unit of ['KiB', 'kibibytes'])
+      expect(labWith(`size (${unit}),cdf\n2,1`).events![0]!.sizes).toEqual([[2_048, 1]])
   })
 
   it('must be a file, and only a lab file can name one', () => {

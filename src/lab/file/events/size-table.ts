@@ -3,46 +3,236 @@
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { SizeTable } from '../../../node/flows/orders.ts'
+import { parseBytes } from '../../../stack/base/text/size.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { SOCKET_SAFE } from '../../../stack/host/socket-file.ts'
+import { type Columns, cellsOf, columnsOf, isNotCumulative, namesShares } from './size-columns.ts'
+import { bytesOfUnit, declaredUnits, mentionedUnits, unitsInName } from './size-units.ts'
+import { meanBytes } from './workload-plan.ts'
 import { FLOW_BYTES_MAX } from './workload-values.ts'
 
 /** Most points of a table. */
 const POINTS_MAX = 4_096
+/** Most characters of a line without its comment, and of the part of a comment that is searched for a unit. */
+const LINE_MAX = 1_000
+/** Most words of a comment that may be a header, although it does not name the columns one by one. */
+const HEADER_WORDS_MAX = 8
 /** Relative error of the last share, for tables whose shares were summed up in floating point. */
 const ROUNDING = 1e-6
+/** Relative error of a mean in the first line. Its author may not have interpolated. */
+const MEAN_ERROR = 0.25
 
 const FORMAT = 'each line has a size in bytes and the share of the flows up to that size, as "10000 0.15"'
-const NUMBER = String.raw`(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?`
-const POINT = new RegExp(String.raw`^(${NUMBER})(?:\s*[,;]\s*|\s+)(${NUMBER})\s*%?$`, 'i')
-/** A spreadsheet with decimal commas separates its columns otherwise. */
-const COMMA_POINT = /^(\d+)(?:\s*;\s*|\s+)(\d+,\d+)\s*%?$/
-const THREE_COLUMNS = new RegExp(String.raw`^${NUMBER}(?:[,;\s]+${NUMBER}){2}$`, 'i')
-/** Units in a header that would make each size wrong by a factor. */
-const OTHER_UNIT =
-  /(?<![a-z])(?:[kmg]i?b(?:ytes?)?|(?:kilo|mega)bytes?|bits?|packets?|pkts?|segments?)(?![a-z])/i
+const NUMBER = String.raw`(?:\d+,\d+|\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?`
+const SIZE = new RegExp(`^(${NUMBER})([a-z]*)$`, 'i')
+const SHARE = new RegExp(`^(${NUMBER})(%?)$`, 'i')
+const GROUPED = /^[1-9]\d{0,2}([.,'’_\s])\d{3}(?:\1\d{3})*(?:(?!\1)[.,]\d+)?[a-z]*$/i
+const MARKS: Readonly<Record<string, string>> = { '.': 'point', ',': 'comma' }
 
-/** A line without its comment, and without the quotes and empty cells of a spreadsheet. */
-const contentOf = (line: string): string =>
-  line.replace(/(#|\/\/).*|"/g, '').replace(/^[\s,;]+|[\s,;]+$/g, '')
+interface Row {
+  readonly line: number
+  readonly text: string
+  readonly cells: readonly string[]
+}
 
-/** @throws RangeError without a place */
-function pointOf(text: string, before: SizeTable[number] | undefined): [bytes: number, share: number] {
-  if (/^\d{1,3}\.\d{3}\s*;/.test(text))
-    throw new RangeError('the point in the size may separate thousands: write the size with digits only')
-  const [, size, part] = POINT.exec(text) ?? COMMA_POINT.exec(text) ?? []
-  if (THREE_COLUMNS.test(text) && size === undefined)
-    throw new RangeError(
-      `three columns, as for ns-2, whose sizes often count packets; convert the table, so that ${FORMAT}`,
+/** A comment, or a line of words above the numbers. */
+interface Remark {
+  readonly line: number
+  readonly text: string
+  readonly isComment: boolean
+}
+
+type Header = Columns & Remark
+
+class Mistake extends RangeError {
+  readonly line: number
+
+  constructor({ line }: { readonly line: number }, message: string) {
+    super(message)
+    this.line = line
+  }
+}
+
+/** Gives a line to the errors of `read`. */
+function at<T>(place: { readonly line: number }, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw new Mistake(place, (error as Error).message)
+  }
+}
+
+const numberOf = (text: string): number => Number(text.replace(',', '.'))
+const isWhole = (share: number, ends = [1, 100]): boolean =>
+  ends.some(end => Math.abs(share / end - 1) <= ROUNDING)
+
+function linesOf(content: string): { rows: Row[]; remarks: Remark[] } {
+  const rows: Row[] = []
+  const remarks: Remark[] = []
+  for (const [i, whole] of content.split(/\r?\n/).entries()) {
+    const [line, end] = [i + 1, whole.search(/#|\/\/|$/)]
+    const [text, comment] = [whole.slice(0, end).trim(), whole.slice(end).replace(/^[#/\s]+/, '')]
+    if (comment !== '') remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
+    if (!/[^\s,;"]/.test(text)) continue
+    if (text.length > LINE_MAX) throw new Mistake({ line }, `the line is too long: ${FORMAT}`)
+    const row = { line, text, cells: cellsOf(text) }
+    // A column of labels may come first.
+    const isLabelled = (): boolean =>
+      row.cells.filter(cell => SIZE.test(cell) || SHARE.test(cell)).length > 1 &&
+      headerOf(remarks.slice(-1), [row]) !== null
+    if (rows.length === 0 && /^[\s,;"]*[\p{L}([%]/u.test(text) && !isLabelled())
+      remarks.push({ line, text, isComment: false })
+    else if (rows.push(row) > POINTS_MAX)
+      throw new Mistake(row, `a table has at most ${POINTS_MAX} points; leave some out`)
+  }
+  return { rows, remarks }
+}
+
+const widthOf = (rows: readonly Row[]): number => Math.max(...rows.map(({ cells }) => cells.length))
+
+/** The last line above the numbers that names their columns. */
+function headerOf(remarks: readonly Remark[], rows: readonly Row[]): Header | null {
+  const width = widthOf(rows)
+  const endsWhole = (column: number): boolean =>
+    isWhole(Number.parseFloat(rows.at(-1)!.cells[column]?.replace(',', '.') ?? ''))
+  for (const remark of remarks.filter(({ line }) => line < rows[0]!.line).reverse()) {
+    const columns = at(remark, () => columnsOf(remark.text, width))
+    if (columns === null) continue
+    const isProse = remark.isComment && columns.names.some(name => name.split(' ').length > 4)
+    // "CDF, sizes in KB" is a title.
+    const isTitle = width === 2 && columns.share === 0 && !endsWhole(0) && endsWhole(1)
+    if (!isProse && !isTitle) return { ...columns, ...remark }
+  }
+  return null
+}
+
+/** The bytes in one unit of a size that has none of its own. */
+function unitOf(remarks: readonly Remark[], header: Header | null, firstLine: number): number {
+  const said = remarks.flatMap(({ line, text, isComment }) => {
+    const isNames = line < firstLine && (!isComment || text.split(/\s+/).length <= 2)
+    const units =
+      text === header?.text
+        ? unitsInName(header.names[header.size]!)
+        : [...declaredUnits(text), ...(isNames ? mentionedUnits(text) : [])]
+    return units.map(unit => ({ line, unit, bytes: at({ line }, () => bytesOfUnit(unit)) }))
+  })
+  const [first] = said
+  const other = said.find(({ bytes }) => bytes !== first!.bytes)
+  if (other !== undefined)
+    throw new Mistake(other, `this says "${other.unit}", but line ${first!.line} says "${first!.unit}": keep one`)
+  const binary = remarks.find(({ text }) => /\b1,?024 ?(?:b|bytes)\b|= ?1,?024\b/i.test(text))
+  if (binary !== undefined && first !== undefined && first.bytes % 1_000 === 0)
+    throw new Mistake(binary, `"${first.unit}" counts in thousands: for 1,024, write KiB or MiB`)
+  if (first !== undefined) return first.bytes
+  for (const { line, text } of remarks) {
+    const isShort = line < firstLine && text.split(/\s+/).length <= HEADER_WORDS_MAX
+    const mayBeHeader = isShort && text !== header?.text && (namesShares(text) || /\t|  /.test(text))
+    const unit = mayBeHeader ? mentionedUnits(text).find(one => !/^(?:bytes?|bit)$/i.test(one)) : undefined
+    if (unit !== undefined)
+      throw new Mistake(
+        { line },
+        `"${unit}" may be the unit of the sizes: name the columns below this line, as "bytes share" or "kB share"`,
+      )
+  }
+  return 1
+}
+
+/** Explains why a line has more cells than the table has columns. */
+function surplusText({ text, cells }: Row): string {
+  const hasCommas = cells.join() === text.replace(/\s|,+$/g, '')
+  if (/^[1-9]\d{0,2}$/.test(cells[0]!) && /^\d{3}$/.test(cells[1]!))
+    return `the ${hasCommas ? 'comma' : 'blank'} in the size may separate thousands: write the size with digits only`
+  const columns = `${cells.length === 3 ? 'three' : cells.length} columns`
+  if (cells.length > 3 && !hasCommas) return `${columns}: name them in a header, as "size count cdf"`
+  const ns2 = `${columns}, as for ns-2, whose sizes often count packets; convert the table, so that ${FORMAT}`
+  const mayBeDecimal = hasCommas && cells.every(cell => /^\d+%?$/.test(cell))
+  return `${ns2}, or name the columns${mayBeDecimal ? '. If a comma is a decimal comma, write a point' : ''}`
+}
+
+function checkWidth(rows: readonly Row[]): void {
+  const wide = rows.find(({ cells }) => cells.length > 2)
+  if (wide === undefined) return
+  const isDecimal = /^\d+,\s?\d+,\d+%?$/.test(wide.text) && rows.some(({ cells }) => cells.length === 2)
+  throw new Mistake(
+    wide,
+    isDecimal && !/^\d{1,3},\d{3},/.test(wide.text)
+      ? 'commas separate both the columns and the decimals: write a decimal point, as "10000,0.15"'
+      : surplusText(wide),
+  )
+}
+
+function sizesOf(rows: readonly Row[], column: number, unitBytes: number): number[] {
+  const cellOf = ({ cells }: Row): string => cells[column] ?? ''
+  // Beside 0.125 or 1500.000, the point in 10.000 is a decimal point too.
+  const hasDecimals = rows.map(cellOf).some(cell => /^\d+\.\d+[a-z]*$/i.test(cell) && !GROUPED.test(cell))
+  return rows.map(row => {
+    const [cell, mark] = [cellOf(row), GROUPED.exec(cellOf(row))?.[1]]
+    const [, number, unit] = SIZE.exec(cell) ?? []
+    if (mark !== undefined && !(mark === '.' && hasDecimals && number !== undefined))
+      throw new Mistake(
+        row,
+        `the ${MARKS[mark] ?? 'gap'} in the size may separate thousands: write ${cell} with digits only, ` +
+          'or with another number of decimals',
+      )
+    if (number === undefined) throw new Mistake(row, `not a size and a share: ${FORMAT}`)
+    const own = /^[kmgt]i?$/i.test(unit!) ? parseBytes(`1${unit}`) : null
+    const factor = unit === '' ? unitBytes : (own ?? at(row, () => bytesOfUnit(unit!)))
+    const bytes = factor === 1 ? numberOf(number) : Number((numberOf(number) * factor).toPrecision(15))
+    if (bytes > FLOW_BYTES_MAX) throw new Mistake(row, `a flow has at most 1 TiB, not ${bytes} bytes`)
+    return bytes
+  })
+}
+
+/** @returns shares that end at 1 */
+function sharesOf(rows: readonly Row[], column: number): number[] {
+  const isPercent = rows.some(({ cells }) => cells[column]?.endsWith('%'))
+  const shares = rows.map(row => {
+    const [, number, sign] = SHARE.exec(row.cells[column] ?? '') ?? []
+    if (number === undefined) throw new Mistake(row, `not a size and a share: ${FORMAT}`)
+    const share = numberOf(number)
+    if (isPercent && sign === '' && share > 0 && share <= 1)
+      throw new Mistake(row, `${number} may be a fraction or a percentage: write all shares with %, or none`)
+    return share
+  })
+  const advice = isWhole(shares.reduce((sum, share) => sum + share))
+    ? `. These add up to the whole: sum them, as with awk '{print $1, sum += $2}'`
+    : ''
+  const [fall, whole] = [shares.findIndex((share, i) => share < shares[i - 1]!), shares.at(-1)!]
+  if (fall > 0)
+    throw new Mistake(
+      rows[fall]!,
+      `the shares fall from ${shares[fall - 1]} to ${shares[fall]}, but they are cumulative: ${FORMAT}${advice}`,
     )
-  if (size === undefined) throw new RangeError(`not a size and a share: ${FORMAT}`)
-  const [bytes, share] = [Number(size), Number(part!.replace(',', '.'))]
-  if (bytes > FLOW_BYTES_MAX) throw new RangeError(`a flow has at most 1 TiB, not ${size} bytes`)
-  if (before !== undefined && bytes < before[0])
-    throw new RangeError(`the sizes fall from ${before[0]} to ${bytes}: sort the lines by size`)
-  if (before !== undefined && share < before[1])
-    throw new RangeError(`the shares fall from ${before[1]} to ${share}, but they are cumulative: ${FORMAT}`)
-  return [bytes, share]
+  if (!isWhole(whole, isPercent ? [100] : undefined))
+    throw new Mistake(rows.at(-1)!, `the last share is ${whole}, and must be 1 or 100 %: ${FORMAT}${advice}`)
+  return shares.map(share => share / whole)
+}
+
+function parseTable(content: string): SizeTable {
+  const { rows, remarks } = linesOf(content)
+  // Homa's tables begin with their mean.
+  const mean = rows.length > 1 && /^\d[\d.e+]*$/i.test(rows[0]!.text) ? rows.shift()! : null
+  if (rows.length === 0) throw new Mistake({ line: 1 }, `the table is empty: ${FORMAT}`)
+  const header = headerOf(remarks, rows)
+  if (header === null) checkWidth(rows)
+  else if (isNotCumulative(header.names[header.share]!))
+    throw new Mistake(header, `the column "${header.names[header.share]}" is not cumulative, but ${FORMAT}`)
+  const unitBytes = unitOf(remarks, header, rows[0]!.line)
+  const sizes = sizesOf(rows, header?.size ?? 0, unitBytes)
+  const fall = sizes.findIndex((bytes, i) => bytes < sizes[i - 1]!)
+  if (fall > 0)
+    throw new Mistake(
+      rows[fall]!,
+      `the sizes fall from ${sizes[fall - 1]} to ${sizes[fall]}: sort the lines by size`,
+    )
+  const table = sharesOf(rows, header?.share ?? 1).map((share, i) => [sizes[i]!, share] as const)
+  if (mean !== null && !(Math.abs((Number(mean.text) * unitBytes) / meanBytes(table) - 1) <= MEAN_ERROR))
+    throw new Mistake(
+      mean,
+      `a single number must be the table's mean, which is ${Math.round(meanBytes(table))} bytes with sizes ` +
+        'interpolated between the lines: check the unit, then give this line a share or leave it out',
+    )
+  return table
 }
 
 /** @throws RangeError with the line of the first mistake; StackError if the file cannot be read */
@@ -51,28 +241,9 @@ export function readSizeTable(file: string, directory: string): SizeTable {
   // A pipe without a writer would block for ever, and a lab file is read more than once.
   if (existsSync(path) && statSync(path, SOCKET_SAFE).isFIFO())
     throw new RangeError(`${file} is a pipe; save the table in a file`)
-  const points: [bytes: number, share: number][] = []
-  let last = { place: `${file}:1`, text: '' }
-  for (const [i, line] of readTextFile(path).split(/\r?\n/).entries()) {
-    const [place, text] = [`${file}:${i + 1}`, contentOf(line)]
-    if (text === '') continue
-    if (points.length === 0 && /^\p{L}/u.test(text)) {
-      const unit = OTHER_UNIT.exec(text)?.[0]
-      if (unit !== undefined) throw new RangeError(`${place}: the header says "${unit}", but ${FORMAT}`)
-      continue
-    }
-    try {
-      points.push(pointOf(text, points.at(-1)))
-    } catch (error) {
-      throw new RangeError(`${place}: ${(error as Error).message}`)
-    }
-    if (points.length > POINTS_MAX)
-      throw new RangeError(`${place}: a table has at most ${POINTS_MAX} points; leave some out`)
-    last = { place, text }
+  try {
+    return parseTable(readTextFile(path))
+  } catch (error) {
+    throw error instanceof Mistake ? new RangeError(`${file}:${error.line}: ${error.message}`) : error
   }
-  const whole = points.at(-1)?.[1]
-  if (whole === undefined) throw new RangeError(`${last.place}: the table is empty: ${FORMAT}`)
-  if (!(last.text.endsWith('%') ? [100] : [1, 100]).some(end => Math.abs(whole / end - 1) <= ROUNDING))
-    throw new RangeError(`${last.place}: the last share is ${whole}, and must be 1 or 100 %: ${FORMAT}`)
-  return points.map(([bytes, share]) => [bytes, share / whole])
 }
