@@ -2,10 +2,10 @@
 
 import { dirname } from 'node:path'
 import * as v from 'valibot'
-import { loadTraces } from '../../node/config/config.ts'
 import { loneImpairKeys, tinyBursts } from '../../node/config/impair-places.ts'
 import { unitlessNumbers } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
+import { TraceFiles } from '../../node/config/trace-file.ts'
 import { type ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
@@ -18,6 +18,7 @@ import { bypassedStacks } from './bypassed-stacks.ts'
 import { asCopy } from './copies.ts'
 import { droppedByEvents } from './events/dropped-by-events.ts'
 import { expandLab } from './expand/expand.ts'
+import { chargeEvents, chargeNodesAndLinks, copiesIn } from './expand/extent.ts'
 import { applyDefaults } from './expand/node-defaults.ts'
 import { spellOutRanges } from './expand/ranges.ts'
 import { idleKeys } from './key-support.ts'
@@ -71,7 +72,8 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   const running = mode === 'netns' ? options.running : undefined
   const input = asCopy(written, lab => options.portOffset ?? running?.(lab)?.portOffset ?? 0, options.name)
   const directory = options.directory ?? '.'
-  refuse(loadTraces(input, directory))
+  refuse(chargeEvents(input.events ?? [], directory, file.budget))
+  refuse(new TraceFiles(directory, file.budget).load(input, copiesIn(input, mode)))
   const { links, complaints: ofLinks } = placeLinkModules(input, directory)
   const { topology: expanded, complaints: misfits } = expandLab(
     { ...input, links },
@@ -152,7 +154,9 @@ export function readInput(
  * the file.
  */
 function inputOf(file: ConfigFile): { input: LabInput; refuse(complaints: readonly Complaint[]): void } {
-  const whole = applyDefaults(file.check(labSchema(), servicesInLab()), file.value as LabInput)
+  const checked = file.check(labSchema(), servicesInLab())
+  file.refuse(chargeNodesAndLinks(checked, file.budget))
+  const whole = applyDefaults(checked, file.value as LabInput)
   const ofRanges: Complaint[] = []
   const { input, asWritten } = spellOutRanges(
     whole.input,

@@ -2,9 +2,11 @@
  * The `variables` of a lab file. They are replaced within the words and texts that YAML has read, so a value never
  * changes the structure of the file, and every message keeps its line.
  */
-import { type Document, isMap, isNode, isScalar, type Node, type Scalar, visit } from 'yaml'
+import { type Document, isAlias, isMap, isScalar, type Node, type Scalar, visit } from 'yaml'
+import { type ExpansionBudget, overBudget } from '../../node/config/budget.ts'
 import { refuseNodeFile } from '../../node/config/file-kind.ts'
 import { ConfigFile } from '../../node/config/yaml-reader.ts'
+import type { YamlFault } from '../../node/config/yaml-syntax.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { labSchema } from './plugin-settings.ts'
@@ -27,13 +29,37 @@ const USE = new RegExp(`\\$(?:\\$|(\\w+)|${OPEN}(\\w+)${CLOSE})`, 'g')
 const hideBraces = (text: string): string =>
   text.replace(/\$\$|\$\{(\w+)\}/g, (whole, name) => (name === undefined ? whole : `$${OPEN}${name}${CLOSE}`))
 
+/** Most variables that wait for each other's values. */
+const CHAIN_MAX = 500
+
+class Refusal extends Error {
+  readonly fault: YamlFault
+
+  constructor({ range }: Scalar, message: string) {
+    super(message)
+    this.fault = { offset: range?.[0] ?? 0, message }
+  }
+}
+
+/** The node that each alias stands for. The library would search the whole document for each. */
+function aliasedNodes(document: Document): Map<unknown, Node | undefined> {
+  const [anchors, aliased] = [new Map<string, Node>(), new Map<unknown, Node | undefined>()]
+  visit(document, {
+    Node(_, node) {
+      if (isAlias(node)) aliased.set(node, anchors.get(node.source))
+      else if (node.anchor !== undefined) anchors.set(node.anchor, node)
+    },
+  })
+  return aliased
+}
+
 class Replacer {
   readonly values = new Map<string, string>()
   /** Names whose value is not their default. */
   readonly changed = new Set<string>()
   private readonly used = new Set<string>()
   /** Defaults as they are written, until their own variables are replaced. */
-  private readonly pending = new Map<string, string>()
+  private readonly pending = new Map<string, Scalar>()
   private readonly given: Variables
 
   constructor(given: Variables) {
@@ -44,39 +70,53 @@ class Replacer {
     return [...this.values.keys()].filter(name => !this.used.has(name))
   }
 
-  edit(document: Document): void {
+  edit(document: Document, budget: ExpansionBudget): YamlFault[] {
     const declared = isMap(document.contents) ? document.get('variables', true) : undefined
+    const items = isMap(declared) ? declared.items : []
+    const aliased = items.some(({ value }) => isAlias(value)) ? aliasedNodes(document) : null
     // The schema refuses what is skipped here.
-    for (const { key, value } of isMap(declared) ? declared.items : []) {
-      if (!isScalar(key) || !isNode(value)) continue
-      const [name, written] = [textOf(key), 'resolve' in value ? value.resolve(document) : value]
-      if (isScalar(written)) this.pending.set(name, textOf(written))
+    for (const { key, value } of items) {
+      const written = aliased?.get(value) ?? value
+      if (isScalar(key) && isScalar(written)) this.pending.set(textOf(key), written)
     }
-    for (const name of this.pending.keys()) this.settle(name)
-    visit(document, {
-      Node: (_, node: Node) => {
-        if (isScalar(node) && typeof node.value === 'string')
-          retype(node, this.replaceIn(node.value), document)
-      },
-    })
+    try {
+      for (const name of this.pending.keys()) this.settle(name, budget, 0)
+      visit(document, {
+        Scalar: (_, node) => {
+          if (typeof node.value === 'string') retype(node, this.replaceIn(node.value, node, budget, 0), document)
+        },
+      })
+      return []
+    } catch (error) {
+      if (error instanceof Refusal) return [error.fault]
+      throw error
+    }
   }
 
   /** Finds a value at its first use, so that a default may use a variable that is declared after it. */
-  private settle(name: string): void {
+  private settle(name: string, budget: ExpansionBudget, depth: number): void {
     const written = this.pending.get(name)
     if (written === undefined) return
+    if (depth >= CHAIN_MAX)
+      throw new Refusal(
+        written,
+        `more than ${CHAIN_MAX} variables wait for each other here: declare each above those that use it`,
+      )
     this.pending.delete(name)
-    const usual = this.replaceIn(written)
+    const usual = this.replaceIn(textOf(written), written, budget, depth + 1)
     this.values.set(name, Object.hasOwn(this.given, name) ? this.given[name]! : usual)
     if (this.values.get(name) !== usual) this.changed.add(name)
   }
 
-  private replaceIn(text: string): string {
+  private replaceIn(text: string, place: Scalar, budget: ExpansionBudget, depth: number): string {
     return text.replace(USE, (whole, bare?: string, braced?: string) => {
       const name = bare ?? braced ?? ''
       this.used.add(name)
-      this.settle(name)
-      return this.values.get(name) ?? (braced === undefined ? whole : `\${${braced}}`)
+      this.settle(name, budget, depth)
+      const value = this.values.get(name)
+      if (!budget.spend(value?.length ?? 0))
+        throw new Refusal(place, overBudget(`the variable ${name}`, 'shorten it, or use it less often'))
+      return value ?? (braced === undefined ? whole : `\${${braced}}`)
     })
   }
 }
@@ -104,7 +144,7 @@ function retype(scalar: Scalar, text: string, { schema, options }: Document): vo
 export function readWithVariables(name: string, text: string, given: Variables = {}): FileWithVariables {
   const replacer = new Replacer(given)
   const file = text.includes('variables')
-    ? new ConfigFile(name, hideBraces(text), document => replacer.edit(document))
+    ? new ConfigFile(name, hideBraces(text), (document, budget) => replacer.edit(document, budget))
     : new ConfigFile(name, text)
   refuseNodeFile(file, labSchema())
   const { values, changed, unused } = replacer

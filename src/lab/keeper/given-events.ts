@@ -1,9 +1,12 @@
 /** Reads the events that a program gives to its lab. Their paths are relative to its working directory. */
 import { resolve } from 'node:path'
+import { ExpansionBudget } from '../../node/config/budget.ts'
 import { loadTraces } from '../../node/config/config.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readEvent } from '../file/events/events.ts'
+import { sizeTablesIn } from '../file/events/size-table.ts'
 import { withTwinNumber } from '../file/events/workload-plan.ts'
+import { chargeEvents } from '../file/expand/extent.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 
 /** An event as in a lab file: `{ 'at 1s': 'cut a--b' }`. */
@@ -12,7 +15,7 @@ export type WrittenEvent = Readonly<Record<string, string>>
 /** @returns copies in which each `trace=` is followed by that file's data */
 export function withTraces(written: readonly WrittenEvent[]): WrittenEvent[] {
   const events = written.map(event => ({ ...event }))
-  const [mistake] = loadTraces({ events }, '.')
+  const mistake = chargeEvents(events, '.', new ExpansionBudget())[0] ?? loadTraces({ events }, '.')[0]
   if (mistake !== undefined) throw new StackError('ERR_BAD_ARGUMENT', mistake.message)
   return events
 }
@@ -27,10 +30,11 @@ export function readGivenEvents(written: readonly WrittenEvent[], topology: Topo
       hint: "write play([{ 'at 1s': 'cut a--b' }]); for options alone, write play(undefined, { signal })",
     })
   const directory = resolve()
+  const tables = sizeTablesIn(directory)
   const events: LabEvent[] = []
   for (const [when, what] of withTraces(written).flatMap(Object.entries))
     try {
-      const event = withTwinNumber(readEvent(when, what, topology, directory), events)
+      const event = withTwinNumber(readEvent(when, what, topology, tables), events)
       events.push('file' in event.options ? { ...event, directory } : event)
     } catch (error) {
       throw error instanceof RangeError

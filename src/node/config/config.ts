@@ -5,7 +5,7 @@ import { refuseLabFile } from './file-kind.ts'
 import { idleImpairKeys } from './impair-places.ts'
 import { contradictions, validNodeConfig, withOwnFile } from './meaning.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
-import { loadTraces } from './trace-file.ts'
+import { TraceFiles } from './trace-file.ts'
 import { ConfigFile, problemText } from './yaml-reader.ts'
 
 export { readTextFile as readConfigText } from '../../stack/host/file/text-file.ts'
@@ -52,7 +52,9 @@ export function parseNodeConfig(text: string, file: string, local?: LocalFile): 
   if (local !== undefined) refuseLabFile(document)
   const config = document.check(nodeSchema())
   if (local !== undefined) {
-    for (const content of [document.value, config]) document.refuse(loadTraces(content, local.directory))
+    const traces = new TraceFiles(local.directory, document.budget)
+    document.refuse(traces.load(document.value))
+    document.refuse(traces.load(config, () => 0))
     for (const { path, message } of idleImpairKeys(document.value))
       local.warn?.(problemText(file, document.problem(path, message)))
   }

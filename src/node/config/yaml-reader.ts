@@ -16,6 +16,7 @@ import {
 } from 'yaml'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean, nearest, suggestion } from '../../stack/base/text/did-you-mean.ts'
+import { ExpansionBudget } from './budget.ts'
 import { type KeyPath as ConfigPath, findMisplaced, knownKeys, unknownKeys } from './schema-keys.ts'
 import { PROBLEMS_MAX, parseYaml, slipIn, type YamlFault } from './yaml-syntax.ts'
 import { plainValue, readValues } from './yaml-values.ts'
@@ -55,6 +56,9 @@ export class ConfigError extends StackError {
   }
 }
 
+/** Most mistakes whose places are looked up. A range repeats one mistake for each of its nodes or links. */
+const MISTAKES_MAX = 4_096
+
 /** A parsed file that keeps the source position of every value. @internal */
 export class ConfigFile {
   readonly name: string
@@ -62,16 +66,17 @@ export class ConfigFile {
   value: unknown = null
   /** The content before any schema has been applied. */
   readonly read: unknown
+  readonly budget: ExpansionBudget = new ExpansionBudget()
   private readonly document: Document
   private readonly root: Node | null
   private readonly lines: LineCounter
 
   /**
    * @param name - file name as the user gave it, for messages
-   * @param edit - may change the document before its values are read
+   * @param edit - may change the document before its values are read, and returns the mistakes that it finds
    * @throws {@link ConfigError} if the text is not YAML or has a duplicate key
    */
-  constructor(name: string, text: string, edit?: (document: Document) => void) {
+  constructor(name: string, text: string, edit?: (document: Document, budget: ExpansionBudget) => YamlFault[]) {
     this.name = name
     const { document, faults, lines } = parseYaml(text)
     this.lines = lines
@@ -79,8 +84,9 @@ export class ConfigFile {
     if (document === null) throw this.errorOf(faults)
     this.document = document
     if (this.root === null) throw this.errorOf([{ offset: 0, message: emptyText(text) }])
-    edit?.(document)
-    const values = readValues(document)
+    const ofEdit = edit?.(document, this.budget) ?? []
+    if (ofEdit.length > 0) throw this.errorOf(ofEdit)
+    const values = readValues(document, this.budget)
     if (values.faults.length > 0) throw this.errorOf(values.faults)
     this.read = values.value
   }
@@ -148,11 +154,9 @@ export class ConfigFile {
 
   /** @throws {@link ConfigError} unless the list is empty */
   refuse(mistakes: readonly { readonly path: ConfigPath; readonly message: string }[]): void {
-    if (mistakes.length > 0)
-      throw new ConfigError(
-        this.name,
-        distinct(mistakes.map(({ path, message }) => this.problem(path, message))),
-      )
+    if (mistakes.length === 0) return
+    const problems = mistakes.slice(0, MISTAKES_MAX).map(({ path, message }) => this.problem(path, message))
+    throw new ConfigError(this.name, distinct(problems), mistakes.length - MISTAKES_MAX)
   }
 
   /**

@@ -22,6 +22,7 @@ import {
   type YAMLMap,
 } from 'yaml'
 import { UNREADABLE } from '../../stack/host/file/text-file.ts'
+import { type ExpansionBudget, overBudget, VALUE_CHARACTERS } from './budget.ts'
 import { formsAt, isClosed, type KeyPath } from './schema-keys.ts'
 import { DEPTH_MAX, PROBLEMS_MAX, type YamlFault } from './yaml-syntax.ts'
 
@@ -62,7 +63,7 @@ const isTemplate = (pair: Pair): boolean =>
   offsetOf(pair.value) > offsetOf(pair.key)
 
 /** @returns a value for {@link plainValue} */
-export function readValues(parsed: Document): {
+export function readValues(parsed: Document, budget: ExpansionBudget): {
   readonly value: unknown
   readonly faults: readonly YamlFault[]
 } {
@@ -74,7 +75,7 @@ export function readValues(parsed: Document): {
   const document = parsed.clone()
   // Else the library warns of keys that are collections, which may stand under an extension.
   document.options.logLevel = 'error'
-  const nodes = replaceAliases(document, report)
+  const nodes = replaceAliases(document, budget, report)
   for (const node of nodes) if (isMap(node)) checkKeys(node, report)
   for (const node of [...nodes].filter(isScalar)) {
     const { value, source, tag } = node
@@ -117,7 +118,7 @@ export function plainValue(read: unknown, schema: unknown, path: KeyPath, prefer
 }
 
 /** Replaces each alias with the node that it names. @returns the set of all nodes */
-function replaceAliases(document: Document, report: Report): Set<Node> {
+function replaceAliases(document: Document, budget: ExpansionBudget, report: Report): Set<Node> {
   const nodes = new Set<Node>()
   const anchors = new Map<string, Node>()
   let repeated = 0
@@ -146,6 +147,8 @@ function replaceAliases(document: Document, report: Report): Set<Node> {
         if (node.anchor !== undefined) anchors.set(node.anchor, node)
       } else if (role !== 'key' && ++repeated > REPEATED_MAX)
         return stop(`too much is repeated by aliases: at most ${REPEATED_MAX} values`)
+      else if (!budget.spend(1 + (isScalar(node) ? String(node.value).length / VALUE_CHARACTERS : 0)))
+        return stop(overBudget('this alias', 'repeat less text'))
       const isTooDeep = isCollection(node) && path.filter(isCollection).length >= DEPTH_MAX
       return isTooDeep ? stop(`nested too deeply: at most ${DEPTH_MAX} levels`) : undefined
     },

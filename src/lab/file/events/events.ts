@@ -13,11 +13,12 @@ import {
   type LabAction,
   type LabEvent,
   linkChoice,
+  nodeIndex,
   nodeOf,
   type Topology,
 } from '../../topology/topology.ts'
 import { labActions, rulesOf } from './actions.ts'
-import { readSizeTable } from './size-table.ts'
+import type { SizeTables } from './size-table.ts'
 import { checkWorkloadWords } from './workload-options.ts'
 import { nodesIn } from './workload-pairs.ts'
 import { isWorkload } from './workload-plan.ts'
@@ -41,10 +42,10 @@ export function withPresetKey(words: readonly string[]): string[] {
  * Parses one event.
  * @param when - such as `at 5s`
  * @param what - such as `impair n1--n2 delay=20ms`
- * @param directory - the folder of the lab file; without it, an event cannot name a table of sizes
+ * @param tables - those of the lab file's folder; without them, an event cannot name a table of sizes
  * @throws RangeError that says what is wrong; StackError if a table of sizes cannot be read
  */
-export function readEvent(when: string, what: string, topology: Topology, directory?: string): LabEvent {
+export function readEvent(when: string, what: string, topology: Topology, tables?: SizeTables): LabEvent {
   const atMs = when.startsWith('at ') ? readTimeMs(when.slice(3).trim()) : null
   if (atMs === null) throw new RangeError(`"${when}" is not a time: write "at 5s"`)
   const [first = '', ...written] = splitWords(what)
@@ -55,7 +56,8 @@ export function readEvent(when: string, what: string, topology: Topology, direct
       `there is no event "${action}"; ${didYouMean(actionWord(action), [...labActions().keys()])}`,
     )
   const named = words.filter(word => !word.includes('='))
-  const targets = named.map(name => findLink(topology, name)?.name ?? name)
+  const isOfLink = rulesOf(action).targets[0] === 'link' && named.length === 1
+  const targets = isOfLink ? named.map(name => findLink(topology, name)?.name ?? name) : named
   const pairs = words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s) as [string, string])
   const { for: time, ...options } = Object.fromEntries(pairs)
   const event = {
@@ -65,7 +67,7 @@ export function readEvent(when: string, what: string, topology: Topology, direct
     options,
     ...(time === undefined ? {} : { forMs: readDuration(action, time) }),
     ...(action === 'impair' && options['trace'] ? { restartsTrace: true as const } : {}),
-    ...(action === 'flows' && 'sizes' in options ? { sizes: tableOf(options['sizes']!, directory) } : {}),
+    ...(action === 'flows' && 'sizes' in options ? { sizes: tableOf(options['sizes']!, tables) } : {}),
   }
   if (isWorkload(event))
     checkWorkloadWords(
@@ -77,14 +79,14 @@ export function readEvent(when: string, what: string, topology: Topology, direct
   return event
 }
 
-function tableOf(file: string, directory: string | undefined): SizeTable {
-  if (directory === undefined)
+function tableOf(file: string, tables: SizeTables | undefined): SizeTable {
+  if (tables === undefined)
     throw new RangeError(
       'flows: only a lab file can name a table of sizes: put the event there, or write "size="',
     )
   if (file === '' || parseBytes(file) >= 0)
     throw new RangeError('flows: "sizes" names a file, as "sizes=web.txt"; for one size, write "size=64KiB"')
-  return readSizeTable(file, directory)
+  return tables(file)
 }
 
 function readDuration(action: LabAction, text: string): number {
@@ -120,7 +122,7 @@ function checkTargets({ action, targets }: LabEvent, topology: Topology): void {
     kind === 'ranges' ? nodesIn(target) : kind === 'groups' ? target.split(',') : [target],
   )
   for (const name of names)
-    if (!known.includes(name))
+    if (kind === 'link' ? !known.includes(name) : nodeIndex(topology, name) < 0)
       throw new RangeError(
         (kind === 'link' && linkChoice(topology, name)) ||
           `${action}: there is no ${kind === 'link' ? 'link' : 'node'} "${name}"${suggestion(name, known)}`,

@@ -72,7 +72,7 @@ function linesOf(content: string): { rows: Row[]; remarks: Remark[] } {
   for (const [i, whole] of content.split(/\r?\n/).entries()) {
     const [line, end] = [i + 1, whole.search(/#|\/\/|$/)]
     const [text, comment] = [whole.slice(0, end).trim(), whole.slice(end).replace(/^[#/\s]+/, '')]
-    if (comment !== '') remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
+    if (comment !== '' && remarks.length < 2 * POINTS_MAX) remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
     if (!/[^\s,;"]/.test(text)) continue
     if (text.length > LINE_MAX) throw new Mistake({ line }, `the line is too long: ${FORMAT}`)
     const row = { line, text, cells: cellsOf(text) }
@@ -235,15 +235,28 @@ function parseTable(content: string): SizeTable {
   return table
 }
 
-/** @throws RangeError with the line of the first mistake; StackError if the file cannot be read */
-export function readSizeTable(file: string, directory: string): SizeTable {
-  const path = resolve(directory, file)
+function readSizeTable(file: string, path: string): SizeTable | Error {
   // A pipe without a writer would block for ever, and a lab file is read more than once.
   if (existsSync(path) && statSync(path, SOCKET_SAFE).isFIFO())
-    throw new RangeError(`${file} is a pipe; save the table in a file`)
+    return new RangeError(`${file} is a pipe; save the table in a file`)
   try {
     return parseTable(readTextFile(path))
   } catch (error) {
-    throw error instanceof Mistake ? new RangeError(`${file}:${error.line}: ${error.message}`) : error
+    return error instanceof Mistake ? new RangeError(`${file}:${error.line}: ${error.message}`) : (error as Error)
+  }
+}
+
+/** @throws RangeError with the line of a mistake; StackError if the file cannot be read */
+export type SizeTables = (file: string) => SizeTable
+
+/** Reads each table once. */
+export function sizeTablesIn(directory: string): SizeTables {
+  const known = new Map<string, SizeTable | Error>()
+  return file => {
+    const path = resolve(directory, file)
+    const table = known.get(path) ?? readSizeTable(file, path)
+    known.set(path, table)
+    if (table instanceof Error) throw table
+    return table
   }
 }

@@ -31,6 +31,7 @@ import {
 } from '../../topology/topology.ts'
 import { dependencyCircle } from '../dependencies.ts'
 import { readEvent } from '../events/events.ts'
+import { type SizeTables, sizeTablesIn } from '../events/size-table.ts'
 import { withTwinNumber } from '../events/workload-plan.ts'
 import { placeAddresses } from './chosen-addresses.ts'
 import { checkDirections } from './directions.ts'
@@ -62,13 +63,14 @@ export function expandLab(
   directory: string,
   before?: GivenNumbers,
 ): Expanded {
-  const anew = expand(input, mode, directory, new Numbers())
+  const tables = sizeTablesIn(directory)
+  const anew = expand(input, mode, tables, new Numbers())
   if (before === undefined || anew.complaints.length > 0) return anew
-  const alike = expand(input, mode, directory, new Numbers(stillNeeded(before, anew.topology.numbers!)))
+  const alike = expand(input, mode, tables, new Numbers(stillNeeded(before, anew.topology.numbers!)))
   return alike.complaints.length > 0 ? anew : alike
 }
 
-function expand(input: LabInput, mode: LabMode, directory: string, numbers: Numbers): Expanded {
+function expand(input: LabInput, mode: LabMode, tables: SizeTables, numbers: Numbers): Expanded {
   const complaints: Complaint[] = []
   const complain = (path: LabKeyPath, message: string): void => {
     complaints.push({ path, message })
@@ -114,7 +116,7 @@ function expand(input: LabInput, mode: LabMode, directory: string, numbers: Numb
   checkNodes(topology, complain)
   checkAddresses(topology, complain)
   for (const [link, place] of places) checkDirections(topology, link, ['links', place], complain)
-  const events = expandEvents(input, topology, directory, complain)
+  const events = expandEvents(input, topology, tables, complain)
   const routed = expandRoutes(input, topology, places, complain)
   return { topology: events.length === 0 ? routed : { ...routed, events }, complaints }
 }
@@ -122,14 +124,14 @@ function expand(input: LabInput, mode: LabMode, directory: string, numbers: Numb
 function expandEvents(
   input: LabInput,
   topology: Topology,
-  directory: string,
+  tables: SizeTables,
   complain: Complain,
 ): LabEvent[] {
   const events: LabEvent[] = []
   for (const [i, written] of (input.events ?? []).entries())
     for (const [when, what] of Object.entries(written)) {
       const event = attempt(
-        () => readEvent(when, what, topology, directory),
+        () => readEvent(when, what, topology, tables),
         null,
         ['events', i, when],
         complain,

@@ -4,7 +4,6 @@ import type { Complain, Complaint } from '../../topology/complaints.ts'
 import {
   isName,
   type LabInput,
-  LINKS_MAX,
   type LinkInput,
   MEMBERS_MAX,
   NODES_MAX,
@@ -48,6 +47,7 @@ function linksOf(link: LinkInput, complain: (message: string) => void): LinkInpu
   )
 }
 
+/** @param written - has passed `chargeNodesAndLinks`, which bounds the result */
 export function spellOutRanges(written: LabInput, complain: Complain): SpelledOut {
   const keyOf = new Map<string, string>()
   for (const key of Object.keys(written.nodes)) {
@@ -61,9 +61,6 @@ export function spellOutRanges(written: LabInput, complain: Complain): SpelledOu
   const links = written.links.flatMap((link, index) =>
     linksOf(link, message => complain(['links', index], message)).map(one => ({ one, index })),
   )
-  if (keyOf.size > NODES_MAX) complain(['nodes'], `a lab has at most ${NODES_MAX} nodes, not ${keyOf.size}`)
-  if (links.length > LINKS_MAX)
-    complain(['links'], `a lab has at most ${LINKS_MAX} links, not ${links.length}`)
   const nodes = Object.fromEntries([...keyOf].map(([name, key]) => [name, written.nodes[key] ?? null]))
   return {
     input: { ...written, nodes, links: links.map(({ one }) => one) },

@@ -23,15 +23,21 @@ export function packTrace(times: readonly number[]): string {
   return VERSION + bits.toString('base64url')
 }
 
+/** The trace that was unpacked last. The links of a lab often have the same, and then share its memory. */
+let latest: RateTrace | undefined
+
 /** @returns undefined if the value is not a packed trace that lasts at least 1 ms */
 export function unpackTrace(packed: unknown): RateTrace | undefined {
   if (typeof packed !== 'string' || packed.length > VERSION.length + TRACE_STEPS_MAX / 6) return undefined
   if (!packed.startsWith(VERSION)) return undefined
+  if (latest?.packed === packed) return latest
   const bits = Buffer.from(packed.slice(VERSION.length), 'base64url')
   const times: number[] = []
   for (let at = 0; at < 8 * bits.length; at++)
     if ((bits[at >> 3]! & (1 << (at & 7))) !== 0) times.push(at - times.length)
-  return times.at(-1)! > 0 ? new RateTrace(packed, Uint32Array.from(times)) : undefined
+  if (!(times.at(-1)! > 0)) return undefined
+  latest = new RateTrace(packed, Uint32Array.from(times))
+  return latest
 }
 
 /** Times are µs since the trace began. Opportunities are numbered from 0, through all repetitions. */
