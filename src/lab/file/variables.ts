@@ -83,7 +83,8 @@ class Replacer {
       for (const name of this.pending.keys()) this.settle(name, budget, 0)
       visit(document, {
         Scalar: (_, node) => {
-          if (typeof node.value === 'string') retype(node, this.replaceIn(node.value, node, budget, 0), document)
+          if (typeof node.value === 'string')
+            retype(node, this.replaceIn(node.value, node, budget, 0), document)
         },
       })
       return []

@@ -1,6 +1,7 @@
 /** The results of workloads, as lines of text. */
 
 import { counted } from '../../stack/base/text/counted.ts'
+import { decimalBytesText } from '../../stack/base/text/size.ts'
 import { flowTitle } from '../player/flow-names.ts'
 import type { ResultLine } from '../player/player.ts'
 import type { RoundTripFigures } from '../player/round-trips.ts'
@@ -30,9 +31,16 @@ function unfinishedText(each: readonly FlowResult[]): string[] {
   return [`${all} unfinished (${most[1] === all ? '' : `${most[1]} of them: `}${most[0]})`]
 }
 
+function sizesText({ sizes }: WorkloadReport): string {
+  if (sizes === undefined) return ''
+  const [mean, largest] = [Math.round(sizes.meanBytes), sizes.maxBytes].map(decimalBytesText)
+  return `; sizes from ${sizes.file}: mean ${mean}, largest ${largest}`
+}
+
 export function workloadLine(report: WorkloadReport): ResultLine {
   const title = flowTitle('flows', report)
-  if (report.failed !== null) return { text: `${title}: ${report.failed}`, isProblem: true }
+  if (report.failed !== null)
+    return { text: `${title}: ${report.failed}${sizesText(report)}`, isProblem: true }
   const { flows, each, bitsPerSecond, jainIndex, retransmits, completion, delay } = report
   const head = [
     counted(flows, 'flow'),
@@ -42,7 +50,7 @@ export function workloadLine(report: WorkloadReport): ResultLine {
     ...(retransmits === null ? [] : [`${retransmits} sent again`]),
   ].join(', ')
   const times = [...timesText('completion', completion), ...timesText('delay', delay)]
-  const text = `${title}: ${[head + iperfRemarks(report), ...times].join('; ')}`
+  const text = `${title}: ${[head + iperfRemarks(report), ...times].join('; ')}${sizesText(report)}`
   return { text, isProblem: report.unfinished > 0 }
 }
 

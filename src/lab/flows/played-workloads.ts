@@ -1,6 +1,7 @@
 /** The events `iperf` and `flows` of one run, and their reports. They are the same in virtual and in real time. */
 
-import { planOf } from '../file/events/workload-plan.ts'
+import { FLOW_BYTES_MIN } from '../../node/flows/orders.ts'
+import { meanBytes, planOf } from '../file/events/workload-plan.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import type { FlowNames } from '../player/flow-names.ts'
 import type { PlayerReports } from '../player/player.ts'
@@ -38,6 +39,14 @@ const NO_FIGURES: Readonly<Record<keyof WorkloadFigures, null>> = {
   ...{ lostPercent: null, jitterMs: null, isCapped: null, each: null },
 }
 
+function sizesOf({ sizes, options }: LabEvent): Pick<WorkloadReport, 'sizes'> {
+  if (sizes === undefined) return {}
+  // Lines behind the first that reaches the whole are never drawn.
+  const [largest] = sizes.find(([, share]) => share >= 1)!
+  const maxBytes = Math.max(FLOW_BYTES_MIN, Math.round(largest))
+  return { sizes: { file: options['sizes']!, meanBytes: meanBytes(sizes), maxBytes } }
+}
+
 export class PlayedWorkloads {
   private readonly stage: WorkloadStage
   private readonly ports = new SinkPorts()
@@ -64,7 +73,7 @@ export class PlayedWorkloads {
 
   /** @param beginUs - on the lab's clock; it may lie ahead */
   flows(event: LabEvent, beginUs: number): Promise<WorkloadReport> {
-    const flow = this.flowOf(event)
+    const flow = { ...this.flowOf(event), ...sizesOf(event) }
     const report = this.measure(event, beginUs, flow.name).then(
       (figures): WorkloadReport => ({ ...flow, ...figures, failed: null }),
       (error: Error): WorkloadReport => ({ ...flow, ...NO_FIGURES, failed: error.message }),

@@ -55,8 +55,10 @@ export interface WorkloadFigures {
 }
 
 /** A workload has either its figures, or the reason why it failed. `from` and `to` are as in the event. */
-export type WorkloadReport = LabFlow &
-  (
+export type WorkloadReport = LabFlow & {
+  /** The table that `sizes=` names, with its mean and its largest size. */
+  readonly sizes?: { readonly file: string; readonly meanBytes: number; readonly maxBytes: number }
+} & (
     | (WorkloadFigures & { readonly failed: null })
     | (Readonly<Record<keyof WorkloadFigures, null>> & { readonly failed: string })
   )

@@ -1,5 +1,8 @@
 /** The events that measure, in real time. A stack pings for its control port, and a kernel host in its namespace. */
 
+import { randomUUID } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
+import { setTimeout as delay } from 'node:timers/promises'
 import { ControlClient } from '../../node/control/client.ts'
 import type { StackError } from '../../stack/base/errors.ts'
 import { TIMER_MS_MAX } from '../../stack/base/time.ts'
@@ -10,8 +13,8 @@ import { hostEcho } from '../netns/exec.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { FlowNames, type LabFlow } from '../player/flow-names.ts'
 import type { PlayerReports } from '../player/player.ts'
+import { RequestTally } from '../player/request-tally.ts'
 import { timeoutOf, trafficReport } from '../player/requests.ts'
-import { AnswerTimes } from '../player/round-trips.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
@@ -33,6 +36,10 @@ export const measures = (event: LabEvent): boolean =>
 
 /** Most pings that wait for an answer. No further one is sent meanwhile. */
 const PENDING_MAX = 256
+/** Most pings of one event for which a stack's control port is kept waiting. */
+const OVERLAP = 4
+/** Time between two looks for late answers at the end, in ms. */
+const LOOK_MS = 100
 
 export class Workloads {
   private readonly links: AskedLinks
@@ -51,8 +58,13 @@ export class Workloads {
   /** For each of them, a function that ends its part in the period of the links. */
   private readonly periodEnds = new Map<LabEvent, () => void>()
   private readonly pending = new Set<Promise<unknown>>()
+  /** For each ping event that still sends, a function that waits for its late answers. */
+  private readonly lastWaits = new Map<LabEvent, () => Promise<void>>()
+  private readonly waiting: Promise<void>[] = []
+  private readonly ended = new AbortController()
 
   constructor(place: PlayPlace) {
+    setMaxListeners(0, this.ended.signal)
     this.topology = place.topology
     this.running = place.running
     this.clock = place.clock
@@ -120,13 +132,20 @@ export class Workloads {
 
   async end(): Promise<WorkloadReports> {
     const reports = await this.flows.reports()
+    this.stop()
+    for (const wait of this.lastWaits.values()) this.waiting.push(wait())
+    const [links] = await Promise.all([this.links.end(), ...this.pending, ...this.waiting])
     this.close()
-    const [links] = await Promise.all([this.links.end(), ...this.pending])
     return { traffic: this.traffic.map(report => report()), ...reports, links }
   }
 
   /** Ends all that still runs. Idempotent. */
   close(): void {
+    this.stop()
+    this.ended.abort()
+  }
+
+  private stop(): void {
     for (const timer of this.pings.values()) clearInterval(timer)
     this.flows.close()
   }
@@ -149,31 +168,59 @@ export class Workloads {
     const { client, address } = this.endsOf(from, to)
     const ofHost = client === null ? hostEcho(this.running!, from) : null
     const timeoutMs = timeoutOf(event.options)
-    const times = new AnswerTimes()
+    const everyMs = readTimeMs(event.options['every'] ?? '1s')!
+    const tally = new RequestTally(timeoutMs)
+    const name = randomUUID()
+    const { signal } = this.ended
     let [tried, sent] = [0, 0]
     this.periodEnds.set(event, this.links.period.open('pings', this.clock.nowUs()))
     const { ready } = this.links
-    const echo = async (sequence: number): Promise<number | null> => {
+    const askStack = async (sequence: number, target: string | null): Promise<void> => {
+      // The stack keeps the slower replies for the next call, so that few connections to it are open at a time.
+      const waitMs = Math.min(timeoutMs, Math.max(1, OVERLAP * everyMs))
+      const replies = await client!
+        .echo({ name, sequence }, target, waitMs)
+        .catch(async (error: StackError) => {
+          if (error.code !== 'ERR_BAD_ARGUMENT' || target === null) throw error
+          // A lab that version 0.6.0 has started knows no series.
+          const [milliseconds = null] = await client!.reach([target], timeoutMs)
+          return milliseconds === null ? [] : [{ sequence, milliseconds }]
+        })
+      for (const reply of replies) tally.answer(reply.sequence, reply.milliseconds)
+    }
+    const echo = async (sequence: number): Promise<void> => {
       await ready
-      if (client !== null) return (await client.reach([address], timeoutMs))[0] ?? null
-      const result = await ofHost!({ address, sequence, bytes: 56, timeoutMs })
-      return result.kind === 'reply' ? result.milliseconds : null
+      tally.ask(sequence, this.clock.nowMs())
+      if (ofHost === null) return askStack(sequence, address)
+      const onLate = (ms: number): void => tally.answer(sequence, ms)
+      const result = await ofHost({ address, sequence, bytes: 56, timeoutMs, onLate, signal })
+      if (result.kind === 'reply') tally.answer(sequence, result.milliseconds)
+      else if (result.kind === 'error') tally.fail(sequence)
     }
     const send = async (): Promise<void> => {
       if (this.pending.size >= PENDING_MAX) return
       sent++
-      const answer = echo(++tried & 0xffff).catch((error: StackError) => {
+      const sequence = ++tried
+      const answer = echo(sequence).catch((error: StackError) => {
         // A stack that does not run sends nothing, as in a simulation.
         if (client !== null && error.code === 'ERR_NOT_FOUND') sent--
-        return null
+        tally.fail(sequence)
       })
       this.pending.add(answer)
-      const ms = await answer
+      await answer
       this.pending.delete(answer)
-      if (ms !== null) times.add(ms)
     }
-    this.traffic.push(() => trafficReport('ping', flow, sent, times))
-    this.pings.set(event, repeat(send, readTimeMs(event.options['every'] ?? '1s')!).unref())
+    this.lastWaits.set(event, async () => {
+      await ready
+      while (tally.times.count < sent && !signal.aborted) {
+        // A stack that does not run has no answers.
+        if (client !== null) await askStack(0, null).catch(() => {})
+        if (this.clock.nowMs() >= tally.waitsUntilMs) return
+        await delay(LOOK_MS)
+      }
+    })
+    this.traffic.push(() => trafficReport('ping', flow, sent, tally))
+    this.pings.set(event, repeat(send, everyMs).unref())
     void send()
   }
 
@@ -185,6 +232,8 @@ export class Workloads {
       clearInterval(this.pings.get(ping))
       this.pings.delete(ping)
       this.periodEnds.get(ping)?.()
+      this.waiting.push(this.lastWaits.get(ping)!())
+      this.lastWaits.delete(ping)
     }
   }
 }

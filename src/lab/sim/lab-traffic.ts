@@ -5,6 +5,7 @@ import { readTimeMs } from '../file/events/events.ts'
 import { asRouted } from '../file/expand/switched.ts'
 import { flowTitle, type LabFlow } from '../player/flow-names.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from '../player/player.ts'
+import { RequestTally } from '../player/request-tally.ts'
 import {
   type Companion,
   type LabRequests,
@@ -13,22 +14,24 @@ import {
   timeoutOf,
   trafficReport,
 } from '../player/requests.ts'
-import { AnswerTimes } from '../player/round-trips.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import type { WholeStage } from './whole-stage.ts'
 
 const EVERY = '1s'
 const PING_BYTES = 56
+/** Time between two looks for late answers at the end of a run, in ms. */
+const LOOK_MS = 100
 /** Further pings to a neighbour that missed the first, since a healthy link may be lossy or slow. */
 const RETRIES = { count: 100, everyMs: 200, timeout: '10s' }
 
 const pinger = (address: string, timeoutMs: number): Requester => ({
-  async ask({ network }, sequence) {
+  async ask({ network }, sequence, onLate) {
     try {
-      return (await network.ping({ address, sequence, bytes: PING_BYTES, timeoutMs })).kind === 'reply'
+      const { kind } = await network.ping({ address, sequence, bytes: PING_BYTES, timeoutMs, onLate })
+      return kind === 'reply' ? 'answered' : kind === 'timeout' ? 'overdue' : 'failed'
     } catch (error) {
       // The node cannot send it: too many wait already, or no block is left.
-      if (error instanceof StackError) return false
+      if (error instanceof StackError) return 'failed'
       throw error
     }
   },
@@ -36,7 +39,7 @@ const pinger = (address: string, timeoutMs: number): Requester => ({
 
 /** Repeated requests from one node to another. A node that is down sends none. */
 class Flow {
-  readonly times = new AnswerTimes()
+  readonly tally: RequestTally
   readonly kind: string
   readonly from: string
   readonly to: string
@@ -49,11 +52,20 @@ class Flow {
   readonly requester: Requester
   private readonly stage: WholeStage
   private sent = 0
-  private unanswered = 0
+  /** The requests that were answered, or whose timeout has passed. */
+  private ended = 0
   /** The fate of the request that ended last; null before the first. */
   private wasAnswered: boolean | null = null
 
-  constructor(stage: WholeStage, kind: string, from: string, to: string, requester: Requester) {
+  constructor(
+    stage: WholeStage,
+    kind: string,
+    from: string,
+    to: string,
+    requester: Requester,
+    timeoutMs: number,
+  ) {
+    this.tally = new RequestTally(timeoutMs)
     this.stage = stage
     this.kind = kind
     this.from = from
@@ -65,22 +77,27 @@ class Flow {
     const { lab, world } = this.stage
     if (!lab.isRunning(this.from)) return
     const beganMs = world.nowMs
-    const isAnswered = await this.requester.ask(lab.node(this.from), ++this.sent)
+    const number = ++this.sent
+    this.tally.ask(number, beganMs)
+    const fate = await this.requester.ask(lab.node(this.from), number, ms =>
+      this.tally.answer(number, ms, true),
+    )
+    const isAnswered = fate === 'answered'
     if (isAnswered !== this.wasAnswered) this.onChange?.(isAnswered)
     this.wasAnswered = isAnswered
-    if (isAnswered) this.times.add(world.nowMs - beganMs)
-    else this.unanswered++
+    this.ended++
+    if (isAnswered) this.tally.answer(number, world.nowMs - beganMs, false)
+    else if (fate === 'failed') this.tally.fail(number)
   }
 
   /** True while its last requests wait for their answers. A flow without an end is busy until its first result. */
   get isBusy(): boolean {
-    const ended = this.times.count + this.unanswered
-    return ended < this.sent && (this.isStopped || ended === 0)
+    return this.ended < this.sent && (this.isStopped || this.ended === 0)
   }
 
   /** Leaves out the requests that still wait for their answers. */
   report(named: LabFlow): TrafficReport {
-    return trafficReport(this.kind, named, this.times.count + this.unanswered, this.times)
+    return trafficReport(this.kind, named, this.ended, this.tally)
   }
 }
 
@@ -107,7 +124,7 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
 
   private flow(kind: string, from: string, to: string, options: LabEvent['options'] = {}): Flow {
     const requester = this.kinds.get(kind)!(options['at'] ?? this.addressOf(to), timeoutOf(options))
-    return new Flow(this.stage, kind, from, to, requester)
+    return new Flow(this.stage, kind, from, to, requester, timeoutOf(options))
   }
 
   private neighbours(): (readonly [from: string, to: string])[] {
@@ -120,7 +137,7 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
   async silence(): Promise<string[]> {
     const flows = this.neighbours().map(([from, to]) => this.flow('ping', from, to))
     await Promise.all(flows.map(flow => flow.ask()))
-    const isSilent = ({ times }: Flow): boolean => times.count === 0
+    const isSilent = ({ tally }: Flow): boolean => tally.times.count === tally.late
     const { count, everyMs, timeout } = RETRIES
     const missed = flows.filter(isSilent).map(({ from, to }) => this.flow('ping', from, to, { timeout }))
     const asked: Promise<void>[] = []
@@ -191,11 +208,14 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     return [...this.ordered].some(flow => flow.isBusy && !this.world.machine(flow.from).isPaused)
   }
 
-  /** Stops sending requests, and waits for the pending ones. */
+  /** Stops sending requests, and waits for the pending ones and for late answers. */
   override async end(): Promise<void> {
     this.ended = true
     await Promise.all(this.companions.map(program => program.end()))
     await Promise.all(this.asked)
+    for (const { tally, from } of this.ordered)
+      while (this.stage.lab.isRunning(from) && this.world.nowMs < tally.waitsUntilMs)
+        await new Promise<void>(resolve => this.world.at(this.world.nowMs + LOOK_MS, resolve))
     for (const { requester } of this.flows.keys()) requester.close?.()
   }
 
@@ -213,9 +233,11 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
 }
 
 export function trafficLine(report: TrafficReport): ResultLine {
-  const { kind, sent, answered, meanMs, maxMs, p50Ms, p90Ms, p99Ms } = report
+  const { kind, sent, answered, late, timeoutMs, meanMs, maxMs, p50Ms, p90Ms, p99Ms } = report
   const [mean, max, ...percentiles] = [meanMs, maxMs, p50Ms, p90Ms, p99Ms].map(ms => ms?.toFixed(3))
   const times = `, ${mean} ms on average, ${max} ms at most, p50/p90/p99 ${percentiles.join('/')} ms`
-  const text = `${flowTitle(kind, report)}: ${answered} of ${sent} answered${answered === 0 ? '' : times}`
+  const timeout = `the timeout of ${timeoutMs / 1_000} s`
+  const count = `${answered} of ${sent} answered${late > 0 ? ` in time, and ${late} after ${timeout}` : ''}`
+  const text = `${flowTitle(kind, report)}: ${count}${meanMs === null ? '' : times}`
   return { text, isProblem: answered < sent }
 }

@@ -22,7 +22,8 @@ const ZERO = 48
 const isDigit = (code: number): boolean => code >= ZERO && code <= ZERO + 9
 
 /** @returns 0 if the file cannot be read; its reader says why */
-export const fileBytes = (path: string): number => (existsSync(path) ? statSync(path, SOCKET_SAFE).size : 0)
+export const fileBytes = (path: string): number =>
+  existsSync(path) ? Number(statSync(path, SOCKET_SAFE).size) : 0
 
 /** @returns the trace, packed. @throws StackError with the line and column of the first mistake */
 export function readTrace(file: string, directory: string): string {
@@ -112,7 +113,8 @@ export class TraceFiles {
     const message = overBudget('the traces up to here', 'shorten them, or use them in fewer places')
     const unread = new Map(uses.flatMap(use => (this.known.has(use.key) ? [] : [[use.key, use.path]])))
     for (const [key, path] of unread)
-      if (!this.budget.spend(Math.min(fileBytes(key), FILE_BYTES_MAX) / VALUE_BYTES)) return [{ path, message }]
+      if (!this.budget.spend(Math.min(fileBytes(key), FILE_BYTES_MAX) / VALUE_BYTES))
+        return [{ path, message }]
     const mistakes: ImpairRemark[] = []
     const bad = new Set<string>()
     for (const { path, file, key, give } of uses) {

@@ -76,7 +76,11 @@ export class ConfigFile {
    * @param edit - may change the document before its values are read, and returns the mistakes that it finds
    * @throws {@link ConfigError} if the text is not YAML or has a duplicate key
    */
-  constructor(name: string, text: string, edit?: (document: Document, budget: ExpansionBudget) => YamlFault[]) {
+  constructor(
+    name: string,
+    text: string,
+    edit?: (document: Document, budget: ExpansionBudget) => YamlFault[],
+  ) {
     this.name = name
     const { document, faults, lines } = parseYaml(text)
     this.lines = lines

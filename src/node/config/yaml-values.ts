@@ -63,7 +63,10 @@ const isTemplate = (pair: Pair): boolean =>
   offsetOf(pair.value) > offsetOf(pair.key)
 
 /** @returns a value for {@link plainValue} */
-export function readValues(parsed: Document, budget: ExpansionBudget): {
+export function readValues(
+  parsed: Document,
+  budget: ExpansionBudget,
+): {
   readonly value: unknown
   readonly faults: readonly YamlFault[]
 } {

@@ -17,6 +17,7 @@ import { isFarNode, refuseFarAttach } from '../base/far-node.ts'
 import type { NodeConfigInput } from '../config/config.ts'
 import { clientPlugins, type Plugin } from '../given-plugins.ts'
 import type { Reloaded } from '../modules/reload.ts'
+import type { LateReply } from '../network/late-replies.ts'
 import type { EchoResult, PartCounters } from '../network/network.ts'
 import type { NodeStatus } from '../node.ts'
 import type { CopyTotals } from '../plumbing/copy-totals.ts'
@@ -287,6 +288,23 @@ export class ControlClient {
     const ends = signal === undefined ? late : AbortSignal.any([late, signal])
     const answer = await this.send('POST', '/reach', { addresses, timeoutMs }, ends)
     return JSON.parse(await textOf(answer)) as (number | null)[]
+  }
+
+  /**
+   * Sends one echo request of a series, or none without an address.
+   * @returns the replies that have come since the last call, whether in time or not
+   * @internal
+   */
+  async echo(
+    series: { readonly name: string; readonly sequence: number },
+    address: string | null,
+    timeoutMs: number,
+  ): Promise<LateReply[]> {
+    const body = { addresses: address === null ? [] : [address], timeoutMs, series }
+    const answer = await this.send('POST', '/reach', body, AbortSignal.timeout(this.answerMs + timeoutMs))
+    return (JSON.parse(await textOf(answer)) as (number | null | LateReply)[]).flatMap(one =>
+      typeof one === 'number' ? { sequence: series.sequence, milliseconds: one } : (one ?? []),
+    )
   }
 
   /** Yields the events whose number is greater than `after`, including future ones, until `signal` is aborted. */

@@ -1,5 +1,6 @@
 /** A series of echo requests, and its statistics. */
 import { setTimeout as delay } from 'node:timers/promises'
+import type { LateReply } from '../network/late-replies.ts'
 import type { EchoResult, Network } from '../network/network.ts'
 import type { PingRequest } from './requests.ts'
 
@@ -17,28 +18,44 @@ export interface PingSummary {
     readonly max: number
     readonly mdev: number
   } | null
+  /** Replies that came after the timeout, and the longest of their times in ms. The other figures count them as lost. */
+  readonly late?: { readonly count: number; readonly max: number }
 }
+
+/** A result, with the late replies to earlier requests that came since the result before. */
+export type SeriesResult = EchoResult & { readonly late?: readonly LateReply[] }
 
 /** Counts echo requests and replies. */
 export class PingStatistics {
   private readonly address: string
   private sent = 0
   private readonly times: number[] = []
+  private late: PingSummary['late']
 
   constructor(address: string) {
     this.address = address
   }
 
-  add(result: EchoResult): void {
+  add(result: SeriesResult): void {
+    for (const { milliseconds } of result.late ?? [])
+      this.late = { count: (this.late?.count ?? 0) + 1, max: Math.max(this.late?.max ?? 0, milliseconds) }
     this.sent++
     if (result.kind === 'reply') this.times.push(result.milliseconds)
   }
 
   summary(): PingSummary {
-    const { sent, times } = this
+    const { address, sent, times, late } = this
     const received = times.length
     const lossPercent = sent === 0 ? 0 : Math.round(((sent - received) / sent) * 1_000) / 10
-    return { kind: 'summary', address: this.address, sent, received, lossPercent, rtt: roundTrips(times) }
+    return {
+      kind: 'summary',
+      address,
+      sent,
+      received,
+      lossPercent,
+      rtt: roundTrips(times),
+      ...(late && { late }),
+    }
   }
 }
 
@@ -53,22 +70,25 @@ export async function pingSeries(
   network: Pick<Network, 'ping'>,
   request: PingRequest,
   signal: AbortSignal,
-  report: (line: EchoResult | PingSummary) => void,
+  report: (line: SeriesResult | PingSummary) => void,
 ): Promise<void> {
   const statistics = new PingStatistics(request.address)
   const { address, bytes, timeoutMs, ttl } = request
+  const late: LateReply[] = []
   for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
     const began = performance.now()
-    const result = await network.ping({
+    const own = await network.ping({
       address,
       sequence,
       bytes,
       timeoutMs,
       signal,
+      onLate: milliseconds => late.push({ sequence, milliseconds }),
       ...(ttl === undefined ? {} : { ttl }),
     })
     // A request that was aborted before its timeout does not count as lost.
-    if (signal.aborted && result.kind === 'timeout') break
+    if (signal.aborted && own.kind === 'timeout') break
+    const result = late.length === 0 ? own : { ...own, late: late.splice(0) }
     statistics.add(result)
     report(result)
     const rest = request.intervalMs - (performance.now() - began)

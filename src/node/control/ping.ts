@@ -5,6 +5,7 @@
 
 import { setMaxListeners } from 'node:events'
 import type { StackError } from '../../stack/base/errors.ts'
+import type { LateReply } from '../network/late-replies.ts'
 import type { ControlContext } from './context.ts'
 import { pingSeries } from './ping-statistics.ts'
 import type { PingRequest, ReachRequest } from './requests.ts'
@@ -20,17 +21,37 @@ export async function postPing({ node, body, response, signal }: ControlContext)
 /** Most concurrent probes: each may first have to resolve its neighbour, by asking every host on the link. */
 const AT_ONCE = 32
 
-/** @returns the round-trip time in milliseconds for each address, null where no answer came */
-export async function postReach({ node, body, signal }: ControlContext): Promise<(number | null)[]> {
-  const { addresses, timeoutMs } = body as ReachRequest
+/** Most series with late replies that nobody has fetched, and most such replies of each. */
+const UNFETCHED_MAX = { series: 256, replies: 4_096 }
+const unfetched = new WeakMap<object, Map<string, LateReply[]>>()
+
+function keepLate(node: object, name: string, reply: LateReply): void {
+  const all = unfetched.get(node) ?? new Map<string, LateReply[]>()
+  const replies = all.get(name) ?? []
+  if (replies.length < UNFETCHED_MAX.replies) replies.push(reply)
+  unfetched.set(node, all.set(name, replies))
+  if (all.size > UNFETCHED_MAX.series) all.delete(all.keys().next().value!)
+}
+
+/** @returns the round-trip time in ms for each address, null where no answer came; then a series' late replies */
+export async function postReach({
+  node,
+  body,
+  signal,
+}: ControlContext): Promise<(number | null | LateReply)[]> {
+  const { addresses, timeoutMs, series } = body as ReachRequest
   // Each ping adds an abort listener.
   setMaxListeners(0, signal)
   const answers: (number | null)[] = []
+  const late = series && {
+    onLate: (milliseconds: number) =>
+      keepLate(node.network, series.name, { sequence: series.sequence, milliseconds }),
+  }
   let next = 0
   const ask = async (): Promise<void> => {
     while (next < addresses.length && !signal.aborted) {
       const at = next++
-      const question = { address: addresses[at]!, sequence: 1, bytes: 56, timeoutMs, signal }
+      const question = { address: addresses[at]!, sequence: 1, bytes: 56, timeoutMs, signal, ...late }
       const result = await node.network.ping(question).catch((error: StackError) => {
         if (error.code === 'ERR_BAD_ADDRESS') throw error
         // The outgoing queue is full: count the ping as unanswered.
@@ -40,5 +61,8 @@ export async function postReach({ node, body, signal }: ControlContext): Promise
     }
   }
   await Promise.all(Array.from({ length: AT_ONCE }, ask))
-  return answers
+  if (series === undefined) return answers
+  const replies = unfetched.get(node.network)?.get(series.name) ?? []
+  unfetched.get(node.network)?.delete(series.name)
+  return [...answers, ...replies]
 }

@@ -19,6 +19,8 @@ export const pingRequest = v.strictObject({
 export const reachRequest = v.strictObject({
   addresses: v.pipe(v.array(text), v.maxLength(1_024)),
   timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(60_000)), 2_000),
+  /** Asks for the late replies to earlier requests of the same name. */
+  series: v.optional(v.strictObject({ name: v.pipe(v.string(), v.maxLength(64)), sequence: v.number() })),
 })
 
 /** POST /config: a whole node file, as JSON. */

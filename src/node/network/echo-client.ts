@@ -23,6 +23,7 @@ import {
   REMOTE_PORT,
   UNITDATA_REQ,
 } from '../../stack/transport/unitdata.ts'
+import { LATE_MS_MAX } from './late-replies.ts'
 import type { EchoRequest, EchoResult } from './network.ts'
 
 const SEQUENCES = 65_536
@@ -38,6 +39,8 @@ interface Pending {
 export class EchoClient {
   private readonly stream: Stream
   private readonly pending = new Map<number, Pending>()
+  /** Requests whose timeout has passed, and whose reply is still of interest. Each stays until its number is reused. */
+  private readonly overdue = new Map<number, { readonly sentAt: number; onLate(ms: number): void }>()
   private next = 1
 
   constructor(runtime: Runtime) {
@@ -54,7 +57,11 @@ export class EchoClient {
     const { runtime } = this.stream
     return new Promise((resolve, reject) => {
       const ended = (): void => this.settle(sequence, { kind: 'timeout', sequence: request.sequence })
-      const timer = new Timer(ended)
+      const timer = new Timer(() => {
+        const { onLate } = request
+        if (onLate) this.overdue.set(sequence, { sentAt: this.pending.get(sequence)!.sentAt, onLate })
+        ended()
+      })
       runtime.timers.arm(timer, after(runtime.clock.now(), milliseconds(request.timeoutMs)))
       // Keep the program running until the result arrives.
       runtime.keepalive?.ref()
@@ -91,6 +98,7 @@ export class EchoClient {
       throw new StackError('ERR_BUSY', `${PENDING_MAX} echo requests wait for their replies`)
     while (this.pending.has(this.next)) this.next = (this.next + 1) % SEQUENCES
     const sequence = this.next
+    this.overdue.delete(sequence)
     this.next = (this.next + 1) % SEQUENCES
     return sequence
   }
@@ -133,7 +141,10 @@ export class EchoClient {
     const at = mp.rptr >> 2
     const key = words[at + REMOTE_PORT]!
     const waiting = this.pending.get(key)
-    if (waiting === undefined) return
+    if (waiting === undefined) {
+      if (words[at + KIND] !== ERROR_IND) this.takeLate(key)
+      return
+    }
     const { sequence } = waiting.request
     if (words[at + KIND] === ERROR_IND) {
       this.settle(key, { kind: 'error', sequence, reason: errorMeaning(words[at + ERROR_CODE]!).text })
@@ -144,6 +155,14 @@ export class EchoClient {
     const bytes = mp.cont === null ? 0 : messageBytes(mp.cont)
     const milliseconds = (runtime.clock.now() - waiting.sentAt) / 1_000
     this.settle(key, { kind: 'reply', sequence, from, bytes, ttl: words[at + HOP_LIMIT]!, milliseconds })
+  }
+
+  private takeLate(key: number): void {
+    const overdue = this.overdue.get(key)
+    if (overdue === undefined) return
+    this.overdue.delete(key)
+    const milliseconds = (this.stream.runtime.clock.now() - overdue.sentAt) / 1_000
+    if (milliseconds <= LATE_MS_MAX) overdue.onLate(milliseconds)
   }
 
   private settle(key: number, result: EchoResult): void {

@@ -36,6 +36,8 @@ export interface EchoRequest {
   readonly timeoutMs: number
   readonly ttl?: number
   readonly signal?: AbortSignal
+  /** Called with the round-trip time in ms if the reply comes after the timeout, but within a minute. */
+  readonly onLate?: (milliseconds: number) => void
 }
 
 /** The outcome of one echo request. */

@@ -66,6 +66,7 @@ const KINDS: Readonly<Record<string, Entries>> = {
 const requests = (kind: string): Entries => ({
   ...times('', kind === 'ping' ? 'Round-trip time of pings' : `Response time of ${kind}`, DELAY),
   answered: [`Answered requests of ${kind}`, 'requests', DELAY],
+  late: [`Answers to ${kind} after the timeout`, 'requests', DELAY],
   sent: [`Sent requests of ${kind}`, 'requests', null],
 })
 

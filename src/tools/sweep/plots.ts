@@ -121,6 +121,7 @@ export class SweepPlots {
     const events = (this.flows.get('iperf')?.size ?? 0) + (this.flows.get('flows')?.size ?? 0)
     if (kind === 'total' && events < 2 && this.seriesOf(plot).every(({ beside }) => beside === null))
       return true
+    if (figure === 'late') return this.meansOf(plot).every(mean => mean === 0)
     if (figure === 'answered') return !this.unanswered.has(kind)
     return figure === 'jainIndex' && this.meansOf(plot).every(mean => mean === 1)
   }

@@ -1,5 +1,6 @@
 /** Lab events: calls to the rpcbind of a node. */
 
+import { checkTimeout } from '../../../lab/player/requests.ts'
 import type { LabActions } from '../../../lab/plugin.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 import { parseAddress } from '../../../stack/base/address/address.ts'
@@ -13,12 +14,14 @@ declare module '../../../lab/topology/topology.ts' {
 export const RPC_EVENTS: LabActions<PartActions['rpc']> = {
   call: {
     targets: ['node', 2],
-    options: { every: /^/, at: /^/, name: /^\w[\w.:%+-]{0,63}$/ },
+    options: { every: /^/, timeout: /^/, at: /^/, name: /^\w[\w.:%+-]{0,63}$/ },
     undo: 'stop-call',
     isProgram: true,
     isOnPage: true,
     after: 'stop-ping',
-    check({ options: { at } }) {
+    check(event) {
+      const { at } = event.options
+      checkTimeout(event)
       if (at !== undefined && parseAddress(at) === null)
         throw new RangeError(`"${at}" is not an address: write "at=10.77.2.100"`)
     },

@@ -1,7 +1,7 @@
 /** RPC calls between the nodes of a simulated lab. */
 
 import { Player, type Plays } from '../../../lab/player/player.ts'
-import { type Requester, TIMEOUT_MS } from '../../../lab/player/requests.ts'
+import type { Requester } from '../../../lab/player/requests.ts'
 import type { SimStage } from '../../../lab/player/stage.ts'
 import type { Node } from '../../../node/node.ts'
 import { nullProcedure } from '../../rpc/client/call.ts'
@@ -10,7 +10,7 @@ import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../rpc/rpcbind/well-known.ts'
 
 const NULL_CALL = { ...nullProcedure(RPCBIND_PROGRAM, 4), name: 'RPCBPROC_NULL' }
 
-function caller(address: string): Requester {
+function caller(address: string, timeoutMs: number): Requester {
   let client: RpcClient | null = null
   /** The node on which the client was created. A restarted node needs a new client. */
   let clientOf: Node | null = null
@@ -20,11 +20,11 @@ function caller(address: string): Requester {
         client?.close()
         clientOf = node
         const place = { address, port: RPCBIND_PORT, transport: 'tcp' as const }
-        client = await RpcClient.connect(node, { ...place, lazy: true, timeoutMs: TIMEOUT_MS })
+        client = await RpcClient.connect(node, { ...place, lazy: true, timeoutMs })
       }
       return client!.call(NULL_CALL, undefined).then(
-        () => true,
-        () => false,
+        () => 'answered',
+        () => 'failed',
       )
     },
     close: () => client?.close(),

@@ -4,9 +4,10 @@
  */
 
 import { fromPlugins } from '../../../node/given-plugins.ts'
+import { checkTimeout } from '../../player/requests.ts'
 import type { ActionRules, LabActions, LabPlugin } from '../../plugin.ts'
 import type { LabAction, PartActions } from '../../topology/topology.ts'
-import { ANY, checkPing, checkWorkload, FLOWS_OPTIONS, IPERF_OPTIONS, NAME } from './workload-options.ts'
+import { ANY, checkWorkload, FLOWS_OPTIONS, IPERF_OPTIONS, NAME } from './workload-options.ts'
 import { IPERF_MS } from './workload-plan.ts'
 
 const LINK = ['link', 1] as const
@@ -51,7 +52,7 @@ const OWN: LabActions<PartActions['core']> = {
   ping: {
     targets: PAIR,
     options: { every: ANY, timeout: ANY, name: NAME },
-    check: checkPing,
+    check: checkTimeout,
     undo: 'stop-ping',
     isProgram: true,
     isOnPage: true,

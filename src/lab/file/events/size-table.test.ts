@@ -40,7 +40,12 @@ describe('a table of sizes', () => {
     ["Homa's mean", `255250.0\n${plain}`],
     ['three decimals', '1000.000 0.000\n10000.000 0.500\n1000000.000 1.000'],
     ...['CDF of web search, mean 1.6 MB', 'Packets were captured at 10 Gbit/s', 'most flows have a few KB']
-      .concat('CDF from packet traces', 'sizes in bytes, converted from packets', 'originally in KB', 'CDF sizes')
+      .concat(
+        'CDF from packet traces',
+        'sizes in bytes, converted from packets',
+        'originally in KB',
+        'CDF sizes',
+      )
       .map(prose => [prose, `# ${prose}\n${plain}`]),
     ['a byte-order mark', `\uFEFF${plain}`],
     ['UTF-16', Buffer.from(`\uFEFF${plain.replaceAll('\n', '\r\n')}`, 'utf16le')],
@@ -70,7 +75,10 @@ describe('a table of sizes', () => {
     ['10 0.5\n20 100%', 'web.txt:1: 0.5 may be a fraction or a percentage'],
     ['5\n1000 0.5\n2000 1', "web.txt:1: a single number must be the table's mean"],
     ['500\t0%\n10.000\t100%', 'web.txt:2: the point in the size may separate thousands'],
-    ...['"1,000",1', '1,000,1', '1,000 1', '1,000;1', '1,000, 1'].map(line => [line, 'the comma in the size']),
+    ...['"1,000",1', '1,000,1', '1,000 1', '1,000;1', '1,000, 1'].map(line => [
+      line,
+      'the comma in the size',
+    ]),
     ['1 000 1', 'the blank in the size'],
     ['1000,0,5\n2000,1', 'web.txt:1: commas separate both'],
     ['1.000;0,5\n2.000;1', 'web.txt:1: the point in the size may separate thousands'],

@@ -72,7 +72,8 @@ function linesOf(content: string): { rows: Row[]; remarks: Remark[] } {
   for (const [i, whole] of content.split(/\r?\n/).entries()) {
     const [line, end] = [i + 1, whole.search(/#|\/\/|$/)]
     const [text, comment] = [whole.slice(0, end).trim(), whole.slice(end).replace(/^[#/\s]+/, '')]
-    if (comment !== '' && remarks.length < 2 * POINTS_MAX) remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
+    if (comment !== '' && remarks.length < 2 * POINTS_MAX)
+      remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
     if (!/[^\s,;"]/.test(text)) continue
     if (text.length > LINE_MAX) throw new Mistake({ line }, `the line is too long: ${FORMAT}`)
     const row = { line, text, cells: cellsOf(text) }
@@ -119,14 +120,17 @@ function unitOf(remarks: readonly Remark[], header: Header | null, firstLine: nu
   const [first] = said
   const other = said.find(({ bytes }) => bytes !== first!.bytes)
   if (other !== undefined)
-    throw new Mistake(other, `this says "${other.unit}", but line ${first!.line} says "${first!.unit}": keep one`)
+    throw new Mistake(
+      other,
+      `this says "${other.unit}", but line ${first!.line} says "${first!.unit}": keep one`,
+    )
   const binary = remarks.find(({ text }) => /\b1,?024 ?(?:b|bytes)\b|= ?1,?024\b/i.test(text))
   if (binary !== undefined && first !== undefined && first.bytes % 1_000 === 0)
     throw new Mistake(binary, `"${first.unit}" counts in thousands: for 1,024, write KiB or MiB`)
   if (first !== undefined) return first.bytes
   for (const { line, text } of remarks) {
     const isShort = line < firstLine && text.split(/\s+/).length <= HEADER_WORDS_MAX
-    const mayBeHeader = isShort && text !== header?.text && (namesShares(text) || /\t|  /.test(text))
+    const mayBeHeader = isShort && text !== header?.text && (namesShares(text) || /\t| {2}/.test(text))
     const unit = mayBeHeader ? mentionedUnits(text).find(one => !/^(?:bytes?|bit)$/i.test(one)) : undefined
     if (unit !== undefined)
       throw new Mistake(
@@ -242,7 +246,9 @@ function readSizeTable(file: string, path: string): SizeTable | Error {
   try {
     return parseTable(readTextFile(path))
   } catch (error) {
-    return error instanceof Mistake ? new RangeError(`${file}:${error.line}: ${error.message}`) : (error as Error)
+    return error instanceof Mistake
+      ? new RangeError(`${file}:${error.line}: ${error.message}`)
+      : (error as Error)
   }
 }
 

@@ -28,7 +28,10 @@ const ASIDE = new RegExp(
   String.raw`(?<!(?:units?|multiples|column|sizes? in)(?: of|:)? [\d.,]{0,9})\d[ -]?${UNIT}|${UNIT}(?:/s| per )|\b(?:from|originally|was|were|not)(?: \w+){0,2} \(?${UNIT}`,
   'gi',
 )
-const SCALED = new RegExp(String.raw`\b(?:units?|multiples|sizes? in)(?: of|:)? (\d[\d.,]* ?${UNIT}|${FACTOR})`, 'i')
+const SCALED = new RegExp(
+  String.raw`\b(?:units?|multiples|sizes? in)(?: of|:)? (\d[\d.,]* ?${UNIT}|${FACTOR})`,
+  'i',
+)
 
 /** Takes `sizeKB`, `size_kb` and `nbytes` apart. */
 export const spaced = (text: string): string =>

@@ -3,7 +3,6 @@
 import { type FlowSchedule, WORKLOAD_FLOWS_MAX } from '../../../node/flows/orders.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { NAME_RANGE } from '../../../stack/base/text/name-range.ts'
-import { parseTimeMs } from '../../../stack/base/text/units.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../topology/topology.ts'
 import { planOf } from './workload-plan.ts'
 import { workloadValues } from './workload-values.ts'
@@ -34,15 +33,6 @@ const NOT_FOR_UDP = ['congestion', 'window', 'transport']
 const ONLY_FOR_UDP = ['datagram', 'spacing']
 const SIZES = ['size', 'sizes']
 const STARTS = ['every', 'arrivals', 'load']
-
-/** Longest wait for the answer to a ping, in ms. */
-const PING_TIMEOUT_MS_MAX = 60_000
-
-/** @throws RangeError */
-export function checkPing({ options: { timeout = '1s' } }: LabEvent): void {
-  if (!(parseTimeMs(timeout) >= 1 && parseTimeMs(timeout) <= PING_TIMEOUT_MS_MAX))
-    throw new RangeError(`ping: "${timeout}" is not a time from 1ms to 1min: write "timeout=5s"`)
-}
 
 function refuse({ action }: LabEvent, text: string): never {
   throw new RangeError(`${action}: ${text}`)

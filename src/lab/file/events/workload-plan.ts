@@ -42,7 +42,13 @@ function drawName({ atMs, action, targets, options }: LabEvent): string {
 export function withTwinNumber(event: LabEvent, earlier: readonly LabEvent[]): LabEvent {
   if (event.action !== 'flows') return event
   const name = drawName(event)
-  const twin = earlier.filter(other => other.atMs === event.atMs && other.targets[0] === event.targets[0] && other.targets[1] === event.targets[1] && drawName(other) === name).length
+  const twin = earlier.filter(
+    other =>
+      other.atMs === event.atMs &&
+      other.targets[0] === event.targets[0] &&
+      other.targets[1] === event.targets[1] &&
+      drawName(other) === name,
+  ).length
   return twin === 0 ? event : { ...event, twin }
 }
 

@@ -33,7 +33,10 @@ function linksIn(link: LinkInput): number {
 }
 
 /** @returns the first entry that does not fit, if any */
-export function chargeNodesAndLinks({ nodes, links, defaults }: LabInput, budget: ExpansionBudget): Complaint[] {
+export function chargeNodesAndLinks(
+  { nodes, links, defaults }: LabInput,
+  budget: ExpansionBudget,
+): Complaint[] {
   const counts = { nodes: sumOf(Object.keys(nodes), namesIn), links: sumOf(links, linksIn) }
   for (const [key, most] of [['nodes', NODES_MAX] as const, ['links', LINKS_MAX] as const])
     if (counts[key] > most)

@@ -1,13 +1,7 @@
 /** Ranges of nodes in a lab file: `n1..25` stands for n1 to n25. */
 import { NAME_RANGE, spellOutRange } from '../../../stack/base/text/name-range.ts'
 import type { Complain, Complaint } from '../../topology/complaints.ts'
-import {
-  isName,
-  type LabInput,
-  type LinkInput,
-  MEMBERS_MAX,
-  NODES_MAX,
-} from '../../topology/schema.ts'
+import { isName, type LabInput, type LinkInput, MEMBERS_MAX, NODES_MAX } from '../../topology/schema.ts'
 
 /** A lab file without ranges. */
 export interface SpelledOut {

@@ -1,5 +1,6 @@
 /** `ping` on a kernel host of a lab, which has no control port. */
 
+import { setMaxListeners } from 'node:events'
 import { hostsOf } from '../../../lab/file/hosts.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { hostEcho } from '../../../lab/netns/exec.ts'
@@ -39,8 +40,12 @@ export class KernelHostTarget {
       throw new StackError('ERR_NOT_FOUND', `the node ${name} of ${lab.name} does not run`, {
         hint: `use: putnext lab fault ${stopped.has(name) ? 'start' : 'continue'} ${lab.name}/${name}`,
       })
-    await pingSeries({ ping: hostEcho(lab, name) }, await checkPing(asked), signal, line => {
+    // Ends the processes that still wait for late replies.
+    const ended = new AbortController()
+    const ends = AbortSignal.any([signal, ended.signal])
+    setMaxListeners(0, ends)
+    await pingSeries({ ping: hostEcho(lab, name) }, await checkPing(asked), ends, line => {
       if (line.kind !== 'summary') report(line)
-    })
+    }).finally(() => ended.abort())
   }
 }

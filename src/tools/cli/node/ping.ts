@@ -1,7 +1,7 @@
 /** `putnext ping`: echo requests through a node's own stack, with output like that of ping(8). */
 
 import { kernelHostOf } from '../../../node/base/find-node.ts'
-import { PingStatistics, type PingSummary } from '../../../node/control/ping-statistics.ts'
+import { PingStatistics, type PingSummary, type SeriesResult } from '../../../node/control/ping-statistics.ts'
 import type { EchoResult } from '../../../node/network/network.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import { ICMP_HEADER_SIZE } from '../../../stack/base/wire.ts'
@@ -30,9 +30,11 @@ export const ping: CommandRun = async invocation => {
   const address = onHost?.addressOf(args.required('ADDRESS')) ?? (await addressOnStack(invocation))
   const statistics = new PingStatistics(address)
   out.line(`PING ${address} from ${args.required('NODE')}: ${options.bytes ?? DEFAULT_BYTES} data bytes`)
-  const report = (result: EchoResult): void => {
+  const report = (result: SeriesResult): void => {
     statistics.add(result)
     results.push(result)
+    for (const { sequence, milliseconds } of result.late ?? [])
+      out.line(`late reply: icmp_seq=${sequence} time=${milliseconds.toFixed(3)} ms`)
     out.line(resultText(result))
   }
   try {
@@ -69,8 +71,11 @@ export function resultText(result: EchoResult): string {
 }
 
 export function summaryText(summary: PingSummary): string {
-  const { address, sent, received, lossPercent, rtt } = summary
-  const head = `--- ${address} ping statistics ---\n${sent} packets transmitted, ${received} received, ${lossPercent}% packet loss`
+  const { address, sent, received, lossPercent, rtt, late } = summary
+  const remark = late
+    ? `\n${late.count} of the lost came late, after up to ${late.max.toFixed(3)} ms; a longer --timeout counts them`
+    : ''
+  const head = `--- ${address} ping statistics ---\n${sent} packets transmitted, ${received} received, ${lossPercent}% packet loss${remark}`
   if (rtt === null) return head
   const times = [rtt.min, rtt.avg, rtt.max, rtt.mdev].map(ms => ms.toFixed(3)).join('/')
   return `${head}\nrtt min/avg/max/mdev = ${times} ms`
