@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { workloadLine } from '../../flows/lines.ts'
+import { simulateLab } from '../../sim/lab.ts'
 import type { Topology } from '../../topology/topology.ts'
 import { parseLab } from '../lab-file.ts'
 import { readEvent } from './events.ts'
@@ -92,6 +94,14 @@ describe('a table of sizes', () => {
     ['10 1\n'.repeat(4_097), 'web.txt:4097: a table has at most 4096 points'],
   ])('is refused at its line: %#', (table, message) => {
     expect(() => labWith(table)).toThrow(message)
+  })
+
+  it('shows its mean and its largest size in the results', async () => {
+    const [report] = (
+      await simulateLab({ ...labWith('# KB share\n1 0\n3 1\n9 1', 'web.txt count=2'), mode: 'sim' })
+    ).flows
+    expect(report!.sizes).toEqual({ file: 'web.txt', meanBytes: 2_000, maxBytes: 3_000 })
+    expect(workloadLine(report!).text).toContain('sizes from web.txt: mean 2.0 kB, largest 3.0 kB')
   })
 
   it('knows binary units', () => {

@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest'
+import { RequestTally } from './request-tally.ts'
+
+it('waits only while an answer may still come, and for at most a minute', () => {
+  const tally = new RequestTally(1_000)
+  for (const number of [1, 2]) tally.ask(number, 100 * number)
+  expect(tally.waitsUntilMs).toBe(5_200)
+  tally.answer(2, 10)
+  expect(tally.waitsUntilMs).toBe(1_100)
+  tally.answer(1, 4_000)
+  expect([tally.waitsUntilMs, tally.late]).toEqual([Number.NEGATIVE_INFINITY, 1])
+  for (const number of [3, 4]) tally.ask(number, 5_000)
+  expect(tally.waitsUntilMs).toBe(13_000)
+  tally.answer(3, 50_000)
+  expect(tally.waitsUntilMs).toBe(65_000)
+  tally.fail(4)
+  expect(tally.waitsUntilMs).toBe(Number.NEGATIVE_INFINITY)
+})
