@@ -1,5 +1,6 @@
 import { assert } from '../../src/stack/base/assert.ts'
 import { i32, u16 } from '../../src/stack/base/bytes.ts'
+import { makeCounters } from '../../src/stack/base/counters.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import {
   ACK,
@@ -9,7 +10,7 @@ import {
   TCP_HEADER_SIZE,
   TCP_SEQUENCE,
 } from '../../src/stack/base/wire.ts'
-import { makeTcpCounters } from '../../src/stack/inet/tcp/counters.ts'
+import { TCP_COUNTERS } from '../../src/stack/inet/tcp/counters.ts'
 import { OPTIONS_MAX, readOptions, writeOptions, writeSynOptions } from '../../src/stack/inet/tcp/options.ts'
 import { Segment } from '../../src/stack/inet/tcp/segment.ts'
 import { O_TIMESTAMPS, O_WINDOW_SCALE, peerShiftOf, scaling } from '../../src/stack/inet/tcp/syn-options.ts'
@@ -22,7 +23,7 @@ import {
 } from '../../src/stack/inet/wire/tcp.ts'
 import type { FuzzTarget } from './target.ts'
 
-const counters = makeTcpCounters()
+const counters = makeCounters(TCP_COUNTERS.names)
 const COUNTED = ['option-malformed', 'mss-clamped', 'window-scale-clamped', 'sack-blocks-in'] as const
 
 /** The header with `garbage` around it, as it lies in a block: what is read from there shows. */

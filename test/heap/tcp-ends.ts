@@ -13,6 +13,7 @@ import { send } from '../../src/stack/inet/tcp/send/send.ts'
 import type { Tcb } from '../../src/stack/inet/tcp/tcb.ts'
 import { Tcp } from '../../src/stack/inet/tcp/tcp.ts'
 import { expire } from '../../src/stack/inet/tcp/timers.ts'
+import { UnaskedDrops } from '../../src/stack/streams/health/drops.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_VALID } from '../../src/stack/streams/mblk/mblk.ts'
@@ -52,7 +53,7 @@ export class End implements TcpHost {
     this.address = fromV4Word(word)
     this.echo = echo
     this.tcp = new Tcp(
-      arena,
+      { arena, drops: new UnaskedDrops(() => 0) },
       random,
       this,
       Int32Array.from({ length: 8 }, () => random.int32()),

@@ -1,4 +1,5 @@
 /** WireGuard links against wireguard-go and wg(8), which run in another namespace at the end of a veth pair. */
+
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,9 +12,11 @@ import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
 import { putU16 } from '../../src/stack/base/bytes.ts'
 import { sumBytes } from '../../src/stack/base/checksum.ts'
+import { makeCounters } from '../../src/stack/base/counters.ts'
 import { seconds } from '../../src/stack/base/time.ts'
 import { parseConf } from '../../src/stack/driver/wireguard/conf.ts'
 import { CookieJar } from '../../src/stack/driver/wireguard/cookies.ts'
+import { TUNNEL_COUNTERS } from '../../src/stack/driver/wireguard/counters.ts'
 import type { WireguardLink } from '../../src/stack/driver/wireguard/driver.ts'
 import { tunnelHost } from '../../src/stack/driver/wireguard/host.ts'
 import { COOKIE_REPLY, INITIATION, INITIATION_BYTES } from '../../src/stack/driver/wireguard/messages.ts'
@@ -351,13 +354,17 @@ describe.skipIf(reason !== '')(titled('WireGuard with wireguard-go', reason), ()
     // The core alone, so that the test can skip the five seconds between two initiations.
     let initiation: Uint8Array = new Uint8Array(0)
     const ignore = (): void => {}
-    const tunnel = new Tunnel(parseConf(confText(1, peerSection(2, `Endpoint = 10.73.0.2:${PORT}`)), 'f'), {
-      ...{ sendKeepalive: ignore, resume: ignore, unanswered: ignore, connected: ignore },
-      ...{ lookUp: ignore, unconfirmed: ignore },
-      random: bytes => seededBytes(bytes),
-      wallMs: Date.now,
-      send: message => (initiation = message),
-    })
+    const tunnel = new Tunnel(
+      parseConf(confText(1, peerSection(2, `Endpoint = 10.73.0.2:${PORT}`)), 'f'),
+      {
+        ...{ sendKeepalive: ignore, resume: ignore, unanswered: ignore, connected: ignore },
+        ...{ lookUp: ignore, unconfirmed: ignore },
+        random: bytes => seededBytes(bytes),
+        wallMs: Date.now,
+        send: message => (initiation = message),
+      },
+      makeCounters(TUNNEL_COUNTERS.names),
+    )
     const { counters } = tunnel
     const peer = [...tunnel.peers.values()][0]!
     let isLoaded = false

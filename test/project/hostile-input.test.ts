@@ -39,7 +39,7 @@ describe('docs/internals/hostile-tcp.md', () => {
 
   it('each counter is one of TCP, and some test looks at it', () => {
     const named = [...new Set(table.flatMap(({ counters }) => counters))]
-    expect(named.filter(name => !(TCP_COUNTERS as readonly string[]).includes(name))).toEqual([])
+    expect(named.filter(name => !(TCP_COUNTERS.names as readonly string[]).includes(name))).toEqual([])
     const looked = (name: string): boolean => {
       const key = new RegExp(`(['"\`]${name}['"\`]|[.]${name}\\b)`)
       return TESTS.some(text => key.test(text))

@@ -1,4 +1,5 @@
 /** Per-procedure metrics of clients and servers: how calls ended, and how long they took. */
+// biome-ignore lint/style/noRestrictedImports: the names are the caller's, and count the outcomes of calls
 import { type Counters, makeCounters } from '../../stack/base/counters.ts'
 import type { RpcProcedure } from './stub-types.ts'
 

@@ -70,7 +70,7 @@ export function findsNeighbours(mp: BorrowedMblk): boolean {
 
 /** Drops a frame whose packet would go around the modules. The first such frame of a stage is logged. */
 function dropWrapped(stage: CableStage, mp: Mblk, wrapping: string): void {
-  stage.lost++
+  stage.lose('wrapped')
   freemsg(mp)
   if (stage.hasWarned) return
   stage.hasWarned = true
@@ -93,7 +93,7 @@ export function unframing(macs: MacPairs, way: number, stage: CableStage, others
     if (!isPacket && WRAPPINGS.has(type)) return dropWrapped(stage, mp, WRAPPINGS.get(type)!)
     // A module for frames may have left the header in a block of its own, or split it.
     const frame = mp.wptr - mp.rptr > size || mp.cont === null ? mp : pullupmsg(mp, -1)
-    if (frame === null) return void stage.lost++
+    if (frame === null) return stage.lose('behind')
     if (frame.wptr - frame.rptr <= size) return others(frame)
     const pair = macs.read(frame.bytes, frame.rptr, way, size - ETHERNET_HEADER_SIZE)
     if (!isPacket) return others(frame)
@@ -113,7 +113,7 @@ export const framing =
   mp => {
     const slot = macs.find(mp.nextHop)
     if (slot === FORGOTTEN) {
-      stage.lost++
+      stage.lose('behind')
       return freemsg(mp)
     }
     const type = byteAt(mp, 0) >> 4 === 6 ? ETHERTYPE_IPV6 : ETHERTYPE_IPV4

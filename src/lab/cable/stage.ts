@@ -1,8 +1,9 @@
 /** A stream of modules in the cable. Both of its ends lead to other streams. */
+
+import { declareCounters, limit } from '../../stack/base/counter-classes.ts'
 import { driverControl } from '../../stack/driver/index.ts'
 import { pushable } from '../../stack/module/outbound.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
-import type { VerdictProbe } from '../../stack/streams/health/deviations.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -20,6 +21,21 @@ import type { PushSpec } from '../../stack/streams/registry.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { Stream } from '../../stack/streams/stream.ts'
 
+const LIMITS = declareCounters({
+  behind: limit(
+    'overrun',
+    "dropped, because the link's modules did not keep up",
+    'send fewer packets, or raise the hiwat of a module that holds packets back',
+    'frame',
+  ),
+  wrapped: limit(
+    'overrun',
+    "dropped, because the link's modules cannot read them",
+    'list the modules after "ether"',
+    'frame',
+  ),
+})
+
 /** Consumes a frame. */
 export type FrameSink = (mp: Mblk) => void
 
@@ -35,8 +51,7 @@ export class CableStage {
   capabilities = 0
   /** Number of frames that found the modules' queues full, or could not be given to them. */
   lost = 0
-  /** The part of `lost` that the verdict has. */
-  private reported = 0
+  private readonly place: string
   /** True once a frame that the modules cannot get has been logged. */
   hasWarned = false
 
@@ -60,7 +75,7 @@ export class CableStage {
       this.stream.close()
       throw error
     }
-    runtime.deviations.probes.add(this.report)
+    this.place = `link ${this.stream.name}`
     const query = makeLinkQuery(runtime.arena)
     if (query !== null) this.down(query)
   }
@@ -70,25 +85,12 @@ export class CableStage {
 
   close(): void {
     this.stream.close()
-    this.report()
-    this.stream.runtime.deviations.probes.delete(this.report)
   }
 
-  private readonly report: VerdictProbe = () => {
-    const { name, runtime } = this.stream
-    if (this.lost > this.reported)
-      runtime.deviations.note({
-        kind: 'overrun',
-        place: `link ${name}`,
-        count: this.lost - this.reported,
-        unit: 'frame',
-        text: `dropped, because the link's modules ${this.hasWarned ? 'cannot read them' : 'did not keep up'}`,
-        remedy: this.hasWarned
-          ? 'list the modules after "ether"'
-          : 'send fewer packets, or raise the hiwat of a module that holds packets back',
-      })
-    this.reported = this.lost
-    return {}
+  /** Counts a frame that did not get through the modules. */
+  lose(reason: (typeof LIMITS.names)[number]): void {
+    this.lost++
+    if (!this.stream.isClosed) this.stream.runtime.drops.at(LIMITS, this.place)[reason]++
   }
 
   waitFor(outlet: CableStage): void {
@@ -102,7 +104,7 @@ export class CableStage {
 
   private enter(q: AnyQueue, mp: Mblk): void {
     if (!this.stream.isClosed && canputnext(q)) return putnext(q, mp)
-    this.lost++
+    this.lose('behind')
     freemsg(mp)
   }
 

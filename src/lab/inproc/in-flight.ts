@@ -9,7 +9,7 @@ import { Timer } from '../../stack/base/timers.ts'
 import type { WireEnd } from '../../stack/driver/wire.ts'
 import { Impair, ImpairLine } from '../../stack/module/impair/impair.ts'
 import { Spill, unpark } from '../../stack/module/impair/spill.ts'
-import { NO_MEMORY, OVERRUN } from '../../stack/streams/health/drops.ts'
+import { SHORTAGES } from '../../stack/streams/health/drops.ts'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
@@ -60,11 +60,11 @@ class Arrivals {
     if (all) this.sentAt = 0
     while (line.firstDue !== null && (all || line.firstDue <= clock.now())) {
       const mp = unpark(line.shift())
-      if (mp === null) drops.count(NO_MEMORY, q.stream.name)
+      if (mp === null) drops.at(SHORTAGES, q.stream.name)['no-buffers']++
       else if (!q.stream.isClosed && bcanput(q, mp.band)) putq(q, mp)
       else {
         if (!all && !q.stream.isClosed && !(q.state as WireEnd).peer!.isPeerHeld)
-          drops.count(OVERRUN, q.stream.name)
+          drops.at(SHORTAGES, q.stream.name).overrun++
         freemsg(mp)
       }
     }

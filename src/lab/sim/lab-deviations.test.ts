@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { UnaskedDrops } from '../../stack/streams/health/drops.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { Simulation } from './lab.ts'
 
@@ -38,4 +39,34 @@ it("prints a module's warning that is no deviation", async () => {
   simulation.lab.node('a').runtime.event('warn', 'module.leak', 'mine holds 9 messages')
   await simulation.end()
   expect(said).toContainEqual(expect.stringContaining('a: mine holds 9 messages'))
+})
+
+it('reports each counter of a limit that the parts of a lab make, also after they have closed', async () => {
+  const made = vi.spyOn(UnaskedDrops.prototype, 'counters')
+  onTestFinished(() => made.mockRestore())
+  const text = `{version: 1, name: lab, ethernet: true, expect: [memory],
+    links: [{endpoints: [a, b], impair: {rate: 1mbit}}],
+    nodes: {a: {filter: 'table inet t {}'}, b: {}}}`
+  const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), {
+    say() {},
+    isSilent: true,
+  })
+  await simulation.runTo(100)
+  const total = (): number => simulation.verdict().deviations.reduce((sum, { count }) => sum + count, 0)
+  const reported = new Set<string>()
+  for (const [at, [{ names, limits }]] of made.mock.calls.entries())
+    for (const name of names) {
+      const before = total()
+      made.mock.results[at]!.value[name]++
+      const isLimit = limits.some(one => one.name === name)
+      expect([name, total() - before]).toEqual([name, isLimit ? 1 : 0])
+      if (isLimit) reported.add(name)
+    }
+  const ofEachPart = ['waiting-overflow', 'fragment-too-many', 'connections-full', 'arena-pressure']
+  expect([...reported]).toEqual(
+    expect.arrayContaining([...ofEachPart, 'connection-table-full', 'dropped-no-buffers']),
+  )
+  const whileOpen = total()
+  await simulation.end()
+  expect(total()).toBe(whileOpen)
 })

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { declareCounters, NO_MEMORY, PROTOCOL, plainCounters } from '../../stack/base/counter-classes.ts'
 import { seconds } from '../../stack/base/time.ts'
 import { numberedPacket } from '../../stack/checks/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../../stack/checks/testing/runtime.ts'
@@ -38,8 +39,8 @@ function withoutMemory({ arena }: TestRuntime, work: () => void): void {
 }
 
 it('keeps the counts of a stream that has closed', () => {
-  const counters = { 'no-buffers': 1, 'receive-full': 0 }
-  near.runtime.drops.watch(out.bottom, counters)
+  const declared = declareCounters({ 'no-buffers': NO_MEMORY, 'receive-full': PROTOCOL })
+  const counters = near.runtime.drops.counters(declared, out.bottom)
   expect(found(near)).toEqual([])
   counters['no-buffers'] += 3
   counters['receive-full'] += 5
@@ -48,6 +49,24 @@ it('keeps the counts of a stream that has closed', () => {
   expect(found(near)).toEqual(['memory out 3'])
   counters['no-buffers']++
   expect(found(near)).toEqual(['memory out 3'])
+})
+
+it('keeps the counts of a part that has ended, and then stops reading them', () => {
+  const { drops } = near.runtime
+  const counters = drops.counters(declareCounters({ lost: NO_MEMORY }), 'dns')
+  drops.release(counters)
+  counters.lost++
+  expect(found(near)).toEqual(['memory dns 1'])
+  counters.lost++
+  expect(found(near)).toEqual(['memory dns 1'])
+})
+
+it('compiles neither a counter without a class, nor a limit that nobody reads', () => {
+  // @ts-expect-error: a number is no class
+  declareCounters({ lost: 0 })
+  // @ts-expect-error: only the runtime makes the counters of limits
+  plainCounters(declareCounters({ lost: NO_MEMORY }))
+  expect(plainCounters(declareCounters({ lost: PROTOCOL }))).toEqual({ lost: 0 })
 })
 
 it('names the receiver of a wire for lack of memory, unless it is paused', () => {

@@ -1,6 +1,6 @@
 /** Authenticates the datagrams from other machines, and joins their pieces into messages. */
 import { i32le } from '../../stack/base/bytes.ts'
-import { makeCounters } from '../../stack/base/counters.ts'
+import { declareCounters, PROTOCOL, plainCounters } from '../../stack/base/counter-classes.ts'
 import {
   type BatchCipher,
   JOB_COUNTER,
@@ -13,6 +13,14 @@ import { TAG_BYTES } from '../../stack/driver/wireguard/primitives.ts'
 import { ReplayWindow } from '../../stack/driver/wireguard/replay.ts'
 import { copyBytes, makeCopyCounts, portableMemory } from '../../stack/streams/mblk/copy.ts'
 import * as format from './format.ts'
+
+const DROPS = declareCounters({
+  malformed: PROTOCOL,
+  'wrong-version': PROTOCOL,
+  'unknown-machine': PROTOCOL,
+  'wrong-key': PROTOCOL,
+  replayed: PROTOCOL,
+})
 
 const { DATAGRAM_BYTES, MESSAGE_BYTES_MAX, PIECE_BYTES } = format
 /** Datagrams that one call decrypts. */
@@ -73,7 +81,7 @@ export class RelayInbox {
   readonly copies = makeCopyCounts()
   readonly memory = portableMemory
   /** Dropped datagrams, by reason. */
-  readonly dropped = makeCounters(['malformed', 'wrong-version', 'unknown-machine', 'wrong-key', 'replayed'])
+  readonly dropped = plainCounters(DROPS)
   private readonly cipher: BatchCipher
   private readonly labKey: Uint8Array
   private readonly here: number

@@ -1,7 +1,7 @@
 /** Moves frames between a machine's TAP devices and its UDP socket, and keeps the state of each tunnel. */
 
 import { parseAddress } from '../../stack/base/address/address.ts'
-import { makeCounters } from '../../stack/base/counters.ts'
+import { declareCounters, PROTOCOL, plainCounters, SPLIT } from '../../stack/base/counter-classes.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Deviation } from '../../stack/base/verdict.ts'
 import {
@@ -31,6 +31,13 @@ import { type PlannedTunnel, plannedTunnels } from './plan.ts'
 import { TunnelProber } from './probe.ts'
 import { readStates, STATES_MAX, writeStates } from './state.ts'
 import { TapSet } from './taps.ts'
+
+const DROPS = declareCounters({
+  'unknown-tunnel': PROTOCOL,
+  // The receiving relay reports the gap.
+  'send-failed': SPLIT,
+  'write-failed': PROTOCOL,
+})
 
 /** Time between two reports of all tunnels' states, in ms. */
 const REPORT_MS = 500
@@ -74,7 +81,7 @@ export class TunnelRelay {
   private readonly carrier: Carrier
   private readonly peers = new Map<number, RelayPeer>()
   private readonly tunnels: OpenTunnel[] = []
-  private readonly dropped = makeCounters(['unknown-tunnel', 'send-failed', 'write-failed'])
+  private readonly dropped = plainCounters(DROPS)
   private readonly prober = new TunnelProber(({ machine, id }, token, length) =>
     this.sendProbe(machine, PROBE, id, token, length),
   )

@@ -3,7 +3,7 @@
 import { lookup } from 'node:dns/promises'
 import { inspect } from 'node:util'
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
-import { makeCounters } from '../../stack/base/counters.ts'
+import { ASKED, declareCounters, plainCounters, TALLY } from '../../stack/base/counter-classes.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { nameOfModule } from '../modules/module-names.ts'
 import { checkAnswer } from './answers.ts'
@@ -20,6 +20,16 @@ import type {
   GatewayPart,
   NamedFlow,
 } from './types.ts'
+
+const COUNTERS = declareCounters({
+  pass: TALLY,
+  refuse: ASKED,
+  drop: ASKED,
+  serve: TALLY,
+  failed: ASKED,
+  'timed-out': TALLY,
+  fallbacks: ASKED,
+})
 
 const REFUSE: FlowVerdict = { action: 'refuse' }
 /** A refusal by the rules. They report it themselves, and may allow the other family. */
@@ -55,7 +65,7 @@ function passTo(
 }
 
 export class FlowDecider implements GatewayPart {
-  readonly counters = makeCounters(['pass', 'refuse', 'drop', 'serve', 'failed', 'timed-out', 'fallbacks'])
+  readonly counters = plainCounters(COUNTERS)
   /** The first flows, in the order of their verdicts. */
   readonly calls: GatewayCall[] = []
   private readonly context: GatewayContext

@@ -62,10 +62,7 @@ export class Gateway {
     this.drain = new Drain(node, this.parts)
     this.names = new GatewayNames(context)
     this.decider = new FlowDecider(context, this.names, () => this.parts.get('faults')?.roundTripMs ?? 0)
-    if (options.outside) {
-      this.parts.set('node', options.outside)
-      node.runtime.drops.watch('gateway', options.outside.counters)
-    }
+    if (options.outside) this.parts.set('node', options.outside)
     this.parts.set('names', this.names).set('flows', this.decider)
     node.gateway = this
     this.ready = this.start(context)

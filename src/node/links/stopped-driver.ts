@@ -1,4 +1,6 @@
 /** Stands in for a user's driver that has failed, or is not open yet. Its link is down, and all packets are dropped. */
+
+import { ASKED, declareCounters, plainCounters } from '../../stack/base/counter-classes.ts'
 import { MTU_DEFAULT } from '../../stack/base/wire.ts'
 import { driverControl } from '../../stack/driver/driver-control.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
@@ -8,6 +10,10 @@ import type { Mblk } from '../../stack/streams/mblk/mblk.ts'
 import { M_DATA } from '../../stack/streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, LowerInfo } from '../../stack/streams/module.ts'
 import { putnext } from '../../stack/streams/putnext.ts'
+
+const COUNTERS = declareCounters({
+  'dropped-module-fault': ASKED,
+})
 
 /**
  * @param hasFrames - the link stays one of frames, since its modules may still send some
@@ -19,7 +25,7 @@ export function stoppedDriver(
   reason: string | null,
 ): AnyDriver {
   const down = { mtu: MTU_DEFAULT, capabilities: hasFrames ? LINK_FRAMES : 0, up: false }
-  const counters = { 'dropped-module-fault': 0 }
+  const counters = plainCounters(COUNTERS)
   const drop = (_q: AnyQueue, mp: Mblk): void => {
     if (mp.type === M_DATA) counters['dropped-module-fault']++
     freemsg(mp)

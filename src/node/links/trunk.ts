@@ -2,7 +2,8 @@
  * The multiplexor "trunk" lets several links stand on one lower link. Each of them gets a *port*: a stream above the
  * trunk, which is linked below the link's driver in place of the lower link. So a driver works the same alone or not.
  */
-import { makeCounters } from '../../stack/base/counters.ts'
+
+import { declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../../stack/base/counter-classes.ts'
 import { resultError } from '../../stack/base/user-code.ts'
 import { shown } from '../../stack/checks/calls/misuse.ts'
 import { trunkCounters } from '../../stack/checks/hosted-driver.ts'
@@ -10,7 +11,7 @@ import { endLoan, lend } from '../../stack/checks/lend.ts'
 import { driverControl } from '../../stack/driver/driver-control.ts'
 import { builtIn } from '../../stack/streams/built-in.ts'
 import { headFlush } from '../../stack/streams/flush.ts'
-import { OVERRUN } from '../../stack/streams/health/drops.ts'
+import { SHORTAGES } from '../../stack/streams/health/drops.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -28,6 +29,16 @@ import { canput, canputnext, getq, putq, type Queue } from '../../stack/streams/
 import { Stream } from '../../stack/streams/stream.ts'
 import type { LowerClaim } from '../modules/own-driver.ts'
 
+const TRUNK_COUNTERS = declareCounters({
+  'dropped-unclaimed': PROTOCOL,
+})
+
+const PORT_COUNTERS = declareCounters({
+  'rx-packets': TALLY,
+  'dropped-full': SPLIT,
+  'dropped-no-carrier': PROTOCOL,
+})
+
 /** Each port's own backlog, in bytes, so that a busy link cannot crowd out the others. */
 const MARKS = { hiwat: 64 * 1024, lowat: 16 * 1024 }
 
@@ -40,7 +51,7 @@ interface PortGroup {
 const trunks = new WeakMap<Stream, Trunk>()
 
 class Trunk {
-  readonly counters = makeCounters(['dropped-unclaimed'] as const)
+  readonly counters = plainCounters(TRUNK_COUNTERS)
   readonly lower: Stream
   readonly control: Stream
   /** In the order of opening. */
@@ -123,7 +134,7 @@ class Trunk {
 
 /** One link's share of a lower link. */
 export class TrunkPort {
-  readonly counters = makeCounters(['rx-packets', 'dropped-full', 'dropped-no-carrier'] as const)
+  readonly counters = plainCounters(PORT_COUNTERS)
   readonly trunk: Trunk
   readonly stream: Stream
   claim: LowerClaim
@@ -199,7 +210,7 @@ function writePut(q: Queue<Trunk | TrunkPort>, mp: Mblk): void {
   // A plain driver need not ask for room first.
   if (canput(q) || q.bytes < 4 * q.hiwat) return putq(q, mp)
   port.counters['dropped-full']++
-  q.stream.runtime.drops.count(OVERRUN, port.claim.link)
+  q.stream.runtime.drops.at(SHORTAGES, port.claim.link).overrun++
   freemsg(mp)
 }
 

@@ -1,6 +1,16 @@
 /** Reports the packets that the kernel dropped in front of a device, because the stack did not read them in time. */
+
+import { declareCounters, limit } from '../../stack/base/counter-classes.ts'
 import type { Tun } from '../../stack/driver/tun.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
+
+const LIMITS = declareCounters({
+  full: limit(
+    'overrun',
+    "dropped in the kernel's queue in front of the device, because Putnext did not keep up",
+    'send fewer or larger packets, or stop other work on the machine',
+  ),
+})
 
 /** Returns the kernel's count of drops. It may throw, if the device is gone. */
 export type DropCounter = () => number
@@ -32,14 +42,7 @@ export class DeviceDrops {
   check(isExcused: boolean): void {
     const count = this.take()
     if (count <= 0 || isExcused) return
-    this.stream.runtime.deviations.note({
-      kind: 'overrun',
-      place: this.place,
-      count,
-      unit: 'packet',
-      text: "dropped in the kernel's queue in front of the device, because Putnext did not keep up",
-      remedy: 'send fewer or larger packets, or stop other work on the machine',
-    })
+    this.stream.runtime.drops.at(LIMITS, this.place).full += count
   }
 
   private take(): number {

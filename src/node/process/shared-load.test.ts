@@ -16,7 +16,7 @@ function processOf(count: number) {
   const nodes = Array.from({ length: count }, () => ({
     runtime: { deviations: new Deviations(() => 0) },
     isPaused: false,
-    devices: [{ counters: makeCounters(TUN_COUNTERS) }],
+    devices: [{ counters: makeCounters(TUN_COUNTERS.names) }],
   }))
   /** @param packets - of each node in a period */
   const run = (periods: number, busy: number, packets: number, each?: () => void): void => {

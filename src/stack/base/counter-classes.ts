@@ -5,19 +5,24 @@
 import { type Counters, makeCounters } from './counters.ts'
 import type { Deviation, DeviationKind } from './verdict.ts'
 
-/** Counts no drop, or only drops that another counter classes. */
+/** Counts no drop. Work that is tried again is none. */
 export const TALLY = 'tally'
 /** A setting, a fault or the user's code asked for it, or the caller gets an error. */
 export const ASKED = 'asked'
 /** Any host would do the same. This includes a bound that is at least Linux's default, and is reached as on Linux. */
 export const PROTOCOL = 'protocol'
+/** Has several causes. Where the cause is a limit, the code also increments a counter of that limit. */
+export const SPLIT = 'split'
 
 /** A limit of Putnext: the fields of its deviation that do not depend on the place. */
 export type Limit = Pick<Deviation, 'kind' | 'unit' | 'text' | 'remedy'>
 
-export type CounterClass = typeof TALLY | typeof ASKED | typeof PROTOCOL | Limit
+export type CounterClass = typeof TALLY | typeof ASKED | typeof PROTOCOL | typeof SPLIT | Limit
 
-/** @param remedy - names the key that raises the limit, if there is one */
+/**
+ * @param kind - `memory` fails a simulated run, so a drop that a release did not report gets another kind
+ * @param remedy - names the key that raises the limit, if there is one
+ */
 export const limit = (kind: DeviationKind, text: string, remedy: string, unit = 'packet'): Limit => ({
   kind,
   unit,
@@ -62,3 +67,9 @@ export function declareCounters<const Classes extends Readonly<Record<string, Co
 export const plainCounters = <Name extends string>({
   names,
 }: DeclaredCounters<Name, never>): Counters<Name> => makeCounters(names)
+
+/** Gives one class to a list of reasons, for spreading into a declaration. */
+export const allAs = <Name extends string, const Class extends CounterClass>(
+  names: readonly Name[],
+  one: Class,
+): Record<Name, Class> => Object.fromEntries(names.map(name => [name, one])) as Record<Name, Class>

@@ -15,9 +15,8 @@ export function makeCounters<Name extends string>(names: readonly Name[]): Count
 /** The key of a hook that the copy profiler sets. It needs the payload to count copies per byte. */
 export const WATCH_PAYLOAD: unique symbol = Symbol.for('putnext.watchPayload')
 
-/** Counters of a transport protocol, whose `bytes-in` and `bytes-out` count its payload. */
-export function makePayloadCounters<Name extends string>(names: readonly Name[]): Counters<Name> {
-  const counters = makeCounters(names)
+/** Shows the profiler the counters of a transport protocol, whose `bytes-in` and `bytes-out` count its payload. */
+export function asPayloadCounters<Own extends Counters>(counters: Own): Own {
   sharedHook(WATCH_PAYLOAD)?.(counters)
   return counters
 }

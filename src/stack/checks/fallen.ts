@@ -1,5 +1,6 @@
 /** Remembers modules that failed and were removed from their streams, so that a fixed version can take their place. */
 
+import { ASKED, declareCounters, plainCounters } from '../base/counter-classes.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -10,6 +11,10 @@ import { putnext } from '../streams/putnext.ts'
 import { listedName, listFailure } from './code-failure.ts'
 import type { ModuleFailure } from './failures.ts'
 import { changeInstance, instanceOf, notePolicy, openedWith } from './instance.ts'
+
+const COUNTERS = declareCounters({
+  'dropped-module-fault': ASKED,
+})
 
 type Stream = AnyQueue['stream']
 
@@ -143,7 +148,7 @@ export function standingAbove(read: AnyQueue): AnyQueue {
 
 /** A module that drops all data, and reports its link as down. It has the name of the module that it stands in for. */
 export function makeStopper(name: string, reason: string): AnyModule {
-  const counters = { 'dropped-module-fault': 0 }
+  const counters = plainCounters(COUNTERS)
   const put = (q: AnyQueue, mp: Mblk): void => {
     const link = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
     const isData = mp.type === M_DATA || mp.type === M_PROTO || mp.type === M_PCPROTO

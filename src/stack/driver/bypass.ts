@@ -9,7 +9,8 @@
  */
 
 import { i32le, putI32le } from '../base/bytes.ts'
-import { type Counters, makeCounters } from '../base/counters.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, TALLY } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -30,7 +31,7 @@ import { canputnext, getq, putbq, putq, type Queue, qenable } from '../streams/q
 import { fitsRead, holdsRead, READ_PACKETS, readCost } from '../streams/read-bound.ts'
 import type { Stream } from '../streams/stream.ts'
 import { FILES_MAX, SLOT_BYTES, SLOTS, SLOTS_BYTES, Slots, STATES_BYTES, slotAt } from './slots.ts'
-import { readVirtioHeader, VIRTIO_DROPS, VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
+import { readVirtioHeader, VIRTIO_COUNTERS, VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
 
 /** Smallest frame, in bytes, sent through shared memory. Below this, the kernel's copies cost less than a note. */
 const LARGE_BYTES = 4_096
@@ -54,16 +55,16 @@ const SIZE = 8
 const ENTRY_BYTES = 12
 const NOTE_BYTES_MAX = ETHERNET_HEADER_SIZE + FRAMES_MAX * ENTRY_BYTES
 
-const COUNTERS = [
-  'frames-out',
-  'frames-passed-on',
-  'frames-in',
-  'frames-captured',
-  'no-slot',
-  'no-buffers',
-  'note-unknown',
-  ...VIRTIO_DROPS,
-] as const
+const COUNTERS = declareCounters({
+  'frames-out': TALLY,
+  'frames-passed-on': TALLY,
+  'frames-in': TALLY,
+  'frames-captured': TALLY,
+  'no-slot': TALLY,
+  'no-buffers': NO_MEMORY,
+  'note-unknown': PROTOCOL,
+  ...VIRTIO_COUNTERS,
+})
 
 export interface BypassOptions {
   /** Folder of the files that the nodes of one network map. */
@@ -123,7 +124,7 @@ class Bypass {
   readonly outgoing: Slots
   /** File number of `outgoing`. */
   readonly out: number
-  readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
+  readonly counters: Counters<(typeof COUNTERS.names)[number]>
   /** Null if the device cannot be captured. */
   readonly watch: CaptureWatch | null
   readonly checkTimer: Timer
@@ -133,6 +134,7 @@ class Bypass {
   private reserveAt = 0
 
   constructor(q: Queue<Bypass>, memories: Memories, options: BypassOptions, watchOf: WatchOf) {
+    this.counters = q.stream.runtime.drops.counters(COUNTERS, q)
     this.memories = memories
     this.out = options.out
     this.stream = q.stream
@@ -144,7 +146,6 @@ class Bypass {
     this.checkTimer = q.stream.runtime.timer(q, () => this.checkCapture(q))
     this.checkCapture(q)
     this.incoming.open()
-    q.stream.runtime.drops.watch(q, this.counters)
   }
 
   /** Reserves the memory of an outgoing slot. */

@@ -5,7 +5,8 @@
  */
 import type { Duplex } from 'node:stream'
 import { putU16 } from '../base/bytes.ts'
-import { type Counters, makeCounters } from '../base/counters.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, TALLY } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, MTU_MAX, MTU_MIN } from '../base/wire.ts'
 import { builtIn } from '../streams/built-in.ts'
@@ -33,25 +34,25 @@ export interface DuplexOptions {
 const PI_BYTES = 4
 const ETHERTYPE = { 4: ETHERTYPE_IPV4, 6: ETHERTYPE_IPV6 } as const
 
-const COUNTERS = [
-  'rx-packets',
-  'rx-bytes',
-  'tx-packets',
-  'tx-bytes',
-  'rx-empty',
-  'rx-too-long',
-  'rx-not-ip',
-  'rx-no-buffers',
-  'rx-not-bytes',
-  'tx-too-long',
-] as const
+const COUNTERS = declareCounters({
+  'rx-packets': TALLY,
+  'rx-bytes': TALLY,
+  'tx-packets': TALLY,
+  'tx-bytes': TALLY,
+  'rx-empty': PROTOCOL,
+  'rx-too-long': PROTOCOL,
+  'rx-not-ip': PROTOCOL,
+  'rx-no-buffers': NO_MEMORY,
+  'rx-not-bytes': TALLY,
+  'tx-too-long': PROTOCOL,
+})
 
 /** State of an open duplex link. @sealed */
 export interface DuplexLink {
   readonly duplex: Duplex
   readonly info: LinkInfo
   readonly headerBytes: number
-  readonly counters: Counters<(typeof COUNTERS)[number]>
+  readonly counters: Counters<(typeof COUNTERS.names)[number]>
   /** The duplex's write buffer is full. Cleared by `drain`. */
   waiting: boolean
   /** Reading from the duplex is paused until the read queue drains. */
@@ -133,13 +134,12 @@ function attach(q: Queue<DuplexLink>, duplex: Duplex, info: LinkInfo, headerByte
     duplex,
     info,
     headerBytes,
-    counters: makeCounters(COUNTERS),
+    counters: q.stream.runtime.drops.counters(COUNTERS, q),
     waiting: false,
     paused: false,
     gone: false,
     detach,
   }
-  q.stream.runtime.drops.watch(q, link.counters)
   duplex.on('drain', onDrain).on('end', onEnd).on('close', onEnd).on('error', onError)
   duplex.on('data', onData)
   return link

@@ -1,5 +1,7 @@
 /** A minimal module and driver, used as placeholders and to measure the cost of the plumbing itself. */
-import { type Counters, makeCounters } from '../base/counters.ts'
+
+import { declareCounters, plainCounters, TALLY } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { LINK_CSUM, LINK_TRUSTED, LINK_TSO4, LINK_TSO6, LINK_USO } from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -22,11 +24,14 @@ export const nullModule: ModuleInfo<null> = builtIn({
   write: { put: putnext },
 })
 
-const COUNTERS = ['messages', 'bytes'] as const
+const COUNTERS = declareCounters({
+  messages: TALLY,
+  bytes: TALLY,
+})
 
 /** Counters of a `discard` driver. @sealed */
 export interface Discard {
-  readonly counters: Counters<(typeof COUNTERS)[number]>
+  readonly counters: Counters<(typeof COUNTERS.names)[number]>
 }
 
 const DISCARD_LINK = {
@@ -41,7 +46,7 @@ export const discardDriver: DriverInfo<Discard> = builtIn({
   name: 'discard',
   hiwat: 65_536,
   lowat: 16_384,
-  open: () => ({ counters: makeCounters(COUNTERS) }),
+  open: () => ({ counters: plainCounters(COUNTERS) }),
   close: () => {},
   read: { put: putnext },
   write: { put: discardPut },

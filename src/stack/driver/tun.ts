@@ -6,7 +6,7 @@
  */
 
 import { isGroupMac, type MacAddress, parseMac } from '../base/address/mac.ts'
-import { type Counters, makeCounters } from '../base/counters.ts'
+import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
@@ -19,7 +19,6 @@ import { openTun, type TunDevice } from '../host/tun.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
 import { driverFlush } from '../streams/flush.ts'
-import { GSO_REFUSED, GSO_UNKNOWN } from '../streams/health/drops.ts'
 import { ackIoctl, nakIoctl, readIoctl } from '../streams/ioctl.ts'
 import {
   CTL_LINK_QUERY,
@@ -47,7 +46,8 @@ import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions
 
 export type { DeviceKind }
 
-import { readVirtioHeader, VIRTIO_DROPS } from './virtio.ts'
+import { declareCounters, limit, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../base/counter-classes.ts'
+import { readVirtioHeader, VIRTIO_COUNTERS } from './virtio.ts'
 import { restoreTag } from './vlan.ts'
 
 const { EAGAIN, EINTR, EINVAL, EIO, ENETDOWN, ENODEV, ENOBUFS, ENOMEM, ENXIO } = ERRNO
@@ -71,29 +71,43 @@ export interface TunHost {
   readonly onReady: (q: Queue<Tun>) => void
 }
 
-export const TUN_COUNTERS = [
-  'rx-packets',
-  'rx-bytes',
-  'tx-packets',
-  'tx-bytes',
-  'exchanges',
-  'rx-super',
-  'tx-super',
-  'rx-finished-here',
-  'rx-super-unknown',
-  'rx-empty',
-  'rx-cut',
-  'rx-full',
-  'rx-no-buffers',
-  'rx-errors',
-  'tx-errors',
-  'tx-empty',
-  'tx-refused-offload',
-  'tx-no-buffers',
-  'tx-waits',
-  ...VIRTIO_DROPS,
-] as const
-export type TunCounters = Counters<(typeof TUN_COUNTERS)[number]>
+const OFFLOAD_LIMITS = declareCounters({
+  refused: limit(
+    'skipped',
+    'refused by the kernel, so offload was turned off',
+    'set "offload: off" for the link, and repeat the run',
+    'GSO packet',
+  ),
+})
+
+export const TUN_COUNTERS = declareCounters({
+  'rx-packets': TALLY,
+  'rx-bytes': TALLY,
+  'tx-packets': TALLY,
+  'tx-bytes': TALLY,
+  exchanges: TALLY,
+  'rx-super': TALLY,
+  'tx-super': TALLY,
+  'rx-finished-here': TALLY,
+  'rx-super-unknown': limit(
+    'skipped',
+    'of an unknown kind dropped',
+    'turn off the segmentation offload of that protocol at the sender',
+    'GSO packet',
+  ),
+  'rx-empty': PROTOCOL,
+  'rx-cut': PROTOCOL,
+  'rx-full': SPLIT,
+  'rx-no-buffers': NO_MEMORY,
+  'rx-errors': PROTOCOL,
+  'tx-errors': SPLIT,
+  'tx-empty': PROTOCOL,
+  'tx-refused-offload': SPLIT,
+  'tx-no-buffers': NO_MEMORY,
+  'tx-waits': TALLY,
+  ...VIRTIO_COUNTERS,
+})
+export type TunCounters = Counters<(typeof TUN_COUNTERS.names)[number]>
 
 /** The kernel's interface, as the driver's owner has last seen it. */
 export interface InterfaceState {
@@ -119,7 +133,7 @@ export class Tun {
   readonly nested: NestedOffload
   /** The hardware address that the stream receives for; null for all. */
   readonly mac: MacAddress | null
-  readonly counters: TunCounters = makeCounters(TUN_COUNTERS)
+  readonly counters: TunCounters
   readonly port: number
   readonly retry: Timer
   readonly pause = new ReadPause()
@@ -149,6 +163,7 @@ export class Tun {
   readonly load = { packets: 0, since: Number.NEGATIVE_INFINITY, until: Number.NEGATIVE_INFINITY }
 
   constructor(q: Queue<Tun>, host: TunHost, kind: DeviceKind, options: TunOpenOptions) {
+    this.counters = q.stream.runtime.drops.counters(TUN_COUNTERS, q)
     this.host = host
     this.kind = kind
     this.linkBytes = kind === 'tun' ? 0 : ETHERNET_HEADER_SIZE
@@ -175,7 +190,6 @@ export class Tun {
       throw new StackError('ERR_HOST', `cannot attach ${nameOf(this)}: ${errnoName(-port)}`)
     }
     this.port = port
-    runtime.drops.watch(q, this.counters)
     this.batch.use(port)
     this.retry = runtime.timer(q, () => {
       this.waitingToWrite = false
@@ -474,7 +488,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
     // Kernels from 6.10.3 on refuse some super-packets. Disable offloads and warn once.
     tun.setCapabilities(tun.capabilities & LINK_FRAMES)
-    q.stream.runtime.drops.count(GSO_REFUSED, q.stream.name)
+    q.stream.runtime.drops.at(OFFLOAD_LIMITS, q.stream.name).refused++
     q.stream.runtime.event(
       'warn',
       'tun.offload-refused',
@@ -583,7 +597,6 @@ function readFailed(q: Queue<Tun>, tun: Tun, errno: number): void {
  * Continues reading at once after the kernel dropped a super-packet that no virtio header can describe, such as SCTP.
  */
 function skipUndescribed(q: Queue<Tun>, tun: Tun): void {
-  q.stream.runtime.drops.count(GSO_UNKNOWN, q.stream.name)
   if (tun.counters['rx-super-unknown']++ === 0)
     q.stream.runtime.event(
       'warn',

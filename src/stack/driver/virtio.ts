@@ -5,6 +5,7 @@
  */
 
 import { putU16, viewOf } from '../base/bytes.ts'
+import { allAs, limit } from '../base/counter-classes.ts'
 import {
   IPPROTO_TCP,
   IPPROTO_UDP,
@@ -172,3 +173,13 @@ export function writeVirtioHeader(to: Uint8Array, at: number, mp: Mblk): void {
   view.setInt32(at + GSO_SIZE, gsoSize | (csumStart << 16), true)
   view.setInt16(at + CSUM_OFFSET, csumOffset, true)
 }
+
+/** The kernel's own stack would have taken these packets. */
+export const VIRTIO_COUNTERS = allAs(
+  VIRTIO_DROPS,
+  limit(
+    'skipped',
+    'with an offload that Putnext cannot read dropped',
+    'set "offload: off" for the link, and repeat the run',
+  ),
+)

@@ -4,12 +4,13 @@
  * control spans the wire: a full far end stops the writer, and enables the writer again after draining.
  */
 
-import { type Counters, makeCounters } from '../base/counters.ts'
+import { ASKED, declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import { StackError } from '../base/errors.ts'
 import { ETHERNET_HEADER_SIZE, MTU_MAX, MTU_MIN, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { builtIn } from '../streams/built-in.ts'
 import { makeHangup } from '../streams/condition.ts'
-import { NO_MEMORY, OVERRUN, type PacedDriver } from '../streams/health/drops.ts'
+import { type PacedDriver, SHORTAGES } from '../streams/health/drops.ts'
 import {
   LINK_CSUM,
   LINK_FRAMES,
@@ -74,13 +75,13 @@ export interface WireOptions {
   readonly takes?: (q: AnyQueue) => boolean
 }
 
-const COUNTERS = [
-  'messages-out',
-  'dropped-no-peer',
-  'dropped-too-long',
-  'dropped-overrun',
-  'dropped-no-buffers',
-] as const
+const COUNTERS = declareCounters({
+  'messages-out': TALLY,
+  'dropped-no-peer': ASKED,
+  'dropped-too-long': PROTOCOL,
+  'dropped-overrun': SPLIT,
+  'dropped-no-buffers': SPLIT,
+})
 
 /** One end of a wire. It exists as long as the wire does, whether or not it is open. @sealed */
 export interface WireEnd extends PacedDriver {
@@ -99,7 +100,7 @@ export interface WireEnd extends PacedDriver {
   /** Maximum message size in bytes, except for super-packets. */
   readonly messageBytesMax: number
   readonly capabilities: number
-  readonly counters: Counters<(typeof COUNTERS)[number]>
+  readonly counters: Counters<(typeof COUNTERS.names)[number]>
 }
 
 /**
@@ -125,7 +126,7 @@ export function makeWire(options: WireOptions = {}): readonly [AnyDriver, AnyDri
     mtu,
     messageBytesMax: frames ? mtu + ETHERNET_HEADER_SIZE : mtu,
     capabilities: (options.capabilities ?? WIRE_CAPABILITIES) | (frames ? LINK_FRAMES : 0),
-    counters: makeCounters(COUNTERS),
+    counters: plainCounters(COUNTERS),
   })
   const [a, b] = [make(), make()]
   a.peer = b
@@ -212,7 +213,7 @@ function writePut(q: Queue<WireEnd>, mp: Mblk): void {
   if (far === null) return drop(end, mp, 'dropped-no-peer')
   if (isHighPriority(mp)) {
     if (far.zero.messages >= QUEUE_MESSAGES_MAX) {
-      if (!end.isPeerHeld) q.stream.runtime.drops.count(OVERRUN, q.stream.name)
+      if (!end.isPeerHeld) q.stream.runtime.drops.at(SHORTAGES, q.stream.name).overrun++
       return drop(end, mp, 'dropped-overrun')
     }
   } else if (q.first !== null || !bcanput(far, mp.band)) return putq(q, mp)
@@ -235,7 +236,7 @@ function send(end: WireEnd, far: Queue<WireEnd>, mp: Mblk): void {
     const copy = copymsg(mp, 'stack', copiesTo)
     if (copy === null) {
       // The memory is the receiver's. A paused node frees none.
-      if (!end.isPeerPaused) far.stream.runtime.drops.count(NO_MEMORY, far.stream.name)
+      if (!end.isPeerPaused) far.stream.runtime.drops.at(SHORTAGES, far.stream.name)['no-buffers']++
       return drop(end, mp, 'dropped-no-buffers')
     }
     freemsg(mp)
@@ -247,7 +248,7 @@ function send(end: WireEnd, far: Queue<WireEnd>, mp: Mblk): void {
   putq(far, mp)
 }
 
-function drop(end: WireEnd, mp: Mblk, reason: (typeof COUNTERS)[number]): void {
+function drop(end: WireEnd, mp: Mblk, reason: (typeof COUNTERS.names)[number]): void {
   end.counters[reason]++
   freemsg(mp)
 }

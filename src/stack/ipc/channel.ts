@@ -1,20 +1,22 @@
 /** Frames from one process to another, in order, and the interface of their receiver. */
-import { type Counters, makeCounters } from '../base/counters.ts'
+
+import { declareCounters, plainCounters, SPLIT, TALLY } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import type { Mblk } from '../streams/mblk/mblk.ts'
 
-const COUNTERS = [
-  'writes',
-  'reads',
-  'frames-out',
-  'frames-in',
-  'bytes-out',
-  'bytes-in',
-  'wakes',
-  'no-views',
-  'no-buffers',
-] as const
-type ChannelCounters = Counters<(typeof COUNTERS)[number]>
-export const makeChannelCounters = (): ChannelCounters => makeCounters(COUNTERS)
+const COUNTERS = declareCounters({
+  writes: TALLY,
+  reads: TALLY,
+  'frames-out': TALLY,
+  'frames-in': TALLY,
+  'bytes-out': TALLY,
+  'bytes-in': TALLY,
+  wakes: TALLY,
+  'no-views': TALLY,
+  'no-buffers': SPLIT,
+})
+type ChannelCounters = Counters<(typeof COUNTERS.names)[number]>
+export const makeChannelCounters = (): ChannelCounters => plainCounters(COUNTERS)
 
 /** High and low water marks of the send queue's cost, which set and clear {@link Channel.isFull}. */
 export const CHANNEL_HIWAT = 1024 * 1024

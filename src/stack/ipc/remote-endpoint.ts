@@ -6,7 +6,8 @@
  */
 
 import { readZone } from '../base/address/zone.ts'
-import { type Counters, makeCounters } from '../base/counters.ts'
+import { ASKED, declareCounters, plainCounters } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { type ErrorSummary, receivedStackError } from '../base/sent-error.ts'
 import { makeError, makeHangup } from '../streams/condition.ts'
@@ -48,6 +49,10 @@ import {
 } from './protocol.ts'
 import { RemoteRequests, streamOver } from './remote-requests.ts'
 
+const COUNTERS = declareCounters({
+  'request-malformed': ASKED,
+})
+
 export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   readonly q: AnyQueue
   readonly id: number
@@ -55,7 +60,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
   /** The endpoint's addresses, as last reported by the node. */
   names: EndpointNames = { local: null, remote: null }
   readonly refusesLate = true
-  readonly counters: Counters<'request-malformed'> = makeCounters(['request-malformed'])
+  readonly counters: Counters<'request-malformed'> = plainCounters(COUNTERS)
   private readonly requests: RemoteRequests
   private credit = DATAGRAM_CREDIT_BYTES
   /** Credit not yet returned to the node. */

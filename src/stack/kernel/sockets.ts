@@ -1,5 +1,7 @@
 /** State shared by all sockets of one kernel host: its loop, and the waiters for memory. */
-import { type Counters, makeCounters } from '../base/counters.ts'
+
+import { ASKED, declareCounters, NO_MEMORY, PROTOCOL, TALLY } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import { after, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
 import type { BorrowedMblk } from '../streams/mblk/mblk.ts'
@@ -7,6 +9,17 @@ import type { AnyQueue } from '../streams/module.ts'
 import { qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { SocketLoop } from './loop.ts'
+
+const COUNTERS = declareCounters({
+  'in-connections': TALLY,
+  'out-connections': TALLY,
+  'backlog-overflows': PROTOCOL,
+  'in-datagrams': TALLY,
+  'out-datagrams': TALLY,
+  'receive-full': PROTOCOL,
+  'no-buffers': NO_MEMORY,
+  'send-refused': ASKED,
+})
 
 const RETRY = milliseconds(5)
 /** Time in ms that `close` waits for the kernel to accept written data. */
@@ -36,24 +49,15 @@ export type KernelCounters = Counters<
 export class KernelSockets {
   readonly loop: SocketLoop
   readonly runtime: Runtime
-  readonly counters: KernelCounters = makeCounters([
-    'in-connections',
-    'out-connections',
-    'backlog-overflows',
-    'in-datagrams',
-    'out-datagrams',
-    'receive-full',
-    'no-buffers',
-    'send-refused',
-  ])
+  readonly counters: KernelCounters
   private readonly open = new Set<SocketHandle>()
   private readonly starved = new Set<AnyQueue>()
   private readonly retry: Timer
 
   constructor(loop: SocketLoop) {
+    this.counters = loop.runtime.drops.counters(COUNTERS, 'sockets')
     this.loop = loop
     this.runtime = loop.runtime
-    this.runtime.drops.watch('sockets', this.counters)
     this.retry = new Timer(() => this.feed())
   }
 

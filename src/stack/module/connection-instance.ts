@@ -6,6 +6,7 @@
  * is room, so a peer cannot flood it with data that expands.
  */
 
+import { declareCounters, plainCounters, TALLY } from '../base/counter-classes.ts'
 import { StackError } from '../base/errors.ts'
 import { withSite } from '../base/user-code.ts'
 import { type Call, misuse } from '../checks/calls/misuse.ts'
@@ -32,6 +33,13 @@ import type {
   ModuleConnection,
 } from './connection-definition.ts'
 import { reportBug, resetWith } from './connection-failure.ts'
+
+const COUNTERS = declareCounters({
+  'down-in': TALLY,
+  'down-out': TALLY,
+  'up-in': TALLY,
+  'up-out': TALLY,
+})
 
 /** Most bytes of an incomplete record, in each direction. */
 const RECORD_BYTES_MAX = 256 * 1024
@@ -118,7 +126,7 @@ export class ConnectionInstance<S> {
     )
     this.transport = transport
     this.progress = former?.progress ?? new Progress()
-    this.counters = { 'down-in': 0, 'down-out': 0, 'up-in': 0, 'up-out': 0, ...former?.counters }
+    this.counters = Object.assign(plainCounters(COUNTERS), former?.counters)
     this.senders = { up: this.makeSend(read), down: this.makeSend(read.other) }
     const reply = (bytes: Uint8Array, ...more: unknown[]): boolean =>
       this.reply(this.copy(this.write, reply, bytes, more))

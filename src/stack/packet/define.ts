@@ -156,9 +156,7 @@ function makeInstance<S>(
   const place = `${listedName(q.stream)}/${q.info.name}`
   // The old version drops its held packets after this one has opened, and they must be counted.
   const tally =
-    typeof former?.tally?.countDrop === 'function'
-      ? former.tally
-      : new PacketTally(why => runtime.drops.count(why, place))
+    typeof former?.tally?.countDrop === 'function' ? former.tally : new PacketTally(runtime.drops, place)
   const held = new HeldPackets(q, limits, tally)
   const [up, down] = [new PacketSide(RD(q), held, tally), new PacketSide(WR(q), held, tally)]
   const { seen, drops } = tally

@@ -4,13 +4,12 @@ import { StackError } from '../base/errors.ts'
 import { didYouMean } from '../base/text/did-you-mean.ts'
 import { after, type Instant, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
-import { type DropCause, NO_MEMORY } from '../streams/health/drops.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../streams/mblk/arena.ts'
 import type { Holder, Mblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import type { PacketAccess } from './checked/access.ts'
 import { copyRange } from './payload.ts'
-import type { PacketTally } from './tally.ts'
+import type { PacketLimit, PacketTally } from './tally.ts'
 
 /** The bounds of `packet.hold()`, for both directions of one instance together. */
 export interface HoldLimits {
@@ -43,13 +42,6 @@ function memoryOf(mp: Mblk): number {
   let bytes = 0
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bytes += bp.dblk.lim - bp.dblk.base
   return bytes
-}
-
-const HOLD_LIMIT: DropCause = {
-  kind: 'cap',
-  unit: 'held packet',
-  text: 'dropped at a limit of the module',
-  remedy: 'accept or drop held packets sooner, or raise holdLimits',
 }
 
 type Loss = 'hold-full' | 'hold-timeout' | 'hold-flushed' | 'hold-removed'
@@ -85,7 +77,7 @@ export class HeldPackets implements Holder {
     const { cursor } = access
     if (queue.removed) return this.discard(access, 'hold-removed')
     if (waiting.size >= limits.packets) return this.overflow(access, `it holds ${waiting.size} packets`)
-    if (runtime.arena.isLow) return this.overflow(access, "the stack's memory is low", NO_MEMORY)
+    if (runtime.arena.isLow) return this.overflow(access, "the stack's memory is low", 'no-memory')
     // A device may have read a small packet into a block of 64 KiB.
     const isWasteful =
       cursor.size + HEADROOM_BYTES <= FRAME_BLOCK_BYTES && memoryOf(cursor.message!) > FRAME_BLOCK_BYTES
@@ -131,13 +123,13 @@ export class HeldPackets implements Holder {
     for (const [access, { until }] of this.waiting) {
       if (until > now) return this.queue.stream.runtime.timers.arm(this.timer!, until)
       if (!this.evict(access, 'hold-timeout')) continue
-      this.tally.report(HOLD_LIMIT)
+      this.tally.report('hold-limit')
       const advice = 'Call accept() or drop() on each held packet, or raise holdLimits.timeoutMs'
       this.warn('hold-timeout', `no verdict came in ${this.limits.timeoutMs} ms. ${advice}`)
     }
   }
 
-  private overflow(access: PacketAccess, reason: string, why = HOLD_LIMIT): void {
+  private overflow(access: PacketAccess, reason: string, why: PacketLimit = 'hold-limit'): void {
     this.tally.report(why)
     this.discard(access, 'hold-full')
     this.warn('hold-full', `${reason}. Hold fewer packets, or change holdLimits`)

@@ -3,7 +3,8 @@
  * listener.
  */
 
-import { type Counters, makeCounters } from '../base/counters.ts'
+import { ASKED, declareCounters, plainCounters, TALLY } from '../base/counter-classes.ts'
+import type { Counters } from '../base/counters.ts'
 import type { StackError } from '../base/errors.ts'
 import { HostRandom } from '../base/host-random.ts'
 import { LinkedSet } from '../base/linked-set.ts'
@@ -26,6 +27,12 @@ import { Registry } from './registry.ts'
 import { Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
 import { type StreamSupervisor, supervisorFor } from './supervisor.ts'
+
+const COUNTERS = declareCounters({
+  'module-faults': TALLY,
+  'messages-flushed-by-pop': ASKED,
+  'messages-reclaimed': TALLY,
+})
 
 /** An event for the log, with its values. */
 export interface StackEvent {
@@ -163,7 +170,7 @@ export class Runtime {
   readonly streams: LinkedSet<Stream> = new LinkedSet(stream => stream.runtime.streams === this.streams)
   /** Counters of the STREAMS framework itself, such as `module-faults`. */
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
-    makeCounters(['module-faults', 'messages-flushed-by-pop', 'messages-reclaimed'])
+    plainCounters(COUNTERS)
   /** The drops, delays and failures that no setting asked for. */
   readonly deviations = new Deviations(() => this.wallMs())
   /** Counts drops for {@link deviations}. Not for modules. @internal */

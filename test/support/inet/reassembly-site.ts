@@ -1,8 +1,10 @@
 /** Reassembly with an arena around it, and what it told. */
+
 import { expect } from 'vitest'
 import { instant } from '../../../src/stack/base/time.ts'
 import { chainOf, flat } from '../../../src/stack/checks/testing/messages.ts'
 import { Reassembly, type ReassemblyLimits } from '../../../src/stack/inet/ip/fragments/reassembly.ts'
+import { UnaskedDrops } from '../../../src/stack/streams/health/drops.ts'
 import { freemsg } from '../../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../src/stack/streams/mblk/mblk.ts'
@@ -28,9 +30,12 @@ export let arena: Arena
 export let reassembly: Reassembly
 export let expired: Uint8Array[]
 export let told: Told[]
+export let drops: UnaskedDrops
 
 export function make(limits: Partial<ReassemblyLimits> = {}): Reassembly {
+  drops = new UnaskedDrops(() => 0)
   return new Reassembly({
+    drops,
     limits,
     onExpire: first => {
       expired.push(flat(first))

@@ -4,13 +4,20 @@
  * block (counted under `stack`), which costs less than a block each; others are marked in place.
  */
 
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+import {
+  allAs,
+  declareCounters,
+  limit,
+  NO_MEMORY,
+  PROTOCOL,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { checkKnownKeys } from '../../../stack/base/known-keys.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
 import { makeError } from '../../../stack/streams/condition.ts'
 import { flushAsAsked } from '../../../stack/streams/flush.ts'
-import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk, UniqueMblk } from '../../../stack/streams/mblk/mblk.ts'
@@ -32,6 +39,24 @@ import {
   type RecordLimits,
   RecordSplitter,
 } from './record-mark.ts'
+
+const COUNTERS = declareCounters({
+  'in-records': TALLY,
+  'in-fragments': TALLY,
+  'out-records': TALLY,
+  'out-gathered': TALLY,
+  'out-empty': TALLY,
+  'out-no-buffers': NO_MEMORY,
+  'record-cut-off': PROTOCOL,
+  ...allAs(RECORD_FAULTS, PROTOCOL),
+  'record-no-buffers': NO_MEMORY,
+  'record-memory': limit(
+    'cap',
+    'closed, because unfinished records held all the memory that they may',
+    'send fewer large calls at once; in a node file, raise "arena: {size}"',
+    'connection',
+  ),
+})
 
 /** Records up to this size, in bytes, are copied into a shared block. */
 const GATHER_BYTES = 512
@@ -101,16 +126,7 @@ export const rpcmod: ModuleInfo<Rpcmod> = builtIn({
   lowat: LOWAT,
   open(q, options) {
     const { fragmentBytes = 0x7fff_ffff, ...limits } = checkOptions(options)
-    const counters: RpcmodCounters = makeCounters([
-      'in-records',
-      'in-fragments',
-      'out-records',
-      'out-gathered',
-      'out-empty',
-      'out-no-buffers',
-      'record-cut-off',
-      ...RECORD_FAULTS,
-    ])
+    const counters: RpcmodCounters = q.stream.runtime.drops.counters(COUNTERS, 'rpc', q)
     const shared = sharedBy(q.stream.runtime.arena)
     return { splitter: new RecordSplitter(limits), fragmentBytes, counters, shared, held: 0, broken: false }
   },
@@ -206,7 +222,6 @@ function fail(q: Queue<Rpcmod>, fault: RecordFault): void {
   state.broken = true
   account(state)
   state.counters[fault]++
-  if (fault === 'record-no-buffers') stream.runtime.drops.count(NO_MEMORY, 'rpc')
   const error = makeError(stream.runtime.arena, RECORD_FAULT_CODE, `rpcmod: ${fault}`)
   if (error !== null) putnext(q, error)
 }
@@ -274,7 +289,6 @@ function passDown(q: Queue<Rpcmod>, mp: Mblk, size: number): void {
 /** Ends the stream when a record cannot be sent. Otherwise the peer would not notice the missing record. */
 function breakOff(q: Queue<Rpcmod>): void {
   q.state.counters['out-no-buffers']++
-  q.stream.runtime.drops.count(NO_MEMORY, 'rpc')
   q.state.broken = true
   const error = makeError(q.stream.runtime.arena, 'ERR_NO_BUFFERS', 'rpcmod: no block left for a record mark')
   if (error !== null) putnext(q.other, error)

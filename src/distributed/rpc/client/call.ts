@@ -1,4 +1,6 @@
 /** The state and encoding of one client call. */
+
+import { ASKED, allAs, declareCounters, PROTOCOL, TALLY } from '../../../stack/base/counter-classes.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'
@@ -9,36 +11,38 @@ import { type XdrEncoder, xdrVoid } from '../xdr/index.ts'
 import { CallSlot } from './core.ts'
 import type { RpcClientSession } from './session.ts'
 
-/** A client's counters across all procedures. */
-export const CLIENT_COUNTERS = [
-  'transmissions',
-  'retransmissions',
-  'no-buffers',
-  'connections',
-  'connections-lost',
-  'connections-failed',
+export const ENGINE_COUNTERS = declareCounters({
+  transmissions: TALLY,
+  retransmissions: TALLY,
+  'no-buffers': TALLY,
+  connections: TALLY,
+  'connections-lost': ASKED,
+  'connections-failed': ASKED,
   /** Connections lost because of a malformed or oversized record. */
-  'record-faults',
+  'record-faults': PROTOCOL,
   /** Delivery errors, such as ICMP reports that a datagram did not arrive. */
-  'troubles',
-  'sessions',
+  troubles: PROTOCOL,
+  sessions: TALLY,
   /** Session requests that the server denied or does not support. */
-  'sessions-denied',
+  'sessions-denied': ASKED,
   /** Calls whose session the server did not know. */
-  'sessions-rejected',
-  'timed-out',
-  'cancelled',
+  'sessions-rejected': PROTOCOL,
+  'timed-out': TALLY,
+  cancelled: ASKED,
   /** Calls refused because too many were queued. */
-  'busy',
+  busy: ASKED,
   /** Replies to calls that were already answered or abandoned. */
-  'late-replies',
+  'late-replies': PROTOCOL,
   /** Replies with an xid that this client never used. */
-  'foreign-replies',
-  'results-undecodable',
+  'foreign-replies': PROTOCOL,
+  'results-undecodable': ASKED,
   /** Replies with extra bytes after the result. They are accepted, as C implementations do. */
-  'results-longer',
-  ...REPLY_FAULTS,
-] as const
+  'results-longer': TALLY,
+  ...allAs(REPLY_FAULTS, PROTOCOL),
+})
+
+/** A client's counters across all procedures. */
+export const CLIENT_COUNTERS = ENGINE_COUNTERS.names
 
 export type ClientCounter = (typeof CLIENT_COUNTERS)[number]
 

@@ -2,7 +2,9 @@
  * Ends each call of a client exactly once: by its reply, its deadline, its caller, or an event of the connection.
  * {@link ClientSender} decides which calls are sent, when, and under which session.
  */
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+
+import { plainCounters } from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Instant } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -14,7 +16,7 @@ import type { ReplyFault, ReplyHeader } from '../message.ts'
 import { answerError, type RpcError, refused, undecodable, unknownOutcome } from '../outcome.ts'
 import { AUTH_ERROR, AUTH_REJECTEDCRED, MSG_DENIED, PROG_MISMATCH, PROG_UNAVAIL } from '../status.ts'
 import type { XdrDecoderOptions } from '../xdr/index.ts'
-import { CLIENT_COUNTERS, type ClientCall, type ClientCounter } from './call.ts'
+import { type ClientCall, type ClientCounter, ENGINE_COUNTERS } from './call.ts'
 import { ChannelWatch } from './channel-watch.ts'
 import { type ChannelSource, ClientConnection, type ConnectionOwner, FailedCheck } from './connection.ts'
 import { type ClientCore, type DueHandler, FREE, SENT } from './core.ts'
@@ -42,7 +44,7 @@ interface ReadyWaiter {
 }
 
 export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, ReplySink {
-  readonly counters: Counters<ClientCounter> = makeCounters(CLIENT_COUNTERS)
+  readonly counters: Counters<ClientCounter> = plainCounters(ENGINE_COUNTERS)
   readonly sender: ClientSender
   readonly core: ClientCore<ClientCall>
   readonly session: RpcClientSession

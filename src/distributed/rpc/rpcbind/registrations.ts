@@ -6,7 +6,9 @@
  * not found for ever; others stay until they are unset. The table is bounded and refuses entries when it is full: a new
  * entry never evicts an existing one.
  */
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+
+import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { after, type Duration, earlier, type Instant } from '../../../stack/base/time.ts'
 
 export interface RpcbindEntry {
@@ -30,18 +32,18 @@ export const NOBODY = 'unknown'
 export const REGISTRATIONS_MAX = 1_024
 
 /** Counter names: why setting or unsetting an entry failed, and what happened to the entries that were set. */
-const COUNTERS = [
-  'set',
-  'renewed',
-  'unset',
-  'expired',
-  'refused-taken',
-  'refused-full',
-  'refused-not-owner',
-] as const
+const COUNTERS = declareCounters({
+  set: TALLY,
+  renewed: TALLY,
+  unset: TALLY,
+  expired: TALLY,
+  'refused-taken': ASKED,
+  'refused-full': ASKED,
+  'refused-not-owner': ASKED,
+})
 
 export class Registrations {
-  readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
+  readonly counters: Counters<(typeof COUNTERS.names)[number]> = plainCounters(COUNTERS)
   private readonly maxEntries: number
   /** Entries by program number. No list is empty. */
   private readonly programs = new Map<number, Entry[]>()

@@ -8,7 +8,8 @@
  */
 
 import { isUnspecified, UNSPECIFIED_V4 } from '../../../stack/base/address/address.ts'
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+import { declareCounters, PROTOCOL, plainCounters } from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { type Instant, seconds } from '../../../stack/base/time.ts'
 import { RpcStatusError } from '../server/status-error.ts'
 import { AUTH_TOOWEAK, PROC_UNAVAIL } from '../status.ts'
@@ -33,18 +34,18 @@ import {
 import { type ProtocolVersion, RpcbindStatistics } from './statistics.ts'
 import { formatUniversal, mergedAddress, parseUniversal, type SocketAddress } from './universal-address.ts'
 
-const COUNTERS = [
+const COUNTERS = declareCounters({
   /** SET or UNSET from another machine. */
-  'refused-not-local',
+  'refused-not-local': PROTOCOL,
   /** SET with an address that is not valid for a supported transport. */
-  'refused-bad-address',
+  'refused-bad-address': PROTOCOL,
   /** A list requested by a datagram from another machine. */
-  'refused-amplification',
+  'refused-amplification': PROTOCOL,
   /** CALLIT, BCAST or INDIRECT. */
-  'refused-forwarding',
-] as const
+  'refused-forwarding': PROTOCOL,
+})
 
-type RpcbindServiceCounters = Counters<(typeof COUNTERS)[number]>
+type RpcbindServiceCounters = Counters<(typeof COUNTERS.names)[number]>
 
 export interface RpcbindServiceOptions {
   readonly table: Registrations
@@ -62,7 +63,7 @@ export interface RpcbindServiceOptions {
 const PORT_MAX = 65_535
 
 export class RpcbindServices {
-  readonly counters: RpcbindServiceCounters = makeCounters(COUNTERS)
+  readonly counters: RpcbindServiceCounters = plainCounters(COUNTERS)
   readonly statistics = new RpcbindStatistics()
   private readonly options: RpcbindServiceOptions
 

@@ -4,7 +4,6 @@
  */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { allocb, dupmsg, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../../stack/streams/mblk/message.ts'
@@ -423,7 +422,6 @@ export class CallIntake {
     const reply = this.runner.write(write)
     if (reply !== null) return from.reply(envelope, reply)
     this.counters['no-buffers']++
-    this.runtime.drops.count(NO_MEMORY, 'rpc')
     if (envelope !== null) freemsg(envelope)
     else from.abort()
   }

@@ -4,7 +4,6 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { isPromise } from '../../../stack/base/is-promise.ts'
 import { callGuarded, followsFromAbort, rethrow } from '../../../stack/base/rethrow.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -338,7 +337,6 @@ export class CallRunner {
    */
   private cannotAnswer(channel: ServerCall['channel'], envelope: Mblk | null): void {
     this.counters['no-buffers']++
-    this.runtime.drops.count(NO_MEMORY, 'rpc')
     if (envelope !== null) freemsg(envelope)
     else channel!.abort()
   }

@@ -20,7 +20,7 @@
  * views in its arguments. It ends exactly once: in `CallRunner.complete`, or in `forget` if its channel ends while it
  * waits. A running handler cannot be stopped, only signalled, so its call stays out of the pool until it settles.
  */
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
@@ -97,7 +97,7 @@ export class RpcServer {
   /** The server's limits; times in milliseconds. */
   readonly settings: ServerSettings
   /** Counters across all procedures; see {@link describe} for each procedure. */
-  readonly counters: Counters<ServerCounter> = makeCounters(SERVER_COUNTERS)
+  readonly counters: Counters<ServerCounter>
   /** Called when a listener goes down without having been closed. */
   onDown: ((error: StackError | null) => void) | null = null
   private readonly host: SocketHost
@@ -131,6 +131,7 @@ export class RpcServer {
     const { runtime } = host
     this.host = host
     this.runtime = runtime
+    this.counters = runtime.drops.counters(SERVER_COUNTERS, 'rpc')
     this.options = options
     this.settings = settings
     callTallies.get(runtime)?.add(this.counters, () =>
@@ -283,7 +284,10 @@ export class RpcServer {
       return this.stopping
     }
     this.stopping = new Promise(done => {
-      this.stopped = done
+      this.stopped = () => {
+        this.runtime.drops.release(this.counters)
+        done()
+      }
     })
     for (const door of this.doors) door.close()
     for (const channel of this.channels) channel.stop()

@@ -1,4 +1,14 @@
 /** A server's options, counters and default limits. */
+
+import {
+  ASKED,
+  allAs,
+  declareCounters,
+  limit,
+  NO_MEMORY,
+  PROTOCOL,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { RpcmodOptions } from '../channel/rpcmod.ts'
 import { CALL_FAULTS, type CallFault } from '../message.ts'
@@ -161,75 +171,80 @@ export function serverSettings(options: RpcServerOptions): ServerSettings {
 }
 
 /** A server's counters, in addition to those for each procedure. */
-export const SERVER_COUNTERS = [
+export const SERVER_COUNTERS = declareCounters({
   /** Calls with a readable header. */
-  'calls',
-  'replies',
-  ...CALL_FAULTS,
+  calls: TALLY,
+  replies: TALLY,
+  ...allAs(CALL_FAULTS, PROTOCOL),
   /** Calls answered with MSG_DENIED. */
-  'denied-rpc-version',
-  'denied-auth',
+  'denied-rpc-version': PROTOCOL,
+  'denied-auth': PROTOCOL,
   /** Calls among `denied-auth` that the rules of `trust` refused. */
-  'denied-trust',
+  'denied-trust': ASKED,
   /** Connections that began TLS (RFC 9289). */
-  'tls-probes',
+  'tls-probes': TALLY,
   /** Calls answered with the status that the counter names. */
-  'prog-unavail',
-  'prog-mismatch',
-  'proc-unavail',
-  'garbage-args',
-  'system-err',
+  'prog-unavail': PROTOCOL,
+  'prog-mismatch': PROTOCOL,
+  'proc-unavail': PROTOCOL,
+  'garbage-args': PROTOCOL,
+  'system-err': ASKED,
   /** Calls with extra bytes after the arguments. They are run, as C implementations do. */
-  'args-longer',
+  'args-longer': TALLY,
   /**
    * Calls answered with SYSTEM_ERR without being run. In order: the queue was full; the deadline passed; no more
    * replies may be cached; the server is stopping.
    */
-  'shed-queue-full',
-  'shed-deadline',
-  'shed-replies-full',
-  'shed-stopping',
+  'shed-queue-full': ASKED,
+  'shed-deadline': ASKED,
+  'shed-replies-full': ASKED,
+  'shed-stopping': ASKED,
   /**
    * Duplicate calls (at-most-once). In order: dropped because the original is in progress; answered with the cached
    * reply; dropped because the reply was too large to cache.
    */
-  'duplicate-in-progress',
-  'duplicate-answered',
-  'duplicate-unkept',
+  'duplicate-in-progress': PROTOCOL,
+  'duplicate-answered': TALLY,
+  'duplicate-unkept': PROTOCOL,
   /** Duplicates that were refused because the original call was refused. */
-  'duplicate-shed',
+  'duplicate-shed': ASKED,
   /**
    * Calls dropped without being run. In order: the client has the reply or gave up; the xid belongs to another call;
    * the call is beyond the window or cannot be cached.
    */
-  'duplicate-stale',
-  'duplicate-changed',
-  'duplicate-beyond',
+  'duplicate-stale': PROTOCOL,
+  'duplicate-changed': PROTOCOL,
+  'duplicate-beyond': PROTOCOL,
   /** Calls that their client abandoned while they were in progress. */
-  'given-up',
+  'given-up': ASKED,
   /** Calls that were not started, and replies that were not delivered, because their connection was gone. */
-  'connection-gone',
-  'reply-too-long',
+  'connection-gone': PROTOCOL,
+  'reply-too-long': PROTOCOL,
   /** No block was left for a reply. */
-  'no-buffers',
-  'connections',
-  'connections-refused',
+  'no-buffers': NO_MEMORY,
+  connections: TALLY,
+  'connections-refused': ASKED,
   /** Connections closed to make room for a new one, because they had sent no call, or none for 5 minutes. */
-  'connections-displaced',
+  'connections-displaced': PROTOCOL,
   /** Connections closed because they read no reply for `stallMs`. */
-  'connections-stalled',
+  'connections-stalled': ASKED,
   /** Connections closed when memory was low, because they held the most unread replies. */
-  'connections-late',
+  'connections-late': limit(
+    'cap',
+    'with unread replies closed, as memory was short',
+    'read replies sooner; in a node file, raise "arena: {size}"',
+    'connection',
+  ),
   /** Connections closed because of a malformed or oversized record (RFC 5531 §11). */
-  'record-faults',
+  'record-faults': PROTOCOL,
   /** Times that reading a connection was paused because of unsent replies. */
-  'reading-held',
+  'reading-held': TALLY,
   /** Errors in sending or delivering a datagram. */
-  'trouble',
-] as const
+  trouble: PROTOCOL,
+})
 
 /** The name of a counter that a server keeps across all procedures. */
-export type ServerCounter = (typeof SERVER_COUNTERS)[number]
+export type ServerCounter = (typeof SERVER_COUNTERS.names)[number]
 export type { CallFault }
 
 /** A server's counters for each procedure. */

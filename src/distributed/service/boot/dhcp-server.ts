@@ -1,6 +1,13 @@
 /** The ports of DHCP: receives messages, saves leases, and sends each reply to its place (RFC 2131 §4.1). */
 import { LIMITED_BROADCAST } from '../../../stack/base/address/address.ts'
 import {
+  ASKED,
+  declareCounters,
+  PROTOCOL,
+  plainCounters,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
+import {
   DHCP_ACK,
   DHCP_CLIENT_PORT,
   DHCP_NAK,
@@ -19,6 +26,19 @@ import { type DhcpSetup, replyTo } from './dhcp-replies.ts'
 import type { ServedLinks } from './served-links.ts'
 import { PXE_PORT } from './settings.ts'
 
+const COUNTERS = declareCounters({
+  offers: TALLY,
+  acks: TALLY,
+  naks: TALLY,
+  released: TALLY,
+  declined: TALLY,
+  ignored: PROTOCOL,
+  malformed: PROTOCOL,
+  'not-admitted': ASKED,
+  'no-address': ASKED,
+  'not-saved': ASKED,
+})
+
 /** Most replies that wait for the disk. Further messages are dropped, and their clients repeat them. */
 const WAITING_MAX = 1_024
 
@@ -26,18 +46,7 @@ const WAITING_MAX = 1_024
 const STEP_MS = 1_000
 
 export class DhcpServer {
-  readonly counters = {
-    offers: 0,
-    acks: 0,
-    naks: 0,
-    released: 0,
-    declined: 0,
-    ignored: 0,
-    malformed: 0,
-    'not-admitted': 0,
-    'no-address': 0,
-    'not-saved': 0,
-  }
+  readonly counters = plainCounters(COUNTERS)
   private readonly runtime: Runtime
   private readonly setup: DhcpSetup
   private readonly links: ServedLinks

@@ -3,6 +3,7 @@
 import { readRequestPath } from '../../../node/services/files/request-path.ts'
 import { textReply, type WebReply, type WebRequest } from '../../../node/services/http1/server.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
+import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuthorityService } from '../authority/service.ts'
 import type { FileOpener } from './boot-files.ts'
@@ -11,6 +12,14 @@ import { bootUrl, FILES_PATH, firstScript, machineScript, refusalScript, SCRIPT_
 import type { BootMachine, BootMachines } from './machines.ts'
 import type { ServedLinks } from './served-links.ts'
 import { type BootConfig, wordOf } from './settings.ts'
+
+const COUNTERS = declareCounters({
+  files: TALLY,
+  scripts: TALLY,
+  answers: TALLY,
+  codes: TALLY,
+  'not-admitted': ASKED,
+})
 
 /** Lifetime of a code, in ms. A machine uses it at once. */
 const CODE_MS = 300_000
@@ -36,7 +45,7 @@ const page = (type: string, body: string): WebReply => ({
 const unmapped = (address = ''): string => address.replace(/^::ffff:/, '')
 
 export class BootPages {
-  readonly counters = { files: 0, scripts: 0, answers: 0, codes: 0, 'not-admitted': 0 }
+  readonly counters = plainCounters(COUNTERS)
   private readonly setup: PagesSetup
 
   constructor(setup: PagesSetup) {

@@ -1,6 +1,13 @@
 /** A TFTP server that only reads. */
 
 import type { WebFile } from '../../../node/services/http1/server.ts'
+import {
+  ASKED,
+  declareCounters,
+  PROTOCOL,
+  plainCounters,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
@@ -19,6 +26,16 @@ import {
 } from './tftp-message.ts'
 import { TftpTransfer } from './tftp-transfer.ts'
 
+const COUNTERS = declareCounters({
+  sent: TALLY,
+  'given-up': PROTOCOL,
+  repeats: TALLY,
+  refused: ASKED,
+  busy: ASKED,
+  ignored: PROTOCOL,
+  malformed: PROTOCOL,
+})
+
 /** Most transfers at once, in all and to one address. Further requests are dropped, and their clients repeat them. */
 const TRANSFERS_MAX = 256
 const TRANSFERS_PER_ADDRESS_MAX = 16
@@ -29,7 +46,7 @@ const TEXT_BYTES_MAX = 128 * 1024
 type RequestPath = BootPath & { readonly asked: Buffer }
 
 export class TftpServer {
-  readonly counters = { sent: 0, 'given-up': 0, repeats: 0, refused: 0, busy: 0, ignored: 0, malformed: 0 }
+  readonly counters = plainCounters(COUNTERS)
   private readonly runtime: Runtime
   private readonly links: ServedLinks
   private readonly open: FileOpener

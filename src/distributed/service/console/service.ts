@@ -1,7 +1,7 @@
 /** The service `console`: admits clients, and passes each to the thing that it asks for. */
 
 import type { RunningService, ServiceContext } from '../../../node/services/declaration.ts'
-import { makeCounters } from '../../../stack/base/counters.ts'
+import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { terminalShim } from '../../../stack/host/process/terminal.ts'
 import type { StreamListener, StreamSocket } from '../../../stack/socket/stream-listener.ts'
@@ -13,12 +13,18 @@ import type { ConsoleClientMessage } from './protocol.ts'
 import { ConsoleRecorder } from './recorder.ts'
 import { ConsoleSessions } from './sessions.ts'
 
+const COUNTERS = declareCounters({
+  accepted: TALLY,
+  refused: ASKED,
+  failed: ASKED,
+})
+
 /** Admitted connections at a time, and separately those that are being sent a refusal. */
 const CLIENTS_MAX = 64
 const TICK_MS = 1_000
 
 export class ConsoleService implements RunningService {
-  readonly counters = makeCounters(['accepted', 'refused', 'failed'] as const)
+  readonly counters = plainCounters(COUNTERS)
   private readonly config: ConsoleConfig
   private readonly context: ServiceContext
   private readonly recorder: ConsoleRecorder

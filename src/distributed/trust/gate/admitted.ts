@@ -1,5 +1,6 @@
 /** Counts the connections that a node's gate admits, refuses and cuts, and logs the reasons. */
-import { makeCounters } from '../../../stack/base/counters.ts'
+
+import { ASKED, declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
@@ -9,7 +10,12 @@ import type { PeerIdentity, Seal } from '../../../stack/transport/trust.ts'
 /** Shortest time between two warnings of one kind about one service, in ms. */
 const WARN_MS = 10_000
 
-const COUNTERS = ['admitted', 'refused', 'cut', 'displaced'] as const
+const COUNTERS = declareCounters({
+  admitted: TALLY,
+  refused: ASKED,
+  cut: ASKED,
+  displaced: ASKED,
+})
 
 export interface PortRule {
   /** Names of the rules. */
@@ -18,7 +24,7 @@ export interface PortRule {
 }
 
 export class AdmittedConnections {
-  readonly counters = makeCounters(COUNTERS)
+  readonly counters = plainCounters(COUNTERS)
   private readonly runtime: Runtime
   private readonly warnedAtMs = new Map<string, number>()
 

@@ -10,11 +10,10 @@
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { makeCounters } from '../../../stack/base/counters.ts'
+import type { CountersOf } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isLinkStream } from '../../../stack/checks/hosted-driver.ts'
 import { builtIn } from '../../../stack/streams/built-in.ts'
-import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import {
   CTL_LINK_INFO,
   controlCode,
@@ -36,6 +35,7 @@ import type { ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { COUNTERS } from './counters.ts'
 import { ReplayGuard } from './replay-guard.ts'
 
 /** For experiments (RFC 3692). */
@@ -49,21 +49,10 @@ const SECRET_LENGTH_MIN = 16
 /** The hash needs finished checksums, and packets that the link does not cut. */
 const HIDDEN = LINK_CSUM | LINK_TRUSTED | LINK_TSO4 | LINK_TSO6 | LINK_USO
 
-const COUNTERS = [
-  'sent',
-  'accepted',
-  'unprotected',
-  'altered',
-  'replayed',
-  'stale',
-  'too-many-senders',
-  'not-ip',
-  'no-buffers',
-] as const
-type IntegrityCounter = (typeof COUNTERS)[number]
+type IntegrityCounter = (typeof COUNTERS.names)[number]
 
 class Integrity {
-  readonly counters = makeCounters(COUNTERS)
+  readonly counters: CountersOf<typeof COUNTERS>
   private readonly runtime: Runtime
   private readonly key: Buffer
   private readonly guard: ReplayGuard
@@ -75,6 +64,7 @@ class Integrity {
   private sequence = 0xffff_ffff
 
   constructor(runtime: Runtime, secret: string) {
+    this.counters = runtime.drops.counters(COUNTERS, 'integrity')
     this.runtime = runtime
     this.key = Buffer.from(secret)
     this.guard = new ReplayGuard(Math.floor(runtime.wallMs()))
@@ -101,7 +91,6 @@ class Integrity {
     const bytes = header + HASH_BYTES + STAMP_BYTES
     const whole = prepend(mp, bytes)
     if (whole === null) {
-      this.runtime.drops.count(NO_MEMORY, 'integrity')
       return this.drop(null, 'no-buffers')
     }
     copyBytes(this.runtime.arena, 'stack', whole.dblk.bytes, whole.rptr, head, OVERHEAD_BYTES - bytes, bytes)

@@ -1,7 +1,14 @@
 /** The state of one TLS connection: its engine, the peer's identity, and how it fails. */
 
 import { isLocalhost } from '../../../stack/base/address/hosts.ts'
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+import {
+  allAs,
+  declareCounters,
+  PROTOCOL,
+  plainCounters,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
@@ -28,6 +35,12 @@ import { alertFor, engineError, handshakeTooSlow, oldVersion, renegotiating } fr
 import type { HandshakePacer } from './pacer.ts'
 import type { PeerWatch } from './peer-watch.ts'
 
+const SESSION_COUNTERS = declareCounters({
+  'in-bytes': TALLY,
+  'out-bytes': TALLY,
+  'no-buffers': TALLY,
+})
+
 /** Longest handshake, from the moment that TCP is connected, in ms. */
 export const HANDSHAKE_MS = 10_000
 /** Longest wait for the peer to read an alert and close, before the connection is reset, in ms. */
@@ -47,7 +60,9 @@ const FAULTS = [
 export type TlsFault = (typeof FAULTS)[number]
 export type TlsCounters = Counters<TlsFault | 'handshakes'>
 
-export const makeTlsCounters = (): TlsCounters => makeCounters(['handshakes', ...FAULTS])
+const COUNTERS = declareCounters({ handshakes: TALLY, ...allAs(FAULTS, PROTOCOL) })
+
+export const makeTlsCounters = (): TlsCounters => plainCounters(COUNTERS)
 
 /** The options of the module: what a stack's `Trust` provides for one connection. */
 export interface SessionSetup {
@@ -78,11 +93,7 @@ export class TlsSession implements Seal {
   readonly connection: ConnectionEnd
   readonly engine: TlsEngine
   /** Bytes of plain text, and waits for memory, of this connection. */
-  readonly counters: Counters<'in-bytes' | 'out-bytes' | 'no-buffers'> = makeCounters([
-    'in-bytes',
-    'out-bytes',
-    'no-buffers',
-  ])
+  readonly counters: Counters<'in-bytes' | 'out-bytes' | 'no-buffers'> = plainCounters(SESSION_COUNTERS)
   readonly isServer: boolean
   facts: EngineFacts | null = null
   failure: StackError | null = null

@@ -1,9 +1,19 @@
 /** Where Putnext's stack forgives more than Linux, a host gets Linux's rule, so that its program fares no better. */
 import type { Node } from '../../../node/node.ts'
+import { declareCounters, limit } from '../../../stack/base/counter-classes.ts'
 import type { InetStack } from '../../../stack/inet/stack.ts'
 import { clientPortsOf } from '../../../stack/inet/tcp/open/client-ports.ts'
 import type { HostedProgram } from '../../../stack/socket/host.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
+
+const LIMITS = declareCounters({
+  burst: limit(
+    'overrun',
+    'delivered in a burst that overflows the receive buffer on Linux, unless the program keeps up',
+    'send more slowly, raise recvBufferSize, or give the link a rate',
+    'datagram',
+  ),
+})
 
 const KIB = 1_024
 const MIB = 1_024 * KIB
@@ -69,14 +79,7 @@ export const receiveBufferOf =
         const from = remote.address.replace(/^::ffff:/, '')
         if (/^(127\.|::1$)/.test(from) || node.hosts[name]?.includes(from))
           return void coresOf(node)!.udp.counters['receive-full']++
-        node.runtime.deviations.note({
-          kind: 'overrun',
-          place: 'udp',
-          count: 1,
-          unit: 'datagram',
-          text: 'delivered in a burst that overflows the receive buffer on Linux, unless the program keeps up',
-          remedy: 'send more slowly, raise recvBufferSize, or give the link a rate',
-        })
+        node.runtime.drops.at(LIMITS, 'udp').burst++
       }
       used += charge
       read(data, remote)

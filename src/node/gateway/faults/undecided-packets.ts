@@ -7,6 +7,7 @@ import { formatAddress } from '../../../stack/base/address/address.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
 import { IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import type { PacketCursor } from '../../../stack/packet/reader.ts'
+import { SHORTAGES } from '../../../stack/streams/health/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
@@ -45,7 +46,10 @@ export class UndecidedPackets {
   }
 
   hold(mp: Mblk, verdict: Promise<unknown>): void {
-    if (this.waiting.size >= WAITING_MAX) return freemsg(mp)
+    if (this.waiting.size >= WAITING_MAX) {
+      this.q.stream.runtime.drops.at(SHORTAGES, 'gateway').overrun++
+      return freemsg(mp)
+    }
     this.waiting.add(mp)
     void verdict.then(() => {
       const { timers, clock } = this.q.stream.runtime

@@ -5,6 +5,7 @@
  */
 
 import { type PacketAddress, packetAddress } from '../../../stack/base/address/packet-address.ts'
+import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { ACK, IPPROTO_TCP, IPPROTO_UDP, SYN } from '../../../stack/base/wire.ts'
 import type { GuestLoopback } from '../../../stack/host/guest/loopback.ts'
 import { localhostBeside } from '../../../stack/host/guest/subnets.ts'
@@ -23,6 +24,12 @@ import { putnext } from '../../../stack/streams/putnext.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 import type { DestinationRule } from '../rules/rules.ts'
 import { portsOf } from './loopback-ports.ts'
+
+const COUNTERS = declareCounters({
+  'to-host': TALLY,
+  'from-host': TALLY,
+  own: TALLY,
+})
 
 const LOCALHOST = packetAddress('127.0.0.1', '::1')
 const [TCP_TIME_WAIT, TCP_LISTEN, ECHO_REQUEST4, ECHO_REQUEST6] = [6, 10, 8, 128]
@@ -55,7 +62,7 @@ export class LinkLoopback {
   private readonly ports = new Uint8Array(65_536)
   /** For each slot: the client's and the server's port; and the protocol, family and way of the client's packets. */
   private readonly flows = new Int32Array(2 << FLOW_BITS)
-  private readonly counters = { 'to-host': 0, 'from-host': 0, own: 0 }
+  private readonly counters = plainCounters(COUNTERS)
   /** The read queue of the module; null until the first packets are diverted. */
   private q: AnyQueue | null = null
   private hasWarned = false

@@ -2,10 +2,17 @@
 
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
 import { u16 } from '../../../stack/base/bytes.ts'
-import { makeCounters } from '../../../stack/base/counters.ts'
+import {
+  ASKED,
+  type CountersOf,
+  declareCounters,
+  PROTOCOL,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RCODE, TYPE } from '../../dns/constants.ts'
 import { addressesIn } from '../../dns/queries.ts'
+import { GATEWAY_FULL } from '../counters.ts'
 import {
   type DestinationRule,
   DNS_PORTS,
@@ -26,15 +33,15 @@ import { hostsAddress, hostsFile, searchedNames, searchStem } from './dns-host.t
 import { type GuestAnswer, type GuestQuery, serveDns } from './dns-server.ts'
 import type { UpstreamDns } from './dns-upstream.ts'
 
-const COUNTERS = [
-  'questions',
-  'forwarded',
-  'unanswered',
-  'refused-names',
-  'refused-flows',
-  'forgotten',
-  'refused-full',
-] as const
+const COUNTERS = declareCounters({
+  questions: TALLY,
+  forwarded: TALLY,
+  unanswered: PROTOCOL,
+  'refused-names': ASKED,
+  'refused-flows': ASKED,
+  forgotten: TALLY,
+  'refused-full': GATEWAY_FULL,
+})
 /** SVCB, HTTPS (RFC 9460) and ANY: their answers would carry real addresses beside the invented ones. */
 const TYPES_WITH_ADDRESSES = [64, 65, TYPE.ANY]
 /** Most real addresses of one name that a flow tries. */
@@ -43,7 +50,7 @@ const TRIED_MAX = 16
 const LISTED_MAX = 8
 
 export class GatewayNames implements GatewayPart {
-  readonly counters = makeCounters(COUNTERS)
+  readonly counters: CountersOf<typeof COUNTERS>
   readonly list: DestinationList
   readonly destinations: KnownDestinations
   private readonly context: GatewayContext
@@ -53,6 +60,7 @@ export class GatewayNames implements GatewayPart {
   private hasGivenHostName = false
 
   constructor(context: GatewayContext) {
+    this.counters = context.node.runtime.drops.counters(COUNTERS, 'gateway')
     const { node, options, limits, addresses } = context
     this.context = context
     this.rules = options.allow?.map(text => parseRule(text)) ?? null

@@ -1,6 +1,7 @@
 /** Ports of the host that lead to the guest. */
 import { formatAddress, type IpAddress, parseAddress } from '../../../stack/base/address/address.ts'
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
 import { type Advice, ERRNO, orThrow } from '../../../stack/host/host-error.ts'
 import { SOCK_DGRAM, SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
@@ -22,6 +23,11 @@ import type { TcpRelay } from './tcp-relay.ts'
 import { RelayedFlow } from './udp-flow.ts'
 import { familyAt, isRoutable, TUPLE_WORDS } from './udp-packets.ts'
 import type { UdpRelay } from './udp-relay.ts'
+
+const COUNTERS = declareCounters({
+  accepted: TALLY,
+  'accept-failed': TALLY,
+})
 
 const SO_REUSEADDR = 2
 const IPV6_V6ONLY = 26
@@ -48,7 +54,7 @@ interface InwardListener {
 }
 
 export class InwardPorts implements GatewayPart {
-  readonly counters: Counters<'accepted' | 'accept-failed'> = makeCounters(['accepted', 'accept-failed'])
+  readonly counters: Counters<'accepted' | 'accept-failed'> = plainCounters(COUNTERS)
   private readonly tcp: TcpRelay
   private readonly udp: UdpRelay
   private readonly listeners: InwardListener[] = []

@@ -1,6 +1,6 @@
 /** Makes a guest's TCP servers those of the node outside: that node listens on each port on which the guest does. */
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
-import { makeCounters } from '../../../stack/base/counters.ts'
+import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
@@ -8,6 +8,10 @@ import type { Node } from '../../node.ts'
 import { guestSockets } from '../faults/guest-resets.ts'
 import type { GatewayPart } from '../types.ts'
 import type { OutsideNode } from './through-node.ts'
+
+const COUNTERS = declareCounters({
+  accepted: TALLY,
+})
 
 /** Time between two looks at the guest's sockets, in ms. Linux reports no new listener by itself. */
 const LOOK_MS = 100
@@ -22,7 +26,7 @@ interface ServedPort {
 const isV6 = (address: string): boolean => address.includes(':')
 
 export class ServedPorts implements GatewayPart {
-  readonly counters = makeCounters(['accepted'])
+  readonly counters = plainCounters(COUNTERS)
   private readonly inside: Node
   private readonly outside: OutsideNode
   private readonly pid: number

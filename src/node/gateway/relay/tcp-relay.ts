@@ -1,15 +1,25 @@
 /** Answers each SYN only after the verdict and the host's connect(2), so the program gets the host's own result. */
 
-import { makeCounters } from '../../../stack/base/counters.ts'
+import { type CountersOf, declareCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { ERRNO } from '../../../stack/host/host-error.ts'
 import { SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
 import { foreignOf, type HeldSyn, type UnreachableKind } from '../../../stack/inet/foreign.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
-import { GATEWAY_FULL } from '../../../stack/streams/health/drops.ts'
 import type { InetNetwork } from '../../network/inet-network.ts'
+import { GATEWAY_FULL } from '../counters.ts'
 import type { FlowModule, FlowVerdict, GatewayContext, GatewayFlow, GatewayPart } from '../types.ts'
 import { EDGES, HostSockets, PEER_ENDED, READABLE, URGENT, WRITABLE } from './host-sockets.ts'
 import { type JoinHost, TcpJoin } from './tcp-join.ts'
+
+const COUNTERS = declareCounters({
+  'bytes-in': TALLY,
+  'bytes-out': TALLY,
+  'parked-bytes': TALLY,
+  resets: TALLY,
+  'no-blocks': TALLY,
+  'connections-full': GATEWAY_FULL,
+  'no-descriptors': GATEWAY_FULL,
+})
 
 const SOL_TCP = 6
 const TCP_NODELAY = 1
@@ -34,15 +44,7 @@ const notListening = (port: number): string =>
 export class TcpRelay implements GatewayPart {
   broken = 0
   private readonly context: GatewayContext
-  private readonly counts = makeCounters([
-    'bytes-in',
-    'bytes-out',
-    'parked-bytes',
-    'resets',
-    'no-blocks',
-    'connections-full',
-    'no-descriptors',
-  ])
+  private readonly counts: CountersOf<typeof COUNTERS>
   private readonly host: JoinHost
   private readonly joins = new Set<TcpJoin>()
   /** Connections that mocks have taken over. Closed ones leave when the set is counted. */
@@ -54,6 +56,7 @@ export class TcpRelay implements GatewayPart {
   private isClosed = false
 
   constructor(context: GatewayContext) {
+    this.counts = context.node.runtime.drops.counters(COUNTERS, 'gateway')
     const { node, limits } = context
     this.context = context
     this.syns = foreignOf((node.network as InetNetwork).stack).listen(syn => this.judge(syn), {
@@ -112,7 +115,6 @@ export class TcpRelay implements GatewayPart {
   }
 
   private warnFull(reason: string): void {
-    this.context.node.runtime.drops.count(GATEWAY_FULL, 'gateway')
     this.context.warnOnce('gateway.full', `the gateway refuses connections, because ${reason}`)
   }
 

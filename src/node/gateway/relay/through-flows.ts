@@ -93,7 +93,12 @@ export class NodePingFlow extends PingFlow {
     const request = bytesOf(data)
     this.drop(data, 'datagrams-out')
     void shared.gateway.options
-      .outside!.ping(verdict.address, request.length - ICMP_HEADER_SIZE, this.hopLimit)
+      .outside!.ping(
+        verdict.address,
+        request.length - ICMP_HEADER_SIZE,
+        this.hopLimit,
+        this.shared.gateway.node.runtime.drops,
+      )
       .then(result => {
         if (result === null || result.kind === 'timeout' || shared.ip.isClosed) return
         const echo = messageOf(shared, request)

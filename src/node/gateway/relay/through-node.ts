@@ -1,7 +1,7 @@
 /** Another node in place of the host's network. The gateway attaches to it as a program, and pings by its control port. */
 import type { Socket } from 'node:net'
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
-import { makeCounters } from '../../../stack/base/counters.ts'
+import { declareCounters, plainCounters, SPLIT, TALLY } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type HeldSyn, type UnreachableKind, windowRoom } from '../../../stack/inet/foreign.ts'
 import type { IpcClient } from '../../../stack/ipc/index.ts'
@@ -9,11 +9,18 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import { acceptSocket } from '../../../stack/socket/net/socket.ts'
 import { relay } from '../../../stack/socket/relay.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
+import type { UnaskedDrops } from '../../../stack/streams/health/drops.ts'
 import type { EventLog } from '../../base/event-log.ts'
 import { attachToNode } from '../../control/attach-to-node.ts'
 import { ControlClient } from '../../control/client.ts'
 import type { EchoResult } from '../../network/network.ts'
+import { GATEWAY_FULL } from '../counters.ts'
 import { NodeDns } from './node-dns.ts'
+
+const COUNTERS = declareCounters({
+  connections: TALLY,
+  'pings-full': SPLIT,
+})
 
 const UNREACHABLE: Readonly<Record<string, UnreachableKind>> = {
   ERR_NETWORK_UNREACHABLE: 'net',
@@ -34,8 +41,10 @@ const SOCKET_OPTIONS = {
 const PINGS_MAX = 32
 const PING_MS = 5_000
 
+const LIMITS = declareCounters({ pings: GATEWAY_FULL })
+
 export class OutsideNode {
-  readonly counters = makeCounters(['connections', 'pings-full'])
+  readonly counters = plainCounters(COUNTERS)
   /** Connections that ended with unsent data while a close waited for them. */
   broken = 0
   /** True once the node has ended. A node that starts again is another one. */
@@ -156,9 +165,10 @@ export class OutsideNode {
   }
 
   /** Sends one echo request. @returns null if the node was not asked, or is gone */
-  async ping(address: string, bytes: number, ttl: number): Promise<EchoResult | null> {
+  async ping(address: string, bytes: number, ttl: number, drops: UnaskedDrops): Promise<EchoResult | null> {
     if (this.pings.size >= PINGS_MAX) {
       this.counters['pings-full']++
+      drops.at(LIMITS, 'gateway').pings++
       return null
     }
     const ending = new AbortController()

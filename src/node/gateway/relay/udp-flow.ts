@@ -1,29 +1,40 @@
 /** The datagrams between one port of the guest and one peer outside. */
+
+import {
+  ASKED,
+  declareCounters,
+  NO_MEMORY,
+  OVERRUN,
+  PROTOCOL,
+  SPLIT,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
 import * as unit from '../../../stack/transport/unitdata.ts'
+import { GATEWAY_FULL } from '../counters.ts'
 import type { GatewayContext } from '../types.ts'
 import { ENDS_WORDS, HOST_HOP_LIMIT, HOST_TRAFFIC_CLASS, type HostDatagrams } from './host-datagrams.ts'
 import type { HostSockets } from './host-sockets.ts'
 import { withRequest, withUdp } from './udp-packets.ts'
 
-export const DATAGRAM_COUNTERS = [
-  'flows',
-  'expired',
-  'datagrams-out',
-  'datagrams-in',
-  'errors-in',
-  'refused',
-  'dropped',
-  'not-unicast',
-  'flows-full',
-  'waiting-full',
-  'guest-full',
-  'send-failed',
-  'no-buffers',
-  'ping-barred',
-] as const
+export const DATAGRAM_COUNTERS = declareCounters({
+  flows: TALLY,
+  expired: TALLY,
+  'datagrams-out': TALLY,
+  'datagrams-in': TALLY,
+  'errors-in': TALLY,
+  refused: ASKED,
+  dropped: ASKED,
+  'not-unicast': PROTOCOL,
+  'flows-full': GATEWAY_FULL,
+  'waiting-full': OVERRUN,
+  'guest-full': OVERRUN,
+  'send-failed': PROTOCOL,
+  'no-buffers': NO_MEMORY,
+  'ping-barred': SPLIT,
+})
 
 /** State that the flows of one gateway share. */
 export interface DatagramContext {
@@ -32,7 +43,7 @@ export interface DatagramContext {
   readonly host: HostDatagrams
   /** Stream that takes requests to IP. */
   readonly ip: Stream
-  readonly counters: Record<(typeof DATAGRAM_COUNTERS)[number], number>
+  readonly counters: Record<(typeof DATAGRAM_COUNTERS.names)[number], number>
   /** Size of the blocks that wait for verdicts, in bytes. */
   waitingBytes: number
 }

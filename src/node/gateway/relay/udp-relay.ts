@@ -1,7 +1,6 @@
 /** The table of UDP and ping flows: it finds each datagram's flow, begins new ones and ends idle ones. */
 
 import { formatAddress } from '../../../stack/base/address/address.ts'
-import { makeCounters } from '../../../stack/base/counters.ts'
 import { IPPROTO_UDP } from '../../../stack/base/wire.ts'
 import { localhostBeside } from '../../../stack/host/guest/subnets.ts'
 import { type ForeignAddresses, foreignOf } from '../../../stack/inet/foreign.ts'
@@ -59,7 +58,7 @@ class RelayedFlows extends TupleTable {
 }
 
 export class UdpRelay implements GatewayPart, DatagramContext {
-  readonly counters: DatagramContext['counters'] = makeCounters(DATAGRAM_COUNTERS)
+  readonly counters: DatagramContext['counters']
   readonly gateway: GatewayContext
   readonly sockets: HostSockets
   readonly host: HostDatagrams
@@ -75,7 +74,7 @@ export class UdpRelay implements GatewayPart, DatagramContext {
   constructor(gateway: GatewayContext) {
     const { runtime, loop, network } = gateway.node
     this.gateway = gateway
-    runtime.drops.watch('gateway', this.counters)
+    this.counters = runtime.drops.counters(DATAGRAM_COUNTERS, 'gateway')
     this.sockets = HostSockets.acquire(loop)
     this.host = new HostDatagrams(this.sockets, runtime.arena, this.counters)
     this.inward = new RelayedFlows(REC_OWN, runtime.identity.int32())

@@ -1,5 +1,6 @@
 /** Runs a program on this thread as `node FILE` would, with the node's sockets behind Node's modules. */
 
+import { declareCounters, plainCounters, TALLY } from '../../../stack/base/counter-classes.ts'
 import { loadAsMain, refuseWorkers } from '../../../stack/host/process/main-module.ts'
 import { expectProgram } from '../../../stack/host/process/uncaught.ts'
 import { putBehindNode } from '../../../stack/socket/behind-node.ts'
@@ -7,6 +8,10 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { Server } from '../../../stack/socket/net/net.ts'
 import type { RunningService, ServiceContext } from '../declaration.ts'
 import { waitForStart } from '../wait-for-start.ts'
+
+const COUNTERS = declareCounters({
+  connections: TALLY,
+})
 
 interface Program {
   readonly module: string
@@ -27,7 +32,7 @@ export async function startApp({ module, args }: Program, context: ServiceContex
     findName: (name, family) => node.findName!(name, family),
   }
   const servers = new Set<Server>()
-  const counters = { connections: 0 }
+  const counters = plainCounters(COUNTERS)
   const giveSocketsBack = putBehindNode(host, server => {
     server.on('listening', () => servers.add(server)).on('close', () => servers.delete(server))
     server.on('connection', () => counters.connections++)

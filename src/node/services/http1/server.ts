@@ -1,5 +1,12 @@
 /** An HTTP or HTTPS server for small requests, one on each connection. */
 
+import {
+  ASKED,
+  declareCounters,
+  PROTOCOL,
+  plainCounters,
+  TALLY,
+} from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { STATUS_CODES } from '../../../stack/host/node-http.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
@@ -11,6 +18,12 @@ import type { PeerIdentity, Trust } from '../../../stack/transport/trust.ts'
 import { HttpExchange, messageBytesOf, type OutgoingContent } from './exchange.ts'
 import type { RequestHead } from './http-head.ts'
 import { parseRequestHead, type WholeMessage, WholeMessageReader } from './whole-message.ts'
+
+const COUNTERS = declareCounters({
+  requests: TALLY,
+  malformedRequests: PROTOCOL,
+  connectionsRefused: ASKED,
+})
 
 /** Most open connections, in all and from one address. Further ones are reset. */
 const CONNECTIONS_MAX = 512
@@ -52,7 +65,7 @@ export const textReply = (status: number, text: string): WebReply => ({
 })
 
 export class WebServer {
-  readonly counters = { requests: 0, malformedRequests: 0, connectionsRefused: 0 }
+  readonly counters = plainCounters(COUNTERS)
   private readonly listener: TcpListener
   private readonly trust: Trust | null
   private readonly handler: WebHandler

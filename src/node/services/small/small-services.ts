@@ -7,10 +7,11 @@
  * generator sends no more than it received unless configured to.
  */
 
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+import { declareCounters, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { dropAnswersAfterHangup } from '../../../stack/socket/hangup.ts'
-import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
+import { SHORTAGES } from '../../../stack/streams/health/drops.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
@@ -42,20 +43,20 @@ export interface SmallServiceOptions {
   readonly chargenAmplifies?: boolean
 }
 
-const COUNTERS = [
-  'echo-answered',
-  'discarded',
-  'chargen-answered',
-  'refused-not-unicast',
-  'refused-port',
-  'refused-full',
-  'no-buffers',
-] as const
+const COUNTERS = declareCounters({
+  'echo-answered': TALLY,
+  discarded: TALLY,
+  'chargen-answered': TALLY,
+  'refused-not-unicast': PROTOCOL,
+  'refused-port': PROTOCOL,
+  'refused-full': SPLIT,
+  'no-buffers': NO_MEMORY,
+})
 
-type SmallServiceCounters = Counters<(typeof COUNTERS)[number]>
+type SmallServiceCounters = Counters<(typeof COUNTERS.names)[number]>
 
 export class SmallServices {
-  readonly counters: SmallServiceCounters = makeCounters(COUNTERS)
+  readonly counters: SmallServiceCounters
   private readonly runtime: Runtime
   private readonly endpoints: UdpEndpoint[] = []
   private echoEndpoint: UdpEndpoint | null = null
@@ -71,6 +72,7 @@ export class SmallServices {
    * @throws StackError `ERR_ADDR_IN_USE`; none is started then
    */
   constructor(runtime: Runtime, ports: SmallServicePorts, options: SmallServiceOptions = {}) {
+    this.counters = runtime.drops.counters(COUNTERS, 'chargen')
     this.runtime = runtime
     this.chargenBytes = options.chargenAmplifies === true ? CHARGEN_BYTES_MAX : 0
     for (const port of [...ANSWERING_PORTS, ports.echo, ports.discard, ports.chargen])
@@ -116,7 +118,6 @@ export class SmallServices {
     const size = this.runtime.random.below(limit + 1)
     const block = allocb(this.runtime.arena, size, HEADROOM_BYTES)
     if (block === null) {
-      this.runtime.drops.count(NO_MEMORY, 'chargen')
       return this.refuse(mp, 'no-buffers')
     }
     this.firstLine = writePattern(block.dblk.bytes, block.wptr, size, this.firstLine)
@@ -145,11 +146,13 @@ export class SmallServices {
     mp: Mblk,
     reason: 'refused-not-unicast' | 'refused-port' | 'refused-full' | 'no-buffers',
   ): void {
+    if (reason === 'refused-full') this.runtime.drops.at(SHORTAGES, 'services').overrun++
     this.counters[reason]++
     freemsg(mp)
   }
 
   close(): void {
+    this.runtime.drops.release(this.counters)
     for (const endpoint of this.endpoints) endpoint.close()
   }
 }

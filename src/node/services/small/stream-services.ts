@@ -6,10 +6,10 @@
  * costs only its callbacks, and no buffer.
  */
 
-import { type Counters, makeCounters } from '../../../stack/base/counters.ts'
+import { declareCounters, limit, NO_MEMORY, SPLIT, TALLY } from '../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../stack/base/counters.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
-import { NO_MEMORY } from '../../../stack/streams/health/drops.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { canputnext } from '../../../stack/streams/queue.ts'
@@ -24,15 +24,24 @@ const CHARGEN_BLOCK_BYTES = Math.floor(PREPARED_BYTES_MAX / PATTERN_BYTES) * PAT
 /** Default maximum connections per service. The stack also has an overall limit. */
 const CONNECTIONS_MAX = 1_048_576
 
-const COUNTERS = [
-  'tcp-echo-accepted',
-  'tcp-discard-accepted',
-  'tcp-chargen-accepted',
-  'tcp-refused-full',
-  'tcp-no-buffers',
-] as const
+const LIMITS = declareCounters({
+  full: limit(
+    'cap',
+    'reset, because the service had as many as it takes',
+    'open fewer connections at once',
+    'connection',
+  ),
+})
 
-type StreamServiceCounters = Counters<(typeof COUNTERS)[number]>
+const COUNTERS = declareCounters({
+  'tcp-echo-accepted': TALLY,
+  'tcp-discard-accepted': TALLY,
+  'tcp-chargen-accepted': TALLY,
+  'tcp-refused-full': SPLIT,
+  'tcp-no-buffers': NO_MEMORY,
+})
+
+type StreamServiceCounters = Counters<(typeof COUNTERS.names)[number]>
 
 interface StreamServiceOptions {
   /** Maximum concurrent connections per service. */
@@ -59,7 +68,7 @@ interface Callbacks {
 }
 
 export class StreamServices {
-  readonly counters: StreamServiceCounters = makeCounters(COUNTERS)
+  readonly counters: StreamServiceCounters
   private readonly runtime: Runtime
   private readonly connectionsMax: number
   private readonly limit: ServiceLimit
@@ -79,6 +88,7 @@ export class StreamServices {
    * @throws StackError `ERR_ADDR_IN_USE`; none is started then
    */
   constructor(runtime: Runtime, ports: SmallServicePorts, options: StreamServiceOptions = {}) {
+    this.counters = runtime.drops.counters(COUNTERS, 'chargen')
     this.runtime = runtime
     this.connectionsMax = options.connectionsMax ?? CONNECTIONS_MAX
     this.limit = new ServiceLimit(
@@ -123,6 +133,7 @@ export class StreamServices {
 
   private accept(name: ServiceName, conn: TcpConnection, callbacks: Callbacks): void {
     if (this.counts[name] >= this.connectionsMax) {
+      this.runtime.drops.at(LIMITS, name).full++
       this.counters['tcp-refused-full']++
       this.limit.refuse()
       return conn.abort()
@@ -240,13 +251,13 @@ export class StreamServices {
 
   private giveUp(conn: TcpConnection): void {
     this.counters['tcp-no-buffers']++
-    this.runtime.drops.count(NO_MEMORY, 'chargen')
     conn.abort()
     this.forget('chargen', conn)
   }
 
   /** Stops the services and closes their connections. */
   close(): void {
+    this.runtime.drops.release(this.counters)
     this.moveTo({ echo: null, discard: null, chargen: null })
   }
 }

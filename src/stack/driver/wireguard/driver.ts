@@ -19,6 +19,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { driverControl } from '../driver-control.ts'
 import type { Carrier, CarrierEvents, TunnelHost, TunnelOutlet } from './carrier.ts'
 import type { WireguardConf } from './conf.ts'
+import { TUNNEL_COUNTERS } from './counters.ts'
 import { formatEndpoint, makeEndpoint } from './endpoint.ts'
 import { TunnelOutbox } from './outbox.ts'
 import { NEVER, type TunnelPeer } from './peer.ts'
@@ -65,7 +66,7 @@ export class WireguardLink implements TunnelEffects, CarrierEvents {
     this.conf = conf
     this.mtu = conf.mtu ?? TUNNEL_MTU
     q.level = q.scheduler.devices
-    this.tunnel = new Tunnel(conf, this)
+    this.tunnel = new Tunnel(conf, this, this.runtime.drops.counters(TUNNEL_COUNTERS, q))
     const outbox = new TunnelOutbox(this.runtime.arena, host.cipher)
     try {
       this.carrier = host.listen(conf.listenPort, this)
@@ -231,11 +232,7 @@ export function wireguardDriver(host: TunnelHost, conf: WireguardConf): DriverIn
     ownTraffic: link => ({ kind: 'tunnel', ...link.outerPorts }),
     hiwat: 4 * 1024 * 1024,
     lowat: 1024 * 1024,
-    open(q) {
-      const link = new WireguardLink(WR(q), host, conf)
-      q.stream.runtime.drops.watch(q, link.tunnel.counters)
-      return link
-    },
+    open: q => new WireguardLink(WR(q), host, conf),
     close: q => q.state.close(),
     read: { put: putnext },
     write: { put: writePut, service: q => q.state.service() },

@@ -4,7 +4,6 @@
  * and notify this core. Section numbers are those of the paper, https://www.wireguard.com/papers/wireguard.pdf.
  */
 import { i32le } from '../../base/bytes.ts'
-import { makeCounters } from '../../base/counters.ts'
 import { milliseconds, seconds } from '../../base/time.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -12,7 +11,7 @@ import { AllowedIps } from './allowed-ips.ts'
 import type { TunnelOutlet } from './carrier.ts'
 import type { WireguardConf } from './conf.ts'
 import { ANSWERABLE_MAX, HandshakeGate } from './cookies.ts'
-import { TUNNEL_COUNTERS, type TunnelCounters } from './counters.ts'
+import type { TunnelCounters } from './counters.ts'
 import { copyEndpoint, ENDPOINT_PORT, makeEndpoint, sameEndpoint } from './endpoint.ts'
 import { COOKIE_REPLY, INITIATION, RECEIVER, RESPONSE_RECEIVER, SENDER } from './messages.ts'
 import { readInitiation, readResponse, timestampOf, writeInitiation, writeResponse } from './noise.ts'
@@ -64,7 +63,7 @@ export interface TunnelEffects {
 }
 
 export class Tunnel {
-  readonly counters: TunnelCounters = makeCounters(TUNNEL_COUNTERS)
+  readonly counters: TunnelCounters
   readonly own: KeyPair
   /** Peers by their public keys in base64. */
   readonly peers = new Map<string, TunnelPeer>()
@@ -84,7 +83,8 @@ export class Tunnel {
   private stagedCount = 0
 
   /** @param conf - as `parseConf` returns it */
-  constructor(conf: WireguardConf, effects: TunnelEffects) {
+  constructor(conf: WireguardConf, effects: TunnelEffects, counters: TunnelCounters) {
+    this.counters = counters
     this.effects = effects
     this.own = new KeyPair(conf.privateKey)
     this.gate = new HandshakeGate(this.own.publicKey, bytes => effects.random(bytes))
@@ -126,6 +126,7 @@ export class Tunnel {
     peer.staged.push(mp)
     if (peer.staged.length > STAGED_PER_PEER || this.stagedCount === STAGED_MAX) {
       this.counters['tx-staged-dropped']++
+      if (peer.staged.length <= STAGED_PER_PEER) this.counters['tx-staged-full']++
       freemsg(peer.staged.shift()!)
     } else this.stagedCount++
   }

@@ -57,7 +57,7 @@ const PORT_TRIES = 64
 export class Balancer implements FrontEnd {
   readonly flows: Flows
   readonly backends: Backends
-  private readonly own: BalancerCounters = makeBalancerCounters()
+  private readonly own: BalancerCounters
   private services: readonly VirtualService[] = []
   private readonly ip: Ip
   private readonly passage: Passage
@@ -72,8 +72,10 @@ export class Balancer implements FrontEnd {
 
   /** @param flows - capacity of the flow table, a power of two */
   constructor(ip: Ip, flows: number = FLOWS_DEFAULT) {
+    this.own = makeBalancerCounters(ip.runtime.drops)
     this.ip = ip
     this.flows = new Flows(flows, BACKENDS_MAX + 1, ip.random.int32())
+    this.flows.onEvicted = () => this.own.evicted++
     this.backends = new Backends(ip.routes.gateways)
     this.passage = new Passage(ip, this.flows, this.backends, this.own)
     this.openings = new Openings(ip, this.flows, this.backends, backend => {
@@ -83,7 +85,6 @@ export class Balancer implements FrontEnd {
   }
 
   get counters(): Readonly<BalancerCounters> {
-    this.own.evicted = this.flows.evicted
     return this.own
   }
 

@@ -1,25 +1,34 @@
 /** The counters of a balancer. */
-import { type Counters, makeCounters } from '../../base/counters.ts'
 
-const COUNTERS = [
+import { declareCounters, limit, PROTOCOL, TALLY } from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
+import type { UnaskedDrops } from '../../streams/health/drops.ts'
+
+const COUNTERS = declareCounters({
   /** New connections assigned to a backend. */
-  'connections',
+  connections: TALLY,
   /** New connections that no backend could accept. */
-  'refused',
+  refused: PROTOCOL,
   /** New connections moved to another backend because the first did not answer. */
-  'unanswered',
+  unanswered: TALLY,
   /** Connections whose backend died. */
-  'broken',
+  broken: PROTOCOL,
   /** Connections evicted because the table was full. */
-  'evicted',
+  evicted: limit(
+    'cap',
+    "forgotten, because the balancer's table was full",
+    'open fewer connections at once, or use more balancers',
+    'connection',
+  ),
   /** Translated connections for which no source port was free. */
-  'ports-exhausted',
+  'ports-exhausted': PROTOCOL,
   /** ICMP errors forwarded to a backend or a client. */
-  'errors-passed',
+  'errors-passed': TALLY,
   /** Direct return failed because the backend is behind a router. */
-  'backend-not-on-link',
-] as const
+  'backend-not-on-link': PROTOCOL,
+})
 
-export type BalancerCounters = Counters<(typeof COUNTERS)[number]>
+export type BalancerCounters = Counters<(typeof COUNTERS.names)[number]>
 
-export const makeBalancerCounters = (): BalancerCounters => makeCounters(COUNTERS)
+export const makeBalancerCounters = (drops: UnaskedDrops): BalancerCounters =>
+  drops.counters(COUNTERS, 'balancer')

@@ -54,8 +54,8 @@ export const PAGE_FLOWS = 256
 export class Flows {
   readonly words: Int32Array
   readonly capacity: number
-  /** Number of flows evicted before their timeout. */
-  evicted = 0
+  /** Called for each flow that is evicted before its timeout. */
+  onEvicted: (() => void) | null = null
   count = 0
   /** Connections of each backend, without those that are closing. */
   readonly perBackend: Int32Array
@@ -303,7 +303,7 @@ export class Flows {
       most = overdue
       victim = at
     }
-    if (most < 0) this.evicted++
+    if (most < 0) this.onEvicted?.()
     this.remove(victim)
   }
 

@@ -1,6 +1,15 @@
 /** The stream of IP or UDP below a user's protocol. Input comes from the run queue, never from within a send. */
 import { destinationOf, formatAddress, type IpAddress } from '../../base/address/address.ts'
-import { type Counters, makePayloadCounters } from '../../base/counters.ts'
+import {
+  ASKED,
+  declareCounters,
+  NO_MEMORY,
+  PROTOCOL,
+  plainCounters,
+  SPLIT,
+  TALLY,
+} from '../../base/counter-classes.ts'
+import { asPayloadCounters, type Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import {
   IPV4_HEADER_SIZE,
@@ -28,17 +37,19 @@ import type { ProtocolClaim } from './types.ts'
 const { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } = unit
 /** Bytes of input that may wait for the protocol. */
 const INPUT_BYTES = 1024 * 1024
-export const COUNTERS = [
-  'packets-in',
-  'packets-out',
-  'send-dropped',
-  'errors-in',
-  'malformed',
-  'not-admitted',
+export const COUNTERS = declareCounters({
+  'packets-in': TALLY,
+  'packets-out': TALLY,
+  'send-dropped': SPLIT,
+  'errors-in': TALLY,
+  malformed: PROTOCOL,
+  'not-admitted': ASKED,
   // The payload of datagrams, or that of connections without retransmissions.
-  'bytes-in',
-  'bytes-out',
-] as const
+  'bytes-in': TALLY,
+  'bytes-out': TALLY,
+})
+
+const LIMITS = declareCounters({ 'no-buffers': { ...NO_MEMORY, kind: 'cap' } })
 
 export class WordPath {
   /** The first words of a control block. */
@@ -92,7 +103,7 @@ export interface CarrierUser {
 export class ProtocolCarrier {
   readonly runtime: Runtime
   readonly host: ProtocolHost
-  readonly counters: Counters<(typeof COUNTERS)[number]>
+  readonly counters: Counters<(typeof COUNTERS.names)[number]>
   /** The local UDP port; 0 directly over IP. */
   readonly port: number = 0
   private readonly protocol: number
@@ -105,7 +116,7 @@ export class ProtocolCarrier {
     name: string,
     over: ProtocolClaim,
     user: CarrierUser,
-    counters = makePayloadCounters(COUNTERS),
+    counters = asPayloadCounters(plainCounters(COUNTERS)),
   ) {
     this.runtime = runtime
     this.host = protocolHosts.get(runtime)!
@@ -155,6 +166,8 @@ export class ProtocolCarrier {
     const request = hasRoom ? unit.allocUnitdata(arena, unit.UNITDATA_REQ) : null
     if (request === null || data === null) {
       this.counters['send-dropped']++
+      // A full way out is back-pressure, of which the caller learns.
+      if (data === null || hasRoom) this.runtime.drops.at(LIMITS, this.stream.name)['no-buffers']++
       if (data !== null) freemsg(data)
       return false
     }

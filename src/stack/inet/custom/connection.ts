@@ -1,5 +1,6 @@
 /** One connection of a user's transport: the driver's end of the program's stream, and the calls of the protocol, unchecked. */
-import { makeCounters } from '../../base/counters.ts'
+
+import { plainCounters } from '../../base/counter-classes.ts'
 import type { StackError } from '../../base/errors.ts'
 import { reportHandlers } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
@@ -58,7 +59,7 @@ export class CustomConnection implements ConnectionEnd {
   readonly remote: SocketName
   readonly header: DataView
   readonly runner: ProtocolRunner
-  readonly counters = makeCounters(COUNTERS)
+  readonly counters = plainCounters(COUNTERS)
   readonly urgentAhead = 0
   isClient = false
   settings = CONNECTION_SETTINGS

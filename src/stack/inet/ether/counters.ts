@@ -5,6 +5,7 @@ import {
   limit,
   NO_MEMORY,
   PROTOCOL,
+  SPLIT,
   TALLY,
 } from '../../base/counter-classes.ts'
 
@@ -51,7 +52,7 @@ export const ETHER_COUNTERS = declareCounters({
     'put fewer hosts on one network, or leave out "ethernet"',
     'neighbour',
   ),
-  'waiting-dropped': PROTOCOL,
+  'waiting-dropped': SPLIT,
   // Those of `waiting-dropped` whose neighbour then answered.
   'waiting-overflow': limit(
     'cap',

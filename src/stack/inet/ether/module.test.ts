@@ -171,6 +171,23 @@ describe('ether: packets down', () => {
     expect(f.frames().map(({ to }) => to)).toEqual([BROADCAST_MAC, BROADCAST_MAC])
   })
 
+  it('reports a full queue only if its neighbour answers', () => {
+    const found = () =>
+      f.eth.stream.runtime.deviations.read().deviations.map(({ kind, count }) => [kind, count])
+    const overflow = (remote: string): number => {
+      const before = f.counted('waiting-dropped')
+      for (let i = 0; i < 10_000 && f.counted('waiting-dropped') < before + 3; i++)
+        f.send(udp, pattern(900), { remote })
+      return f.counted('waiting-dropped') - before
+    }
+    const lost = overflow(PEER)
+    expect([lost, overflow('192.0.2.77'), found()]).toEqual([3, 3, []])
+    f.bring(ETHERTYPE_ARP, arp(ARP_REPLY, PEER, OURS))
+    f.frames()
+    expect(found()).toEqual([['cap', lost]])
+    f.eth.stream.remove(f.eth.stream.find('ether'))
+  })
+
   it('no packet that waits outlives the link', () => {
     for (let i = 1; i < 200; i++) f.send(udp, pattern(900), { remote: `192.0.2.${3 + (i % 3)}` })
     expect(f.counted('waiting-dropped')).toBe(0)

@@ -1,27 +1,37 @@
 /** The counters of a filter. */
-import { type Counters, makeCounters } from '../../base/counters.ts'
 
-const NAMES = [
-  'accepted',
-  'dropped-by-rule',
-  'dropped-by-policy',
-  'rejected',
+import { ASKED, declareCounters, limit, PROTOCOL, TALLY } from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
+import type { UnaskedDrops } from '../../streams/health/drops.ts'
+
+const TABLE_FULL = limit(
+  'cap',
+  "refused or forgotten, because the filter's table was full",
+  'raise "filter: {connections}"',
+  'connection',
+)
+
+const COUNTERS = declareCounters({
+  accepted: TALLY,
+  'dropped-by-rule': ASKED,
+  'dropped-by-policy': ASKED,
+  rejected: ASKED,
   // Dropped without a look at the rules.
-  'malformed',
-  'fragment-overlaps-header',
-  'fragment-of-dropped',
-  'fragment-without-first',
-  'connection-table-full',
+  malformed: PROTOCOL,
+  'fragment-overlaps-header': PROTOCOL,
+  'fragment-of-dropped': ASKED,
+  'fragment-without-first': PROTOCOL,
+  'connection-table-full': TABLE_FULL,
   // Events that drop nothing by themselves.
-  'connections-created',
-  'connections-evicted',
-  'connections-expired',
-  'state-invalid',
-  'set-full',
-  'log-suppressed',
-  'answers-suppressed',
-] as const
+  'connections-created': TALLY,
+  'connections-evicted': TABLE_FULL,
+  'connections-expired': TALLY,
+  'state-invalid': TALLY,
+  'set-full': ASKED,
+  'log-suppressed': TALLY,
+  'answers-suppressed': PROTOCOL,
+})
 
-export type FilterCounters = Counters<(typeof NAMES)[number]>
+export type FilterCounters = Counters<(typeof COUNTERS.names)[number]>
 
-export const makeFilterCounters = (): FilterCounters => makeCounters(NAMES)
+export const makeFilterCounters = (drops: UnaskedDrops): FilterCounters => drops.counters(COUNTERS, 'filter')

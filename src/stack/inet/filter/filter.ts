@@ -100,7 +100,7 @@ export interface FilterListing {
 export type FilterTally = RuleTally & Pick<FilterListing, 'connections' | 'counters'>
 
 export class RuleFilter {
-  readonly counters: FilterCounters = makeFilterCounters()
+  readonly counters: FilterCounters
   /** The packet that was judged last, and the run of the rules over it. */
   declare readonly packet: FilteredPacket
   readonly evaluation: Evaluation
@@ -138,6 +138,7 @@ export class RuleFilter {
         'ERR_BAD_CONFIG',
         `filter: connections must be ${CONNECTIONS_MIN} to ${CONNECTIONS_MAX}`,
       )
+    this.counters = makeFilterCounters(runtime.drops)
     this.runtime = runtime
     this.name = name
     this.packet = new FilteredPacket(runtime.arena.bytes)

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { UnaskedDrops } from '../../streams/health/drops.ts'
 import type { ChosenTransport } from '../../transport/rpc-transport.ts'
 import { ACCEPT, FilterProgram, PATH_INPUT } from './compile.ts'
 import { makeFilterCounters } from './counters.ts'
@@ -180,7 +181,11 @@ it('overlooks no packet that the real filter drops as TCP and accepts as the tra
   const check = (rules: string[], inner: string[], policy: string): void => {
     const setting = { policy, transport, more: `chain inner {\n${inner.join('\n')}\n}` }
     const program = programOf(rules, setting)
-    const evaluation = new Evaluation(new Float64Array(1), makeFilterCounters(), () => {})
+    const evaluation = new Evaluation(
+      new Float64Array(1),
+      makeFilterCounters(new UnaskedDrops(() => 0)),
+      () => {},
+    )
     const accepts = (protocol: number, source: number, destination: number): boolean => {
       const { fields } = evaluation
       fields[field.F_NF_PROTOCOL] = field.NF_IPV4

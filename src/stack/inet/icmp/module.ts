@@ -9,7 +9,7 @@
  * Echo requests to this stack never come here: IP answers them.
  */
 
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { ICMP_HEADER_SIZE, IPPROTO_ICMP, IPPROTO_ICMPV6 } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
@@ -44,6 +44,7 @@ import {
   icmpIdentifier,
   icmpSequence,
 } from '../wire/icmp.ts'
+import { ICMP_COUNTERS } from './counters.ts'
 
 /** Where the checksum lies in an ICMP message. */
 const CHECKSUM_OFFSET = 2
@@ -51,29 +52,17 @@ const IDENTIFIERS = 65_536
 /** Maximum echo endpoints per stack. */
 export const ECHO_ENDPOINTS_MAX = 4_096
 
-const ICMP_COUNTERS = [
-  'requests-out',
-  'replies-in',
-  'errors-in',
-  'reply-unclaimed',
-  'error-unclaimed',
-  'endpoint-full',
-  'request-malformed',
-  'indication-malformed',
-  'no-buffers',
-  'not-linked',
-] as const
-
 /** State shared by all echo endpoints of one stack. */
 class IcmpState {
   readonly runtime: Runtime
-  readonly counters: Counters<(typeof ICMP_COUNTERS)[number]> = makeCounters(ICMP_COUNTERS)
+  readonly counters: Counters<(typeof ICMP_COUNTERS.names)[number]>
   /** Read queues of the endpoints, by identifier. */
   readonly endpoints = new Map<number, AnyQueue>()
   /** Write queue of the lower side; null while IP is not linked. */
   lower: AnyQueue | null = null
 
   constructor(runtime: Runtime) {
+    this.counters = runtime.drops.counters(ICMP_COUNTERS, 'icmp')
     this.runtime = runtime
   }
 }
@@ -86,7 +75,6 @@ interface Endpoint {
 /** The driver of one stack's echo endpoints. Register it with the stack's runtime. */
 export function makeIcmpDriver(runtime: Runtime): DriverInfo<Endpoint> {
   const icmp = new IcmpState(runtime)
-  runtime.drops.watch('icmp', icmp.counters)
   return builtIn({
     name: 'icmp',
     driver: true,
@@ -129,7 +117,7 @@ function freeIdentifier(icmp: IcmpState): number {
   }
 }
 
-function drop(icmp: IcmpState, mp: Mblk, reason: (typeof ICMP_COUNTERS)[number]): void {
+function drop(icmp: IcmpState, mp: Mblk, reason: (typeof ICMP_COUNTERS.names)[number]): void {
   icmp.counters[reason]++
   freemsg(mp)
 }

@@ -258,6 +258,7 @@ function errorIndication(ip: Ip, from: IpInterface, error: number, mtu: number):
   }
   if (!canputnext(upper)) {
     ip.counters['upper-full']++
+    ip.runtime.drops.countOverrun(upper)
     return null
   }
   const control = allocUnitdata(ip.arena, ERROR_IND)

@@ -15,7 +15,7 @@ import { RATE_LIMIT_DEFAULTS, RateLimit } from '../icmp/rate-limit.ts'
 import { AddressTable } from './addresses/addresses.ts'
 import { GroupTable } from './addresses/groups.ts'
 import type { IpInterface } from './addresses/interfaces.ts'
-import { type IpCounters, makeIpCounters } from './counters.ts'
+import { IP_COUNTERS, type IpCounters } from './counters.ts'
 import type { FilterHooks } from './filter-hooks.ts'
 import { Reassembly, type ReassemblyLimits } from './fragments/reassembly.ts'
 import type { FrontEnd } from './front-end.ts'
@@ -67,7 +67,7 @@ export class Ip implements RoutingTables {
   /** The arena viewed as int32 words, for access to control blocks. @internal */
   readonly words: Int32Array
   readonly random: Random
-  readonly counters: IpCounters = makeIpCounters()
+  readonly counters: IpCounters
   /** @internal */
   readonly addresses = new AddressTable()
   /** @internal */
@@ -132,6 +132,7 @@ export class Ip implements RoutingTables {
     sendError: (ip: Ip, mp: Mblk, error: number, detail: number) => void,
     options: IpOptions = {},
   ) {
+    this.counters = runtime.drops.counters(IP_COUNTERS, 'ip')
     this.runtime = runtime
     this.arena = runtime.arena
     this.words = runtime.arena.words
@@ -142,6 +143,7 @@ export class Ip implements RoutingTables {
     this.errorLimit = new RateLimit(RATE_LIMIT_DEFAULTS, runtime.identity)
     this.reassembly = new Reassembly({
       ...(options.reassembly === undefined ? {} : { limits: options.reassembly }),
+      drops: runtime.drops,
       arenaBytes: runtime.arena.bytes.length,
       seed: runtime.identity.int32(),
       onExpire: first => sendError(this, first, ERROR_REASSEMBLY_TIME, 0),
@@ -150,8 +152,6 @@ export class Ip implements RoutingTables {
         sendError(this, mp, error, pointer)
       },
     })
-    runtime.drops.watch('ip', this.counters)
-    runtime.drops.watch('ip', this.reassembly.counters)
   }
 
   now(): Instant {

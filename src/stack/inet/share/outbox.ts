@@ -1,6 +1,8 @@
 /** Writes records for the other processors. A record that finds its ring full is lost, as on a link, and counted. */
 import type { AddressWords } from '../../base/address/address.ts'
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import { ASKED, declareCounters, NO_MEMORY, OVERRUN, TALLY } from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
+import type { UnaskedDrops } from '../../streams/health/drops.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -19,22 +21,23 @@ import {
   ZONE,
 } from './records.ts'
 
-const SHARE_COUNTERS = [
-  'passed-on',
-  'given-to-first',
-  'received',
-  'unwanted',
-  'ring-full',
-  'no-buffers',
-  'link-gone',
-] as const
-export type ShareCounters = Counters<(typeof SHARE_COUNTERS)[number]>
+const SHARE_COUNTERS = declareCounters({
+  'passed-on': TALLY,
+  'given-to-first': TALLY,
+  received: TALLY,
+  unwanted: TALLY,
+  'ring-full': OVERRUN,
+  'no-buffers': NO_MEMORY,
+  'link-gone': ASKED,
+})
+export type ShareCounters = Counters<(typeof SHARE_COUNTERS.names)[number]>
 
 export class ShareOutbox {
   readonly mail: Mail
-  readonly counters: ShareCounters = makeCounters(SHARE_COUNTERS)
+  readonly counters: ShareCounters
 
-  constructor(mail: Mail) {
+  constructor(mail: Mail, drops: UnaskedDrops) {
+    this.counters = drops.counters(SHARE_COUNTERS, 'threads')
     this.mail = mail
   }
 

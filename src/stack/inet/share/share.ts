@@ -70,8 +70,7 @@ export class StackShare implements Sharing {
   constructor(ip: Ip, tcp: Tcp, udp: Udp, memory: MailMemory, index: number) {
     this.ip = ip
     this.mail = new Mail(memory, index)
-    this.outbox = new ShareOutbox(this.mail)
-    ip.runtime.drops.watch('threads', this.outbox.counters)
+    this.outbox = new ShareOutbox(this.mail, ip.runtime.drops)
     this.wanted = new Wanted(tcp, udp)
     this.tables = new StackTables(ip)
     udp.portShare = { index, count: this.mail.count }

@@ -4,14 +4,22 @@
  */
 
 import { isGroupMac } from '../../base/address/mac.ts'
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import {
+  declareCounters,
+  type Limit,
+  limit,
+  NO_MEMORY,
+  PROTOCOL,
+  SPLIT,
+  TALLY,
+} from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { vlanOf } from '../../base/vlan.ts'
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { readError } from '../../streams/condition.ts'
 import { driverFlush, headFlush } from '../../streams/flush.ts'
-import type { DropCause } from '../../streams/health/drops.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
 import {
   CTL_LINK_INFO,
@@ -46,31 +54,36 @@ const REPORT_AGAIN = 60 * SECOND
 const RESERVED_HIGH = 0x0180
 const RESERVED_LOW = 0xc2000000 | 0
 
-const FLOOD_LIMIT: DropCause = {
+const FLOOD_LIMIT: Limit = {
   kind: 'cap',
   unit: 'frame',
   text: `for all ports dropped, beyond ${FLOODS_PER_SECOND} in a second`,
   remedy: 'remove any loop of switches, or send fewer broadcasts',
 }
 
-const COUNTERS = [
-  'frames-in',
-  'frames-out',
-  'frames-flooded',
-  'frame-truncated',
-  'frame-reserved',
-  'flood-limited',
-  'frame-source-group',
-  'table-full',
-  'same-port',
-  'port-full',
-  'port-mtu',
-  'no-buffers',
-] as const
+const COUNTERS = declareCounters({
+  'frames-in': TALLY,
+  'frames-out': TALLY,
+  'frames-flooded': TALLY,
+  'frame-truncated': PROTOCOL,
+  'frame-reserved': PROTOCOL,
+  'flood-limited': FLOOD_LIMIT,
+  'frame-source-group': PROTOCOL,
+  'table-full': limit(
+    'cap',
+    "whose sender was not learnt, because the switch's table was full",
+    'put fewer hosts on one network',
+    'frame',
+  ),
+  'same-port': PROTOCOL,
+  'port-full': SPLIT,
+  'port-mtu': PROTOCOL,
+  'no-buffers': NO_MEMORY,
+})
 
 export class Switch {
   readonly runtime: Runtime
-  readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
+  readonly counters: Counters<(typeof COUNTERS.names)[number]>
   readonly table: MacTable
   /** Ports by number, starting at 1. */
   readonly ports: (Port | null)[] = [null]
@@ -82,9 +95,9 @@ export class Switch {
   private readonly times = new Float64Array([0, -REPORT_AGAIN])
 
   constructor(runtime: Runtime) {
+    this.counters = runtime.drops.counters(COUNTERS, 'switch')
     this.runtime = runtime
     this.table = new MacTable(runtime.recent, runtime.identity.int32())
-    runtime.drops.watch('switch', this.counters)
   }
 
   /** Whether one more frame may go to all ports. */
@@ -96,7 +109,6 @@ export class Switch {
       this.floods = 0
     }
     if (++this.floods <= FLOODS_PER_SECOND) return true
-    runtime.drops.count(FLOOD_LIMIT, 'switch')
     if (now - times[1]! >= REPORT_AGAIN) {
       times[1] = now
       runtime.event(
@@ -226,7 +238,7 @@ function setUp(state: Switch, port: Port, up: boolean): void {
   state.runtime.event('info', 'switch.port', `${port.name} is ${up ? 'up' : 'down'}`)
 }
 
-function drop(state: Switch, mp: Mblk, reason: (typeof COUNTERS)[number]): void {
+function drop(state: Switch, mp: Mblk, reason: (typeof COUNTERS.names)[number]): void {
   state.counters[reason]++
   freemsg(mp)
 }

@@ -1,14 +1,14 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { nonZero } from '../../base/counters.ts'
+import { makeCounters, nonZero } from '../../base/counters.ts'
 import { ACK, SYN } from '../../base/wire.ts'
-import { makeTcpCounters } from './counters.ts'
+import { TCP_COUNTERS } from './counters.ts'
 import { MSS_FLOOR, OPTIONS_MAX, readOptions, writeOptions, writeSynOptions } from './options.ts'
 import { Segment } from './segment.ts'
 import { O_SACK, O_TIMESTAMPS, O_WINDOW_SCALE, peerShiftOf, scaling } from './syn-options.ts'
 
 const NOP = 1
-const counters = makeTcpCounters()
+const counters = makeCounters(TCP_COUNTERS.names)
 
 interface Read {
   mss: number

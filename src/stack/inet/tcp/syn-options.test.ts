@@ -1,9 +1,10 @@
 /** Checks every `O_*` constant, so a new option is tested without being named here. */
 
 import { describe, expect, it } from 'vitest'
+import { makeCounters } from '../../base/counters.ts'
 import { SYN } from '../../base/wire.ts'
 import { CONNECTION_SETTINGS } from '../../transport/settings.ts'
-import { makeTcpCounters } from './counters.ts'
+import { TCP_COUNTERS } from './counters.ts'
 import { cookieOptions, cookieTimestamp } from './open/syn-cookie.ts'
 import { OPTIONS_MAX, OutgoingSyn, readOptions, writeSynOptions } from './options.ts'
 import { Segment } from './segment.ts'
@@ -26,7 +27,7 @@ function received(options: number): number {
   expect(size).toBeLessThanOrEqual(OPTIONS_MAX)
   const seg = new Segment()
   seg.control = SYN | ecnFlags(options, false)
-  readOptions(makeTcpCounters(), seg, bytes, 0, size)
+  readOptions(makeCounters(TCP_COUNTERS.names), seg, bytes, 0, size)
   return agreedOptions(ALL, seg)
 }
 

@@ -5,7 +5,10 @@
  * the next deadline.
  */
 
+import type { CountersOf } from '../../base/counter-classes.ts'
+import { asPayloadCounters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
+import type { UnaskedDrops } from '../../streams/health/drops.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import { controlTable } from '../../transport/congestion/controls.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
@@ -16,7 +19,7 @@ import {
   type TcpSettings,
 } from '../../transport/settings.ts'
 import { TimeWaitTable } from './close/time-wait.ts'
-import { makeTcpCounters, type TcpCounters } from './counters.ts'
+import { TCP_COUNTERS, TCP_SHORTAGES, type TcpCounters } from './counters.ts'
 import type { TcpHost } from './host.ts'
 import { HalfOpenTable } from './open/half-open.ts'
 import { SequenceKeys } from './open/isn.ts'
@@ -58,9 +61,9 @@ export class Tcp {
   readonly withoutEcn = new WeakSet<Tcb>()
   /** When a control's fault may be logged again, on `clockUs`. */
   faultEventUs = 0
-  readonly counters: TcpCounters = makeTcpCounters()
+  readonly counters: TcpCounters
   /** Effects of short memory that {@link counters} do not tell apart from those of a setting. */
-  readonly shortages = { 'reassembly-no-memory': 0, 'growth-no-memory': 0 }
+  readonly shortages: CountersOf<typeof TCP_SHORTAGES>
   readonly connections: ConnectionTable
   readonly listeners: ListenerTable
   readonly halfOpen: HalfOpenTable
@@ -126,12 +129,14 @@ export class Tcp {
 
   /** @param secret - {@link SECRET_WORDS} int32 from a CSPRNG */
   constructor(
-    arena: Arena,
+    { arena, drops }: { readonly arena: Arena; readonly drops: UnaskedDrops },
     random: Random,
     host: TcpHost,
     secret: Int32Array,
     settings: Partial<TcpSettings> = {},
   ) {
+    this.counters = asPayloadCounters(drops.counters(TCP_COUNTERS, 'tcp'))
+    this.shortages = drops.counters(TCP_SHORTAGES, 'tcp')
     this.arena = arena
     this.random = random
     this.host = host

@@ -1,48 +1,46 @@
 /** All UDP counters: traffic and drop reasons. */
-import { type Counters, makePayloadCounters } from '../../base/counters.ts'
 
-export const UDP_COUNTERS = [
+import { ASKED, declareCounters, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
+
+export const UDP_COUNTERS = declareCounters({
   // In
-  'datagrams-in',
-  'bytes-in',
-  'super-datagrams-in',
-  'super-datagrams-split',
-  'padding-trimmed',
-  'indication-malformed',
-  'header-truncated',
-  'length-short',
-  'length-beyond',
-  'checksum-wrong',
-  'checksum-missing',
-  'gso-refused',
-  'no-listener',
-  'no-listener-not-unicast',
-  'rejects-out',
-  'receive-full',
-  'arena-pressure',
-  'no-buffers',
-  'condensed',
-  'errors-in',
-  'errors-unmatched',
+  'datagrams-in': TALLY,
+  'bytes-in': TALLY,
+  'super-datagrams-in': TALLY,
+  'super-datagrams-split': TALLY,
+  'padding-trimmed': TALLY,
+  'indication-malformed': PROTOCOL,
+  'header-truncated': PROTOCOL,
+  'length-short': PROTOCOL,
+  'length-beyond': PROTOCOL,
+  'checksum-wrong': PROTOCOL,
+  'checksum-missing': PROTOCOL,
+  'gso-refused': PROTOCOL,
+  'no-listener': PROTOCOL,
+  'no-listener-not-unicast': PROTOCOL,
+  'rejects-out': TALLY,
+  'receive-full': SPLIT,
+  'arena-pressure': NO_MEMORY,
+  'no-buffers': NO_MEMORY,
+  condensed: TALLY,
+  'errors-in': TALLY,
+  'errors-unmatched': PROTOCOL,
   // Out
-  'datagrams-out',
-  'bytes-out',
-  'super-datagrams-out',
-  'send-waited',
-  'request-malformed',
-  'request-no-destination',
-  'request-port-zero',
-  'request-family',
-  'request-too-long',
-  'request-segments',
-  'request-no-port',
-  'request-no-ip',
-] as const
+  'datagrams-out': TALLY,
+  'bytes-out': TALLY,
+  'super-datagrams-out': TALLY,
+  'send-waited': TALLY,
+  'request-malformed': ASKED,
+  'request-no-destination': ASKED,
+  'request-port-zero': ASKED,
+  'request-family': ASKED,
+  'request-too-long': ASKED,
+  'request-segments': ASKED,
+  'request-no-port': ASKED,
+  'request-no-ip': ASKED,
+})
 
-export type UdpCounter = (typeof UDP_COUNTERS)[number]
+export type UdpCounter = (typeof UDP_COUNTERS.names)[number]
 /** @sealed */
 export type UdpCounters = Counters<UdpCounter>
-
-export function makeUdpCounters(): UdpCounters {
-  return makePayloadCounters(UDP_COUNTERS)
-}

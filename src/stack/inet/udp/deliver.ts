@@ -2,12 +2,15 @@
  * Puts datagrams on the program's queue, if it has room. A slow program loses only its own datagrams: its backlog is
  * limited in bytes and messages, uses blocks no larger than needed, and is cut first when the arena runs low.
  */
+
+import { declareCounters, limit } from '../../base/counter-classes.ts'
 import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import { putnext } from '../../streams/putnext.ts'
+import { QUEUE_MESSAGES_MAX } from '../../streams/queue.ts'
 import { acceptsRead, READ_PACKETS } from '../../streams/read-bound.ts'
 import { copyUnitdata, UNITDATA_BYTES } from '../../transport/unitdata.ts'
 import type { UdpState } from './endpoint.ts'
@@ -22,12 +25,26 @@ const CONDENSE_RATIO = 4
 /** Most bytes that one read queues. A smaller socket holds as many until its waiting program has run. */
 const READ_BYTES = READ_PACKETS * (FRAME_BLOCK_BYTES + UNITDATA_BYTES)
 
+/** About what Linux charges a socket for each datagram besides its bytes. */
+const LINUX_OVERHEAD_BYTES = 768
+const LIMITS = declareCounters({
+  'too-many': limit(
+    'cap',
+    `dropped, because a socket holds ${QUEUE_MESSAGES_MAX} at most, however large its buffer`,
+    'read sooner, or send fewer and larger datagrams',
+    'datagram',
+  ),
+})
+
 /** @param mp - consumed: the control block, completed, with the data; @param count - its datagrams */
 export function deliver(udp: Udp, e: UdpState, mp: Mblk, count: number): void {
   const { q } = e
   if (!acceptsRead(q, READ_BYTES)) {
     e.counters['receive-full'] += count
     udp.counters['receive-full'] += count
+    const held = q.next!.forward.zero.messages
+    if (held >= QUEUE_MESSAGES_MAX && q.next!.forward.count + held * LINUX_OVERHEAD_BYTES < e.receiveBytes)
+      udp.runtime.drops.at(LIMITS, 'udp')['too-many'] += count
     freemsg(mp)
     return
   }

@@ -1,7 +1,8 @@
 /** UDP's state for one endpoint: its local address, its peer, its settings and its counters. */
 
 import { fromWords, type IpAddress, isMapped } from '../../base/address/address.ts'
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import { ASKED, declareCounters, plainCounters, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { HEAD_HIWAT } from '../../streams/stream-head.ts'
 import type { DatagramEnd, EndpointNames } from '../../transport/datagram-end.ts'
@@ -14,18 +15,18 @@ export const ACCEPT_NONE = 0
 export const ACCEPT_ANY = 1
 export const ACCEPT_EXACT = 2
 
-const ENDPOINT_COUNTERS = [
-  'in-datagrams',
-  'in-super-datagrams',
-  'out-datagrams',
-  'out-super-datagrams',
-  'receive-full',
-  'arena-pressure',
-  'send-refused',
-  'errors-indicated',
-] as const
+const ENDPOINT_COUNTERS = declareCounters({
+  'in-datagrams': TALLY,
+  'in-super-datagrams': TALLY,
+  'out-datagrams': TALLY,
+  'out-super-datagrams': TALLY,
+  'receive-full': SPLIT,
+  'arena-pressure': SPLIT,
+  'send-refused': ASKED,
+  'errors-indicated': TALLY,
+})
 
-export type EndpointCounters = Counters<(typeof ENDPOINT_COUNTERS)[number]>
+export type EndpointCounters = Counters<(typeof ENDPOINT_COUNTERS.names)[number]>
 
 /** One endpoint stream's state. @internal */
 export class UdpState implements DatagramEnd {
@@ -94,7 +95,7 @@ export class UdpState implements DatagramEnd {
   waiting = false
   nextWaiting: UdpState | null = null
 
-  readonly counters: EndpointCounters = makeCounters(ENDPOINT_COUNTERS)
+  readonly counters: EndpointCounters = plainCounters(ENDPOINT_COUNTERS)
 
   constructor(q: AnyQueue, family: 4 | 6, reuseAddress: boolean, ipv6Only: boolean) {
     this.q = q

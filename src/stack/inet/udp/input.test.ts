@@ -279,6 +279,7 @@ describe('inet/udp/input', () => {
     expect(t.counters['receive-full']).toBe(50 - waiting.messages)
     const endpoint = slow.bottom.info.counters!(slow.bottom.state)
     expect(endpoint['receive-full']).toBe(50 - waiting.messages)
+    expect(t.runtime.deviations.read().deviations).toEqual([])
     const mp = other.getmsg()!
     expect(text(mp.cont)).toBe('still here')
     freemsg(mp)
@@ -291,6 +292,7 @@ describe('inet/udp/input', () => {
     for (let i = 0; i < 5_000; i++) t.receive({ port: 1 })
     expect(s.top.zero.messages).toBe(4_096)
     expect(t.counters['receive-full']).toBe(5_000 - 4_096)
+    expect(t.runtime.deviations.read().deviations).toMatchObject([{ kind: 'cap', count: 5_000 - 4_096 }])
     t.finish()
   })
 

@@ -1,6 +1,7 @@
 /** State shared by all endpoints of one stack. */
 
 import type { IpAddress } from '../../base/address/address.ts'
+import { asPayloadCounters } from '../../base/counters.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -9,7 +10,7 @@ import type { GroupChoice } from '../../transport/groups.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
 import type { StraightPath } from '../ip/straight-path.ts'
-import { makeUdpCounters, type UdpCounters } from './counters.ts'
+import { UDP_COUNTERS, type UdpCounters } from './counters.ts'
 import { Demux } from './demux.ts'
 import type { UdpState } from './endpoint.ts'
 
@@ -41,7 +42,7 @@ export interface DatagramFormat {
 export class Udp {
   readonly runtime: Runtime
   readonly demux: Demux
-  readonly counters: UdpCounters = makeUdpCounters()
+  readonly counters: UdpCounters
   /** All endpoints, bound or not. */
   readonly endpoints = new Set<UdpState>()
   ports: PortRange = { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST }
@@ -61,8 +62,8 @@ export class Udp {
   private lastWaiting: UdpState | null = null
 
   constructor(runtime: Runtime, name = 'udp') {
+    this.counters = asPayloadCounters(runtime.drops.counters(UDP_COUNTERS, name))
     this.runtime = runtime
-    runtime.drops.watch(name, this.counters)
     this.demux = new Demux(runtime.identity.int32())
   }
 

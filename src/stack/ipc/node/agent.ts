@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts'
 import { errorSummary } from '../../base/sent-error.ts'
 import { UdpEndpoint } from '../../socket/endpoint.ts'
 import { TcpConnection } from '../../socket/tcp/connection.ts'
-import { NO_MEMORY } from '../../streams/health/drops.ts'
+import { SHORTAGES } from '../../streams/health/drops.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -168,7 +168,7 @@ export class IpcAgent implements ChannelUser, StreamAgent {
 
   count(what: 'no-views' | 'no-buffers'): void {
     if (this.channel !== null) this.channel.counters[what]++
-    if (what === 'no-buffers') this.home.runtime.drops.count(NO_MEMORY, 'ipc')
+    if (what === 'no-buffers') this.home.runtime.drops.at(SHORTAGES, 'ipc')['no-buffers']++
   }
 
   holds(cost: number): void {

@@ -2,7 +2,9 @@
  * A node's IPC port: a Unix socket through which other processes use the node's sockets (`putnext/ipc`). Only the owner
  * may connect. Each client has its own limits, and a misbehaving client is disconnected without affecting the others.
  */
-import { type Counters, makeCounters } from '../../base/counters.ts'
+
+import { ASKED, declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import { errnoName } from '../../host/host-error.ts'
 import { type Shim, shimHint, tryShim } from '../../host/shim.ts'
@@ -30,20 +32,20 @@ const LINGER_TICK_MS = 1_000
 /** A stopping node waits for its programs until this many consecutive checks find no new frame. */
 const SILENT_LOOKS = 25
 
-const COUNTERS = [
-  'accepted',
-  'refused-user',
-  'refused-clients',
-  'refused-hello',
-  'refused-memory',
-  'refused-descriptors',
-  'ended-closed',
-  'ended-gone',
-  'ended-malformed',
-  'ended-overrun',
-  'lingers-refused',
-  'lingers-ended',
-] as const
+const COUNTERS = declareCounters({
+  accepted: TALLY,
+  'refused-user': ASKED,
+  'refused-clients': ASKED,
+  'refused-hello': ASKED,
+  'refused-memory': ASKED,
+  'refused-descriptors': ASKED,
+  'ended-closed': TALLY,
+  'ended-gone': TALLY,
+  'ended-malformed': ASKED,
+  'ended-overrun': ASKED,
+  'lingers-refused': ASKED,
+  'lingers-ended': ASKED,
+})
 
 export interface IpcPortOptions {
   readonly path: string
@@ -92,7 +94,7 @@ interface Client {
 
 export class IpcPort implements AgentHome {
   readonly path: string
-  readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
+  readonly counters: Counters<(typeof COUNTERS.names)[number]> = plainCounters(COUNTERS)
   readonly runtime: Runtime
   readonly name: string
   readonly version: string

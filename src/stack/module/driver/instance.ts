@@ -1,5 +1,6 @@
 /** One open instance of a defined driver: its link's state, its flow control, and the calls that the user makes. */
 
+import { declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
 import { StackError } from '../../base/errors.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import type { Timer } from '../../base/timers.ts'
@@ -13,7 +14,7 @@ import { putnext, putq } from '../../checks/calls/queues.ts'
 import { reportCloseFault } from '../../checks/code-failure.ts'
 import { failInstance } from '../../checks/keeper.ts'
 import { HookRunner } from '../../checks/runner.ts'
-import { NO_MEMORY, OVERRUN } from '../../streams/health/drops.ts'
+import { SHORTAGES } from '../../streams/health/drops.ts'
 import { LINK_FRAMES, type LinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -25,6 +26,13 @@ import type { Stream } from '../../streams/stream.ts'
 import { type TunnelPaths, tunnelPaths } from '../../transport/tunnels.ts'
 import type { DriverDefinition, DriverLink, LowerLink } from './definition.ts'
 import { linkHeaderBytes } from './finish-offloads.ts'
+
+const COUNTERS = declareCounters({
+  'rx-packets': TALLY,
+  'rx-bytes': TALLY,
+  'tx-packets': TALLY,
+  'tx-bytes': TALLY,
+})
 
 /** Most counters of one instance. Names that come from packets would otherwise fill the memory. */
 const COUNTERS_MAX = 64
@@ -89,12 +97,7 @@ export class DriverInstance implements DriverLink {
   lower: readonly LowerEnd[]
   /** The only lower link of a tunnel. */
   tunnel: TunnelSide | null = null
-  readonly counters: Record<string, number> = {
-    'rx-packets': 0,
-    'rx-bytes': 0,
-    'tx-packets': 0,
-    'tx-bytes': 0,
-  }
+  readonly counters: Record<string, number> = plainCounters(COUNTERS)
   mtu: number
   up: boolean
   state: unknown
@@ -180,7 +183,7 @@ export class DriverInstance implements DriverLink {
 
   countNoBuffers(): void {
     this.count('dropped-no-buffers')
-    this.runtime.drops.count(NO_MEMORY, this.name)
+    this.runtime.drops.at(SHORTAGES, this.name)['no-buffers']++
   }
 
   deliver(packet: Mblk | Uint8Array): void {
@@ -217,7 +220,7 @@ export class DriverInstance implements DriverLink {
   }
 
   discardFull(mp: Mblk): void {
-    if (!this.isClosed) this.runtime.drops.count(OVERRUN, this.name)
+    if (!this.isClosed) this.runtime.drops.at(SHORTAGES, this.name).overrun++
     this.discard(mp, 'dropped-full')
   }
 

@@ -4,7 +4,8 @@
  * delay line too.
  */
 
-import { type Counters, makeCounters } from '../../base/counters.ts'
+import { ASKED, declareCounters, NO_MEMORY, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import type { Counters } from '../../base/counters.ts'
 import { Prng, type Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
 import { earlier, type Instant, instant } from '../../base/time.ts'
@@ -19,7 +20,7 @@ import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
 import { Bottleneck } from './bottleneck.ts'
 import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
-import { exceedsBounds, exceedsLimitBytes, Overflows } from './link-capacity.ts'
+import { CAPACITY_LIMITS, exceedsBounds, exceedsLimitBytes } from './link-capacity.ts'
 import type { LinkTiming } from './link-timing.ts'
 import { LossModel } from './loss-model.ts'
 import { Spill, unpark } from './spill.ts'
@@ -27,26 +28,27 @@ import { Spill, unpark } from './spill.ts'
 /** Longest time in µs that a packet held for reordering waits for others to overtake it. */
 export const REORDER_WAIT_US = 50_000
 
-const COUNTERS = [
-  'packets',
+const COUNTERS = declareCounters({
+  packets: TALLY,
   /** Bytes of the packets that the link has sent. */
-  'bytes',
-  'delayed',
-  'lost',
-  'duplicated',
-  'reordered',
-  'corrupted',
-  'partitioned',
-  'marked',
-  'dropped-codel',
+  bytes: TALLY,
+  delayed: TALLY,
+  lost: ASKED,
+  duplicated: TALLY,
+  reordered: TALLY,
+  corrupted: ASKED,
+  partitioned: ASKED,
+  marked: TALLY,
+  'dropped-codel': ASKED,
   /** Dropped by the decision of a user's queue. */
-  'dropped-early',
-  'dropped-queue-fault',
-  'dropped-limit',
-  'dropped-no-buffers',
-  'dropped-corrupt-super',
-] as const
-type CounterName = (typeof COUNTERS)[number]
+  'dropped-early': ASKED,
+  'dropped-queue-fault': ASKED,
+  /** The default of `limit` is at least Linux's 1,000 packets. The limits are in link-capacity.ts. */
+  'dropped-limit': SPLIT,
+  'dropped-no-buffers': NO_MEMORY,
+  'dropped-corrupt-super': ASKED,
+})
+type CounterName = (typeof COUNTERS.names)[number]
 
 /** Sees the packets that reach the queue in front of a rate, and those that the queue drops. */
 export interface QueueObserver {
@@ -58,7 +60,7 @@ export interface QueueObserver {
 export class ImpairSide {
   readonly line: ImpairLine
   readonly rate: Bottleneck
-  readonly counters: Counters<CounterName> = makeCounters(COUNTERS)
+  readonly counters: Counters<CounterName>
   /** Time in µs that a packet spends on the link outside this module. */
   transit = 0
   /** Time in µs that the arriving packet has spent in the process. It counts as sending time on a link without a delay. */
@@ -72,8 +74,8 @@ export class ImpairSide {
   private harmless = true
   private settings: ImpairSettings
   private readonly loss = new LossModel()
+  private readonly place: string
   private readonly spill = new Spill()
-  private readonly overflows: Overflows
   /** The arrival of the super-packet that is being split. */
   private splitAt = 0 as Instant
   private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
@@ -85,9 +87,10 @@ export class ImpairSide {
   private heldUntil = 0 as Instant
 
   constructor(q: AnyQueue, settings: ImpairSettings, random: Random, medium = new SharedNumber()) {
+    this.counters = q.stream.runtime.drops.counters(COUNTERS, q)
     this.q = q
+    this.place = `link ${q.stream.name}`
     this.line = new ImpairLine(`${q.holderName} delay line`)
-    this.overflows = new Overflows(q.stream)
     this.settings = settings
     this.harmless = isHarmless(settings)
     this.random = random
@@ -270,7 +273,8 @@ export class ImpairSide {
       return false
     if (!exceedsBounds(settings, line.packets + rate.packets, line.bytes + bytes, rate.bytes)) return true
     // A receiver that is paused, or does not read, explains the drop.
-    if (bcanput(this.q, line.firstBand)) this.overflows.add(packets)
+    if (bcanput(this.q, line.firstBand))
+      this.q.stream.runtime.drops.at(CAPACITY_LIMITS, this.place).full += packets
     return false
   }
 

@@ -123,7 +123,6 @@ export class Impair {
       this.in.shareLimit(siblings.number(`${name} in queue`))
     }
     this.timer = this.runtime.timer(q, now => this.expire(now))
-    for (const { counters } of [this.out, this.in]) this.runtime.drops.watch(q, counters)
     impairListeners.get(this.runtime)?.(this)
     const { pace } = this.runtime
     if (pace === null) return

@@ -1,7 +1,7 @@
 /** How much one direction of a link may hold: by the user's `limitBytes`, and by Putnext's own bounds. */
-import type { VerdictProbe } from '../../streams/health/deviations.ts'
+
+import { declareCounters, limit } from '../../base/counter-classes.ts'
 import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
-import type { Stream } from '../../streams/stream.ts'
 import type { ImpairSettings } from './impair-options.ts'
 
 /** Most packets in a direction. An arena tracks 262,144 outside blocks. */
@@ -28,32 +28,10 @@ export function exceedsBounds(
   return !hasLimitBytes && delayedBytes > limitBytes
 }
 
-/** Counts the packets that were dropped at Putnext's own bounds, until the verdict is read. */
-export class Overflows {
-  private readonly stream: Stream
-  private packets = 0
-
-  constructor(stream: Stream) {
-    this.stream = stream
-  }
-
-  add(packets: number): void {
-    if (this.packets === 0) this.stream.runtime.deviations.probes.add(this.report)
-    this.packets += packets
-  }
-
-  private readonly report: VerdictProbe = () => {
-    const { name, runtime } = this.stream
-    runtime.deviations.note({
-      kind: 'memory',
-      place: `link ${name}`,
-      count: this.packets,
-      unit: 'packet',
-      text: 'dropped, because the link held as much as its memory allows',
-      remedy: 'give the link a rate or a shorter queue, or set limitBytes',
-    })
-    runtime.deviations.probes.delete(this.report)
-    this.packets = 0
-    return {}
-  }
-}
+export const CAPACITY_LIMITS = declareCounters({
+  full: limit(
+    'memory',
+    'dropped, because the link held as much as its memory allows',
+    'give the link a rate or a shorter queue, or set limitBytes',
+  ),
+})

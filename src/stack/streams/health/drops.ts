@@ -1,69 +1,17 @@
-/**
- * Counts the drops that no setting asked for, and gives them to the verdict. A part either has its counters watched, or
- * calls {@link UnaskedDrops.count}, which allocates nothing after the first drop of a place.
- */
-import { type DeclaredCounters, type Limit, NO_MEMORY, OVERRUN } from '../../base/counter-classes.ts'
+/** The one path by which the limits that counters declare reach the verdict. */
+import {
+  type DeclaredCounters,
+  declareCounters,
+  type Limit,
+  NO_MEMORY,
+  OVERRUN,
+} from '../../base/counter-classes.ts'
 import { type Counters, makeCounters } from '../../base/counters.ts'
-import type { Deviation, DeviationKind } from '../../base/verdict.ts'
+import type { Deviation } from '../../base/verdict.ts'
 import type { AnyQueue } from '../module.ts'
 
-/** The fields of a deviation that do not depend on its place. */
-export type DropCause = Pick<Deviation, 'kind' | 'unit' | 'text' | 'remedy'>
-
-const cause = (kind: DeviationKind, text: string, remedy: string, unit = 'packet'): DropCause => ({
-  kind,
-  unit,
-  text,
-  remedy,
-})
-
-const MORE_TCP_MEMORY =
-  'raise "tcp: {memoryBytes}" and, in a node file, "arena: {size}"; or use fewer connections'
-
-export { NO_MEMORY, OVERRUN }
-export const GSO_REFUSED = cause(
-  'skipped',
-  'refused by the kernel, so offload was turned off',
-  'set "offload: off" for the link, and repeat the run',
-  'GSO packet',
-)
-export const GSO_UNKNOWN = cause(
-  'skipped',
-  'of an unknown kind dropped',
-  'turn off the segmentation offload of that protocol at the sender',
-  'GSO packet',
-)
-const TCP_MEMORY = cause('memory', "dropped for lack of TCP's memory", MORE_TCP_MEMORY, 'segment')
-export const GATEWAY_FULL = cause(
-  'cap',
-  'refused by a full table',
-  "raise the gateway's limits (--limit)",
-  'flow',
-)
-
-/** The counters that are deviations wherever they are watched. */
-export const DROP_COUNTERS: Readonly<Record<string, DropCause>> = {
-  'no-buffers': NO_MEMORY,
-  'rx-no-buffers': NO_MEMORY,
-  'tx-no-buffers': NO_MEMORY,
-  'dropped-no-buffers': NO_MEMORY,
-  'fragment-no-buffers': NO_MEMORY,
-  'arena-pressure': NO_MEMORY,
-  'memory-pressure': TCP_MEMORY,
-  'reassembly-no-memory': TCP_MEMORY,
-  'growth-no-memory': cause(
-    'cap',
-    'to enlarge a buffer refused, as memory was short',
-    MORE_TCP_MEMORY,
-    'request',
-  ),
-  'ring-full': OVERRUN,
-  'tx-full': OVERRUN,
-  'waiting-full': OVERRUN,
-  'guest-full': OVERRUN,
-  'flows-full': GATEWAY_FULL,
-  'pings-full': GATEWAY_FULL,
-}
+/** The limits behind the split counters of links, drivers and modules. */
+export const SHORTAGES = declareCounters({ 'no-buffers': NO_MEMORY, overrun: OVERRUN })
 
 /** The state of a driver whose receiver can be slow on purpose. */
 export interface PacedDriver {
@@ -72,47 +20,59 @@ export interface PacedDriver {
 }
 
 interface Watched {
-  /** A place, or the queue of an instance, with which the watch ends. */
-  readonly owner: string | AnyQueue
-  readonly counters: Readonly<Counters>
-  readonly limits: readonly { readonly name: string; readonly limit: Limit }[]
+  readonly counters: Counters
+  readonly limits: DeclaredCounters['limits']
+  /** The values that the verdict has, in the order of `limits`. */
   readonly seen: number[]
+  /** A queue stands for the name of its stream. */
+  readonly place: string | AnyQueue
+  /** The watch ends when this is removed. */
+  owner: { readonly removed: boolean } | null
+  /** The time of the last drop, if it is known. */
+  lastMs: number | null
 }
 
+const RELEASED = { removed: true }
+
 export class UnaskedDrops {
-  private readonly watched = new Set<Watched>()
-  private readonly counts = new Map<DropCause, Map<string, { count: number; lastMs: number }>>()
+  private readonly watched = new Map<Counters, Watched>()
+  private readonly shared = new Map<DeclaredCounters, Map<string, Watched>>()
+  private readonly counts = new Map<Limit, Map<string, { count: number; lastMs: number }>>()
   private readonly wallMs: () => number
 
   constructor(wallMs: () => number) {
     this.wallMs = wallMs
   }
 
-  /** Reports those of these counters that {@link DROP_COUNTERS} names. */
-  watch(owner: string | AnyQueue, counters: Readonly<Counters>): void {
-    const names = Object.keys(DROP_COUNTERS).filter(name => name in counters)
-    const limits = names.map(name => ({ name, limit: DROP_COUNTERS[name]! }))
-    this.watched.add({ owner, counters, limits, seen: names.map(name => counters[name]!) })
-  }
-
-  /** Makes counters whose limits reach the verdict. @param owner - a place, or the queue of an instance */
+  /**
+   * Makes counters whose limits reach the verdict.
+   * @param place - one of a bounded number, or the queue of an instance on a link
+   * @param owner - the queue with which the counters end. Without one, see {@link release}.
+   */
   counters<Name extends string>(
-    { names, limits }: DeclaredCounters<Name>,
-    owner: string | AnyQueue,
+    declared: DeclaredCounters<Name>,
+    place: string | AnyQueue,
+    owner = typeof place === 'string' ? null : place,
   ): Counters<Name> {
-    const counters = makeCounters(names)
-    this.watched.add({ owner, counters, limits, seen: limits.map(() => 0) })
-    return counters
+    return this.watch(declared, place, owner).counters as Counters<Name>
   }
 
-  /** @param place - one of a bounded number, such as a link */
-  count(why: DropCause, place: string, count = 1, atMs = this.wallMs()): void {
-    if (!this.counts.has(why)) this.counts.set(why, new Map())
-    const places = this.counts.get(why)!
-    const entry = places.get(place)
-    if (entry === undefined) return void places.set(place, { count, lastMs: atMs })
-    entry.count += count
-    entry.lastMs = atMs
+  /**
+   * The counters that all parts at a place share, for the limits behind a split counter. Call it for each drop. It
+   * allocates nothing after the first.
+   * @param place - one of a bounded number, such as a link
+   */
+  at<Name extends string>(declared: DeclaredCounters<Name>, place: string): Counters<Name> {
+    const places = this.shared.get(declared) ?? this.shared.set(declared, new Map()).get(declared)!
+    const one = places.get(place) ?? places.set(place, this.watch(declared, place, null)).get(place)!
+    one.lastMs = this.wallMs()
+    return one.counters as Counters<Name>
+  }
+
+  /** Forgets the counters of a part that has ended, once they have been read. */
+  release(counters: Counters): void {
+    const one = this.watched.get(counters)
+    if (one !== undefined) one.owner = RELEASED
   }
 
   /** Counts a packet that found no room after `q`, unless a user's module or an injected fault holds up the stream. */
@@ -121,28 +81,51 @@ export class UnaskedDrops {
     for (; last.next !== null; last = last.next)
       if (last !== q && last.keeper !== null && last.zero.full) return
     if (last.isRead || !(last.state as Partial<PacedDriver> | null)?.isPeerHeld)
-      this.count(OVERRUN, q.stream.name)
+      this.at(SHORTAGES, q.stream.name).overrun++
   }
 
-  /** Reads the watched counters. @param idleMs - time since they can last have changed */
+  /** Reads the counters. @param idleMs - time since they can last have changed */
   poll(idleMs = 0): void {
-    for (const one of this.watched) {
-      const { owner, counters, limits, seen } = one
+    for (const one of this.watched.values()) {
+      const { counters, limits, seen, place } = one
       for (let i = 0; i < limits.length; i++) {
-        const more = counters[limits[i]!.name]! - seen[i]!
-        if (more === 0) continue
+        const { name, limit } = limits[i]!
+        const more = counters[name]! - seen[i]!
         seen[i]! += more
-        const place = typeof owner === 'string' ? owner : owner.stream.name
-        this.count(limits[i]!.limit, place, more, Math.round(this.wallMs() - idleMs))
+        if (more <= 0) continue
+        const lastMs = one.lastMs ?? Math.round(this.wallMs() - idleMs)
+        this.add(limit, typeof place === 'string' ? place : place.stream.name, more, lastMs)
       }
-      if (typeof owner !== 'string' && owner.removed) this.watched.delete(one)
+      if (one.owner?.removed) this.watched.delete(counters)
     }
   }
 
   read(idleMs: number): Deviation[] {
     this.poll(idleMs)
-    return [...this.counts].flatMap(([why, places]) =>
-      [...places].map(([place, counted]) => ({ ...why, place, ...counted })),
+    return [...this.counts].flatMap(([limit, places]) =>
+      [...places].map(([place, counted]) => ({ ...limit, place, ...counted })),
     )
+  }
+
+  private watch(
+    { names, limits }: DeclaredCounters,
+    place: Watched['place'],
+    owner: Watched['owner'],
+  ): Watched {
+    const one = {
+      counters: makeCounters(names),
+      limits,
+      seen: limits.map(() => 0),
+      place,
+      owner,
+      lastMs: null,
+    }
+    this.watched.set(one.counters, one)
+    return one
+  }
+
+  private add(limit: Limit, place: string, more: number, lastMs: number): void {
+    const places = this.counts.get(limit) ?? this.counts.set(limit, new Map()).get(limit)!
+    places.set(place, { count: more + (places.get(place)?.count ?? 0), lastMs })
   }
 }

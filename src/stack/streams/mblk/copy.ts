@@ -3,7 +3,12 @@
  * verify the "zero copy" claim.
  */
 import { type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
-import { makeCounters } from '../../base/counters.ts'
+import { declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
+
+const COPY_COUNTERS = declareCounters({
+  bytes: TALLY,
+  calls: TALLY,
+})
 
 /**
  * Where a copy happened: inside the stack, between the stack and the application, or in the kernel during a device
@@ -28,7 +33,7 @@ export type CopyCounts = Readonly<Record<CopyPlace | LinkCopyPlace | PortCopyPla
 
 /** Creates a set of copy counters that are all zero. */
 export function makeCopyCounts(): CopyCounts {
-  const zero = (): CopyCount => makeCounters(['bytes', 'calls'])
+  const zero = (): CopyCount => plainCounters(COPY_COUNTERS)
   return { stack: zero(), edge: zero(), kernel: zero(), link: zero(), ipc: zero(), 'ipc-kernel': zero() }
 }
 

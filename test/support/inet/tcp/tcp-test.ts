@@ -102,7 +102,7 @@ export class TcpTest implements TcpHost, Paths {
     this.local = options.local ?? [HERE, HERE6]
     this.connection = { ...CONNECTION_SETTINGS, ...options.connection }
     const secret = Int32Array.from({ length: SECRET_WORDS }, () => this.random.int32())
-    this.tcp = new Tcp(this.arena, this.random, this, secret, options.settings)
+    this.tcp = new Tcp(test.runtime, this.random, this, secret, options.settings)
     this.tcp.connectionDefaults = this.connection
     this.nowUs = options.startUs ?? 1_000_000
     this.tcp.setNow(this.nowUs)

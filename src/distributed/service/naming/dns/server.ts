@@ -6,11 +6,17 @@ import { Forwarder } from '../../../../node/dns/forwarder.ts'
 import { readName } from '../../../../node/dns/names-text.ts'
 import { DnsStreams } from '../../../../node/dns/streams.ts'
 import { u16 } from '../../../../stack/base/bytes.ts'
-import { type Counters, makeCounters } from '../../../../stack/base/counters.ts'
+import {
+  declareCounters,
+  NO_MEMORY,
+  OVERRUN,
+  PROTOCOL,
+  TALLY,
+} from '../../../../stack/base/counter-classes.ts'
+import type { Counters } from '../../../../stack/base/counters.ts'
 import { UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
 import { dropAnswersAfterHangup } from '../../../../stack/socket/hangup.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
-import { NO_MEMORY } from '../../../../stack/streams/health/drops.ts'
 import { allocb, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
@@ -29,10 +35,17 @@ export interface DnsServerOptions {
   readonly forward: readonly ServerAddress[]
 }
 
-const COUNTERS = ['answered', 'forwarded', 'forward-failed', 'dropped', 'refused-full', 'no-buffers'] as const
+const COUNTERS = declareCounters({
+  answered: TALLY,
+  forwarded: TALLY,
+  'forward-failed': PROTOCOL,
+  dropped: PROTOCOL,
+  'refused-full': OVERRUN,
+  'no-buffers': NO_MEMORY,
+})
 
 export class DnsServer {
-  readonly counters: Counters<(typeof COUNTERS)[number]> = makeCounters(COUNTERS)
+  readonly counters: Counters<(typeof COUNTERS.names)[number]>
   private readonly host: SocketHost
   private readonly zone: Zone
   private readonly answers: DnsAnswers
@@ -42,6 +55,7 @@ export class DnsServer {
 
   /** @throws StackError `ERR_ADDR_IN_USE`; nothing stays open then */
   constructor(host: SocketHost, { zone, port, tlsPort = null, forward }: DnsServerOptions) {
+    this.counters = host.runtime.drops.counters(COUNTERS, 'dns')
     const { runtime } = host
     this.host = host
     this.zone = zone
@@ -96,7 +110,6 @@ export class DnsServer {
 
   private drop(mp: Mblk, reason: 'dropped' | 'refused-full' | 'no-buffers'): void {
     this.counters[reason]++
-    if (reason === 'no-buffers') this.host.runtime.drops.count(NO_MEMORY, 'dns')
     freemsg(mp)
   }
 
@@ -149,6 +162,7 @@ export class DnsServer {
   }
 
   close(): void {
+    this.host.runtime.drops.release(this.counters)
     this.endpoint?.close()
     for (const streams of this.streams) streams.close()
     this.forwarder?.close()

@@ -4,6 +4,7 @@ import {
   arena,
   begin,
   DATA,
+  drops,
   end,
   expired,
   four,
@@ -62,6 +63,7 @@ describe('ip/reassembly: limits', () => {
     }
     // 32 blocks of 256 bytes fit; the 33rd leaves 16 of them.
     expect(reassembly.counters['datagrams-evicted-memory']).toBe(17 * 4)
+    expect(drops.read(0)).toMatchObject([{ kind: 'cap', place: 'ip', count: 17 * 4 }])
     expect(four(16, 64, false, { identification: 99, source: [10, 1, 99, 1] })).not.toBeNull()
     expect(four(16, 64, false, { identification: 60, source: [10, 1, 60, 1] })).toBeNull()
   })

@@ -8,7 +8,9 @@
  * the keys of both maps. The keys are therefore strings, which V8 hashes with a secret, unlike numbers.
  * `limits.datagrams` bounds the size of each map, and thus the cost of a lookup.
  */
-import { type Counters, makeCounters } from '../../../base/counters.ts'
+
+import { declareCounters, limit, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../../base/counter-classes.ts'
+import type { Counters } from '../../../base/counters.ts'
 import { StackError } from '../../../base/errors.ts'
 import { after, type Duration, type Instant, seconds } from '../../../base/time.ts'
 import {
@@ -18,6 +20,7 @@ import {
   IPV6_PAYLOAD_LENGTH,
   PACKET_BYTES_MAX,
 } from '../../../base/wire.ts'
+import { UnaskedDrops } from '../../../streams/health/drops.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES } from '../../../streams/mblk/arena.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../../streams/mblk/mblk.ts'
@@ -39,44 +42,62 @@ import {
 } from './fragment-assembly.ts'
 import { type FragmentFault, FragmentFields, readFragment4, readFragment6 } from './fragment-check.ts'
 
+const COUNTERS = declareCounters({
+  'fragments-in': TALLY,
+  'fragments-reassembled': TALLY,
+  'fragments-atomic': TALLY, // ·
+  'datagrams-reassembled': TALLY,
+  // One fragment was refused.
+  'fragment-malformed': PROTOCOL, // ·
+  'fragment-offload': PROTOCOL, // ·
+  'fragment-empty': PROTOCOL, // ·
+  'fragment-length': PROTOCOL, // ·
+  'fragment-too-long': PROTOCOL, // ·
+  'fragment-tiny': PROTOCOL, // ·
+  'fragment-header-chain': PROTOCOL, // ·
+  'fragment-duplicate': PROTOCOL, // ·
+  'fragment-of-discarded': PROTOCOL, // ·
+  'fragment-memory': SPLIT, // ·
+  'fragment-no-buffers': NO_MEMORY, // ·
+  // One fragment was refused, and its datagram with it.
+  'fragment-overlap': PROTOCOL, // ·
+  'fragment-two-ends': PROTOCOL, // ·
+  'fragment-past-end': PROTOCOL, // ·
+  'fragment-too-many': limit(
+    'cap',
+    'dropped, because it had too many fragments',
+    'send smaller datagrams, or raise the MTU',
+    'datagram',
+  ), // ·
+  'fragment-ecn': PROTOCOL, // ·
+  // The fragments collected for a datagram were freed.
+  'fragments-discarded': PROTOCOL, // ·
+  'fragments-evicted': SPLIT, // ·
+  'fragments-expired': PROTOCOL, // ·
+  'datagrams-discarded': PROTOCOL,
+  'datagrams-evicted-memory': SPLIT,
+  'datagrams-evicted-source': SPLIT,
+  'datagrams-expired': PROTOCOL,
+  // A small fragment pinned a large block, and was copied out of it.
+  'fragments-compacted': TALLY,
+})
+const LIMITS = declareCounters({
+  evicted: limit(
+    'cap',
+    'dropped, because reassembly had less room than on Linux',
+    'raise "limits: {reassemblyBytes}" to 4MiB, and "limits: {reassemblyDatagrams}" to 4096',
+    'datagram',
+  ),
+})
+/** Linux's `ipfrag_high_thresh`, and the datagrams of two fragments that it holds at least. */
+const LINUX_BYTES = 4 * 1024 * 1024
+const LINUX_DATAGRAMS = 2_048
+
 /**
  * Counters. Every incoming fragment that is no longer waiting is counted once: in a counter marked with a dot, or in
  * `fragments-reassembled`. Counters named `datagrams-` count events, not fragments.
  */
-export const REASSEMBLY_COUNTERS = [
-  'fragments-in',
-  'fragments-reassembled',
-  'fragments-atomic', // ·
-  'datagrams-reassembled',
-  // One fragment was refused.
-  'fragment-malformed', // ·
-  'fragment-offload', // ·
-  'fragment-empty', // ·
-  'fragment-length', // ·
-  'fragment-too-long', // ·
-  'fragment-tiny', // ·
-  'fragment-header-chain', // ·
-  'fragment-duplicate', // ·
-  'fragment-of-discarded', // ·
-  'fragment-memory', // ·
-  'fragment-no-buffers', // ·
-  // One fragment was refused, and its datagram with it.
-  'fragment-overlap', // ·
-  'fragment-two-ends', // ·
-  'fragment-past-end', // ·
-  'fragment-too-many', // ·
-  'fragment-ecn', // ·
-  // The fragments collected for a datagram were freed.
-  'fragments-discarded', // ·
-  'fragments-evicted', // ·
-  'fragments-expired', // ·
-  'datagrams-discarded',
-  'datagrams-evicted-memory',
-  'datagrams-evicted-source',
-  'datagrams-expired',
-  // A small fragment pinned a large block, and was copied out of it.
-  'fragments-compacted',
-] as const
+export const REASSEMBLY_COUNTERS = COUNTERS.names
 
 export type ReassemblyCounter = (typeof REASSEMBLY_COUNTERS)[number]
 
@@ -113,6 +134,8 @@ export const REASSEMBLY_LIMITS: ReassemblyLimits = {
 
 export interface ReassemblyOptions {
   readonly limits?: Partial<ReassemblyLimits>
+  /** Those of the stack, if there is one. @internal */
+  readonly drops?: UnaskedDrops
   /** The size of the arena, with which the default limits of memory grow. */
   readonly arenaBytes?: number
   /** A secret number that becomes part of each key, in addition to the secret of V8's hash. */
@@ -173,17 +196,20 @@ const oldestOf = (datagrams: { values(): Iterator<Datagram> }): Datagram | undef
  * fragments is discarded.
  */
 export class Reassembly {
-  readonly counters: Counters<ReassemblyCounter> = makeCounters(REASSEMBLY_COUNTERS)
+  readonly counters: Counters<ReassemblyCounter>
   readonly limits: ReassemblyLimits
   /** Datagrams by key, oldest first. All have the same timeout, so they also expire in this order. */
   private readonly waiting = new Map<string, Datagram>()
   private readonly senders = new Map<string, Sender>()
+  private readonly drops: UnaskedDrops
   private readonly salt: string
   private readonly options: ReassemblyOptions
   private pinned = 0
 
   /** @throws StackError `ERR_BAD_CONFIG` for invalid limits */
   constructor(options: ReassemblyOptions) {
+    this.drops = options.drops ?? new UnaskedDrops(() => 0)
+    this.counters = this.drops.counters(COUNTERS, 'ip')
     this.limits = withDefaults(options.limits, options.arenaBytes)
     const { seed = 0 } = options
     this.salt = String.fromCharCode(seed >>> 16, seed)
@@ -349,7 +375,10 @@ export class Reassembly {
     // Clear the fragment's holder, so that it is not freed if the module that last held it fails.
     data.at = null
     const pinned = pinnedBytes(data)
-    if (pinned > this.limits.sourceBytes) return this.drop(data, 'fragment-memory')
+    if (pinned > this.limits.sourceBytes) {
+      this.countEviction()
+      return this.drop(data, 'fragment-memory')
+    }
     this.makeRoom(known?.sender ?? this.senders.get(this.salt + fields.sender), pinned, known === undefined)
     // Making room may have evicted this very datagram.
     if (known?.pieces.length === 0) return this.drop(data, 'fragment-memory')
@@ -375,7 +404,13 @@ export class Reassembly {
       this.evictOldest(waiting, 'datagrams-evicted-memory')
   }
 
+  private countEviction(): void {
+    const { bytesHigh, datagrams } = this.limits
+    if (bytesHigh < LINUX_BYTES || datagrams < LINUX_DATAGRAMS) this.drops.at(LIMITS, 'ip').evicted++
+  }
+
   private evictOldest(among: Set<Datagram> | Map<string, Datagram>, reason: ReassemblyCounter): void {
+    this.countEviction()
     this.counters[reason]++
     this.evict(oldestOf(among)!)
   }

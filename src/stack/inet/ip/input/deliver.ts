@@ -59,7 +59,10 @@ export function indicate(
   headerBytes: number,
   notUnicast: boolean,
 ): void {
-  if (!canputnext(upper)) return drop(ip, mp, 'upper-full')
+  if (!canputnext(upper)) {
+    ip.runtime.drops.countOverrun(upper)
+    return drop(ip, mp, 'upper-full')
+  }
   const control = allocb(ip.arena, UNITDATA_BYTES)
   if (control === null) return drop(ip, mp, 'no-buffers')
   control.type = M_PROTO

@@ -24,7 +24,7 @@ function makeTcp(settings: Partial<TcpSettings> = {}, seed = 1): Tcp {
   const random = new Prng(seed)
   const secret = Int32Array.from({ length: 8 }, () => random.int32())
   const host = { paths: { isLocal: () => true } } as unknown as TcpHost
-  return new Tcp(runtime.arena, random, host, secret, settings)
+  return new Tcp(runtime.runtime, random, host, secret, settings)
 }
 
 const choose = (tcp: Tcp, remotePort = 443, peer: readonly number[] = PEER): number =>

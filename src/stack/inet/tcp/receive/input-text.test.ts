@@ -105,6 +105,7 @@ describe('inet/tcp: out of order', () => {
     expect([peer.tcb.intake!.reassembly!.messages, t.counters['reassembly-full']]).toEqual([10, 5])
     peer.send('PA', { seq: (base + 50) | 0, data: pattern(50) })
     expect([peer.tcb.intake!.reassembly!.messages, t.counters['reassembly-pruned']]).toEqual([10, 1])
+    expect(t.tcp.shortages).toMatchObject({ 'reassembly-too-many': 6, 'reassembly-no-memory': 0 })
     expect(peer.tcb.intake!.reassembly!.highest).toBe(base + 950)
     t.finish()
   })

@@ -134,6 +134,7 @@ function outOfOrder(tcp: Tcp, tcb: Tcb, intake: Intake, seg: Segment): void {
   const { reassembly } = intake
   if (reassembly.messages >= tcp.settings.reassemblySegments || memoryInUse(tcp) >= SPENT) {
     if (reassembly.messages < tcp.settings.reassemblySegments) tcp.shortages['reassembly-no-memory']++
+    else tcp.shortages['reassembly-too-many']++
     // Drop the data that is furthest from delivery first.
     if (reassembly.count === 0 || ((end - reassembly.highest) | 0) > 0) {
       counters['reassembly-full']++

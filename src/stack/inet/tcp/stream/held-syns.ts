@@ -2,6 +2,8 @@
  * A gateway's listener for every port. Each SYN waits in its half-open record, unanswered, until the program decides.
  * Only `accept` lets segments reach that record, and there are no cookies, so nothing else leads to a connection.
  */
+
+import { ASKED, type CountersOf, declareCounters, limit, TALLY } from '../../../base/counter-classes.ts'
 import { StackError } from '../../../base/errors.ts'
 import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
 import { freemsg } from '../../../streams/mblk/alloc.ts'
@@ -18,6 +20,21 @@ import { emitReset } from '../send/emit-bare.ts'
 import type { Tcp } from '../tcp.ts'
 import type { Listening } from './listening.ts'
 import type { TcpTransport } from './transport.ts'
+
+const COUNTERS = declareCounters({
+  'syn-held': TALLY,
+  'syn-accepted': TALLY,
+  'syn-refused': ASKED,
+  'syn-unreachable': ASKED,
+  'syn-dropped': ASKED,
+  'syn-gone': TALLY,
+  'syn-held-full': limit(
+    'cap',
+    'refused, because too many waited for an answer',
+    "raise the gateway's limits (--limit), or heldMax of the listener",
+    'connection',
+  ),
+})
 
 export type UnreachableKind = 'net' | 'host' | 'port' | 'prohibited'
 
@@ -70,15 +87,7 @@ const REPEAT_MS = 2_500
 const SEARCH_MS = 100
 
 export class HeldSyns implements SynHolder {
-  readonly counters = {
-    'syn-held': 0,
-    'syn-accepted': 0,
-    'syn-refused': 0,
-    'syn-unreachable': 0,
-    'syn-dropped': 0,
-    'syn-gone': 0,
-    'syn-held-full': 0,
-  }
+  readonly counters: CountersOf<typeof COUNTERS>
   private readonly tcp: Tcp
   private readonly stream: Stream
   private readonly listening: Listening
@@ -107,6 +116,7 @@ export class HeldSyns implements SynHolder {
     this.onFull = options.onFull
     const listen = { port: 0, backlog: BACKLOG_MAX, settings: options.settings ?? {} }
     this.stream = Stream.open(runtime, 'tcp', { options: { listen } })
+    this.counters = runtime.drops.counters(COUNTERS, 'tcp', this.stream.top)
     this.stream.onReadable = () => this.report()
     this.listening = this.stream.bottom.state as Listening
     const { listener } = this.listening

@@ -110,9 +110,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     this.runtime = runtime
     this.queues = new QueuePool(runtime, HEAD_BYTES)
     const secret = new Int32Array(SECRET_WORDS).map(() => runtime.identity.int32())
-    this.tcp = new Tcp(runtime.arena, runtime.identity, this, secret, settings)
-    runtime.drops.watch('tcp', this.tcp.counters)
-    runtime.drops.watch('tcp', this.tcp.shortages)
+    this.tcp = new Tcp(runtime, runtime.identity, this, secret, settings)
     this.tcp.originMs = Math.trunc(runtime.clock.now() / 1_000)
     this.tcp.controls = congestionControlsOf(runtime)
     this.applyCongestion()

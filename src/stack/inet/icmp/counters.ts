@@ -1,0 +1,15 @@
+/** The counters of the ICMP driver. */
+import { ASKED, declareCounters, NO_MEMORY, PROTOCOL, TALLY } from '../../base/counter-classes.ts'
+
+export const ICMP_COUNTERS = declareCounters({
+  'requests-out': TALLY,
+  'replies-in': TALLY,
+  'errors-in': TALLY,
+  'reply-unclaimed': PROTOCOL,
+  'error-unclaimed': PROTOCOL,
+  'endpoint-full': PROTOCOL,
+  'request-malformed': ASKED,
+  'indication-malformed': PROTOCOL,
+  'no-buffers': NO_MEMORY,
+  'not-linked': ASKED,
+})
