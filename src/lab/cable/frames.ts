@@ -119,7 +119,7 @@ export const framing =
     const type = byteAt(mp, 0) >> 4 === 6 ? ETHERTYPE_IPV6 : ETHERTYPE_IPV4
     const size = ETHERNET_HEADER_SIZE + macs.tagBytes(slot)
     const frame = prepend(mp, size)
-    if (frame === null) return
+    if (frame === null) return stage.lose('behind')
     const { bytes } = frame.dblk
     frame.nextHop = 0
     macs.write(bytes, frame.rptr, way, slot)

@@ -1,4 +1,5 @@
 /** Judges the real network to one other machine by the round trips of the signs of life. */
+import { type CounterLimit, limit } from '../../stack/base/counter-classes.ts'
 import type { Deviation } from '../../stack/base/verdict.ts'
 
 /** Round trips in a row that must all be too long. A single one may have met a process that was not scheduled. */
@@ -66,12 +67,16 @@ export class PathWatch<Tunnel extends WatchedTunnel> {
   }
 }
 
+export const networkLimit = (text: string): CounterLimit =>
+  limit(
+    'network',
+    text,
+    'put both ends of the link on one machine, lower its rate, or choose a faster network with --network',
+    'frame',
+  )
+
 export const networkDeviation = (place: string, count: number, text: string): Omit<Deviation, 'lastMs'> => ({
-  kind: 'network',
+  ...networkLimit(text),
   place,
   count,
-  unit: 'frame',
-  text,
-  remedy:
-    'put both ends of the link on one machine, lower its rate, or choose a faster network with --network',
 })

@@ -18,6 +18,7 @@ import { ERRNO, hostError } from '../../stack/host/host-error.ts'
 import type { TunDevice } from '../../stack/host/tun.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
 import { Deviations } from '../../stack/streams/health/deviations.ts'
+import { UnaskedDrops } from '../../stack/streams/health/drops.ts'
 import type { Partition } from '../file/events/partition.ts'
 import { impairedNow, impairOf } from '../file/impairments.ts'
 import type { MachineRoundTrip, RelayReading, RelaySettings, TunnelReading } from '../netns/relay.ts'
@@ -26,12 +27,13 @@ import { RelayFabric } from './fabric.ts'
 import { FRAME, MESSAGE_BYTES_MAX, PIECE_BYTES, PROBE, PROBE_REPLY, STATE } from './format.ts'
 import { RelayInbox } from './inbox.ts'
 import { RelayOutbox, type TunnelDestination } from './outbox.ts'
-import { networkDeviation, PathWatch } from './path-watch.ts'
+import { networkDeviation, networkLimit, PathWatch } from './path-watch.ts'
 import { type PlannedTunnel, plannedTunnels } from './plan.ts'
 import { TunnelProber } from './probe.ts'
 import { readStates, STATES_MAX, writeStates } from './state.ts'
 import { TapSet } from './taps.ts'
 
+const LIMITS = declareCounters({ overflows: networkLimit('dropped by the full queue in front of the relay') })
 const DROPS = declareCounters({
   'unknown-tunnel': PROTOCOL,
   // The receiving relay reports the gap.
@@ -87,6 +89,7 @@ export class TunnelRelay {
   )
   private readonly sendsSignsOfLife: boolean
   private readonly deviations = new Deviations(Date.now)
+  private readonly drops = new UnaskedDrops(Date.now)
   private reports = 0
   /** Since when a report has been due, by `performance.now()`; null if none is. */
   private reportDueMs: number | null = null
@@ -343,7 +346,11 @@ export class TunnelRelay {
       dropped: { ...this.inbox.dropped, ...this.dropped },
       datagrams: [...this.peers.keys()].map(machine => ({ machine, ...this.inbox.datagramsFrom(machine) })),
       tunnels: this.tunnels.map(tunnel => this.readTunnel(tunnel)),
-      deviations: [...this.deviations.read().deviations, ...this.tunnels.flatMap(one => this.lossOf(one))],
+      deviations: [
+        ...this.deviations.read().deviations,
+        ...this.drops.read(0),
+        ...this.tunnels.flatMap(one => this.lossOf(one)),
+      ],
     }
   }
 
@@ -360,8 +367,7 @@ export class TunnelRelay {
     // An idle tunnel cannot have overflowed, and asking the kernel about hundreds would hold up the frames.
     const more = sent === tunnel.sentAtReading ? 0 : this.fabric.overflowsOf(tap) - tunnel.overflows
     tunnel.overflows += more
-    const text = 'dropped by the full queue in front of the relay'
-    if (more > 0) this.deviations.note(networkDeviation(`${link.name} (out)`, more, text))
+    if (more > 0) this.drops.at(LIMITS, `${link.name} (out)`).overflows += more
     tunnel.sentAtReading = sent
     return { link: link.name, group, machine, sent, received, lost, overflows: tunnel.overflows }
   }

@@ -15,15 +15,15 @@ export const PROTOCOL = 'protocol'
 export const SPLIT = 'split'
 
 /** A limit of Putnext: the fields of its deviation that do not depend on the place. */
-export type Limit = Pick<Deviation, 'kind' | 'unit' | 'text' | 'remedy'>
+export type CounterLimit = Pick<Deviation, 'kind' | 'unit' | 'text' | 'remedy'>
 
-export type CounterClass = typeof TALLY | typeof ASKED | typeof PROTOCOL | typeof SPLIT | Limit
+export type CounterClass = typeof TALLY | typeof ASKED | typeof PROTOCOL | typeof SPLIT | CounterLimit
 
 /**
  * @param kind - `memory` fails a simulated run, so a drop that a release did not report gets another kind
  * @param remedy - names the key that raises the limit, if there is one
  */
-export const limit = (kind: DeviationKind, text: string, remedy: string, unit = 'packet'): Limit => ({
+export const limit = (kind: DeviationKind, text: string, remedy: string, unit = 'packet'): CounterLimit => ({
   kind,
   unit,
   text,
@@ -43,7 +43,7 @@ export const OVERRUN = limit(
 
 export interface DeclaredCounters<Name extends string = string, Limited extends string = string> {
   readonly names: readonly Name[]
-  readonly limits: readonly { readonly name: Limited; readonly limit: Limit }[]
+  readonly limits: readonly { readonly name: Limited; readonly limit: CounterLimit }[]
 }
 
 /** The counters that a declaration makes. */

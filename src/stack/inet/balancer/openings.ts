@@ -8,6 +8,7 @@ import { u16 } from '../../base/bytes.ts'
 import { after, milliseconds } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
+import { SHORTAGES } from '../../streams/health/drops.ts'
 import { allocb } from '../../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
 import { copyBytes } from '../../streams/mblk/copy.ts'
@@ -200,8 +201,9 @@ export class Openings {
     const size = words[at + SIZE]!
     words[at + SIZE] = 0
     const from = ip.interfaces[words[at + FROM]!] ?? null
-    const mp = from === null ? null : allocb(ip.runtime.arena, size, HEADROOM_BYTES)
-    if (from === null || mp === null) return
+    if (from === null) return
+    const mp = allocb(ip.runtime.arena, size, HEADROOM_BYTES)
+    if (mp === null) return void ip.runtime.drops.at(SHORTAGES, 'balancer')['no-block']++
     copyBytes(mp.dblk.arena, 'stack', mp.dblk.bytes, mp.wptr, this.bytes, slot * SLOT_BYTES, size)
     mp.wptr += size
     mp.offload = words[at + OFFLOAD]!

@@ -1,14 +1,7 @@
 /** The stream of IP or UDP below a user's protocol. Input comes from the run queue, never from within a send. */
+
 import { destinationOf, formatAddress, type IpAddress } from '../../base/address/address.ts'
-import {
-  ASKED,
-  declareCounters,
-  NO_MEMORY,
-  PROTOCOL,
-  plainCounters,
-  SPLIT,
-  TALLY,
-} from '../../base/counter-classes.ts'
+import { ASKED, declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../../base/counter-classes.ts'
 import { asPayloadCounters, type Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import {
@@ -19,6 +12,7 @@ import {
   UDP_HEADER_SIZE,
 } from '../../base/wire.ts'
 import { lend } from '../../checks/lend.ts'
+import { SHORTAGES } from '../../streams/health/drops.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { linkb } from '../../streams/mblk/message.ts'
@@ -48,8 +42,6 @@ export const COUNTERS = declareCounters({
   'bytes-in': TALLY,
   'bytes-out': TALLY,
 })
-
-const LIMITS = declareCounters({ 'no-buffers': { ...NO_MEMORY, kind: 'cap' } })
 
 export class WordPath {
   /** The first words of a control block. */
@@ -167,7 +159,7 @@ export class ProtocolCarrier {
     if (request === null || data === null) {
       this.counters['send-dropped']++
       // A full way out is back-pressure, of which the caller learns.
-      if (data === null || hasRoom) this.runtime.drops.at(LIMITS, this.stream.name)['no-buffers']++
+      if (data === null || hasRoom) this.runtime.drops.at(SHORTAGES, this.stream.name)['no-block']++
       if (data !== null) freemsg(data)
       return false
     }

@@ -1,6 +1,6 @@
 /** The counters of a filter. */
 
-import { ASKED, declareCounters, limit, PROTOCOL, TALLY } from '../../base/counter-classes.ts'
+import { ASKED, declareCounters, limit, PROTOCOL, SPLIT, TALLY } from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
 import type { UnaskedDrops } from '../../streams/health/drops.ts'
 
@@ -20,7 +20,14 @@ const COUNTERS = declareCounters({
   malformed: PROTOCOL,
   'fragment-overlaps-header': PROTOCOL,
   'fragment-of-dropped': ASKED,
-  'fragment-without-first': PROTOCOL,
+  'fragment-without-first': SPLIT,
+  // Those of `fragment-without-first` that had to make room for others.
+  'fragment-waiting-full': limit(
+    'cap',
+    'dropped, because too many waited for their first fragments',
+    'send smaller datagrams, or reorder fewer packets',
+    'fragment',
+  ),
   'connection-table-full': TABLE_FULL,
   // Events that drop nothing by themselves.
   'connections-created': TALLY,

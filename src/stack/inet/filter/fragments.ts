@@ -112,7 +112,10 @@ export class FragmentVerdicts {
 
   /** Keeps the fragment of the last {@link find}. @param mp - consumed */
   hold(mp: Mblk, nowSeconds: number, resume: (mp: Mblk) => void): void {
-    if (this.waiting.length >= (mp.dblk.arena.isRoomy ? WAITING_MAX : WAITING_BUSY_MAX)) this.dropOldest()
+    if (this.waiting.length >= (mp.dblk.arena.isRoomy ? WAITING_MAX : WAITING_BUSY_MAX)) {
+      this.counters['fragment-waiting-full']++
+      this.dropOldest()
+    }
     // Without a holder, the message is not freed if the module that passed it fails.
     mp.at = null
     this.waiting.push({ mp, tag: this.tag, expires: nowSeconds + WAITING_SECONDS, resume })

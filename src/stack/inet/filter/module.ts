@@ -9,6 +9,7 @@ import { ETHERNET_HEADER_SIZE, ETHERTYPE_IPV4, ETHERTYPE_IPV6 } from '../../base
 import { hasNoPackets, needsLink } from '../../checks/hosted-driver.ts'
 import { instanceName } from '../../checks/instance.ts'
 import { builtIn } from '../../streams/built-in.ts'
+import { SHORTAGES } from '../../streams/health/drops.ts'
 import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { byteAt } from '../../streams/mblk/byte-at.ts'
@@ -157,7 +158,7 @@ function hold(q: Queue<LinkFilter>, mp: Mblk, path: number): void {
 function answer(q: Queue<LinkFilter>, mp: BorrowedMblk, offset: number): void {
   const { packet, evaluation } = q.state.filter
   const reply = makeAnswer(mp.dblk.arena, packet, evaluation.rejection, evaluation.fields, F_DESTINATION)
-  if (reply === null) return
+  if (reply === null) return void q.stream.runtime.drops.at(SHORTAGES, 'filter')['no-block']++
   reply.rptr -= offset
   // The frame's header, with its two addresses exchanged.
   for (let i = 0; i < offset; i++)

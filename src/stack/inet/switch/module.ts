@@ -5,8 +5,8 @@
 
 import { isGroupMac } from '../../base/address/mac.ts'
 import {
+  type CounterLimit,
   declareCounters,
-  type Limit,
   limit,
   NO_MEMORY,
   PROTOCOL,
@@ -54,7 +54,7 @@ const REPORT_AGAIN = 60 * SECOND
 const RESERVED_HIGH = 0x0180
 const RESERVED_LOW = 0xc2000000 | 0
 
-const FLOOD_LIMIT: Limit = {
+const FLOOD_LIMIT: CounterLimit = {
   kind: 'cap',
   unit: 'frame',
   text: `for all ports dropped, beyond ${FLOODS_PER_SECOND} in a second`,

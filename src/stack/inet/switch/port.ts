@@ -1,6 +1,7 @@
 /** Sends frames out of a switch port, doing in software the offloads that the port's link lacks. */
 
 import { ETHERNET_HEADER_SIZE } from '../../base/wire.ts'
+import { SHORTAGES } from '../../streams/health/drops.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { freeTagBytes } from '../../streams/mblk/datagrams.ts'
@@ -103,7 +104,7 @@ function sendInParts(port: Port, mp: Mblk, size: number): boolean {
   const send = (part: Mblk, bytesOfPart: number): void => {
     const finished = (port.capabilities & LINK_CSUM) === 0 ? finishChecksum(part, bytesOfPart) : part
     const frame = finished === null ? null : prepend(finished, ETHERNET_HEADER_SIZE)
-    if (frame === null) return
+    if (frame === null) return void port.runtime.drops.at(SHORTAGES, 'switch')['no-block']++
     emitEthernet(frame.dblk.bytes, frame.rptr, toHigh, toLow, fromHigh, fromLow, type)
     putnext(port.out, frame)
   }

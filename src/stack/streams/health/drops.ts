@@ -1,8 +1,8 @@
 /** The one path by which the limits that counters declare reach the verdict. */
 import {
+  type CounterLimit,
   type DeclaredCounters,
   declareCounters,
-  type Limit,
   NO_MEMORY,
   OVERRUN,
 } from '../../base/counter-classes.ts'
@@ -11,7 +11,12 @@ import type { Deviation } from '../../base/verdict.ts'
 import type { AnyQueue } from '../module.ts'
 
 /** The limits behind the split counters of links, drivers and modules. */
-export const SHORTAGES = declareCounters({ 'no-buffers': NO_MEMORY, overrun: OVERRUN })
+export const SHORTAGES = declareCounters({
+  'no-buffers': NO_MEMORY,
+  /** The same as a warning, for drops with which a simulated run of 0.6.0 passed. */
+  'no-block': { ...NO_MEMORY, kind: 'cap' },
+  overrun: OVERRUN,
+})
 
 /** The state of a driver whose receiver can be slow on purpose. */
 export interface PacedDriver {
@@ -37,7 +42,7 @@ const RELEASED = { removed: true }
 export class UnaskedDrops {
   private readonly watched = new Map<Counters, Watched>()
   private readonly shared = new Map<DeclaredCounters, Map<string, Watched>>()
-  private readonly counts = new Map<Limit, Map<string, { count: number; lastMs: number }>>()
+  private readonly counts = new Map<CounterLimit, Map<string, { count: number; lastMs: number }>>()
   private readonly wallMs: () => number
 
   constructor(wallMs: () => number) {
@@ -124,7 +129,7 @@ export class UnaskedDrops {
     return one
   }
 
-  private add(limit: Limit, place: string, more: number, lastMs: number): void {
+  private add(limit: CounterLimit, place: string, more: number, lastMs: number): void {
     const places = this.counts.get(limit) ?? this.counts.set(limit, new Map()).get(limit)!
     places.set(place, { count: more + (places.get(place)?.count ?? 0), lastMs })
   }
