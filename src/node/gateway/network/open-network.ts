@@ -73,13 +73,6 @@ export class OpenNetwork {
       control: plan.name !== undefined,
     })
     this.running.player.add(plan.timed ?? [])
-    const { noteIgnoredValues } = await import('../faults/fault-options.ts')
-    const written = {
-      faults: [plan.impair ?? []].flat() as object[],
-      modules: plan.modules,
-      events: plan.timed,
-    }
-    noteIgnoredValues(written, this.running.node.runtime.deviations)
     return this.running
   }
 
