@@ -1,0 +1,34 @@
+import { PassThrough } from 'node:stream'
+import { expect, it, vi } from 'vitest'
+import { unreadVerdict } from '../../../stack/base/verdict-rules.ts'
+import { parseLab } from '../../file/lab-file.ts'
+import type { LabHandle } from '../lab-handle.ts'
+import { LabPrograms } from './lab-programs.ts'
+import type { StartedProgram } from './started-program.ts'
+
+const pipe = (): PassThrough => Object.assign(new PassThrough().end(), { unref() {} })
+
+vi.mock('../lab-nodes.ts', () => ({ namedNode: () => null, socketsOf: () => null }))
+vi.mock('./on-stack.ts', () => ({
+  startOnStack: async (): Promise<StartedProgram> => ({
+    ...{ pid: 1, stdin: new PassThrough(), stdout: pipe(), stderr: pipe() },
+    ...{ exited: Promise.resolve({ exitCode: 0, signal: null }), advice: null },
+    ...{ kill() {}, listens: async () => false, async settle() {}, async finish() {}, async end() {} },
+    verdict: () => unreadVerdict(0, 'udp'),
+  }),
+}))
+
+it('has the deviations of each relay once, also after its program has ended', async () => {
+  const topology = parseLab('l.yaml', '{ version: 1, name: l, nodes: { a: {} } }')
+  const programs = new LabPrograms({ name: 'l', topology } as LabHandle)
+  await programs.exec('a', ['curl'], { on: 'stack' })
+  await programs.spawn('a', ['nginx'], { on: 'stack' })
+  const expected = ['curl', 'nginx'].map(name => ({
+    node: 'a',
+    place: `udp in the relay of ${name}`,
+    count: 1,
+  }))
+  expect(programs.verdict().deviations).toMatchObject(expected)
+  await programs.close()
+  expect(programs.verdict().deviations).toMatchObject(expected)
+})
