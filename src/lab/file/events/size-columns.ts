@@ -1,12 +1,15 @@
 /** Splits the lines of a table of sizes into cells, and finds the columns by their names. */
 
-import { SIZE_UNIT, spaced, unitsInName } from './size-units.ts'
+import { PACKETS, SIZE_UNIT, spaced, unitsInName } from './size-units.ts'
 
 const SIZE_NAME = /size|length|\blen\b|größe|taille/i
 const CUMULATIVE = /(?<!c)cdf|\bcum|[ck]umul|percentile|quantile/i
-const SHARE_NAME = /share|\bprob|\bfrac|percent|proportion|\bpct\b|%|anteil/i
+const SHARE_NAME = /share|\bprob|\bfrac|percent|proportion|\bpct\b|(?<!\d ?)%|anteil|^[pfy](?:\(.*\))?$/i
 const NOT_CUMULATIVE = /\b(?:pdf|pmf|ccdf|density|counts?|freq\w*|weights?|histogram)\b|\bnon-?cum|\bnot cum/i
-const BEFORE_UNIT = new RegExp(String.raw`(?<=\d)[ \u00a0\u202f](?=%|(?:${SIZE_UNIT}|b)(?![a-z]))`, 'gi')
+const BEFORE_UNIT = new RegExp(
+  String.raw`(?<=\d)[ \u00a0\u202f](?=%|(?:${SIZE_UNIT}|${PACKETS}|b)(?![a-z]))`,
+  'gi',
+)
 
 export const namesShares = (text: string): boolean =>
   [CUMULATIVE, SHARE_NAME].some(pattern => pattern.test(spaced(text)))
@@ -29,7 +32,7 @@ function split(text: string, separator: RegExp): string[] {
 export function cellsOf(line: string): string[] {
   const text = line.replace(BEFORE_UNIT, '').replace(/^[\s,;]+|[\s,;]+$/g, '')
   const bare = text.replace(/"[^"]*"/g, '_')
-  const separator = [/;/, /,?\t[\t ]*/, /, +/].find(one => one.test(bare))
+  const separator = [/;/, /,?\t[\t ]*,?/, /, +/].find(one => one.test(bare))
   const hasBlanks = /\d +[\d._]|[_%] +[\d._]|^[^,]*$/.test(bare)
   const cells = split(text, separator ?? (hasBlanks ? /\s+/ : /,/))
   // Some programs put a whole line in quotes.

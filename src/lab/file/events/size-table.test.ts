@@ -21,7 +21,7 @@ function labWith(table: string | Buffer, file = 'web.txt'): Topology {
 describe('a table of sizes', () => {
   const plain = '1000 0\n10000 0.5\n1000000 1\n'
 
-  it.each([
+  it.each<[string, string | Buffer]>([
     ['blanks', plain],
     ['tabs, exponents and comments', '# web\n\n1e3\t0 # none\n 1e+04\t.5\n1E6\t1.0'],
     ['percentages', '1000 0\n10000 50\n1000000 100\n'],
@@ -32,7 +32,11 @@ describe('a table of sizes', () => {
     ['semicolons and decimal commas', 'Größe;Anteil\r\n1000;0\r\n10000;0,5\r\n1000000;1\r\n'],
     ...['# KB  share', 'sizeKB,cdf', 'size_kb cdf', '// flow size [kB]\tCDF', '# Sizes are in kilobytes.']
       .concat('# KB F', '# CDF, sizes in KB', 'SizeInKBytes;p', '# unit: kB\nsize cdf', 'size cdf # in KB')
-      .map(header => [header, `${header}\n1 0\n10 0.5\n1000 1`]),
+      .concat(
+        '# KB, fraction of flows at or below this size',
+        '# Flow sizes of web search in KB from a paper',
+      )
+      .map((header): [string, string] => [header, `${header}\n1 0\n10 0.5\n1000 1`]),
     ['megabytes', '"size (MB)","cdf (%)"\n0.001,0\n0.010,50\n1.000,100'],
     ['bits', '# kbit share\n8 0\n80 0.5\n8000 1'],
     ['units on the values', '1000B 0 %\n10 kB 50 %\n1MB 100 %'],
@@ -48,7 +52,8 @@ describe('a table of sizes', () => {
         'originally in KB',
         'CDF sizes',
       )
-      .map(prose => [prose, `# ${prose}\n${plain}`]),
+      .concat('MTU 1500', 'queue length in packets: 100', '30% of flows carry most MB')
+      .map((prose): [string, string] => [prose, `# ${prose}\n${plain}`]),
     ['a byte-order mark', `\uFEFF${plain}`],
     ['UTF-16', Buffer.from(`\uFEFF${plain.replaceAll('\n', '\r\n')}`, 'utf16le')],
   ])('is read with %s', (_, table) => {
@@ -65,6 +70,9 @@ describe('a table of sizes', () => {
     ['6,1,0\n13,1,1', 'web.txt:1: three columns'],
     ['# size (packets) cdf\n10 1', 'web.txt:1: the sizes count "packets"'],
     ['# size in packets of 1460 bytes\n10 1', 'web.txt:1: the sizes count "packets"'],
+    ['10 pkts 1', 'web.txt:1: the sizes count "pkts"'],
+    ['# size (1000 bytes) cdf\n10 1', 'web.txt:1: "1000 bytes" is not a unit'],
+    ['# CDF, sizes in KB\n1 0\n100 1', 'web.txt:1: this may be a title'],
     ['Mb,cdf\n10,1', 'web.txt:1: "Mb" may be bits or bytes'],
     ['size (x1000),cdf\n10,1', 'web.txt:1: "x1000" is not a unit'],
     ['# in units of 100 bytes\n10 1', 'web.txt:1: "100 bytes" is not a unit'],

@@ -102,7 +102,13 @@ function headerOf(remarks: readonly Remark[], rows: readonly Row[]): Header | nu
     const isProse = remark.isComment && columns.names.some(name => name.split(' ').length > 4)
     // "CDF, sizes in KB" is a title.
     const isTitle = width === 2 && columns.share === 0 && !endsWhole(0) && endsWhole(1)
-    if (!isProse && !isTitle) return { ...columns, ...remark }
+    if (isProse || isTitle) continue
+    if (remark.isComment && width === 2 && columns.share === 0 && Number(rows.at(-1)!.cells[1]) === 1)
+      throw new Mistake(
+        remark,
+        'this may be a title, or put the shares first: write "size cdf" or "cdf size" without #',
+      )
+    return { ...columns, ...remark }
   }
   return null
 }
@@ -110,7 +116,7 @@ function headerOf(remarks: readonly Remark[], rows: readonly Row[]): Header | nu
 /** The bytes in one unit of a size that has none of its own. */
 function unitOf(remarks: readonly Remark[], header: Header | null, firstLine: number): number {
   const said = remarks.flatMap(({ line, text, isComment }) => {
-    const isNames = line < firstLine && (!isComment || text.split(/\s+/).length <= 2)
+    const isNames = line < firstLine && !isComment
     const units =
       text === header?.text
         ? unitsInName(header.names[header.size]!)
@@ -129,8 +135,10 @@ function unitOf(remarks: readonly Remark[], header: Header | null, firstLine: nu
     throw new Mistake(binary, `"${first.unit}" counts in thousands: for 1,024, write KiB or MiB`)
   if (first !== undefined) return first.bytes
   for (const { line, text } of remarks) {
-    const isShort = line < firstLine && text.split(/\s+/).length <= HEADER_WORDS_MAX
-    const mayBeHeader = isShort && text !== header?.text && (namesShares(text) || /\t| {2}/.test(text))
+    const words = text.split(/\s+/).length
+    const isShort = line < firstLine && words <= HEADER_WORDS_MAX
+    const mayBeHeader =
+      isShort && text !== header?.text && (words <= 2 || namesShares(text) || /\t| {2}/.test(text))
     const unit = mayBeHeader ? mentionedUnits(text).find(one => !/^(?:bytes?|bit)$/i.test(one)) : undefined
     if (unit !== undefined)
       throw new Mistake(

@@ -5,7 +5,7 @@ import { parseBytes } from '../../../stack/base/text/size.ts'
 const LONG_PREFIX = '(?:kilo|mega|giga|tera|kibi|mebi|gibi|tebi)'
 /** Units with a fixed number of bytes. */
 export const SIZE_UNIT = `(?:(?:${LONG_PREFIX}-?|[kmgt]i?-?)?(?:bytes?|octets?|bits?)|[kmgt]i?b)`
-const PACKETS = '(?:packets|pkts?|segments|segs|frames|cells|mss|mtus?)'
+export const PACKETS = '(?:packets|pkts?|segments|segs|frames|cells|mss|mtus?)'
 const FACTOR = String.raw`(?:thousands|millions|log(?:10|2)?|[x×*] ?10+|10\^\d+)`
 const UNIT = `(?<![a-z])(${SIZE_UNIT}|${PACKETS})(?![a-z])`
 
@@ -19,17 +19,18 @@ const DECLARED = new RegExp(
     String.raw`\b(?:sizes?|units?|values?|lengths?|column(?: \d)?)\W{1,9}(?:(?:are|is|all|given|measured|counted|expressed|in|of|number|units|multiples)\W{1,9}){0,5}${UNIT}`,
     String.raw`[([](?:in )?${UNIT}[)\]]`,
     String.raw`\bin ${UNIT}(?= ?(?:$|[,;.:(]|and\b))`,
-    `^${UNIT}$`,
+    String.raw`\b(?:flow|message|the) sizes?\b[^.;,]{0,80} in (${SIZE_UNIT})(?![a-z]| flows)`,
+    `^${UNIT}(?=$| ?[,;])`,
   ].join('|'),
   'gi',
 )
 /** A unit that is not that of the sizes: "mean 1.6 MB", "Gbit/s", "converted from packets". */
 const ASIDE = new RegExp(
-  String.raw`(?<!(?:units?|multiples|column|sizes? in)(?: of|:)? [\d.,]{0,9})\d[ -]?${UNIT}|${UNIT}(?:/s| per )|\b(?:from|originally|was|were|not)(?: \w+){0,2} \(?${UNIT}`,
+  String.raw`(?<!(?:units?|multiples|column|sizes? in)(?: of|:)? [\d.,]{0,9})\d[ -]?${UNIT}|${UNIT}(?:/s| per )|\b${PACKETS}[:= ]{1,3}\d+\W*$|\b(?:from|originally|was|were|not)(?: \w+){0,2} \(?${UNIT}`,
   'gi',
 )
 const SCALED = new RegExp(
-  String.raw`\b(?:units?|multiples|sizes? in)(?: of|:)? (\d[\d.,]* ?${UNIT}|${FACTOR})`,
+  String.raw`\b(?:(?:units?|multiples|sizes? in)(?: of|:| ?=)? |size ?[([](?=\d+ ?\w+[)\]]))(\d[\d.,]* ?${UNIT}|${FACTOR})`,
   'i',
 )
 
@@ -46,7 +47,10 @@ const unitsBy = (pattern: RegExp, text: string): string[] =>
   [...text.matchAll(pattern)].map(match => match.slice(1).find(Boolean)!)
 
 /** The units in the name of a column. In "packets of 1460 bytes", the bytes are none. */
-export const unitsInName = (name: string): string[] => unitsBy(IN_NAME, spaced(name).replace(ASIDE, ' '))
+export function unitsInName(name: string): string[] {
+  const scaled = SCALED.exec(spaced(name))?.[1]
+  return scaled === undefined ? unitsBy(IN_NAME, spaced(name).replace(ASIDE, ' ')) : [scaled]
+}
 
 /** The units that a sentence gives to the sizes. */
 export function declaredUnits(sentence: string): string[] {
