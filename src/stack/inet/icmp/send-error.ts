@@ -3,6 +3,7 @@
 import { MAPPED_WORD } from '../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { fold } from '../../base/checksum.ts'
+import { declareCounters, limit } from '../../base/counter-classes.ts'
 import {
   FRAGMENT_HEADER_SIZE,
   ICMP_HEADER_SIZE,
@@ -64,6 +65,16 @@ const ERROR4_BYTES_MAX = 576
 /** RFC 1812 §4.3.2.5: errors travel with precedence "internetwork control". */
 const ERROR4_TYPE_OF_SERVICE = 0xc0
 
+/** Linux limits the other errors more than Putnext does, and these not at all. */
+const LIMITS = declareCounters({
+  'too-big': limit(
+    'cap',
+    'about oversized packets not sent, because too many were due',
+    'give the senders the MTU of the path',
+    'ICMP error',
+  ),
+})
+
 /** Destination and source of an error. One instance is reused for all errors. */
 class ErrorPath {
   to0 = 0
@@ -105,6 +116,7 @@ export function sendIcmpError(ip: Ip, mp: Mblk, error: number, detail: number, z
   const isInRate = errorLimit.allow(path.to0 ^ path.to1 ^ path.to3, now)
   if (!isInRate && !(error === ERROR_TOO_BIG && errorLimit.allowTooBig(now))) {
     ip.counters['icmp-error-rate-limited']++
+    if (error === ERROR_TOO_BIG && errorLimit.isDefault) ip.runtime.drops.at(LIMITS, 'ip')['too-big']++
     return freemsg(mp)
   }
   const rest = family === 4 && error === ERROR_PARAMETER ? detail << 24 : detail
@@ -192,9 +204,9 @@ function sendQuote(ip: Ip, mp: Mblk, family: number, wire: number, rest: number)
     return freemsg(mp)
   }
   const headerBytes = family === 4 ? IPV4_HEADER_SIZE : IPV6_HEADER_SIZE
-  const limit = Math.min(family === 4 ? ERROR4_BYTES_MAX : IPV6_MTU_MIN, path.mtu)
+  const most = Math.min(family === 4 ? ERROR4_BYTES_MAX : IPV6_MTU_MIN, path.mtu)
   const size = messageBytes(mp)
-  const quoted = Math.min(size, limit - headerBytes - ICMP_HEADER_SIZE)
+  const quoted = Math.min(size, most - headerBytes - ICMP_HEADER_SIZE)
   if (quoted < size) adjmsg(mp, quoted - size)
   mp.offload = mp.markBits = 0
   head.cont = mp

@@ -19,6 +19,43 @@ export const TCP_SHORTAGES = declareCounters({
     'raise "tcp: {reassemblySegments}"',
     'segment',
   ),
+  'window-no-memory': limit('cap', 'kept small, as memory was short', MORE_MEMORY, 'window'),
+  'connect-table-full': limit(
+    'cap',
+    "not opened, because TCP's table was full",
+    'raise "tcp: {connectionsMax}"',
+    'connection',
+  ),
+  'half-open-too-many': limit(
+    'cap',
+    'answered by a cookie or dropped, because too many connections were half open',
+    'raise "tcp: {synBacklog}"',
+    'SYN',
+  ),
+  'backlog-at-most': limit(
+    'cap',
+    'dropped, because an accept queue of the largest size was full',
+    'start fewer connections in one instant, as with "every=" or a "rate" for the link',
+    'segment',
+  ),
+  'time-wait-missed': limit(
+    'cap',
+    'answered by a reset, after connections had to leave TIME-WAIT early',
+    'raise "tcp: {timeWaitMax}"',
+    'FIN',
+  ),
+  'sack-records-full': limit(
+    'cap',
+    'used only in part, because a connection tracked too many segments',
+    'use a smaller window, or several connections',
+    'SACK block',
+  ),
+  'resent-forgotten': limit(
+    'cap',
+    'ignored, because a connection had resent too many ranges to remember',
+    'use a smaller window, or let the path reorder less',
+    'D-SACK',
+  ),
   'growth-no-memory': limit(
     'cap',
     'to enlarge a buffer refused, as memory was short',

@@ -8,7 +8,7 @@ import type { Segment } from '../segment.ts'
 import { F_TIMESTAMPS, F_UNACCEPTED, type Tcb } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { establish } from './establish.ts'
-import type { Listener } from './listener.ts'
+import { BACKLOG_MAX, type Listener } from './listener.ts'
 
 /**
  * Whether a new connection fits. If the accept queue is full, the connection is dropped and the peer retries.
@@ -17,6 +17,7 @@ import type { Listener } from './listener.ts'
 export function hasRoom(tcp: Tcp, listener: Listener, proven: boolean): boolean {
   if (!listener.hasRoom) {
     tcp.counters['accept-queue-full']++
+    if (listener.backlog === BACKLOG_MAX) tcp.shortages['backlog-at-most']++
     listener.overflowed++
     return false
   }

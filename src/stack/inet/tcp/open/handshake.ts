@@ -6,7 +6,7 @@
 
 import { isMulticastV4, isMulticastV6, LIMITED_BROADCAST } from '../../../base/address/address.ts'
 import { ACK, FIN, RST, SYN } from '../../../base/wire.ts'
-import { type ConnectionSettings, ipMarks } from '../../../transport/settings.ts'
+import { type ConnectionSettings, ipMarks, TCP_SETTINGS } from '../../../transport/settings.ts'
 import { REMOTE } from '../../../transport/unitdata.ts'
 import { memoryInUse, SEGMENT_BYTES, SPENT } from '../memory.ts'
 import { countChallenge } from '../receive/challenge.ts'
@@ -77,6 +77,7 @@ function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, be
   const index = tcp.halfOpen.add(seg.words, seg.at, seg.ports, tcp.nowMs)
   if (index < 0) {
     counters['syn-backlog-full']++
+    if (settings.synBacklog === TCP_SETTINGS.synBacklog) tcp.shortages['half-open-too-many']++
     if (cookies !== 0) sendCookie(tcp, listener, seg)
     return
   }

@@ -9,7 +9,7 @@ import {
   sameAddress,
 } from '../../../base/address/address.ts'
 import { StackError } from '../../../base/errors.ts'
-import type { ConnectionSettings } from '../../../transport/settings.ts'
+import { type ConnectionSettings, TCP_SETTINGS } from '../../../transport/settings.ts'
 import { SYN_SENT } from '../../../transport/states.ts'
 import { makeRoomForOne } from '../close/orphans.ts'
 import { wantsEcn } from '../congestion/ecn-need.ts'
@@ -46,8 +46,10 @@ export interface ConnectRequest {
 export function connect(tcp: Tcp, request: ConnectRequest): Tcb {
   checkRemote(tcp, request)
   const local = chooseLocal(tcp, request)
-  if (!makeRoomForOne(tcp))
+  if (!makeRoomForOne(tcp)) {
+    if (tcp.settings.connectionsMax === TCP_SETTINGS.connectionsMax) tcp.shortages['connect-table-full']++
     throw new StackError('ERR_NO_BUFFERS', `connect: ${tcp.settings.connectionsMax} connections are open`)
+  }
   const tcb = makeTcb(tcp, request.settings ?? tcp.connectionDefaults, request.remote.family)
   tcb.user = request.user ?? null
   setTuple(tcp, tcb, request, local)

@@ -1,7 +1,7 @@
 /** A segment for a connection that does not exist (RFC 9293 §3.10.7.1). */
 
-import { ACK, RST } from '../../../base/wire.ts'
-import type { ConnectionSettings } from '../../../transport/settings.ts'
+import { ACK, FIN, RST } from '../../../base/wire.ts'
+import { type ConnectionSettings, TCP_SETTINGS } from '../../../transport/settings.ts'
 import type { Segment } from '../segment.ts'
 import { emitReset } from '../send/emit-bare.ts'
 import type { Tcp } from '../tcp.ts'
@@ -12,5 +12,8 @@ import type { Tcp } from '../tcp.ts'
  */
 export function closedIn(tcp: Tcp, seg: Segment, settings: ConnectionSettings): void {
   tcp.counters[(seg.control & ACK) !== 0 ? 'no-connection' : 'no-listener']++
+  // Leaving TIME-WAIT early is harmless unless the last ACK was lost.
+  if ((seg.control & FIN) !== 0 && tcp.counters['time-wait-evicted'] > 0)
+    if (tcp.settings.timeWaitMax === TCP_SETTINGS.timeWaitMax) tcp.shortages['time-wait-missed']++
   if ((seg.control & RST) === 0) emitReset(tcp, seg, settings)
 }

@@ -27,7 +27,7 @@ export function windowScaleFor(bytes: number): number {
 
 /**
  * The window to advertise now, in bytes: a multiple of `1 << rcvScale` that fits the field, or at most 65,535 during
- * the handshake. Has no side effects; `ackSent` records the window once the segment is sent.
+ * the handshake. Changes no connection; `ackSent` records the window once the segment is sent.
  */
 export function receiveWindow(tcp: Tcp, tcb: Tcb): number {
   if (tcb.state < ESTABLISHED) return Math.min(tcb.rcvBuf, WINDOW_FIELD_MAX)
@@ -40,6 +40,7 @@ export function receiveWindow(tcp: Tcp, tcb: Tcb): number {
   // Advertise only as much as is accepted under memory pressure.
   if (inUse >= SPENT) free = unread > 0 ? 0 : Math.min(free, segmentBytes(tcb))
   else if (inUse >= SHORT) free = Math.min(free, PRESSED_SEGMENTS * tcb.rcvMss)
+  if (free < tcb.rcvBuf - unread) tcp.shortages['window-no-memory']++
   // RFC 9293 §3.8.6.2.2 (MUST-39): do not move the right edge until it can advance by a segment or half the buffer.
   if (free - announced < Math.min(tcb.rcvBuf >> 1, tcb.rcvMss)) free = announced
   const unit = 1 << scale

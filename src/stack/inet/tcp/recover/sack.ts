@@ -32,6 +32,7 @@ export function takeSack(tcp: Tcp, tcb: Tcb, flight: Flight, seg: Segment, resul
     } else {
       counters['dsack-in']++
       const wasResent = undoDsack(tcb, flight, sack[0]!, sack[1]!)
+      if (!wasResent && flight.resent.mayHaveDropped(sack[0]!)) tcp.shortages['resent-forgotten']++
       result.dsack = wasResent && flight.duplicatePersist === 0
       // On a path that both duplicates and reorders, the reordering window must still grow.
       if (result.dsack || (wasResent && (tcb.flags & F_REORDERING) !== 0)) rackDsack(tcb, flight)
@@ -60,7 +61,7 @@ function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: numb
   const { board } = flight
   let i = board.find(left)
   if (i === board.count) return
-  i = cutLeft(flight, i, left)
+  i = cutLeft(tcp, flight, i, left)
   const from = i
   for (; i < board.count; i++) {
     const slot = board.slot(i)
@@ -69,7 +70,7 @@ function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: numb
     const flags = board.flags(slot)
     if ((flags & SACKED) !== 0) continue
     const end = board.end(slot)
-    if (((end - right) | 0) > 0 && !cutRight(flight, i, (right - seq) | 0)) break
+    if (((end - right) | 0) > 0 && !cutRight(tcp, flight, i, (right - seq) | 0)) break
     const bytes = board.bytes(slot)
     result.delivered += bytes
     result.sacked += bytes
@@ -80,11 +81,17 @@ function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: numb
   if (i > from) board.joinSacked(from, i)
 }
 
+function maySplit(tcp: Tcp, { board }: Flight): boolean {
+  if (board.count < RECORDS_MAX) return true
+  tcp.shortages['sack-records-full']++
+  return false
+}
+
 /**
  * Handles a SACK block that starts inside a record, by splitting at the next segment boundary.
  * @returns index of the first record that lies entirely within the block
  */
-function cutLeft(flight: Flight, index: number, left: number): number {
+function cutLeft(tcp: Tcp, flight: Flight, index: number, left: number): number {
   const { board } = flight
   const slot = board.slot(index)
   const seq = board.seq(slot)
@@ -93,7 +100,7 @@ function cutLeft(flight: Flight, index: number, left: number): number {
   if ((board.flags(slot) & SACKED) !== 0) return index + 1
   const mss = board.mss(slot)
   const cut = Math.ceil(inside / mss) * mss
-  if (cut < board.payloadBytes(slot) && board.count < RECORDS_MAX) board.split(index, (seq + cut) | 0)
+  if (cut < board.payloadBytes(slot) && maySplit(tcp, flight)) board.split(index, (seq + cut) | 0)
   return index + 1
 }
 
@@ -101,11 +108,11 @@ function cutLeft(flight: Flight, index: number, left: number): number {
  * Handles a SACK block that ends inside a record, by splitting after the last whole segment or before the FIN.
  * @returns false if the block covers no whole segment
  */
-function cutRight(flight: Flight, index: number, inside: number): boolean {
+function cutRight(tcp: Tcp, flight: Flight, index: number, inside: number): boolean {
   const { board } = flight
   const slot = board.slot(index)
   const cut = inside === board.payloadBytes(slot) ? inside : inside - (inside % board.mss(slot))
-  if (cut === 0 || board.count >= RECORDS_MAX) return false
+  if (cut === 0 || !maySplit(tcp, flight)) return false
   board.split(index, (board.seq(slot) + cut) | 0)
   return true
 }

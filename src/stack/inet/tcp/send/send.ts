@@ -41,7 +41,9 @@ export function sendLimit(tcp: Tcp, tcb: Tcb): number {
   // A closed window leaves one byte, since only queued data makes TCP probe it.
   const most = (tcb.flags & F_WINDOW_BOUND) === 0 ? tcb.sndBuf : Math.min(tcb.sndBuf, tcb.sndWnd || 1)
   if (inUse < SHORT) return most
-  return inUse < SPENT ? Math.min(most, PRESSED_BYTES) : 1
+  const pressed = inUse < SPENT ? Math.min(most, PRESSED_BYTES) : 1
+  if (pressed < most) tcp.shortages['window-no-memory']++
+  return pressed
 }
 
 /** Bytes that may still be queued. At 0 or less, set `F_WANTS_ROOM` and wait for `host.writable`. */
