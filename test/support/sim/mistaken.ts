@@ -36,37 +36,52 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
  * @throws Error if the file does not have the right text exactly once
  */
 export async function withMistake<T>(mistake: Mistake, script: string): Promise<T> {
+  const { file, name, right, wrong } = mistake
   let count = 0
+  const plant = (code: string): string => {
+    count = code.split(right).length - 1
+    return code.replace(right, () => wrong)
+  }
+  const code = await bundleOf(script, [{ file, edit: plant }])
+  if (count !== 1) throw new Error(`${file} has ${count} times what "${name}" replaces: ${right}`)
+  return load(code)
+}
+
+export interface SourceEdit {
+  /** From the root on. */
+  readonly file: string
+  edit(code: string): string
+}
+
+/** Loads a script with several files changed. @returns what it exports */
+export const withEdits = async <T>(edits: readonly SourceEdit[], script: string): Promise<T> =>
+  load(await bundleOf(script, edits))
+
+async function bundleOf(script: string, edits: readonly SourceEdit[]): Promise<string> {
   const bundle = await rolldown({
     input: join(ROOT, script),
     platform: 'node',
     treeshake: false,
     transform: { target: 'es2023' },
     external: [/^node:/, /^@peculiar\//, 'valibot', 'vitest', 'yaml'],
-    plugins: [
-      {
-        name: 'mistake',
-        transform: {
-          filter: { id: `**/${mistake.file}` },
-          handler(code) {
-            count = code.split(mistake.right).length - 1
-            return code.replace(mistake.right, () => mistake.wrong)
-          },
-        },
-      },
-    ],
+    plugins: edits.map(({ file, edit }) => ({
+      name: 'edit',
+      transform: { filter: { id: `**/${file}` }, handler: (code: string) => edit(code) },
+    })),
     onLog: () => {},
   })
   const { output } = await bundle.generate({ codeSplitting: false, minify: false, comments: false })
   await bundle.close()
-  if (count !== 1)
-    throw new Error(`${mistake.file} has ${count} times what "${mistake.name}" replaces: ${mistake.right}`)
+  return output[0].code
+}
+
+async function load<T>(code: string): Promise<T> {
   // Packages are found from here.
   mkdirSync(join(ROOT, 'build'), { recursive: true })
   const folder = mkdtempSync(join(ROOT, 'build/mistake-'))
   try {
     const file = join(folder, 'script.mjs')
-    writeFileSync(file, output[0].code)
+    writeFileSync(file, code)
     return await import(/* @vite-ignore */ pathToFileURL(file).href)
   } finally {
     rmSync(folder, { recursive: true })
