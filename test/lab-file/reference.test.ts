@@ -10,6 +10,7 @@ const SEE = {
   shareProcesses: '[Shared processes](lab-file.md#shared-processes)',
   uplink: '[Uplink](lab-file.md#uplink)',
   routing: '[Routing](../guides/routes.md)',
+  multipath: '[Equal paths](../guides/routes.md#spread-flows-over-equal-paths)',
   addressing: '[Address pools](lab-file.md#address-pools)',
   variables: '[Variables](lab-file.md#variables)',
   defaults: '[Defaults](lab-file.md#defaults)',

@@ -20,9 +20,11 @@ function routersOf(topology: Topology): Set<string> {
   const routers = new Set(
     ends.filter(end => end.addresses.some(one => vias.has(cidrAddress(one)))).map(end => end.node),
   )
-  for (const { name } of nodes)
-    for (const [to, hop] of new ShortestPaths(topology, name).firstHops.entries())
-      if (hop !== undefined && hop.node !== nodes[to]!.name) routers.add(hop.node)
+  for (const { name } of nodes) {
+    const paths = new ShortestPaths(topology, name, topology.multipath)
+    for (const [i, to] of nodes.entries())
+      for (const hop of paths.hopsTowards([i])) if (hop.node !== to.name) routers.add(hop.node)
+  }
   return routers
 }
 

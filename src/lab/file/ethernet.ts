@@ -76,6 +76,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
     ...(node.ipc ? { ipc: sockets.ipc } : {}),
     ...(node.processors === undefined ? {} : { processors: node.processors }),
     forwarding: node.forward ?? true,
+    ...(topology.multipath && { multipath: true }),
     links: [self, ...links, ...tunnelLinks(node)],
     routes,
     hosts: hostsOf(topology),

@@ -108,6 +108,7 @@ export function inprocConfigOf(
     ...common,
     ...(node.ipc && sockets !== null ? { ipc: sockets.ipc } : {}),
     forwarding: node.forward ?? true,
+    ...(topology.multipath && { multipath: true }),
     links: [self, ...links, ...tunnelLinks(node)],
     routes: wireRoutes(topology, node, wireFinder(own, node.name)),
     services: { ...node.services },

@@ -29,10 +29,10 @@ export class WireRouter {
 
   /** Call it when a link or a node has failed or come back. */
   changed(): void {
-    const { routing, routes } = this.lab.topology
+    const { routing, routes, multipath } = this.lab.topology
     if (routing?.mode !== 'shortest') {
       // A wire has no carrier to lose, so this stands in for the kernel, which drops the routes of a link that is down.
-      if (routes !== undefined && !isRoutedAround(this.current, this.outage())) this.reroute()
+      if ((routes !== undefined || multipath) && !isRoutedAround(this.current, this.outage())) this.reroute()
     } else if (!this.isWaiting && !isRoutedAround(this.current, this.outage())) {
       this.isWaiting = true
       this.lab.after(routing.delayMs, () => this.reroute())

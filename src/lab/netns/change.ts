@@ -15,6 +15,7 @@ import { lifeOf, lifeState } from '../state/node-life.ts'
 import { type LabNode, namespaceName, type Topology } from '../topology/topology.ts'
 import { announceChangedMacs } from './announce.ts'
 import { updateCable } from './cable.ts'
+import { setFlowHashes } from './flow-hash.ts'
 import { removeContainers } from './hosts/container.ts'
 import { updateHosts } from './hosts/life.ts'
 import { removeStaleRoutes, setRoutes } from './kernel-routes.ts'
@@ -107,6 +108,7 @@ export async function changeLab(
   lab.directory.writeTopology(topology)
   await makePieces(lab.site, journal, plan.difference.missing, options)
   const after = new RunningLab(topology.name, shim, state)
+  setFlowHashes(lab.site, topology, say, node => !stays(node))
   for (const node of topology.nodes) setRoutes(lab.site, routed, node, stays(node))
   applyLinkFaults(after)
   await updateUplink(after)

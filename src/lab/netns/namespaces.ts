@@ -101,11 +101,14 @@ function makeNamespace(site: NamespaceSite, journal: Journal, name: string): voi
   }
 }
 
-export function setIfThere(site: NamespaceSite, path: string, setting: string, value: number): void {
+/** @returns false if the kernel has no such setting */
+export function setIfThere(site: NamespaceSite, path: string, setting: string, value: number): boolean {
   try {
     setSysctl(site.shim, path, setting, value)
+    return true
   } catch (error) {
     if (!(error instanceof StackError && error.code === 'ERR_NOT_FOUND')) throw error
+    return false
   }
 }
 

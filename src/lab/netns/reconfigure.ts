@@ -103,6 +103,7 @@ const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => n
 function wholeReason(before: Topology, after: Topology, { summary, difference }: ChangePlan): string | null {
   for (const key of ['seed', 'mode', 'ethernet', 'uplink', 'shareProcesses'] as const)
     if (before[key] !== after[key]) return `"${key}" differs`
+  if (!before.multipath !== !after.multipath) return '"multipath" differs'
   if (before.uplinkVia !== after.uplinkVia || before.uplinkSubnet !== after.uplinkSubnet)
     return '"uplink" differs'
   if (before.uplinkResolves !== after.uplinkResolves) return "this machine's name server differs"

@@ -14,6 +14,7 @@ import { isAlive, labMark, recordOf } from '../state/marks.ts'
 import { endsHere, isSpread, nodesHere } from '../topology/placement.ts'
 import type { Topology } from '../topology/topology.ts'
 import { updateCable } from './cable.ts'
+import { setFlowHashes } from './flow-hash.ts'
 import { setRoutes } from './kernel-routes.ts'
 import { makePieces } from './namespaces.ts'
 import { type LabPlace, startHolder } from './node-process.ts'
@@ -181,6 +182,7 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   await makePieces(site, journal, piecesOf(topology), options)
   const nodes = nodesHere(topology)
   const links = topology.links.filter(link => endsHere(topology, link).length > 0)
+  setFlowHashes(site, topology, warn)
   await stepThrough(nodes, 'nodes have their routes', options, node => setRoutes(site, topology, node))
   say(`made ${counted(nodes.length, 'namespace')} and ${counted(links.length, 'link')}`)
   const { memories } = summarize(readJournal(directory.journal))

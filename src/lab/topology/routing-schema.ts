@@ -18,6 +18,11 @@ export const routesSchema = v.pipe(
   v.description("Static routes, as {to: default, via: r1}. They replace the lab's own to the same prefix"),
 )
 
+export const multipathSchema = v.pipe(
+  v.optional(v.boolean()),
+  v.description('Spread flows over paths of equal cost (ECMP). By default, the lab uses one of them'),
+)
+
 export const routingSchema = v.pipe(
   v.optional(
     v.union(

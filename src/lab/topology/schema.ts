@@ -16,7 +16,7 @@ import { isCidr } from './addressing.ts'
 import { impairSchema } from './impair-schema.ts'
 import { hostEntries, namedTexts } from './kernel-host.ts'
 import { linkDefaultEntries, linkEntries, moduleSchema, mtuSchema } from './link-keys.ts'
-import { routesSchema, routingSchema } from './routing-schema.ts'
+import { multipathSchema, routesSchema, routingSchema } from './routing-schema.ts'
 
 /** Valid names. They appear in namespace names (LAB-NODE) and as interface names, so they have at most 15 bytes. */
 const NAME = /^[a-z0-9](?:[a-z0-9-]{0,13}[a-z0-9])?$/
@@ -387,6 +387,7 @@ const labEntries = {
     ),
   ),
   routing: routingSchema,
+  multipath: multipathSchema,
   addressing: v.pipe(
     v.optional(
       v.strictObject({

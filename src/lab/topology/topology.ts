@@ -249,6 +249,8 @@ export interface Topology {
   readonly shareProcesses?: true | number
   /** Absent for fixed routes along the shortest paths. */
   readonly routing?: LabRouting
+  /** Whether flows are spread over paths of equal cost. Absent if the file does not say. */
+  readonly multipath?: boolean
   /** The routes that the file gives its nodes; absent for none. */
   readonly routes?: readonly { readonly node: string; readonly route: PlannedRoute }[]
   /** Only in a large lab: its address pools, within which adjacent destinations share one route. */

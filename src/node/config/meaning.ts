@@ -72,7 +72,7 @@ function switchLinks(config: NodeConfig): Contradiction[] {
     if (link.addresses.length > 0 || isGiven)
       found.push({ path: ['links', i], message: 'a switch has no addresses' })
   }
-  if (config.routes.length > 0 || config.forwarding)
+  if (config.routes.length > 0 || config.forwarding || config.multipath)
     found.push({ path: ['kind'], message: 'a switch has no routes; a host routes with {forwarding: true}' })
   if (config.filter !== undefined)
     found.push({ path: ['filter'], message: 'a switch has no IP; push the module "filter" on its links' })

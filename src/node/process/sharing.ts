@@ -13,7 +13,7 @@ const words = (text: string): readonly string[] => text.split(/\s+/)
 
 const KEYS =
   words(`version name kind seed processors arena control ipc guard links routes hosts dns forwarding
-  filter services verify autopush modules limits tcp`)
+  multipath filter services verify autopush modules limits tcp`)
 const DRIVERS = words('tun tap ethernet wire')
 const LINK_KEYS =
   words(`name driver addresses silent modules mtu device offload txqueuelen joinDatagrams kernel mac

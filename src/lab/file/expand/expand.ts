@@ -44,7 +44,7 @@ import { joinSwitched } from './switched.ts'
 const EMPTY: NodeInput = { kind: 'stack' }
 
 /** Largest lab in which every node has a separate route to each destination. */
-const SEPARATE_ROUTES_MAX = { nodes: 256, links: 1_024 }
+const SEPARATE_ROUTES_MAX = { nodes: 256, links: 1_024, linksWithMultipath: 64 }
 
 interface Expanded {
   readonly topology: Topology
@@ -89,7 +89,8 @@ function expand(input: LabInput, mode: LabMode, tables: SizeTables, numbers: Num
   const { name, seed, ethernet } = input
   const uplink = typeof input.uplink === 'object' ? input.uplink.node : input.uplink
   const links = [...places.keys()]
-  const isLarge = nodes.length > SEPARATE_ROUTES_MAX.nodes || links.length > SEPARATE_ROUTES_MAX.links
+  const linksMax = input.multipath ? SEPARATE_ROUTES_MAX.linksWithMultipath : SEPARATE_ROUTES_MAX.links
+  const isLarge = nodes.length > SEPARATE_ROUTES_MAX.nodes || links.length > linksMax
   const drawn: Topology = {
     name,
     seed,
@@ -99,6 +100,7 @@ function expand(input: LabInput, mode: LabMode, tables: SizeTables, numbers: Num
     numbers: numbers.given,
     ...(isLarge ? { aggregateWithin: poolsOf(input) } : {}),
     ...(ethernet === true ? { ethernet } : {}),
+    ...(input.multipath === undefined ? {} : { multipath: input.multipath }),
     ...(uplink === undefined ? {} : { uplink }),
     ...(typeof input.uplink === 'object' ? { uplinkVia: input.uplink.via } : {}),
     ...(typeof input.uplink === 'object' && input.uplink.subnet ? { uplinkSubnet: input.uplink.subnet } : {}),

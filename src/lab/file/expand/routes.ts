@@ -115,9 +115,11 @@ function checkedNew(
   const { to, metric = 0 } = route
   const isConnected = linksOf(asRouted(lab), node).some(({ subnets }) => subnets.includes(to))
   const leadsOut = lab.uplink === node && to === '0.0.0.0/0'
+  const mayShare = (one: PlannedRoute): boolean =>
+    lab.multipath === true && one.via !== undefined && route.via !== undefined && one.via !== route.via
   if (
     ((isConnected || leadsOut) && metric === 0) ||
-    before.some(one => one.to === to && (one.metric ?? 0) === metric)
+    before.some(one => one.to === to && (one.metric ?? 0) === metric && !mayShare(one))
   )
     throw new RangeError(`${node} has a route to ${to} already: give this one another metric`)
   return route

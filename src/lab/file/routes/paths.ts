@@ -22,6 +22,8 @@ interface Exit {
   readonly edges: readonly Edge[]
 }
 
+const NO_HOPS: readonly Hop[] = []
+
 const costAt = ({ cost = 1, endCosts }: LabLink, end: number): number => endCosts?.[end] ?? cost
 
 function exitOf(topology: Topology, link: LabLink, source: number): Exit {
@@ -52,8 +54,8 @@ function graphOf(topology: Topology): readonly (readonly Exit[])[] {
 }
 
 /**
- * The cheapest paths from one node (Dijkstra). Ties go to the link listed first in the file. A node that does not
- * forward can only end a path.
+ * The cheapest paths from one node (Dijkstra). Ties go to the link listed first in the file, unless they are kept. A
+ * node that does not forward can only end a path.
  */
 export class ShortestPaths {
   /** By node index: the first hop of the path. Undefined for the start, and for a node that cannot be reached. */
@@ -62,19 +64,26 @@ export class ShortestPaths {
   readonly costs: Float64Array
   private readonly lastHops: (Edge | undefined)[]
   private readonly topology: Topology
+  /** By node index: the first hops of all cheapest paths, as a bit for each of {@link exits}. Null without ties. */
+  private readonly ties: bigint[] | null
+  private readonly exits: Hop[] = []
+  /** Each set of first hops is listed once, so that lists compare by identity. */
+  private readonly lists = new Map<bigint | Hop, readonly Hop[]>()
 
-  constructor(topology: Topology, start: string) {
+  /** @param keepsTies - {@link hopsTowards} gives the first hops of all cheapest paths */
+  constructor(topology: Topology, start: string, keepsTies = false) {
     const { length } = topology.nodes
     this.topology = topology
     this.firstHops = new Array(length).fill(undefined)
     this.lastHops = new Array(length).fill(undefined)
     this.costs = new Float64Array(length).fill(Number.POSITIVE_INFINITY)
+    this.ties = keepsTies ? new Array(length).fill(0n) : null
     const index = nodeIndex(topology, start)
     if (index >= 0) this.search(index)
   }
 
   private search(start: number): void {
-    const { topology, firstHops, lastHops, costs } = this
+    const { topology, firstHops, lastHops, costs, ties } = this
     const graph = graphOf(topology)
     costs[start] = 0
     // Sorted by cost. A node appears again if a cheaper path to it is found.
@@ -87,6 +96,10 @@ export class ShortestPaths {
         if (link === lastHops[here]?.link) continue
         for (const edge of edges) {
           const cost = before + edge.cost
+          if (ties !== null && cost <= costs[edge.target]!) {
+            const bits = here === start ? 1n << BigInt(this.exits.push(edge) - 1) : ties[here]!
+            ties[edge.target] = cost < costs[edge.target]! ? bits : ties[edge.target]! | bits
+          }
           if (costs[edge.target]! <= cost) continue
           costs[edge.target] = cost
           lastHops[edge.target] = edge
@@ -112,14 +125,23 @@ export class ShortestPaths {
   }
 
   /**
-   * The first hop towards the nearest of some nodes that forwards. If none forwards, towards the nearest one.
+   * The first hops towards the nearest of some nodes that forwards. If none forwards, towards the nearest one.
    * @param nodes - their indexes
+   * @returns the same list for the same hops; an empty one if none of the nodes can be reached
    */
-  firstHopTowards(nodes: readonly number[]): Hop | undefined {
+  hopsTowards(nodes: readonly number[]): readonly Hop[] {
     let best = -1
     for (const node of nodes)
       if (this.firstHops[node] !== undefined && (best < 0 || this.isBetter(node, best))) best = node
-    return best < 0 ? undefined : this.firstHops[best]
+    if (best < 0) return NO_HOPS
+    const { ties, lists } = this
+    const first = this.firstHops[best]!
+    let bits = 0n
+    if (ties !== null) for (const node of nodes) if (!this.isBetter(best, node)) bits |= ties[node]!
+    const key = ties === null ? first : bits
+    if (!lists.has(key))
+      lists.set(key, ties === null ? [first] : this.exits.filter((_, i) => (bits >> BigInt(i)) & 1n))
+    return lists.get(key)!
   }
 
   private isBetter(one: number, other: number): boolean {

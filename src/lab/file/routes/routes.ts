@@ -6,6 +6,7 @@ import {
   type LabLink,
   type LabNode,
   linksOf,
+  nodeIndex,
   type PlannedRoute,
   type Topology,
 } from '../../topology/topology.ts'
@@ -15,9 +16,12 @@ import { hasStackBetween, UPLINK_OF_STACK } from '../stack-uplink.ts'
 import { destinationsOf, type LabDestination, pooledDestinations } from './destinations.ts'
 import { type Hop, ShortestPaths } from './paths.ts'
 
-function route(first: Hop | null | undefined, to: string): PlannedRoute[] {
-  const via = first?.to.addresses.find(address => familyOf(address) === familyOf(to))
-  return via === undefined ? [] : [{ to, via: cidrAddress(via), device: first!.from.interface }]
+/** A route over each of the first hops. */
+function routesOver(hops: readonly Hop[] | null, to: string): PlannedRoute[] {
+  return (hops ?? []).flatMap(hop => {
+    const via = hop.to.addresses.find(address => familyOf(address) === familyOf(to))
+    return via === undefined ? [] : { to, via: cidrAddress(via), device: hop.from.interface }
+  })
 }
 
 export const writtenRoutes = ({ routes = [] }: Topology, name: string): PlannedRoute[] =>
@@ -27,11 +31,13 @@ export const writtenRoutes = ({ routes = [] }: Topology, name: string): PlannedR
 export function routesOf(lab: Topology, { name }: LabNode): PlannedRoute[] {
   const written = writtenRoutes(lab, name)
   const planned = lab.routing?.mode === 'none' ? [] : shortestRoutes(lab, name, written)
-  const own = new Map(planned.map(one => [one.to, one]))
+  const own = new Map(planned.flatMap(equal => (equal.length === 0 ? [] : [[equal[0]!.to, equal] as const])))
   for (const { to } of written) own.delete(to)
   const works = ({ via, device }: PlannedRoute): boolean =>
     via === undefined || linkAt(surviving(lab), name, device) !== undefined
-  return [...own.values(), ...written.filter(works)]
+  const working = (equal: PlannedRoute[]): PlannedRoute[] =>
+    lab.outage !== undefined && equal.length > 1 && equal.some(works) ? equal.filter(works) : equal
+  return [...[...own.values()].flatMap(working), ...written.filter(works)]
 }
 
 export const linkAt = (topology: Topology, node: string, device: string): LabLink | undefined =>
@@ -49,28 +55,34 @@ export function stackRoutes(lab: Topology, node: LabNode): RouteConfig[] {
   return [...routesOf(lab, node), ...out].map(asNodeRoute)
 }
 
-/** Routes to every other node and to its links. With `routing: shortest`, they lead around the lab's faults. */
-function shortestRoutes(lab: Topology, start: string, written: readonly PlannedRoute[]): PlannedRoute[] {
+/**
+ * Routes to every other node and to its links. With `routing: shortest`, they lead around the lab's faults.
+ * @returns a list for each prefix, which has several routes only with `multipath`
+ */
+function shortestRoutes(lab: Topology, start: string, written: readonly PlannedRoute[]): PlannedRoute[][] {
   const whole = asRouted(lab)
   const working = lab.routing?.mode === 'shortest' ? asRouted(surviving(lab)) : whole
-  const usual = new ShortestPaths(whole, start)
-  const now = working === whole ? usual : new ShortestPaths(working, start)
+  const usual = new ShortestPaths(whole, start, lab.multipath)
+  const now = working === whole ? usual : new ShortestPaths(working, start, lab.multipath)
   const own = linksOf(whole, start)
   // A destination with no way left keeps its route, so that its packets do not follow a default route out of the lab.
-  const hopTo = ({ nodes, link }: LabDestination): Hop | null =>
-    link !== null && own.includes(link)
-      ? null
-      : (now.firstHopTowards(nodes) ?? usual.firstHopTowards(nodes) ?? null)
+  const towards = (nodes: readonly number[]): readonly Hop[] | null => {
+    const hops = now.hopsTowards(nodes)
+    const kept = hops.length > 0 ? hops : usual.hopsTowards(nodes)
+    return kept.length > 0 ? kept : null
+  }
+  const hopsTo = ({ nodes, link }: LabDestination): readonly Hop[] | null =>
+    link !== null && own.includes(link) ? null : towards(nodes)
   const { trees, rest } = whole.aggregateWithin
     ? pooledDestinations(whole)
     : { trees: [], rest: destinationsOf(whole) }
   const others = written.map(({ to }) => numberPrefix(to))
   const { uplink } = whole
-  const out = uplink === undefined ? undefined : (now.firstHop(uplink) ?? usual.firstHop(uplink))
+  const out = uplink === undefined ? null : towards([nodeIndex(whole, uplink)])
   return [
-    ...trees.flatMap(tree => tree.disjointRoutes(hopTo, others)).flatMap(([to, hop]) => route(hop, to)),
-    ...rest.flatMap(destination => route(hopTo(destination), destination.prefix)),
-    ...route(out, '0.0.0.0/0'),
+    ...trees.flatMap(tree => tree.disjointRoutes(hopsTo, others)).map(([to, hops]) => routesOver(hops, to)),
+    ...rest.map(destination => routesOver(hopsTo(destination), destination.prefix)),
+    routesOver(out, '0.0.0.0/0'),
     ...(working === whole ? [] : whole.links.flatMap(link => routesToSplit(link, working, start, now))),
   ]
 }
@@ -81,7 +93,7 @@ function routesToSplit(
   working: Topology,
   start: string,
   paths: ShortestPaths,
-): PlannedRoute[] {
+): PlannedRoute[][] {
   const reached = ends.filter(({ node }) => node === start || paths.firstHop(node) !== undefined)
   const pieces = reached.map(end => linkAt(working, end.node, end.interface) ?? end)
   if (new Set(pieces).size < 2) return []
@@ -89,6 +101,8 @@ function routesToSplit(
   return reached
     .filter((_, i) => pieces[i] !== own)
     .flatMap(({ node, addresses }) =>
-      addresses.flatMap(to => route(paths.firstHop(node), subnetOf(asHostRoute(to)))),
+      addresses.map(to =>
+        routesOver(paths.hopsTowards([nodeIndex(working, node)]), subnetOf(asHostRoute(to))),
+      ),
     )
 }

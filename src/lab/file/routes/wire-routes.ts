@@ -104,7 +104,8 @@ export function onWire(
 
 /** A file that mentions routes gets the same prefixes as in namespaces, so that the same route wins. */
 export function wireRoutes(lab: Topology, node: LabNode, wireTo: WireFinder): RouteConfig[] {
-  if (lab.routing === undefined && lab.routes === undefined) return aggregatedRoutes(lab, node, wireTo)
+  if (lab.routing === undefined && lab.routes === undefined && !lab.multipath)
+    return aggregatedRoutes(lab, node, wireTo)
   const routes = routesOf(lab, node)
   const onSegments = nextHops(lab, node.name)
     .map(({ via, device }) => ({ to: asHostRoute(via), via, device }))

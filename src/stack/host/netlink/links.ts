@@ -106,6 +106,8 @@ export interface KernelRoute extends Pick<RouteChange, 'isByHand'> {
   readonly to: string
   readonly via?: string
   readonly device?: string
+  /** Next hops that share the flows, in place of `via` and `device`. Their links must be up. */
+  readonly hops?: readonly { readonly via: string; readonly device: string }[]
   readonly source?: string
   readonly metric?: number
   readonly mtu?: number
@@ -365,13 +367,14 @@ export class LinkControl {
   }
 
   #route(route: KernelRoute, indexOf = (device: string): number => this.get(device).index): RouteChange {
-    const { to, via, device, source, ...rest } = route
+    const { to, via, device, hops, source, ...rest } = route
     return {
       ...rest,
       to: knownPrefix(to),
       ...(via === undefined ? {} : { via: knownAddress(via) }),
       ...(source === undefined ? {} : { source: knownAddress(source) }),
       ...(device === undefined ? {} : { link: indexOf(device) }),
+      ...(hops && { hops: hops.map(hop => ({ via: knownAddress(hop.via), link: indexOf(hop.device) })) }),
     }
   }
 

@@ -296,11 +296,25 @@ export interface RouteChange {
   readonly via?: Uint8Array
   /** Index of the link; needed without `via`. */
   readonly link?: number
+  /** Next hops that share the flows, in place of `via` and `link`. */
+  readonly hops?: readonly { readonly via: Uint8Array; readonly link: number }[]
   readonly source?: Uint8Array
   readonly metric?: number
   readonly mtu?: number
   /** Marks the route as `ip route add` does, with the protocol `boot` in place of `static`. */
   readonly isByHand?: boolean
+}
+
+/** A `struct rtnexthop`, followed by its gateway as an attribute. */
+function encodeHop({ via, link }: NonNullable<RouteChange['hops']>[number]): Uint8Array {
+  const bytes = new Uint8Array(RTNH_SIZE + 4 + via.length)
+  const view = viewOf(bytes)
+  view.setUint16(0, bytes.length, LITTLE_ENDIAN)
+  view.setInt32(4, link, LITTLE_ENDIAN)
+  view.setUint16(RTNH_SIZE, 4 + via.length, LITTLE_ENDIAN)
+  view.setUint16(RTNH_SIZE + 2, RTA_GATEWAY, LITTLE_ENDIAN)
+  bytes.set(via, RTNH_SIZE + 4)
+  return bytes
 }
 
 export function encodeRoute(
@@ -325,6 +339,7 @@ export function encodeRoute(
   if (table !== undefined) writer.u32(RTA_TABLE, table)
   if (route.via !== undefined) writer.bytes(RTA_GATEWAY, route.via)
   if (route.link !== undefined) writer.u32(RTA_OIF, route.link)
+  if (route.hops !== undefined) writer.bytes(RTA_MULTIPATH, Buffer.concat(route.hops.map(encodeHop)))
   if (route.source !== undefined) writer.bytes(RTA_PREFSRC, route.source)
   if (metric !== undefined) writer.u32(RTA_PRIORITY, metric)
   if (mtu !== undefined) writer.nested(RTA_METRICS, metrics => metrics.u32(RTAX_MTU, mtu))
@@ -333,7 +348,8 @@ export function encodeRoute(
 
 /** @param replace - replace a route with the same destination and metric */
 export function encodeRouteAdd(sequence: number, route: RouteChange, replace = false): Uint8Array {
-  const scope = route.via === undefined && route.to.address.length === 4 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE
+  const isOnLink = route.via === undefined && route.hops === undefined
+  const scope = isOnLink && route.to.address.length === 4 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE
   const flags = NLM_F_CREATE | (replace ? NLM_F_REPLACE : NLM_F_EXCL)
   return encodeRoute(RTM_NEWROUTE, flags, scope, sequence, route)
 }

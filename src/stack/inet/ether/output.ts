@@ -51,6 +51,9 @@ function outputByRoute(ether: Ether, mp: Mblk, version: 4 | 6): void {
   const at = findDestination(ether.ip, mp, version)
   const isHere = interfaces[destinations.table[at + DEST_INTERFACE]!] === ether.link
   mp.nextHop = isHere ? nextHopOf(destinations.table, at) : 0
+  const shared = isHere ? null : destinations.sharedAt(at)
+  if (shared !== null)
+    for (const { route } of shared) if (route.interface === ether.link) mp.nextHop = route.nextHop
   packetOutput(ether, mp)
 }
 

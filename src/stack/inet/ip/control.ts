@@ -382,13 +382,14 @@ export function isBroadcast(ip: Ip, address: IpAddress): boolean {
   return ip.addresses.kindOf(...address.words) === KIND_BROADCAST
 }
 
-/** Describes all routes, or the one that an address takes. @throws StackError `ERR_BAD_ADDRESS` */
+/** Describes all routes, or those that an address takes. @throws StackError `ERR_BAD_ADDRESS` */
 export function describeRoutes(ip: Ip, to?: string): Record<string, unknown>[] {
   if (to === undefined) return ip.routes.all.map(describeRoute)
   const { address } = readPrefix(to)
   const route = ip.routes.find(address.family, address.words, null)
   if (route === null) return []
-  return [{ ...describeRoute(route), ...(isOwnAddress(ip, address) && { type: 'local' }) }]
+  if (isOwnAddress(ip, address)) return [{ ...describeRoute(route), type: 'local' }]
+  return (ip.multipath === null ? [route] : ip.routes.equalTo(route)).map(describeRoute)
 }
 
 /** Whether a route leads to an address, by a link that is up. */

@@ -23,6 +23,7 @@ import { HeaderWalk } from './input/extension-headers.ts'
 import { OutputRequest } from './output/output-request.ts'
 import { PacketAddresses } from './packet-addresses.ts'
 import { Destinations, type RoutingTables } from './routing/destinations.ts'
+import type { Multipath } from './routing/multipath.ts'
 import { PathMtuCache } from './routing/path-mtu.ts'
 import { RouteTable } from './routing/routes.ts'
 import type { Sharing } from './sharing.ts'
@@ -93,6 +94,8 @@ export class Ip implements RoutingTables {
   /** @internal */
   segmentTaker: SegmentTaker | null = null
   forwarding = false
+  /** Null unless equal routes share flows. Set before the first route is added. @internal */
+  multipath: Multipath | null = null
   /** Null unless this node balances load. @internal */
   frontEnd: FrontEnd | null = null
   /** Null unless this node filters packets. @internal */

@@ -75,7 +75,8 @@ export class StraightPath {
     this.local = table[at + DEST_SOURCE + 3]!
     this.mtu = table[at + DEST_MTU]!
     const isLasting = table[at + DEST_KIND] === KIND_UNICAST && table[at + MTU_EXPIRES] === 0
-    const isCommon = isLasting && this.local !== 0 && this.mtu > PATH_MTU_MIN4
+    const isCommon =
+      isLasting && this.local !== 0 && this.mtu > PATH_MTU_MIN4 && destinations.sharedAt(at) === null
     this.out = isCommon ? (interfaces[table[at + DEST_INTERFACE]!] ?? null) : null
   }
 

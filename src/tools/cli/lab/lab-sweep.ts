@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { checkModuleFiles } from '../../../lab/file/module-files.ts'
 import { trialConfigs } from '../../../lab/file/node-check.ts'
+import { equalPathsNote } from '../../../lab/file/routes/equal-paths.ts'
 import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { accessFor, isInside, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
@@ -98,6 +99,8 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
     const done = out.waiting(`checking ${combinationText(combination)}`)
     try {
       const topology = inputs.labOf(combination)
+      const note = first === undefined && !isInside() ? equalPathsNote(topology) : null
+      if (note !== null) out.note(note)
       first ??= topology
       if (topology.mode !== first.mode)
         throw new UsageError('the mode differs', 'run a separate sweep for each mode')

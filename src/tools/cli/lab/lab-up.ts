@@ -1,6 +1,7 @@
 import { readLab } from '../../../lab/file/lab-file.ts'
 import { checkModuleFiles } from '../../../lab/file/module-files.ts'
 import { trialConfigs } from '../../../lab/file/node-check.ts'
+import { equalPathsNote } from '../../../lab/file/routes/equal-paths.ts'
 import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { differenceLines, isHealthy, type LabStatus, labStatus } from '../../../lab/inspect/status.ts'
 import { applyEvent } from '../../../lab/netns/apply-event.ts'
@@ -154,6 +155,8 @@ async function upOrRun(topology: Topology, invocation: Invocation): Promise<numb
   const { args, out, signal } = invocation
   if (!isInside()) await warnOfTrials(topology, invocation)
   if (!isInside()) adviseOnSharing(topology, invocation)
+  const note = isInside() ? null : equalPathsNote(topology)
+  if (note !== null) out.note(note)
   const on = args.string('on')
   if (on !== undefined) return await upOnMachines(on, topology, invocation)
   await checkOwnOptions(args.required('FILE'), topology)

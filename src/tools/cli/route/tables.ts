@@ -1,7 +1,9 @@
 /** The routing tables of stacks and of kernels, behind one interface. */
+import { multipathRoutes } from '../../../lab/netns/multipath-routes.ts'
 import type { RunningLab } from '../../../lab/netns/running-lab.ts'
 import type { RouteConfig } from '../../../node/config/schema.ts'
 import type { ControlClient } from '../../../node/control/client.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 
 /** A route, with the fields that `node status --json` gives it. */
 export interface ShownRoute {
@@ -55,6 +57,20 @@ export const kernelTable = (lab: RunningLab, node: string): RouteSource => ({
       ...(metric && { metric }),
       isByHand: true,
     }
-    lab.links(node, control => (op === 'add' ? control.addRoute(route) : control.removeRoute(route)))
+    lab.links(node, control => {
+      if (op === 'add') return control.addRoute(route)
+      const hops = control.routes().filter(one => one.isMain && one.to === to && one.metric === (metric ?? 0))
+      // Linux removes an IPv4 route with several next hops only as a whole.
+      const others = multipathRoutes(hops)
+        .flat()
+        .filter(one => one.via !== via || one.device !== link)
+      if (others.length === 0) return control.removeRoute(route)
+      const kept = control.list().filter(({ name, up }) => up && others.some(({ device }) => device === name))
+      if (others.some(({ device }) => device === link) || kept.length === 0)
+        throw new StackError('ERR_NOT_SUPPORTED', `cannot remove this one of the next hops to ${to}`, {
+          hint: 'use "ip route replace" in "putnext lab exec"',
+        })
+      control.restoreRoute(others[0]!.message, new Set(kept.map(({ index }) => index)))
+    })
   },
 })

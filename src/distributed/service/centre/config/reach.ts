@@ -8,7 +8,7 @@ import { type ConfigResolver, cached, type NodeValues } from './resolver.ts'
 import { editsBetween, isTree, keyText, parseKey, startsWith, type ValueTree, withValue } from './tree.ts'
 
 /** Keys that are checked against each other. No other key is checked against links and routes. */
-const NETWORK_KEYS = ['kind', 'links', 'routes', 'forwarding', 'autopush']
+const NETWORK_KEYS = ['kind', 'links', 'routes', 'forwarding', 'multipath', 'autopush']
 /** Keys that differ from node to node. They matter for the check of a change only if it has them, or is of the network. */
 const PER_NODE_KEYS = ['name', 'links', 'routes', 'hosts', 'centre', 'control', 'seed', 'power']
 /** Number of checked files after which the centre first does its other work. */

@@ -59,8 +59,10 @@ export function forward(
     return drop(ip, front, 'offload-mismatch')
   const { table } = ip.destinations
   const at = findDestination(ip, front, family)
-  const out = ip.interfaces[table[at + DEST_INTERFACE]!] ?? null
-  const nextHop = nextHopOf(table, at)
+  const shared = ip.destinations.sharedAt(at)
+  const route = shared === null ? null : ip.multipath!.forPacket(shared, front, family, headerBytes)
+  const out = route === null ? (ip.interfaces[table[at + DEST_INTERFACE]!] ?? null) : route.interface
+  const nextHop = route === null ? nextHopOf(table, at) : route.nextHop
   if (!mayPass(ip, front, family, headerBytes, size, out, false, from)) return
   if (ip.filter !== null && !ip.filter.forward(front, size, from, out!)) return
   const writable = makeWritable(front, headerBytes)

@@ -116,7 +116,10 @@ export function output(ip: Ip, q: AnyQueue, mp: Mblk): boolean {
   const kind = table[at + DEST_KIND]!
   const kindError = checkKind(kind, request.family, flags)
   if (kindError !== 0) return refuse(ip, q, mp, kindError, 0)
-  const out = ip.interfaces[table[at + DEST_INTERFACE]!]
+  const shared = ip.destinations.sharedAt(at)
+  const route = shared === null ? null : ip.multipath!.forRequest(shared, request, data)
+  const out = route === null ? ip.interfaces[table[at + DEST_INTERFACE]!] : route.interface
+  request.nextHop = route === null ? nextHopOf(table, at) : route.nextHop
   if (out === undefined || out === null || !out.up)
     return refuse(ip, q, mp, kind === KIND_BROADCAST ? ERROR_NET_UNREACHABLE : ERROR_HOST_UNREACHABLE, 0)
   if (!canputnext(out.out)) return false
@@ -203,7 +206,6 @@ function takePath(ip: Ip, at: number, out: IpInterface): boolean {
   const { request, destinations } = ip
   const { table } = destinations
   table[at + DEST_HOP]! |= SENT
-  request.nextHop = nextHopOf(table, at)
   request.id = table[at + DEST_ID]! & 0xffff
   table[at + DEST_ID] = request.id + request.segments
   const source3 = table[at + DEST_SOURCE + 3]!

@@ -12,6 +12,7 @@ import {
   isMapped,
   MAPPED_WORD,
 } from '../../../base/address/address.ts'
+import { SELF_LINK } from '../../../base/address/hosts.ts'
 import { hasZone, LINK_LOCAL_WORD } from '../../../base/address/zone.ts'
 import type { Random } from '../../../base/prng.ts'
 import { callGuarded } from '../../../base/rethrow.ts'
@@ -30,8 +31,9 @@ import {
 } from '../addresses/addresses.ts'
 import type { GroupTable } from '../addresses/groups.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
+import type { EqualRoutes, Multipath } from './multipath.ts'
 import type { PathMtuCache } from './path-mtu.ts'
-import type { RouteTable } from './routes.ts'
+import type { PlacedRoute, RouteTable } from './routes.ts'
 import { selectSource } from './source-selection.ts'
 
 const ENTRIES = 4_096
@@ -75,6 +77,7 @@ export interface RoutingTables {
   /** The link that stands for all others in broadcasts, if any. */
   readonly lan: IpInterface | null
   readonly forwarding: boolean
+  readonly multipath: Multipath | null
   readonly random: Random
   nowSeconds(): number
 }
@@ -103,6 +106,9 @@ export class Destinations {
   /** The next hop that {@link way} found. */
   private hop = 0
   private gateway: AddressWords | null = null
+  /** With multipath: the routes of each entry that has several, and those equal to each route that was found. */
+  private readonly shared = new Map<number, EqualRoutes | null>()
+  private readonly equals = new Map<PlacedRoute, EqualRoutes | null>()
   /** The addresses of {@link noteInput4}, and the generation in which they were looked up. */
   private inputSource = 0
   private inputDestination = 0
@@ -132,6 +138,7 @@ export class Destinations {
   invalidate(): void {
     this.generation = (this.generation + 1) | 0 || 1
     this.edits++
+    this.equals.clear()
     for (const watcher of this.watchers) callGuarded(watcher)
   }
 
@@ -159,6 +166,14 @@ export class Destinations {
 
   find4(word: number): number {
     return this.find(0, 0, MAPPED_WORD, word, 0)
+  }
+
+  /**
+   * The routes that share the flows to an entry's address; null if there is only one. The entry itself holds one of
+   * them, for packets that belong to no flow, and the lowest MTU of all.
+   */
+  sharedAt(at: number): EqualRoutes | null {
+    return this.tables.multipath === null ? null : (this.shared.get(at) ?? null)
   }
 
   /** Remembers that IPv4 packets with these addresses come from another host, and are for this one. */
@@ -258,6 +273,7 @@ export class Destinations {
     table[at + MTU_EXPIRES] = 0
     table.fill(0, at + DEST_SOURCE, at + DEST_ID)
     table[at + DEST_ID] = tables.random.int32() & 0xffff
+    if (tables.multipath !== null) this.shared.set(at, null)
     const { wanted } = this
     const zone = hasZone(w0) ? w1 : 0
     wanted[0] = w0
@@ -272,7 +288,7 @@ export class Destinations {
     }
     const family: Family = isMapped(w0, w1, w2) ? 4 : 6
     const kind = this.kindOf(w0, w0 === LINK_LOCAL_WORD ? w1 : wanted[1], w2, w3, scope)
-    const out = this.way(kind, family, scope === 0 && link !== null ? link.index : scope)
+    const out = this.way(at, kind, family, scope === 0 && link !== null ? link.index : scope)
     table[at + DEST_HOP] = this.hop << 1
     const unrouted = w0 === LINK_LOCAL_WORD ? KIND_UNREACHABLE : this.unrouted
     table[at + DEST_KIND] = kind === KIND_UNICAST && out === null ? unrouted : kind
@@ -295,7 +311,7 @@ export class Destinations {
   }
 
   /** Finds the outgoing interface for `wanted`, or null. */
-  private way(kind: number, family: Family, scope: number): IpInterface | null {
+  private way(at: number, kind: number, family: Family, scope: number): IpInterface | null {
     const { tables, wanted } = this
     this.hop = kind === KIND_BROADCAST ? NEXT_HOP_ALL : 0
     this.gateway = null
@@ -306,8 +322,10 @@ export class Destinations {
       case KIND_LOOPBACK:
         return tables.loopback
       case KIND_UNICAST: {
-        const route = tables.routes.find(family, wanted, only)
-        if (route === null) return null
+        const best = tables.routes.find(family, wanted, only)
+        if (best === null) return null
+        const route =
+          tables.multipath === null || only !== null ? best : this.share(at, best, tables.multipath)
         this.hop = route.nextHop
         this.gateway = route.gateway?.words ?? null
         return route.interface
@@ -324,6 +342,24 @@ export class Destinations {
       default:
         return null
     }
+  }
+
+  /** Notes the routes that are as good as `best`. @returns the one for the entry itself */
+  private share(at: number, best: PlacedRoute, multipath: Multipath): PlacedRoute {
+    let routes = this.equals.get(best)
+    if (routes === undefined) {
+      const equal = this.tables.routes.equalTo(best)
+      routes = equal.length > 1 ? multipath.share(equal) : null
+      this.equals.set(best, routes)
+    }
+    this.shared.set(at, routes)
+    return routes === null ? best : multipath.choose(routes, this.wanted[2] ^ this.wanted[3])
+  }
+
+  /** The link with the node's own addresses. Answers to these can take any path, unlike those to a link's address. */
+  private selfLink(): IpInterface | null {
+    for (const each of this.tables.interfaces) if (each?.name === SELF_LINK) return each
+    return null
   }
 
   /** The interface for 255.255.255.255 if none is given and no route leads there: there must be just one link. */
@@ -347,12 +383,17 @@ export class Destinations {
   private fillPath(at: number, family: Family, out: IpInterface): void {
     const { table, tables, wanted } = this
     const w1 = table[at + ADDRESS + 1]!
+    const shared = this.sharedAt(at)
+    if (shared !== null)
+      for (const { route } of shared)
+        table[at + DEST_MTU] = Math.min(table[at + DEST_MTU]!, route.interface.mtuOf(family))
     const known = tables.pathMtu.find(wanted[0], w1, wanted[2], wanted[3], tables.nowSeconds())
-    if (known >= 0 && tables.pathMtu.mtu(known) < out.mtuOf(family)) {
+    if (known >= 0 && tables.pathMtu.mtu(known) < table[at + DEST_MTU]!) {
       table[at + DEST_MTU] = tables.pathMtu.mtu(known)
       table[at + MTU_EXPIRES] = tables.pathMtu.expiresAt(known)
     }
-    const source = selectSource(tables.addresses.all, family, wanted, out, this.gateway)
+    const home = shared === null ? out : (this.selfLink() ?? out)
+    const source = selectSource(tables.addresses.all, family, wanted, home, this.gateway)
     if (source === null) return
     const { words } = source.prefix.address
     for (let i = 0; i < 4; i++) table[at + DEST_SOURCE + i] = words[i]!

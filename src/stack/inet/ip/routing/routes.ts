@@ -133,17 +133,34 @@ export class RouteTable {
     let dead: PlacedRoute | null = null
     for (const route of this.list) {
       const { prefix, interface: out } = route
-      if (prefix.address.family !== family || !out.up) continue
+      if (prefix.address.family !== family || !carries(out, family)) continue
       if (only !== null && out !== only) continue
-      // RFC 8200 §5: a link that cannot carry 1280 bytes cannot carry IPv6.
-      if (family === 6 && out.mtu < IPV6_MTU_MIN) continue
       if (!covers(prefix, words) || (dead !== null && !canReplace(route, dead))) continue
       if (route.failure === 0) return route
       if (dead === null || route.failure < dead.failure) dead = route
     }
     return dead
   }
+
+  /** The usable static routes with the prefix and metric of one that {@link find} returned, that one included. */
+  equalTo(best: PlacedRoute): PlacedRoute[] {
+    const isShared = ({ origin, failure }: PlacedRoute): boolean => origin === 'static' && failure === 0
+    if (!isShared(best)) return [best]
+    const { family, words } = best.prefix.address
+    return this.list.filter(
+      route =>
+        rank(route, best) === 0 &&
+        route.prefix.address.family === family &&
+        covers(route.prefix, words) &&
+        isShared(route) &&
+        carries(route.interface, family),
+    )
+  }
 }
+
+/** RFC 8200 §5: a link that cannot carry 1280 bytes cannot carry IPv6. */
+const carries = (out: IpInterface, family: Family): boolean =>
+  out.up && (family === 4 || out.mtu >= IPV6_MTU_MIN)
 
 /**
  * Whether `other` can replace `route`. It must have the same prefix, or packets could reach a network that they are not
