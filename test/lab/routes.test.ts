@@ -54,6 +54,33 @@ describe.skipIf(reason !== '').concurrent(titled('routes in namespaces', reason)
     state.remove()
   })
 
+  it.each([
+    ['fixed', ''],
+    ['moving', 'routing: shortest'],
+  ])("multipath: the kernel's %s routes lose and regain each next hop", async (name, routing) => {
+    const nodes = 'defaults: {node: {kind: linux}}\nnodes: {a: , b: }'
+    const links = 'links: [a:x -- b:x, a:y -- b:y, a:z -- b:z]'
+    const lab = await up(name, `multipath: true\n${routing}\n${nodes}\n${links}`)
+    const set = (state: 'up' | 'down', ...indexes: number[]): void => {
+      for (const i of indexes) setLink(lab, lab.topology.links[i]!.name, state)
+    }
+    const uses = async (devices: string): Promise<void> => {
+      for (const address of lab.topology.nodes[1]!.addresses) {
+        const hops = () => lab.links('a', control => control.routes(address.split('/')[0]))
+        const usable = () => hops().flatMap(({ usable, device }) => (usable ? device : []))
+        await slowly(() => usable().sort().join('') === devices, `${address} by ${devices}`)
+      }
+    }
+    await uses('xyz')
+    set('down', 0)
+    await uses('yz')
+    set('down', 1, 2)
+    set('up', 1)
+    await uses('y')
+    set('up', 0, 2)
+    await uses('xyz')
+  })
+
   it.skipIf(noFrr !== '')(titled('FRR: a download goes on when the main link is cut', noFrr), async () => {
     const left = (): string[] => (existsSync('/var/tmp/frr') ? readdirSync('/var/tmp/frr') : [])
     const before = left()
