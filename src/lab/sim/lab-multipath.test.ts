@@ -33,12 +33,16 @@ describe('a lab with multipath', () => {
   ])('with "%s", goes around a cut of %s', async (routing, link) => {
     const text = `${routing}\n${SHARED}`
     const cut = { ...lab(text), outage: { down: [link], partition: null, dead: [] } }
-    const devices = routesOf(cut, nodeOf(cut, 'l')).flatMap(({ to, device }) => (to === '10.77.8.0/24' ? device : []))
+    const devices = routesOf(cut, nodeOf(cut, 'l')).flatMap(({ to, device }) =>
+      to === '10.77.8.0/24' ? device : [],
+    )
     expect(devices).toEqual(['eth2', 'eth3', 'eth4'])
   })
 
   it('counts parallel links, but no dearer one', () => {
-    const two = lab('multipath: true\nnodes: {a: , b: }\nlinks: [a:x -- b:x, a:y -- b:y, {endpoints: [a, b], cost: 2}]')
+    const two = lab(
+      'multipath: true\nnodes: {a: , b: }\nlinks: [a:x -- b:x, a:y -- b:y, {endpoints: [a, b], cost: 2}]',
+    )
     expect(routesOf(two, nodeOf(two, 'a')).map(({ device }) => device)).toEqual(['x', 'y', 'x', 'y'])
   })
 

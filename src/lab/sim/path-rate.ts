@@ -50,7 +50,10 @@ function sharedRate(topology: Topology, from: string, to: string, rateOver: (hop
     if (rates.has(node)) return rates.get(node)!
     if (!paths.has(node)) paths.set(node, new ShortestPaths(topology, node, true))
     const hops = paths.get(node)!.hopsTowards([nodeIndex(topology, to)])
-    rates.set(node, hops.reduce((sum, hop) => sum + Math.min(rateOver(hop), rateFrom(hop.node)), 0))
+    rates.set(
+      node,
+      hops.reduce((sum, hop) => sum + Math.min(rateOver(hop), rateFrom(hop.node)), 0),
+    )
     return rates.get(node)!
   }
   return rateFrom(from)

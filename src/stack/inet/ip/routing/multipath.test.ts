@@ -77,7 +77,10 @@ describe.each([
 
   it('keeps the fragments of a datagram together', () => {
     for (const port of PORTS) {
-      for (const [offset, more] of [[0, true], [16, false]] as const) {
+      for (const [offset, more] of [
+        [0, true],
+        [16, false],
+      ] as const) {
         const part = segment(port + offset, 12)
         const headers = [fragmentHeader(offset, more)]
         fixture.link.bring(
@@ -100,7 +103,12 @@ describe.each([
   })
 
   it('shows all routes to an address, and has the lowest of their MTUs', () => {
-    expect(describeRoutes(fixture.ip, far).map(route => route['interface'])).toEqual(['up0', 'up1', 'up2', 'up3'])
+    expect(describeRoutes(fixture.ip, far).map(route => route['interface'])).toEqual([
+      'up0',
+      'up1',
+      'up2',
+      'up3',
+    ])
     expect(pathMtu(fixture.ip, family, ...parseAddress(far)!.words)).toBe(1497)
   })
 })
