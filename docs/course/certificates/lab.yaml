@@ -5,6 +5,7 @@
 #   putnext course start certificates
 version: 1
 name: certificates
+multipath: false # where two paths cost the same, use the first
 mode: sim
 trust: true
 

@@ -13,6 +13,7 @@
 #   putnext lab down machines
 version: 1
 name: machines
+multipath: false # where two paths cost the same, use the first
 trust: true
 
 x-stack: &stack

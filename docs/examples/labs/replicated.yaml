@@ -4,6 +4,7 @@
 #   putnext sim run docs/examples/labs/replicated.yaml --seeds 1-100
 version: 1
 name: replicated
+multipath: false # where two paths cost the same, use the first
 mode: sim
 
 defaults:

@@ -4,6 +4,7 @@
 #   putnext sim run docs/examples/labs/stores.yaml --seeds 1-100
 version: 1
 name: stores
+multipath: false # where two paths cost the same, use the first
 mode: sim
 
 defaults:

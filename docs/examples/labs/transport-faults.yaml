@@ -4,6 +4,7 @@
 #   putnext sim run docs/examples/labs/transport-faults.yaml --set FILE=$PWD/mine.ts --set TRANSPORT=mine
 version: 1
 name: stores
+multipath: false # where two paths cost the same, use the first
 mode: sim
 variables: { FILE: ../modules/selective-repeat.ts, TRANSPORT: sr }
 

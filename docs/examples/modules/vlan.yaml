@@ -2,6 +2,7 @@
 # The lab of docs/reference/drivers.md: two VLANs on one trunk between n1 and n2.
 version: 1
 name: vlan
+multipath: false # where two paths cost the same, use the first
 ethernet: true
 
 nodes:

@@ -20,7 +20,7 @@ export const routesSchema = v.pipe(
 
 export const multipathSchema = v.pipe(
   v.optional(v.boolean()),
-  v.description('Spread flows over paths of equal cost (ECMP). By default, the lab uses one of them'),
+  v.description('Spread flows over paths of equal cost, which is known as ECMP (false)'),
 )
 
 export const routingSchema = v.pipe(

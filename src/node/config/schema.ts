@@ -479,9 +479,7 @@ const keysBeforeServices = {
   forwarding: v.pipe(v.optional(v.boolean(), false), described('Forward packets as a router (RFC 1812)')),
   multipath: v.pipe(
     v.optional(v.boolean()),
-    described(
-      'Spread flows over routes with the same prefix and metric (ECMP). By default, the first one is used',
-    ),
+    described('Spread flows over routes with the same prefix and metric, which is known as ECMP (false)'),
   ),
   filter: v.optional(filterSchema),
 }
