@@ -12,7 +12,7 @@ name: leaf-spine
 variables: { multipath: true }
 multipath: $multipath
 
-nodes: { a: , left: , s1..4: , right: , b: }
+nodes: { a, left, s1..4, right, b }
 
 links:
   - a -- left

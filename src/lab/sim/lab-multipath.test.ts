@@ -17,7 +17,7 @@ const SHARED = `multipath: true\n${SPINES}`
 async function share(text: string, pair = 'a b', seed = 1, ...events: string[]): Promise<number> {
   const all = [...events, `at 1s: flows ${pair} count=64 for=3s`]
   const { flows } = await simulateLab(lab(`${text}\nevents: [${all}]`, seed), { seconds: 5 })
-  return flows[0]!.bitsPerSecond / 4e6
+  return flows[0]!.bitsPerSecond! / 4e6
 }
 
 describe('a lab with multipath', () => {

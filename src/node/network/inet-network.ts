@@ -7,13 +7,11 @@ import type { RuleFilter } from '../../stack/inet/filter/filter.ts'
 import type { RouteOptions } from '../../stack/inet/ip/control.ts'
 import { fragmentMemory } from '../../stack/inet/ip/fragments/reassembly.ts'
 import type { IpOptions } from '../../stack/inet/ip/ip.ts'
-import { Multipath } from '../../stack/inet/ip/routing/multipath.ts'
 import { InetStack, type StackView } from '../../stack/inet/stack.ts'
 import type { ConnectionMirror } from '../../stack/inet/tcp/tables/demux.ts'
 import type { ListenOptions, StreamListener, StreamSocket } from '../../stack/socket/stream-listener.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
-import { protocolHosts } from '../../stack/transport/custom.ts'
 import { checkForwarding } from '../../stack/transport/rpc-transport.ts'
 import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 import type { AddressLink } from '../base/address-link.ts'
@@ -58,11 +56,7 @@ export class InetNetwork implements Network {
     const { congestion: _, ...tcp } = config.tcp
     this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp, replace: config.replace })
     this.stack.setForwarding(config.forwarding)
-    if (config.multipath)
-      this.stack.ip.multipath = new Multipath(
-        seedOf(config.seed ?? 0, config.name),
-        protocolHosts.get(runtime)?.withPorts,
-      )
+    if (config.multipath) this.stack.useMultipath(seedOf(config.seed ?? 0, config.name))
     this.ports = Switch === undefined ? null : new Switch(runtime)
     const { ttl, icmpErrorsPerSecond: perSecond } = config.limits
     if (ttl !== undefined) this.stack.setHopLimit(ttl)

@@ -67,6 +67,7 @@ import {
 import type { Ip, IpOptions } from './ip/ip.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { lowerPathMtu } from './ip/routing/lower-path-mtu.ts'
+import { Multipath } from './ip/routing/multipath.ts'
 import type { PlacedRoute } from './ip/routing/routes.ts'
 import { StraightPath } from './ip/straight-path.ts'
 import type { MailMemory } from './share/mail.ts'
@@ -299,6 +300,12 @@ export class InetStack {
   /** Removes a route, given as for {@link addRoute}. */
   removeRoute(route: RouteOptions): void {
     removeRoute(this.ip, route)
+  }
+
+  /** Makes static routes with the same prefix and metric share flows. @internal */
+  useMultipath(salt: number): void {
+    this.ip.multipath = new Multipath(salt, protocolHosts.get(this.runtime)?.withPorts)
+    this.ip.destinations.invalidate()
   }
 
   /** Enables or disables IP forwarding. Off by default. */

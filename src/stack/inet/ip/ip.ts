@@ -94,7 +94,7 @@ export class Ip implements RoutingTables {
   /** @internal */
   segmentTaker: SegmentTaker | null = null
   forwarding = false
-  /** Null unless equal routes share flows. Set before the first route is added. @internal */
+  /** Null unless equal routes share flows. @internal */
   multipath: Multipath | null = null
   /** Null unless this node balances load. @internal */
   frontEnd: FrontEnd | null = null
