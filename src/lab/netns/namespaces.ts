@@ -241,7 +241,7 @@ export async function makePieces(
  * are known to be free, and skipped it.
  */
 const detectDuplicates = (site: NamespaceSite, { namespace, interface: device }: CableEnd): void =>
-  setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)
+  void setIfThere(site, netnsPath(namespace, site.directory), `net/ipv6/conf/${device}/accept_dad`, 1)
 
 /** Removes a piece, if it still exists. A namespace's processes must have ended first. */
 export function removePiece(site: NamespaceSite, piece: LabPiece): void {
