@@ -38,6 +38,10 @@ export function ailmentsOf(status: LabStatus): Ailment[] {
   return found
 }
 
+export function isHealthy(status: LabStatus): boolean {
+  return ailmentsOf(status).length === 0
+}
+
 /** @param when - such as `after the measurement` */
 export const ailmentDeviation = (
   { cause: _, text, ...where }: Ailment,

@@ -15,9 +15,10 @@ import { RunningLab } from '../netns/running-lab.ts'
 import { Journal } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { agentSocket } from '../state/launcher-state.ts'
+import { isHealthy } from './ill-health.ts'
 import type { MachineRequest } from './machine-request.ts'
 import { applyToMachines, spreadPing, spreadStatus } from './spread.ts'
-import { isHealthy, type LabStatus } from './status.ts'
+import type { LabStatus } from './status.ts'
 
 const FILE = `version: 1
 name: big

@@ -42,7 +42,6 @@ import {
   type Topology,
 } from '../topology/topology.ts'
 import { askFailedModules, type LabFailure } from './failed-modules.ts'
-import { ailmentsOf } from './ill-health.ts'
 import { type MachineStatus, machineStatus } from './machine-status.ts'
 import { askQueueFaults } from './queue-faults.ts'
 import { cableSilence, nodeSilence, sharedProblem } from './silence.ts'
@@ -326,10 +325,6 @@ export async function inprocStatus(directory: LabDirectory, topology: Topology):
   const status = await statusOf(topology, await Promise.all(asked), state, () => true)
   const verdict = await askInprocVerdict(directory, CONTROL_TIMEOUT_MS)
   return { ...status, ...(await askModuleFaults(directory, topology, status)), verdict }
-}
-
-export function isHealthy(status: LabStatus): boolean {
-  return ailmentsOf(status).length === 0
 }
 
 export function differenceLines({

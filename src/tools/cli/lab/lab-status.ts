@@ -2,8 +2,9 @@
 
 import { reportIfSlow } from '../../../lab/base/waiting.ts'
 import { labFailureHint, labFailureText } from '../../../lab/inspect/failed-modules.ts'
+import { isHealthy } from '../../../lab/inspect/ill-health.ts'
 import { machineLines } from '../../../lab/inspect/machine-status.ts'
-import { differenceLines, impairmentText, isHealthy, type LabStatus } from '../../../lab/inspect/status.ts'
+import { differenceLines, impairmentText, type LabStatus } from '../../../lab/inspect/status.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { noSuchLab } from '../../../lab/netns/running-lab.ts'
 import { foreignLabs, knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
