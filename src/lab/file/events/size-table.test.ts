@@ -73,6 +73,7 @@ describe('a table of sizes', () => {
     ['10 pkts 1', 'web.txt:1: the sizes count "pkts"'],
     ['# size (1000 bytes) cdf\n10 1', 'web.txt:1: "1000 bytes" is not a unit'],
     ['# CDF, sizes in KB\n1 0\n100 1', 'web.txt:1: this may be a title'],
+    ...['NaN 0', '#DIV/0!,0', 'size,cdf\nabout 5,0'].map(top => [`${top}\n10,1`, 'not a size and a share']),
     ['Mb,cdf\n10,1', 'web.txt:1: "Mb" may be bits or bytes'],
     ['size (x1000),cdf\n10,1', 'web.txt:1: "x1000" is not a unit'],
     ['# in units of 100 bytes\n10 1', 'web.txt:1: "100 bytes" is not a unit'],

@@ -27,6 +27,9 @@ const NUMBER = String.raw`(?:\d+,\d+|\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?`
 const SIZE = new RegExp(`^(${NUMBER})([a-z]*)$`, 'i')
 const SHARE = new RegExp(`^(${NUMBER})(%?)$`, 'i')
 const GROUPED = /^[1-9]\d{0,2}([.,'’_\s])\d{3}(?:\1\d{3})*(?:(?!\1)[.,]\d+)?[a-z]*$/i
+/** Stands where a program had no number. Such a line is neither a title nor a comment. */
+const NO_NUMBER =
+  /^[\s"]*(?:nan|inf(?:inity)?|n\/?a|null|#(?:DIV\/0!|N\/A|VALUE!|REF!|NUM!|NAME\?))"?[\s,;]+"?[\d.]/i
 const MARKS: Readonly<Record<string, string>> = { '.': 'point', ',': 'comma' }
 
 interface Row {
@@ -72,6 +75,7 @@ function linesOf(content: string): { rows: Row[]; remarks: Remark[] } {
   for (const [i, whole] of content.split(/\r?\n/).entries()) {
     const [line, end] = [i + 1, whole.search(/#|\/\/|$/)]
     const [text, comment] = [whole.slice(0, end).trim(), whole.slice(end).replace(/^[#/\s]+/, '')]
+    if (NO_NUMBER.test(whole)) throw new Mistake({ line }, `not a size and a share: ${FORMAT}`)
     if (comment !== '' && remarks.length < 2 * POINTS_MAX)
       remarks.push({ line, text: comment.slice(0, LINE_MAX).trim(), isComment: true })
     if (!/[^\s,;"]/.test(text)) continue
@@ -229,6 +233,14 @@ function parseTable(content: string): SizeTable {
   if (header === null) checkWidth(rows)
   else if (isNotCumulative(header.names[header.share]!))
     throw new Mistake(header, `the column "${header.names[header.share]}" is not cumulative, but ${FORMAT}`)
+  const stray = remarks.find(
+    ({ line, text, isComment }) =>
+      header?.isComment === false &&
+      line > header.line &&
+      !isComment &&
+      SHARE.test(cellsOf(text)[header.share] ?? ''),
+  )
+  if (stray !== undefined) throw new Mistake(stray, `not a size and a share: ${FORMAT}`)
   const unitBytes = unitOf(remarks, header, rows[0]!.line)
   const sizes = sizesOf(rows, header?.size ?? 0, unitBytes)
   const fall = sizes.findIndex((bytes, i) => bytes < sizes[i - 1]!)
