@@ -74,7 +74,7 @@ events:
   - at 950ms: impair a--b delay=1500ms
   - at 1950ms: cut a--c
 `
-  const [slow, cut] = (await simulateLab(parseLab('bloat.yaml', text))).traffic
+  const [slow, cut] = (await simulateLab(parseLab('bloat.yaml', text), { seconds: 4 })).traffic
   expect(slow).toMatchObject({ sent: 40, answered: 10, late: 30, p50Ms: 3_000 })
   expect(trafficLine(slow!).text).toContain('10 of 40 answered in time, and 30 after the timeout of 1 s')
   expect(cut).toMatchObject({ sent: 40, answered: 20, late: 0 })
