@@ -174,6 +174,14 @@ export class AskedLinks {
     }
   }
 
+  /** The figures so far, of the processes that answer. */
+  async peek(): Promise<LinkReport[]> {
+    const readings = (await this.read()).flatMap(([process, runs]) =>
+      (runs ?? []).map(uses => ({ process, uses })),
+    )
+    return linkReports(this.topology, readings)
+  }
+
   async end(): Promise<LinkReport[]> {
     const readings: ProcessUse[] = []
     for (const [process, runs] of (await this.period.end()) ?? []) {

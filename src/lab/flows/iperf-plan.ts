@@ -9,6 +9,7 @@ import { congestionNamed } from '../../stack/transport/congestion/controls.ts'
 import { rulesOf } from '../file/events/actions.ts'
 import type { LabFlow } from '../player/flow-names.ts'
 import type { LabEvent } from '../topology/topology.ts'
+import type { FlowLimit } from './reports.ts'
 
 export interface IperfFigures {
   /** Time in which the receiver got `received` bytes. */
@@ -27,6 +28,8 @@ export interface IperfFigures {
   /** When it sent its SYN or its first datagram, and when its first data arrived, in ms; null if iperf3 ran it. */
   readonly startMs: number | null
   readonly firstDataMs: number | null
+  /** Null unless the test used TCP. */
+  readonly limit: FlowLimit | null
 }
 
 /** A test has either its figures, or the reason why it failed. */
@@ -53,6 +56,7 @@ const NO_FIGURES = {
   isCapped: null,
   startMs: null,
   firstDataMs: null,
+  limit: null,
 }
 
 /** Timeout for the server's reply in each step, in ms. The last one waits behind a full queue. */
@@ -105,6 +109,7 @@ export function iperfFigures(end: EndLine, { congestion }: TestParameters): Iper
     isCapped: false,
     startMs: null,
     firstDataMs: null,
+    limit: null,
   }
 }
 

@@ -23,6 +23,14 @@ export function lateBeginning(lateUs: number, forUs: number | null): Lateness | 
   return { kind: 'late', count: 1, unit: 'event', text, remedy: 'give it a later time than those events' }
 }
 
+/** A workload waits for its connections. That matters only beside other events. */
+export function lateConnections(lateUs: number, events: number): Lateness | null {
+  if (lateUs <= BEGINNING_US || events < 2) return null
+  const text = `played ${shown(lateUs)} late, because its connections were not open yet`
+  const remedy = 'give it a later time, at least 1 s after the start and after any fault'
+  return { kind: 'late', count: 1, unit: 'event', text, remedy }
+}
+
 /**
  * @param forUs - the duration of flows without a size; null if they have sizes
  * @param isShifted - true if a late flow keeps its whole duration, as that of `iperf` does

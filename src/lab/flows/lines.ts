@@ -5,8 +5,8 @@ import { decimalBytesText } from '../../stack/base/text/size.ts'
 import { flowTitle } from '../player/flow-names.ts'
 import type { ResultLine } from '../player/player.ts'
 import type { RoundTripFigures } from '../player/round-trips.ts'
-import { iperfRemarks } from './iperf-plan.ts'
-import type { FlowResult, RunTotal, WorkloadReport } from './reports.ts'
+import { type IperfFigures, iperfRemarks } from './iperf-plan.ts'
+import type { FlowLimit, FlowResult, RunTotal, WorkloadFigures, WorkloadReport } from './reports.ts'
 
 const rateText = (bitsPerSecond: number): string => `${Number((bitsPerSecond / 1e6).toPrecision(3))} Mbit/s`
 
@@ -18,6 +18,33 @@ function timesText(what: string, times: RoundTripFigures | null): string[] {
   const shown = (ms: number | null): string => (ms === null ? 'unknown' : `${Number(ms.toPrecision(4))} ms`)
   const { meanMs, p50Ms, p99Ms, maxMs } = times
   return [`${what}: mean ${shown(meanMs)}, p50 ${shown(p50Ms)}, p99 ${shown(p99Ms)}, max ${shown(maxMs)}`]
+}
+
+const CAUSES: Readonly<Record<FlowLimit['cause'], string>> = {
+  rate: "a link's rate",
+  loss: 'loss',
+  window: "the receiver's window",
+  program: 'the rate of its writes',
+  'round-trip': 'the round trip',
+  'send-buffer': 'the send buffer',
+  'slow-start': 'slow start',
+  path: 'a path that does not deliver',
+  idle: 'a lack of data',
+  unknown: 'an unknown cause',
+}
+
+/** The end of an `iperf` line. The remark on a capped sender says more than its cause would. */
+export const limitRemark = ({ limit, isCapped }: Pick<IperfFigures, 'limit' | 'isCapped'>): string =>
+  limit === null || isCapped ? '' : `, limited by ${CAUSES[limit.cause]}`
+
+function limitsText({ limits, flows, isCapped }: WorkloadFigures): string[] {
+  if (limits.length === 0 || isCapped) return []
+  if (limits[0]!.flows === flows) return [`limited by ${CAUSES[limits[0]!.cause]}`]
+  return [
+    limits
+      .map(({ cause, flows }, at) => `${flows}${at === 0 ? ' limited' : ''} by ${CAUSES[cause]}`)
+      .join(', '),
+  ]
 }
 
 /** Counts the unfinished flows, and gives their most frequent reason. */
@@ -48,6 +75,7 @@ export function workloadLine(report: WorkloadReport): ResultLine {
     rateText(bitsPerSecond),
     ...(completion === null ? fairness(jainIndex, flows) : []),
     ...(retransmits === null ? [] : [`${retransmits} sent again`]),
+    ...limitsText(report),
   ].join(', ')
   const times = [...timesText('completion', completion), ...timesText('delay', delay)]
   const text = `${title}: ${[head + iperfRemarks(report), ...times].join('; ')}${sizesText(report)}`

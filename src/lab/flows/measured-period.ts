@@ -39,6 +39,11 @@ export class MeasuredPeriod<Reading> {
     }
   }
 
+  /** Reads the meters, and lets them go on. */
+  peek(): Reading {
+    return this.meters.read()
+  }
+
   /** Ends the period now, if a workload still runs. @returns null if there was none */
   end(): Reading | null {
     if (this.running.size > 0) this.last = this.meters.read()

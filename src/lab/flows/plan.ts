@@ -9,6 +9,8 @@ export interface WorkloadPlan {
   readonly settings: FlowSettings
   /** The port of its sinks; null for one of the lab's choice. */
   readonly port: number | null
+  /** The number of connections that stay open for each pair; null if each flow has its own. */
+  readonly connections: number | null
   /** Time for which flows with a size may go on after the last one has started, in ms. */
   readonly timeoutMs: number
 }

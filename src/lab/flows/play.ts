@@ -14,6 +14,8 @@ export interface FlowStage {
   nowUs(): number
   /** Calls back at a time of the lab's clock, in µs. @returns a function that cancels that */
   at(us: number, callback: () => void): () => void
+  /** The time that an order needs to reach a node, in µs. */
+  readonly noticeUs: number
   /** Aborted when the lab ends. Its reason is the error of each workload that is then still running. */
   readonly signal: AbortSignal
 }
@@ -29,6 +31,10 @@ export interface WorkloadPlace {
   /** As in a sink's order. */
   readonly totalFromUs: number
   readonly patienceUs: number
+  /** With connections that stay open: resolves when the workload may begin. */
+  readonly due: Promise<void>
+  /** Called when the beginning is certain. It is later than planned if such connections were not open in time. */
+  onBegin(beginUs: number): void
   /** Called when the sources are done. */
   onSent(): void
   /** Called when the last flow has ended, before the wait for what is still on its way. It may be called again. */
@@ -45,6 +51,9 @@ export interface WorkloadRecords {
   /** True if the lab ended first. */
   readonly isCutShort: boolean
 }
+
+/** Longest time by which a workload waits for its connections, in µs. It covers three SYNs that are lost. */
+const CONNECT_US_MAX = 10_000_000
 
 /** Time since its beginning after which a workload's open flows are given up, in µs. */
 function deadlineUs({ schedule, timeoutMs }: WorkloadPlan): number {
@@ -85,18 +94,44 @@ function hasLanded(
   return isOverdue && sent.every(flow => flow!.isWhole)
 }
 
+/** Waits for the connections that stay open. @returns the time at which all sources can begin together */
+async function whenConnected(
+  stage: FlowStage,
+  { beginUs, due }: WorkloadPlace,
+  sources: readonly Promise<OpenSource>[],
+): Promise<number> {
+  const connecting = sources.map(source =>
+    source.then(({ gate, done }) => Promise.race([gate!.connected(), done])),
+  )
+  let cancel!: () => void
+  const overdue = new Promise<void>(resolve => (cancel = stage.at(beginUs + CONNECT_US_MAX, resolve)))
+  await Promise.race([Promise.allSettled(connecting), overdue])
+  cancel()
+  await due
+  return Math.max(beginUs, Math.round(stage.nowUs()) + stage.noticeUs)
+}
+
+/** The sources close first, so that none of them reports a sink's reset. */
+async function closeEnds(ends: readonly (OpenSink | OpenSource)[]): Promise<void> {
+  await Promise.allSettled(ends.filter(end => !('drain' in end)).map(end => end.close()))
+  await Promise.allSettled(ends.filter(end => 'drain' in end).map(end => end.close()))
+}
+
 /** @throws Error if a sink cannot be opened */
 export async function playWorkload(
   stage: FlowStage,
   plan: WorkloadPlan,
-  { beginUs, port, lenders, capOf, name, onEnded, onSent, totalFromUs, patienceUs }: WorkloadPlace,
+  place: WorkloadPlace,
 ): Promise<WorkloadRecords> {
-  const { senders, receivers, schedule, settings } = plan
+  const { port, lenders, capOf, name, onEnded, onSent, totalFromUs, patienceUs } = place
+  const { senders, receivers, schedule, settings, connections } = plan
+  let { beginUs } = place
   const [sent, received]: [SentFlow[], ReceivedFlow[]] = [[], []]
   const lost = new Map<string, string>()
   const ends: (OpenSink | OpenSource)[] = []
   const lose = (name: string) => (error: Error) => void lost.set(name, error.message)
-  const common = { settings, beginUs, port, naming: { name, isNumbered: schedule.count !== 1 } }
+  const naming = { name, isNumbered: schedule.count !== 1 }
+  const common = { settings, beginUs, port, naming, ...(connections !== null && { connections }) }
   const arrived = countArrivals(plan, onEnded)
   const receive = (flow: ReceivedFlow): void => {
     if (received[flow.id] === undefined) arrived()
@@ -111,12 +146,12 @@ export async function playWorkload(
     return sink
   }
   const addresses = receivers.map(name => stage.addressOf(name))
-  const playSource = async (name: string, sender: number): Promise<void> => {
+  const openSource = async (name: string, sender: number): Promise<OpenSource> => {
     const order = { ...common, schedule, sender, addresses, capBitsPerSecond: capOf(name) }
     const source = await stage.node(name).openSource(order, flow => (sent[flow.id] = flow))
     ends.push(source)
     if (isOver) await source.close()
-    await source.done
+    return source
   }
   let [isOver, isCutShort] = [false, false]
   let giveUp!: () => void
@@ -129,13 +164,26 @@ export async function playWorkload(
   // Node warns of a signal with many listeners, and a lab may have many workloads.
   const signal = AbortSignal.any([stage.signal])
   signal.addEventListener('abort', cutShort)
-  const cancel = stage.at(beginUs + deadlineUs(plan), giveUp)
+  let cancel = (): void => {}
+  const begin = (): void => {
+    place.onBegin(beginUs)
+    cancel = stage.at(beginUs + deadlineUs(plan), giveUp)
+  }
+  if (connections === null) begin()
   try {
     const opening = receivers.map(openSink)
     await Promise.allSettled(opening)
     const sinks = await Promise.all(opening)
     const played = async (): Promise<void> => {
-      await Promise.all(senders.map((name, i) => playSource(name, i).catch(lose(name))))
+      const sources = senders.map(openSource)
+      const done = sources.map((source, i) => source.then(({ done }) => done).catch(lose(senders[i]!)))
+      if (connections !== null) {
+        beginUs = await whenConnected(stage, place, sources)
+        if (isOver) return
+        begin()
+        for (const source of sources) source.then(({ gate }) => gate!.begin(beginUs)).catch(() => {})
+      }
+      await Promise.all(done)
       onEnded()
       onSent()
       if (isOver) return
@@ -147,9 +195,7 @@ export async function playWorkload(
     isOver = true
     cancel()
     signal.removeEventListener('abort', cutShort)
-    // The sources close first, so that none of them reports a sink's reset.
-    await Promise.allSettled(ends.filter(end => !('drain' in end)).map(end => end.close()))
-    await Promise.allSettled(ends.filter(end => 'drain' in end).map(end => end.close()))
+    await closeEnds(ends)
   }
   const records = { beginUs, sent, received, lost }
   return { ...records, isCutShort: isCutShort && !hasLanded(plan, records, stage.nowUs() - patienceUs) }

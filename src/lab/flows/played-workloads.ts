@@ -1,13 +1,19 @@
 /** The events `iperf` and `flows` of one run, and their reports. They are the same in virtual and in real time. */
 
-import { FLOW_BYTES_MIN } from '../../node/flows/orders.ts'
+import type { NoteDeviation } from '../../node/flows/channel-client.ts'
+import { FLOW_BYTES_MIN, LONG_FLOW_BYTES } from '../../node/flows/orders.ts'
 import { meanBytes, planOf } from '../file/events/workload-plan.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import type { FlowNames } from '../player/flow-names.ts'
 import type { PlayerReports } from '../player/player.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
+import { noteDefaults } from './default-buffers.ts'
 import { addedDelayUs, warmedUpUs } from './event-times.ts'
+import { flowLimits } from './flow-limits.ts'
 import { type IperfFigures, type IperfReport, iperfReport } from './iperf-plan.ts'
+import { lateConnections } from './lateness.ts'
+import { LinkReader, type LinksReading } from './link-history.ts'
+import type { LinkReport } from './link-reports.ts'
 import type { MeasuredPeriod } from './measured-period.ts'
 import type { WorkloadPlan } from './plan.ts'
 import { type FlowStage, playWorkload, type WorkloadRecords } from './play.ts'
@@ -20,6 +26,9 @@ export interface WorkloadStage extends FlowStage {
   readonly flowNames: FlowNames
   /** The period of the links' results, on the lab's clock. */
   readonly period: Pick<MeasuredPeriod<unknown>, 'open'>
+  /** The figures of the links in that period so far. */
+  readLinks(): Promise<readonly LinkReport[]>
+  readonly note: NoteDeviation
   /** The limit of a sender whose flows have neither a size nor a rate; omitted where computing takes time. */
   capOf?(plan: WorkloadPlan, sender: string): number
   /** Called when a workload has its records, also if it then fails. */
@@ -36,7 +45,14 @@ const DATAGRAM_BYTES_MAX = 65_507
 const NO_FIGURES: Readonly<Record<keyof WorkloadFigures, null>> = {
   ...{ flows: null, unfinished: null, startMs: null, seconds: null, sent: null, received: null },
   ...{ bitsPerSecond: null, jainIndex: null, retransmits: null, completion: null, delay: null },
-  ...{ lostPercent: null, jitterMs: null, isCapped: null, each: null },
+  ...{ lostPercent: null, jitterMs: null, isCapped: null, limits: null, each: null },
+}
+
+const UNSAMPLED = { cause: 'unknown', text: 'A test of iperf3 is not sampled: use the event flows.' } as const
+
+function hasLongFlows({ schedule: { sizes }, settings }: WorkloadPlan): boolean {
+  const largest = typeof sizes === 'number' ? sizes : sizes?.at(-1)?.[0]
+  return settings.transport === 'tcp' && (largest ?? LONG_FLOW_BYTES) >= LONG_FLOW_BYTES
 }
 
 function sizesOf({ sizes, options }: LabEvent): Pick<WorkloadReport, 'sizes'> {
@@ -53,9 +69,25 @@ export class PlayedWorkloads {
   private readonly tests: Promise<IperfReport>[] = []
   private readonly workloads: Promise<WorkloadReport>[] = []
   private readonly spans: MeasuredSpan[] = []
+  private readonly links: LinkReader
+  /** For each workload that was opened ahead, a function that lets it begin. */
+  private readonly ahead = new Map<LabEvent, () => Promise<WorkloadFigures>>()
 
   constructor(stage: WorkloadStage) {
     this.stage = stage
+    this.links = new LinkReader(stage, () => stage.readLinks())
+  }
+
+  /** Opens the connections of a workload that keeps them. It begins only after {@link flows}. */
+  openAhead(event: LabEvent, beginUs: number): void {
+    let begin!: () => void
+    const due = new Promise<void>(resolve => (begin = resolve))
+    const figures = this.measure(event, beginUs, event.options['name'] ?? event.targets.join('->'), due)
+    figures.catch(() => {})
+    this.ahead.set(event, () => {
+      begin()
+      return figures
+    })
   }
 
   /** @param beginUs - on the lab's clock; it may lie ahead */
@@ -74,7 +106,9 @@ export class PlayedWorkloads {
   /** @param beginUs - on the lab's clock; it may lie ahead */
   flows(event: LabEvent, beginUs: number): Promise<WorkloadReport> {
     const flow = { ...this.flowOf(event), ...sizesOf(event) }
-    const report = this.measure(event, beginUs, flow.name).then(
+    const figures = this.ahead.get(event)?.() ?? this.measure(event, beginUs, flow.name)
+    this.ahead.delete(event)
+    const report = figures.then(
       (figures): WorkloadReport => ({ ...flow, ...figures, failed: null }),
       (error: Error): WorkloadReport => ({ ...flow, ...NO_FIGURES, failed: error.message }),
     )
@@ -94,26 +128,44 @@ export class PlayedWorkloads {
   }
 
   /** @throws Error if the workload has no result */
-  private async measure(event: LabEvent, beginUs: number, name: string): Promise<WorkloadFigures> {
+  private async measure(
+    event: LabEvent,
+    plannedUs: number,
+    name: string,
+    due = Promise.resolve(),
+  ): Promise<WorkloadFigures> {
     const { stage } = this
     const plan = this.fitted(planOf(event, stage.topology))
     const { port, lenders, release } = this.ports.take(event, plan, stage.topology)
     const capOf = (sender: string): number => stage.capOf?.(plan, sender) ?? 0
-    const onEnded = stage.period.open('flows', beginUs, plan.settings.warmupUs)
+    const title = [event.action, ...event.targets].join(' ')
     const { sizes, forUs } = plan.schedule
-    // A paused sender must not stretch the period.
-    const cancel = sizes === null ? stage.at(beginUs + forUs!, onEnded) : () => {}
+    const { warmupUs } = plan.settings
+    let [endPeriod, cancel, endReadings] = [(): void => {}, (): void => {}, (): LinksReading[] => []]
+    const onEnded = (): void => endPeriod()
+    const onBegin = (beginUs: number): void => {
+      endPeriod = stage.period.open('flows', beginUs, warmupUs)
+      // A paused sender must not stretch the period.
+      if (sizes === null) cancel = stage.at(beginUs + forUs!, onEnded)
+      if (hasLongFlows(plan))
+        endReadings = this.links.follow(beginUs + warmupUs, sizes === null ? forUs! - warmupUs : null)
+      const lateness = lateConnections(beginUs - plannedUs, stage.topology.events?.length ?? 0)
+      if (lateness !== null) stage.note({ ...lateness, place: title })
+    }
     const onSent = plan.settings.transport === 'udp' ? release : () => {}
     const times = { totalFromUs: warmedUpUs(stage.topology), patienceUs: addedDelayUs(stage.topology) }
-    const place = { beginUs, port, lenders, capOf, name, onEnded, onSent, ...times }
+    const place = { beginUs: plannedUs, due, port, lenders, capOf, name, onBegin, onEnded, onSent, ...times }
     const records = await playWorkload(stage, plan, place).finally(() => {
       cancel()
+      endReadings()
       onEnded()
       release()
     })
     stage.onRecords?.(event, records)
     if (records.isCutShort) throw stage.signal.reason
-    const { figures, span } = new WorkloadTally(plan, records)
+    const { limits, held } = flowLimits(stage.topology, plan, records, endReadings())
+    noteDefaults(stage.note, title, held, plan, stage.topology)
+    const { figures, span } = new WorkloadTally(plan, records, limits)
     if (figures.flows === 0) throw new Error('no flow started in the measured time: lengthen "for="')
     const isEmpty =
       figures.unfinished === figures.flows && (figures.received === 0 || event.action === 'iperf')
@@ -125,10 +177,10 @@ export class PlayedWorkloads {
   private async ownIperf(event: LabEvent, beginUs: number, name: string): Promise<IperfFigures> {
     const { each, ...figures } = await this.measure(event, beginUs, name)
     const { seconds, sent, received, bitsPerSecond, retransmits, lostPercent, jitterMs, isCapped } = figures
-    const { startMs, firstDataMs } = each[0]!
+    const { startMs, firstDataMs, limit } = each[0]!
     return {
       ...{ seconds, sent, received, bitsPerSecond, retransmits, lostPercent, jitterMs, isCapped },
-      ...{ startMs, firstDataMs },
+      ...{ startMs, firstDataMs, limit },
     }
   }
 
@@ -158,7 +210,7 @@ export class PlayedWorkloads {
       received: bytes,
       rates: [bitsPerSecond],
     })
-    return figures
+    return event.options['udp'] === 'yes' ? figures : { ...figures, limit: UNSAMPLED }
   }
 
   /** Without a size of their own, datagrams are as long as a full TCP segment on the narrowest path, as iperf3's are. */

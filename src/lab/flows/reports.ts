@@ -1,7 +1,15 @@
 /** The results of the event `flows`, and the totals of a run. Moments are in ms, on the clock of the events. */
 
+import type { LimitCause } from '../../node/watch/tcp-limit.ts'
 import type { LabFlow } from '../player/flow-names.ts'
 import type { RoundTripFigures } from '../player/round-trips.ts'
+
+/** What limited a flow, as `putnext connections` says it. */
+export interface FlowLimit {
+  readonly cause: LimitCause
+  /** One sentence, with figures. */
+  readonly text: string
+}
 
 /** One flow of a workload. Flows with a size that start in the warm-up have none. */
 export interface FlowResult {
@@ -10,7 +18,7 @@ export interface FlowResult {
   readonly to: string
   /** Null if it has a duration. */
   readonly sizeBytes: number | null
-  /** When it sent its SYN or its first datagram; null if it never did. */
+  /** When it sent its SYN or its first datagram, or asked for a connection that stays open; null if it never did. */
   readonly startMs: number | null
   /** When its first data arrived; null if none did. */
   readonly firstDataMs: number | null
@@ -23,6 +31,8 @@ export interface FlowResult {
   readonly lostPercent: number | null
   /** The reason why it did not finish; null if it did. */
   readonly unfinished: string | null
+  /** Null unless it is a long flow over TCP. */
+  readonly limit: FlowLimit | null
 }
 
 /** The figures of all flows of one event. */
@@ -51,6 +61,8 @@ export interface WorkloadFigures {
   readonly jitterMs: number | null
   /** True if the simulation's limit for a sender without `rate=` held a flow back. */
   readonly isCapped: boolean
+  /** The causes that limited its long flows, the most frequent first. */
+  readonly limits: readonly { readonly cause: LimitCause; readonly flows: number }[]
   readonly each: readonly FlowResult[]
 }
 

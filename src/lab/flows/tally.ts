@@ -6,7 +6,7 @@ import { jainIndex } from '../base/jain-index.ts'
 import { AnswerTimes, type RoundTripFigures } from '../player/round-trips.ts'
 import type { WorkloadPlan } from './plan.ts'
 import type { WorkloadRecords } from './play.ts'
-import type { FlowResult, RunTotal, WorkloadFigures } from './reports.ts'
+import type { FlowLimit, FlowResult, RunTotal, WorkloadFigures } from './reports.ts'
 
 /** A workload's part in the total of a run. Times are in µs on the lab's clock. */
 export interface MeasuredSpan {
@@ -43,6 +43,13 @@ export function completionFigures(times: readonly (number | null)[]): RoundTripF
 const lostShare = (sent: number, arrived: number): number | null =>
   sent === 0 ? null : (100 * Math.max(0, sent - arrived)) / sent
 
+function countCauses(each: readonly FlowResult[]): WorkloadFigures['limits'] {
+  const counts = new Map<FlowLimit['cause'], number>()
+  for (const { limit } of each)
+    if (limit !== null) counts.set(limit.cause, (counts.get(limit.cause) ?? 0) + 1)
+  return [...counts].map(([cause, flows]) => ({ cause, flows })).sort((one, other) => other.flows - one.flows)
+}
+
 export class WorkloadTally {
   readonly figures: WorkloadFigures
   readonly span: MeasuredSpan
@@ -50,7 +57,7 @@ export class WorkloadTally {
   private readonly records: WorkloadRecords
   private readonly isUdp: boolean
 
-  constructor(plan: WorkloadPlan, records: WorkloadRecords) {
+  constructor(plan: WorkloadPlan, records: WorkloadRecords, limits: ReadonlyMap<number, FlowLimit>) {
     const { schedule, settings } = plan
     this.plan = plan
     this.records = records
@@ -60,7 +67,7 @@ export class WorkloadTally {
     for (const planned of plannedFlows(schedule))
       if (!hasSizes || planned.startUs >= settings.warmupUs)
         seen.push({ planned, sent: records.sent[planned.id], received: records.received[planned.id] })
-    const each = seen.map(flow => this.resultOf(flow))
+    const each = seen.map(flow => this.resultOf(flow, limits.get(flow.planned.id) ?? null))
     const unfinished = sumOf(each, flow => Number(flow.unfinished !== null))
     const received = sumOf(each, flow => flow.received)
     const rates = seen.map(flow => rateOf(flow.received?.bytes ?? 0, this.timeOf(flow)))
@@ -87,6 +94,7 @@ export class WorkloadTally {
       completion: hasSizes ? completionFigures(each.map(flow => flow.completionMs)) : null,
       ...this.datagramFigures(seen),
       isCapped: seen.some(flow => flow.sent?.isCapped),
+      limits: countCauses(each),
       each,
     }
   }
@@ -138,7 +146,7 @@ export class WorkloadTally {
     return received === undefined && hasSent ? 'none of its data arrived' : null
   }
 
-  private resultOf(flow: SeenFlow): FlowResult {
+  private resultOf(flow: SeenFlow, limit: FlowLimit | null): FlowResult {
     const { planned, sent, received } = flow
     const [from, to] = [this.plan.senders[planned.sender]!, this.plan.receivers[planned.receiver]!]
     const unfinished = this.whyUnfinished(flow, from, to)
@@ -156,6 +164,7 @@ export class WorkloadTally {
       retransmits: sent?.retransmits ?? null,
       lostPercent: lostShare(sent?.datagrams ?? 0, received?.datagrams?.count ?? 0),
       unfinished,
+      limit,
     }
   }
 

@@ -24,6 +24,8 @@ import { PlayedIperf, usesIperf3 } from './played-iperf.ts'
 const [OPENING_MS, OPENING_END_MS] = [25, 2]
 /** Further time by which ends are opened ahead where the events allow it, in ms. */
 const SPARE_MS = 250
+/** Further time for connections that stay open, in ms. */
+const HANDSHAKES_MS = 1_000
 /** Longest time for which the events wait for new channels, in ms. A paused node must not hold them up for long. */
 const CONNECT_MS = 5_000
 const INTERRUPTED = 'it was interrupted'
@@ -57,6 +59,9 @@ export class PlayedFlows {
     this.played = new PlayedWorkloads({
       ...{ topology, flowNames, signal: this.over.signal },
       period: links.period,
+      readLinks: () => links.peek(),
+      note,
+      noticeUs: 1_000 * OPENING_MS,
       node: name => {
         const node = this.nodes.node(name, clock.zeroUs)
         return {
@@ -92,7 +97,8 @@ export class PlayedFlows {
   /** The time before their beginning at which these workloads are best opened, in ms. */
   leadMs(events: readonly LabEvent[]): number {
     const openingMs = this.openingMs(events)
-    return openingMs === 0 ? 0 : SPARE_MS + 2 * openingMs
+    const handshakesMs = events.some(event => this.planOf(event).connections !== null) ? HANDSHAKES_MS : 0
+    return openingMs === 0 ? 0 : SPARE_MS + 2 * openingMs + handshakesMs
   }
 
   /** The time at which to open workloads that begin together, in ms. A port first has to serve its last workload. */

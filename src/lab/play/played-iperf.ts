@@ -166,5 +166,6 @@ function iperf3Figures(output: string, isUdp: boolean): IperfFigures {
     isCapped: false,
     startMs: null,
     firstDataMs: null,
+    limit: null,
   }
 }

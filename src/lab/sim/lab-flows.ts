@@ -5,7 +5,8 @@ import { TIMELESS_BITS_PER_SECOND } from '../../node/services/iperf/traffic.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { unknownNames } from '../file/events/workload-names.ts'
 import { type IperfReport, iperfRemarks } from '../flows/iperf-plan.ts'
-import { workloadLine } from '../flows/lines.ts'
+import { limitRemark, workloadLine } from '../flows/lines.ts'
+import { linkReports } from '../flows/link-sums.ts'
 import type { WorkloadPlan } from '../flows/plan.ts'
 import { PlayedWorkloads, type WorkloadStage } from '../flows/played-workloads.ts'
 import type { WorkloadReport } from '../flows/reports.ts'
@@ -17,6 +18,10 @@ import type { WholeStage } from './whole-stage.ts'
 
 /** The reason of a workload that was still running at the end of the simulation. */
 const CUT_SHORT = 'the lab ended before it; let the lab run longer (--seconds), or shorten "for="'
+/** Time before its event at which a workload opens the connections that it keeps, in ms. It covers two lost SYNs. */
+const AHEAD_MS = 4_000
+/** The actions that such connections may be opened ahead of. */
+const MEASURING = ['flows', 'iperf', 'ping', 'stop-ping']
 
 export class LabFlows extends Player<WholeStage> {
   override readonly order = 20
@@ -36,6 +41,16 @@ export class LabFlows extends Player<WholeStage> {
   override async prepare(): Promise<void> {
     const message = (await unknownNames(this.stage.topology)).find(Boolean)
     if (message) throw new StackError('ERR_BAD_CONFIG', message)
+    this.openAhead(this.stage.topology.events ?? [])
+  }
+
+  private openAhead(events: readonly LabEvent[]): void {
+    for (const event of events) {
+      const atMs = aheadMs(event, events)
+      const open = () =>
+        this.over.signal.aborted || this.played.openAhead(event, Math.round(event.atMs * 1_000))
+      if (atMs < event.atMs) this.world.at(atMs, open)
+    }
   }
 
   private workloadStage(): WorkloadStage {
@@ -46,6 +61,9 @@ export class LabFlows extends Player<WholeStage> {
       },
       flowNames: stage.flowNames,
       period: stage.links.period,
+      readLinks: async () => linkReports(stage.topology, stage.links.period.peek()),
+      note: deviation => world.deviations.note(deviation),
+      noticeUs: 0,
       nowUs: this.nowUs,
       signal: this.over.signal,
       node: name => stackFlowNode(name, this.lab.node(name).runtime, this.nowUs),
@@ -115,5 +133,17 @@ function iperfLine(report: IperfReport): ResultLine {
   if (report.failed !== null) return { text: `${title}: ${report.failed}`, isProblem: true }
   const again = report.retransmits === null ? '' : `, ${report.retransmits} sent again`
   const rate = `${(report.bitsPerSecond / 1e6).toFixed(1)} Mbit/s`
-  return { text: `${title}: ${rate}${again}${iperfRemarks(report)}`, isProblem: false }
+  return { text: `${title}: ${rate}${again}${iperfRemarks(report)}${limitRemark(report)}`, isProblem: false }
+}
+
+/** The time at which to open a workload's connections. They overtake no fault, and no other user of their port. */
+function aheadMs(event: LabEvent, events: readonly LabEvent[]): number {
+  const { action, options, atMs } = event
+  if (action !== 'flows' || !('connections' in options)) return atMs
+  const earlier = events.filter(
+    (other, i) => other.atMs < atMs || (other.atMs === atMs && i < events.indexOf(event)),
+  )
+  if ('port' in options && earlier.some(other => other.options['port'] === options['port'])) return atMs
+  const faults = earlier.filter(other => !MEASURING.includes(other.action))
+  return 1 + faults.reduce((ms, fault) => Math.max(ms, fault.atMs), Math.max(0, atMs - AHEAD_MS))
 }

@@ -3,7 +3,7 @@
 import * as v from 'valibot'
 import { checkRequest, port, text, whole } from '../base/check-request.ts'
 import type { ChannelCall } from './channel.ts'
-import { FLOW_BYTES_MIN, WORKLOAD_FLOWS_MAX } from './orders.ts'
+import { FLOW_BYTES_MIN, PAIR_CONNECTIONS_MAX, WORKLOAD_FLOWS_MAX } from './orders.ts'
 
 const count = whole(0, Number.MAX_SAFE_INTEGER)
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0))
@@ -45,7 +45,8 @@ const schedule = v.pipe(
 )
 
 const naming = v.exactOptional(v.strictObject({ name: v.string(), isNumbered: v.boolean() }))
-const anyOrder = { settings, beginUs: moment, port, naming }
+const connections = v.exactOptional(whole(1, PAIR_CONNECTIONS_MAX))
+const anyOrder = { settings, beginUs: moment, port, naming, connections }
 
 const sourceOrder = v.pipe(
   v.strictObject({
@@ -76,7 +77,8 @@ const opening = { ...numbers, zeroUs: moment, namespace: optionalText, host: opt
 const call = v.variant('op', [
   v.strictObject({ ...opening, op: v.literal('sink'), order: sinkOrder }),
   v.strictObject({ ...opening, op: v.literal('source'), order: sourceOrder }),
-  v.strictObject({ ...numbers, op: v.picklist(['done', 'close']) }),
+  v.strictObject({ ...numbers, op: v.picklist(['done', 'close', 'connected']) }),
+  v.strictObject({ ...numbers, op: v.literal('begin'), beginUs: moment }),
   v.strictObject({ ...numbers, op: v.literal('drain'), expected: count }),
 ])
 

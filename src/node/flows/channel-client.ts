@@ -3,7 +3,7 @@
 import type { Duplex } from 'node:stream'
 import type { Deviation, ProcessStall } from '../../stack/base/verdict.ts'
 import { type ChannelLine, type EndCommand, type OpenCommand, readLines } from './channel.ts'
-import type { OpenSink, ReceivedFlow, SentFlow } from './orders.ts'
+import type { OpenSink, OpenSource, ReceivedFlow, SentFlow } from './orders.ts'
 
 /** Longest wait for an end to open or close, in ms. Only a process that is paused or hangs needs as long. */
 export const CHANNEL_ANSWER_MS = 30_000
@@ -47,7 +47,7 @@ export class ChannelClient {
   async open<Flow extends SentFlow | ReceivedFlow>(
     command: OpenCommand,
     onFlow: (flow: Flow) => void,
-  ): Promise<OpenSink> {
+  ): Promise<OpenSink & OpenSource> {
     const end = ++this.numbers
     this.readers.set(end, onFlow)
     await this.promptly(end, command)
@@ -56,6 +56,10 @@ export class ChannelClient {
     let closed: Promise<void> | undefined
     return {
       done,
+      gate: {
+        connected: () => this.call(end, { op: 'connected' }),
+        begin: beginUs => this.promptly(end, { op: 'begin', beginUs }),
+      },
       drain: expected => this.call(end, { op: 'drain', expected }),
       close: () => (closed ??= this.promptly(end, { op: 'close' }).finally(() => this.readers.delete(end))),
     }

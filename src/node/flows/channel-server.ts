@@ -71,7 +71,12 @@ export class ChannelServer {
     if (call.op === 'close') return await this.close(call.end)
     const end = await this.ends.get(call.end)
     if (end === undefined) throw new Error(`no end has the number ${call.end}`)
-    if (call.op !== 'drain') return await end.done
+    if (call.op === 'done') return await end.done
+    if (call.op !== 'drain') {
+      const { gate } = end as OpenSource
+      if (gate === undefined) throw new Error('only a source with connections that stay open waits to begin')
+      return await (call.op === 'begin' ? gate.begin(call.beginUs) : gate.connected())
+    }
     if (!('drain' in end)) throw new Error('only a sink can be drained')
     await end.drain(call.expected)
   }

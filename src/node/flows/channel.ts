@@ -35,9 +35,10 @@ export type OpenCommand = EndPlace &
     | { readonly op: 'source'; readonly order: SourceOrder }
   )
 
-/** `done`, `drain` and `close` are the members of an open source or sink. */
+/** These are the members of an open source or sink, and of a source's gate. */
 export type EndCommand =
-  | { readonly op: 'done' | 'close' }
+  | { readonly op: 'done' | 'close' | 'connected' }
+  | { readonly op: 'begin'; readonly beginUs: number }
   | { readonly op: 'drain'; readonly expected: number }
 
 /** The lab chooses both numbers: one for each call, and one for each end. */

@@ -3,6 +3,8 @@
  * none crosses the network under test. Times are in µs on the lab's clock, which all ends share.
  */
 
+import type { BufferMax, BulkSample } from '../services/iperf/bulk.ts'
+
 /** A table of flow sizes: points of a cumulative distribution, in rising order. The last share is 1. */
 export type SizeTable = readonly (readonly [bytes: number, share: number])[]
 
@@ -38,8 +40,13 @@ export interface PlannedFlow {
 export const FLOW_BYTES_MIN = 8
 /** A datagram holds its flow's id, its own number, and the time at which it was sent. */
 export const FLOW_DATAGRAM_BYTES_MIN = 16
+/** A flow from this size on is long, like one with a duration: its sender samples it. */
+export const LONG_FLOW_BYTES = 1_000_000
 /** Most flows of one workload. */
 export const WORKLOAD_FLOWS_MAX = 1_000_000
+
+/** Most connections that stay open for one pair, and for one workload. */
+export const [PAIR_CONNECTIONS_MAX, WORKLOAD_CONNECTIONS_MAX] = [1_024, 65_536]
 
 /** Settings that all flows of a workload share. */
 export interface FlowSettings {
@@ -68,6 +75,8 @@ interface EndOrder {
   readonly beginUs: number
   /** The port of the sinks. */
   readonly port: number
+  /** The number of connections that stay open for each pair; absent if each flow has its own. */
+  readonly connections?: number
   /** The workload's name, which time series give its connections. If it has several flows, their ids are added. */
   readonly naming?: { readonly name: string; readonly isNumbered: boolean }
 }
@@ -93,10 +102,14 @@ export interface SinkOrder extends EndOrder {
   readonly patienceUs?: number | undefined
 }
 
+export interface FlowSample extends BulkSample {
+  readonly us: number
+}
+
 /** A source gives one for each flow that it has started. Its counts leave out the warm-up. */
 export interface SentFlow {
   readonly id: number
-  /** When it sent its SYN or its first datagram. */
+  /** When it sent its SYN or its first datagram, or asked for a connection that stays open. */
   readonly startUs: number
   readonly bytes: number
   readonly datagrams: number
@@ -112,6 +125,8 @@ export interface SentFlow {
   readonly isWhole: boolean
   /** The error that ended it; for a whole flow, the reason why its figures are void. */
   readonly failed: string | null
+  /** Only for a long flow over TCP. The samples leave out the warm-up. */
+  readonly sampled?: { readonly samples: readonly FlowSample[]; readonly buffer: BufferMax } | undefined
 }
 
 /** One-way delays of a flow's datagrams, in µs with four significant digits, each with its number of datagrams. */
@@ -129,6 +144,8 @@ export interface ReceivedFlow {
   readonly bytes: number
   /** The bytes from {@link SinkOrder.totalFromUs} on, whatever the flow's own warm-up is. */
   readonly totalBytes: number
+  /** Only for a long flow over TCP. */
+  readonly buffer?: BufferMax | undefined
   /** Null unless the flow used UDP. */
   readonly datagrams: {
     readonly count: number
@@ -141,8 +158,17 @@ export interface ReceivedFlow {
   } | null
 }
 
+/** A source whose connections stay open starts no flow until it is told to. */
+export interface SourceGate {
+  /** Resolves when each connection has been opened, or has failed. */
+  connected(): Promise<void>
+  /** Replaces the order's beginning. */
+  begin(beginUs: number): Promise<void>
+}
+
 /** A source that is playing. */
 export interface OpenSource {
+  readonly gate?: SourceGate | undefined
   /** Resolves when each of its flows has its record. Rejects if its node has died. */
   readonly done: Promise<void>
   /** Aborts the open flows, and gives their records. Idempotent. */

@@ -3,7 +3,10 @@
 import type { PlannedFlow, SentFlow, SourceOrder } from './orders.ts'
 import type { FlowAlarm, FlowPlace } from './place.ts'
 
-export type SenderCounts = Pick<SentFlow, 'bytes' | 'datagrams' | 'retransmits' | 'isCapped' | 'failed'>
+export type SenderCounts = Pick<
+  SentFlow,
+  'bytes' | 'datagrams' | 'retransmits' | 'isCapped' | 'failed' | 'sampled'
+>
 
 export abstract class FlowSender {
   protected readonly place: FlowPlace

@@ -1,19 +1,24 @@
 /** The sending end of a workload on one node: starts each of the node's flows at its time. */
 
 import { DatagramSender } from './datagram-sender.ts'
-import type { OpenSource, PlannedFlow, SentFlow, SourceOrder } from './orders.ts'
-import type { FlowAlarm, FlowPlace } from './place.ts'
+import { KeptConnections } from './kept-connections.ts'
+import { KeptSender } from './kept-sender.ts'
+import type { OpenSource, PlannedFlow, SentFlow, SourceGate, SourceOrder } from './orders.ts'
+import { connectionSettings, type FlowAlarm, type FlowPlace } from './place.ts'
 import { plannedFlows } from './schedule.ts'
 import type { FlowSender } from './sender.ts'
 import { StreamSender } from './stream-sender.ts'
 
 export class FlowSource implements OpenSource {
   readonly done: Promise<void>
+  readonly gate: SourceGate | undefined
   private readonly place: FlowPlace
-  private readonly order: SourceOrder
+  private order: SourceOrder
   private readonly onFlow: (flow: SentFlow) => void
   private readonly planned: Iterator<PlannedFlow, void>
   private readonly open = new Set<FlowSender>()
+  /** By receiver. */
+  private readonly kept = new Map<number, KeptConnections>()
   private readonly alarm: FlowAlarm
   private next: PlannedFlow | null = null
   private resolve!: () => void
@@ -26,7 +31,25 @@ export class FlowSource implements OpenSource {
     this.planned = plannedFlows(order.schedule)
     this.alarm = place.clock.alarm(() => this.startDue())
     this.takeNext()
-    this.waitForNext()
+    if (order.connections === undefined) this.waitForNext()
+    else this.gate = this.connect(order.connections)
+  }
+
+  private connect(count: number): SourceGate {
+    const { schedule, sender, addresses, port, settings } = this.order
+    const { network, clock } = this.place
+    for (const [from, to] of schedule.pairs) {
+      if (from !== sender || this.kept.has(to)) continue
+      const connect = () => network.connect(addresses[to]!, port, connectionSettings(settings, true))
+      this.kept.set(to, new KeptConnections(count, connect, clock))
+    }
+    return {
+      connected: async () => void (await Promise.all([...this.kept.values()].map(kept => kept.connected))),
+      begin: async beginUs => {
+        this.order = { ...this.order, beginUs }
+        this.waitForNext()
+      },
+    }
   }
 
   private takeNext(): void {
@@ -43,11 +66,15 @@ export class FlowSource implements OpenSource {
     const { place, order } = this
     const Sender = order.settings.transport === 'udp' ? DatagramSender : StreamSender
     while (this.next !== null && order.beginUs + this.next.startUs <= place.clock.nowUs()) {
-      const sender: FlowSender = new Sender(place, order, this.next, flow => {
+      const onOver = (flow: SentFlow): void => {
         this.open.delete(sender)
         this.onFlow(flow)
         if (this.next === null && this.open.size === 0) this.resolve()
-      })
+      }
+      const kept = this.kept.get(this.next.receiver)
+      const sender: FlowSender = kept
+        ? new KeptSender(kept, place, order, this.next, onOver)
+        : new Sender(place, order, this.next, onOver)
       this.open.add(sender)
       this.takeNext()
       sender.start()
@@ -58,6 +85,7 @@ export class FlowSource implements OpenSource {
   async close(): Promise<void> {
     this.alarm.cancel()
     this.next = null
+    for (const kept of this.kept.values()) kept.close()
     for (const sender of [...this.open]) sender.end(false)
     this.resolve()
   }

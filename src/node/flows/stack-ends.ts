@@ -67,7 +67,7 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
       void end.done.then(resolve)
     })
     runtime.ends.add(die)
-    return { done, close }
+    return { done, close, gate: end.gate }
   }
 
   return {

@@ -5,9 +5,11 @@
 
 import type { BulkConnection } from '../services/iperf/bulk.ts'
 import { STREAM_HEADER_BYTES, writeStreamHeader } from './headers.ts'
+import { LONG_FLOW_BYTES } from './orders.ts'
 import { ARRIVAL_US_MAX, connectionSettings, endAfterHandshake, type FlowAlarm, nameFlow } from './place.ts'
 import { FlowSender, type SenderCounts } from './sender.ts'
 import { CapWatch } from './sender-cap.ts'
+import { SenderSamples } from './sender-samples.ts'
 
 /** Fewest writes of a flow with a rate. Whole blocks would leave in bursts. */
 const WRITES_PER_SECOND = 50
@@ -31,16 +33,16 @@ export class StreamSender extends FlowSender {
   /** The time of the next write, if there is a rate or a cap. */
   private dueUs = 0
   private cap: CapWatch | null = null
+  private samples: SenderSamples | null = null
   /** The counts at the end of the warm-up; null until then. */
-  private before: Pick<SenderCounts, 'bytes' | 'retransmits'> | null = null
+  protected before: Pick<SenderCounts, 'bytes' | 'retransmits'> | null = null
 
   protected open(address: string): void {
     const { port, settings, schedule, beginUs } = this.order
     const { network, clock } = this.place
     const hasSize = this.flow.bytes !== null
     const connection = network.connect(address, port, connectionSettings(settings, hasSize))
-    this.connection = connection
-    nameFlow(this.place, this.order, this.flow.id, [connection.local.port, address, port])
+    this.use(connection)
     connection.onConnect = () => this.connected()
     connection.onWritable = () => this.send()
     connection.onReadable = () => void connection.drain()
@@ -53,8 +55,18 @@ export class StreamSender extends FlowSender {
     this.timer.set(this.before === null ? beginUs + settings.warmupUs : this.endUs)
   }
 
-  private connected(): void {
+  protected use(connection: BulkConnection): void {
+    const { place, order, flow } = this
+    this.connection = connection
+    nameFlow(place, order, flow.id, [connection.local.port, order.addresses[flow.receiver]!, order.port])
+  }
+
+  protected connected(): void {
     const nowUs = this.place.clock.nowUs()
+    const warmUs = this.order.beginUs + this.order.settings.warmupUs
+    const { bytes } = this.flow
+    if (bytes === null || (bytes >= LONG_FLOW_BYTES && this.startUs >= warmUs))
+      this.samples = new SenderSamples(this.connection!, this.place.clock, Math.max(nowUs, warmUs))
     this.isConnected = true
     this.dueUs += nowUs
     if (this.hasCap && this.bitsPerSecond > 0)
@@ -81,6 +93,7 @@ export class StreamSender extends FlowSender {
 
   protected sendDue(): void {
     const { connection, bitsPerSecond } = this
+    if (connection === null) return
     const { network, clock } = this.place
     const all = this.flow.bytes ?? Number.POSITIVE_INFINITY
     const paced = this.hasCap ? 0 : Math.ceil(bitsPerSecond / 8 / WRITES_PER_SECOND)
@@ -91,7 +104,7 @@ export class StreamSender extends FlowSender {
       if (!this.isConnected && this.written > STREAM_HEADER_BYTES) return
       if (this.isConnected && bitsPerSecond > 0 && !this.mayWrite(clock.nowUs())) return
       const size = Math.min(most, all - this.written)
-      if (!connection!.sendShared(size)) return
+      if (!connection.sendShared(size)) return
       this.written += size
       if (bitsPerSecond > 0) this.dueUs += (8e6 * size) / bitsPerSecond
     }
@@ -127,15 +140,21 @@ export class StreamSender extends FlowSender {
     const before = this.before ?? { bytes, retransmits }
     const failed = isWhole ? this.otherControl() : null
     this.timer?.cancel()
-    if (isWhole && this.flow.bytes !== null) connection!.close()
-    else connection?.abort()
+    const sampled = this.samples?.end()
+    if (connection !== null) this.letGo(connection, isWhole)
     return {
       bytes: bytes - before.bytes,
       datagrams: 0,
-      retransmits: retransmits === null ? null : retransmits - (before.retransmits ?? 0),
+      retransmits: retransmits === null ? null : Math.max(0, retransmits - (before.retransmits ?? 0)),
       isCapped: this.cap?.isCapped ?? false,
       failed,
+      sampled,
     }
+  }
+
+  protected letGo(connection: BulkConnection, isWhole: boolean): void {
+    if (isWhole && this.flow.bytes !== null) connection.close()
+    else connection.abort()
   }
 
   /** @returns a message if the connection did not keep its congestion control, as after a fault of its module */

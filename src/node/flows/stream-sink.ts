@@ -2,7 +2,7 @@
 
 import type { BulkConnection, BulkListener } from '../services/iperf/bulk.ts'
 import { idOf, STREAM_HEADER_BYTES, streamSizeOf } from './headers.ts'
-import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
+import { LONG_FLOW_BYTES, type OpenSink, type ReceivedFlow, type SinkOrder } from './orders.ts'
 import {
   ARRIVAL_US_MAX,
   connectionSettings,
@@ -11,6 +11,9 @@ import {
   type FlowPlace,
   nameFlow,
 } from './place.ts'
+
+/** Tells the source that a transfer has arrived, so that its connection is free for the next. */
+const CONFIRMATION = new Uint8Array(1)
 
 interface Arriving {
   readonly connection: BulkConnection
@@ -125,15 +128,26 @@ export class StreamSink implements OpenSink {
   private end(flow: Arriving, isWhole: boolean): void {
     if (!this.open.delete(flow)) return
     const held = this.heldAtEnd(flow)
-    if (isWhole) flow.connection.close()
-    else flow.connection.abort()
+    const isLong = flow.id >= 0 && (flow.size === 0 || flow.size >= LONG_FLOW_BYTES)
+    const buffer = (isLong && flow.connection.bufferMax?.('receive')) || undefined
+    if (!isWhole) flow.connection.abort()
+    else if (this.order.connections === undefined) flow.connection.close()
+    else this.confirm(flow.connection)
     const { id, firstUs, lastUs, fromUs, toUs } = flow
     const heldInTotal = toUs > (this.order.totalFromUs ?? 0) ? held : 0
     const [bytes, totalBytes] = [Math.max(0, flow.counted + held), Math.max(0, flow.inTotal + heldInTotal)]
     if (id < 0) return
     const untilUs = this.order.forUs === null ? lastUs : toUs
-    this.onFlow({ id, firstUs, lastUs, fromUs, toUs: untilUs, bytes, totalBytes, datagrams: null })
+    this.onFlow({ id, firstUs, lastUs, fromUs, toUs: untilUs, bytes, totalBytes, buffer, datagrams: null })
     if (++this.reported === this.waiting?.expected) this.waiting.end()
+  }
+
+  private confirm(connection: BulkConnection): void {
+    const write = (): void => {
+      connection.onWritable = connection.write(CONFIRMATION) === 0 ? write : null
+    }
+    this.accept(connection)
+    write()
   }
 
   /** The counterpart of {@link leaveOutHeld}, for a flow that is closed at the end of its time. */

@@ -34,6 +34,14 @@ export interface Delivery {
   readonly rttUs: number
 }
 
+/** A queue that a flow is known to pass, although it does not tell flows apart. */
+export interface KnownQueue {
+  /** Their `queued` is a mean, and does not show how often packets wait. */
+  readonly samples: readonly RateQueueEntry[]
+  /** The number of flows that make up the other traffic, as far as it is known. */
+  readonly rivals: number
+}
+
 /** The packets of one flow at a queue, during the span. */
 interface FlowUse {
   bytes: number
@@ -92,10 +100,31 @@ export function queuesOnWay(
   return candidates
     .filter(isPassed)
     .map(({ queue }) => queue)
-    .sort((one, other) =>
-      Math.min(one.load, other.load) >= FULL ? one.room - other.room : other.load - one.load,
-    )
+    .sort(tightestFirst)
 }
+
+/** As {@link queuesOnWay}. A queue that has carried too little is on a path that the flow did not take. */
+export function knownQueues(
+  queues: readonly KnownQueue[],
+  delivery: Delivery,
+  outline?: Outline,
+): QueueLoad[] {
+  return queues
+    .flatMap(({ samples, rivals }) => {
+      if (samples.length < 2) return []
+      const uses = usesOf(samples)
+      if (!(uses.get(OTHER_TRAFFIC)!.bytes > delivery.bytes / 3)) return []
+      const link = outline?.links.find(({ name }) => name === samples[0]!.link)
+      return loadOf(samples, link, uses, OTHER_TRAFFIC, delivery, {
+        rivals: Math.max(1, rivals),
+        hasMeans: true,
+      })
+    })
+    .sort(tightestFirst)
+}
+
+const tightestFirst = (one: QueueLoad, other: QueueLoad): number =>
+  Math.min(one.load, other.load) >= FULL ? one.room - other.room : other.load - one.load
 
 function totalsOf({ flows, bytes, dropped }: RateQueueEntry): Map<number, readonly [number, number]> {
   const list = flows ?? [OTHER_TRAFFIC, bytes, dropped]
@@ -132,6 +161,7 @@ function loadOf(
   uses: ReadonlyMap<number, FlowUse>,
   ports: number,
   delivery: Delivery,
+  { rivals, hasMeans } = { rivals: 1, hasMeans: false },
 ): QueueLoad {
   const seconds = Math.max(1, samples.at(-1)!.us - samples[0]!.us) / 1e6
   const passed = samples
@@ -142,13 +172,13 @@ function loadOf(
     1,
     meanOf(samples, one => one.rate),
   )
-  const load = Math.max(
-    carried / rate,
-    meanOf(samples, ({ queued }) => queued > STANDING_BYTES),
-  )
+  const waiting = hasMeans ? 0 : meanOf(samples, ({ queued }) => queued > STANDING_BYTES)
+  const load = Math.max(carried / rate, waiting)
   const { bytes, dropsUs } = uses.get(ports)!
   const own = ports === OTHER_TRAFFIC ? Math.min(bytes, delivery.bytes) : bytes
-  const others = [...uses].map(([key, use]) => use.bytes - (key === ports ? own : 0))
+  const others = [...uses].flatMap(([key, use]) =>
+    key === ports ? new Array<number>(rivals).fill((use.bytes - own) / rivals) : use.bytes,
+  )
   // A queue that always has packets shows what the link can really carry.
   const capacity = load > 0.98 ? passed : (rate * seconds) / 8
   const waitOf = (queued: number): number => (queued * 8e6) / Math.max(rate, carried)

@@ -1,7 +1,8 @@
 /** Says what limits a TCP connection over a span of samples. */
 
+import type { TcpSample } from '../../stack/base/tcp-sample.ts'
 import { bytesText } from '../../stack/base/text/size.ts'
-import { FULL, meanOf, type QueueLoad, queuesOnWay } from './bottleneck.ts'
+import { FULL, type KnownQueue, knownQueues, meanOf, type QueueLoad, queuesOnWay } from './bottleneck.ts'
 import type {
   ConnectionEntry,
   FaultEntry,
@@ -33,10 +34,12 @@ export interface LimitEvidence {
   readonly peer?: readonly ConnectionEntry[]
   /** Samples of all the lab's queues. */
   readonly queues?: readonly RateQueueEntry[]
+  /** In place of `queues`, if `own` sends: the queues on the way of its data, and of its ACKs. */
+  readonly ways?: Readonly<Record<'data' | 'acks', readonly KnownQueue[]>>
   /** Losses of all the lab's tunnels, up to {@link TUNNEL_REPORT_US} after the span. */
   readonly tunnels?: readonly TunnelEntry[]
   /** The faults until the end of the span, also those from before it. */
-  readonly faults?: readonly FaultEntry[]
+  readonly faults?: readonly Pick<FaultEntry, 'action' | 'options'>[]
   readonly outline?: Outline
 }
 
@@ -61,6 +64,9 @@ const GAIN_MIN = 1.3
 /** The load below which a link's rate is not blamed for the overflows of its queue. */
 const LOAD_MIN = 0.25
 
+/** The use of a link from which larger windows would only lengthen its queue. */
+export const SATURATED = 0.95
+
 /** The busier direction of a connection. Either end may have no samples. */
 interface DataFlow {
   readonly sender: readonly ConnectionEntry[]
@@ -75,6 +81,8 @@ interface DataFlow {
   readonly seesQueues: boolean
   readonly unsampledQueue: UnsampledQueue
   readonly isSimulated: boolean
+  /** True if the loads of the queues come from the links' own meters. */
+  readonly hasExactLoads: boolean
   /** State of the tunnels between a lab's machines; null if the flow passes none. */
   readonly tunnel: 'loses' | 'delivers' | null
 }
@@ -85,7 +93,7 @@ const TUNNEL_LOSES = 'A tunnel between the machines loses frames'
 
 const growthOf = (samples: readonly ConnectionEntry[], total: 'acked' | 'received' | 'retransmits'): number =>
   Math.max(0, (samples.at(-1)?.[total] ?? 0) - (samples[0]?.[total] ?? 0))
-const pendingOf = (one?: ConnectionEntry): number => (one ? one.sent + one.unsent - one.acked : 0)
+const pendingOf = (one?: TcpSample): number => (one ? one.sent + one.unsent - one.acked : 0)
 const percent = (share: number): string => `${Number((share * 100).toPrecision(2))} %`
 const portOf = (endpoint: string): number => Number(endpoint.slice(endpoint.lastIndexOf(':') + 1))
 const limits = (what: string, { rate }: DataFlow): string => `${what} limits it to ${bitsText(rate)}`
@@ -93,7 +101,7 @@ const perTrip = ({ sender }: DataFlow, read: (one: ConnectionEntry) => number): 
   `${bytesText(meanOf(sender, read))} in each round trip of ${usText(meanOf(sender, one => one.rttUs))}`
 
 export function limitOf(evidence: LimitEvidence): TcpLimit {
-  const { own, peer = [], queues = [], tunnels = [], faults = [], outline } = evidence
+  const { own, peer = [], queues = [], tunnels = [], faults = [], outline, ways } = evidence
   const isSender =
     growthOf(own, 'acked') + pendingOf(own.at(-1)) >= growthOf(own, 'received') + pendingOf(peer.at(-1))
   const [sender, receiver] = isSender ? [whileSending(own), peer] : [whileSending(peer), own]
@@ -111,17 +119,17 @@ export function limitOf(evidence: LimitEvidence): TcpLimit {
     from: readonly ConnectionEntry[],
     to: readonly ConnectionEntry[],
     bytes: number,
-  ): QueueLoad[] =>
-    queuesOnWay(
-      during,
-      { from: from[0]?.node, to: to[0]?.node, ports: portsOf(from[0], to[0]), bytes, rttUs },
-      outline,
-    )
-  const way = wayOf(sender, receiver, bytes)
-  const [ackQueue] = wayOf(receiver, sender, 0)
+    known: readonly KnownQueue[] | undefined,
+  ): QueueLoad[] => {
+    const delivery = { from: from[0]?.node, to: to[0]?.node, ports: portsOf(from[0], to[0]), bytes, rttUs }
+    return known ? knownQueues(known, delivery, outline) : queuesOnWay(during, delivery, outline)
+  }
+  const way = wayOf(sender, receiver, bytes, ways?.data)
+  const [ackQueue] = wayOf(receiver, sender, 0, ways?.acks)
   const hasEnded = [own, peer].some(end => end.at(-1)?.state === 'CLOSED')
   const isReported =
-    outline?.mode !== 'netns' || (during.at(-1)?.us ?? 0) - (during[0]?.us ?? 0) > (toUs - fromUs) / 2
+    (outline?.mode !== 'netns' && !ways) ||
+    (during.at(-1)?.us ?? 0) - (during[0]?.us ?? 0) > (toUs - fromUs) / 2
   const hasRates = outline?.links.some(({ impair }) =>
     Object.keys(impair ?? {}).some(key => /(rate|trace)$/.test(key)),
   )
@@ -130,7 +138,7 @@ export function limitOf(evidence: LimitEvidence): TcpLimit {
   const tunnel = mayPassTunnel(outline, own[0]?.node, peer[0]?.node) ? tunnelState : null
   const unsampledQueue = unsampledQueueOf(sender, rate, [...way, ackQueue ?? []].flat(), faults, outline)
   const lab = { seesQueues, unsampledQueue, isSimulated: outline?.mode === 'sim', tunnel } as const
-  const flow: DataFlow = { sender, receiver, rate, way, ackQueue, hasEnded, ...lab }
+  const flow: DataFlow = { sender, receiver, rate, way, ackQueue, hasEnded, hasExactLoads: !!ways, ...lab }
   const isMeasured = toUs > fromUs || !lacksSamples(own, peer)
   const [cause, text, blamed = []] = isMeasured
     ? (standstill(flow) ??
@@ -220,27 +228,32 @@ function atReceiver(flow: DataFlow): LimitFinding {
   ]
 }
 
+/** After the program's last write, an empty buffer says nothing about it. */
+const isDry = (one: TcpSample): boolean =>
+  one.unsent < one.mss && one.sent - one.acked + one.mss <= one.cwnd && /^(EST|CLOSE-)/.test(one.state)
+
+/** A sender that paces keeps a part of its buffer unsent. */
+export const fillsSendBuffer = (one: TcpSample): boolean =>
+  one.isBufferFull && (isDry(one) || pendingOf(one) < one.cwnd)
+
+/** A sender that paces leaves a part of the window unused, even if that is the smaller of the two. */
+export const fillsPeerWindow = (one: TcpSample, rate: number): boolean =>
+  one.unsent > 0 &&
+  !(one.isBufferFull && isDry(one) && pendingOf(one) + 2 * one.mss < 0.9 * one.peerWindow) &&
+  one.sacked === 0 &&
+  Math.max(one.sent - one.acked + one.mss, (rate * one.rttUs) / 8e6) >=
+    (one.cwnd > one.peerWindow ? 0.4 : 0.75) * one.peerWindow
+
 function atSender(flow: DataFlow): LimitFinding {
   const { sender, rate, way } = flow
-  // After the program's last write, an empty buffer says nothing about it.
-  const isDry = (one: ConnectionEntry): boolean =>
-    one.unsent < one.mss && one.sent - one.acked + one.mss <= one.cwnd && /^(EST|CLOSE-)/.test(one.state)
   const starved = meanOf(sender, one => isDry(one) && !one.isBufferFull)
-  // A sender that paces keeps a part of its buffer unsent.
-  const fillsBuffer =
-    meanOf(sender, one => one.isBufferFull && (isDry(one) || pendingOf(one) < one.cwnd)) > 0.5
+  const fillsBuffer = meanOf(sender, fillsSendBuffer) > 0.5
   if (starved >= 0.3 && !fillsBuffer) return lackOfData(flow, starved)
   if (keepsUp(flow) && roomOf(flow) >= GAIN_MIN)
     return ['unknown', `It lags at times, but its ${bitsText(rate)} are nearly all that the program writes`]
   const hasQueue = meanOf(sender, one => one.rttUs > 1.25 * one.minRttUs + 3_000) > 0.6
   if ((hasQueue && !flow.seesQueues) || flow.unsampledQueue === 'long') return unknownRate(flow)
-  // A sender that paces leaves a part of the window unused, even if that is the smaller of the two.
-  const fillsWindow = (one: ConnectionEntry): boolean =>
-    one.unsent > 0 &&
-    one.sacked === 0 &&
-    Math.max(one.sent - one.acked + one.mss, (rate * one.rttUs) / 8e6) >=
-      (one.cwnd > one.peerWindow ? 0.4 : 0.75) * one.peerWindow
-  if (meanOf(sender, fillsWindow) > 0.5) {
+  if (meanOf(sender, one => fillsPeerWindow(one, rate)) > 0.5) {
     const text = `${limits("The peer's window", flow)}: it allows ${perTrip(flow, one => one.peerWindow)}`
     return againstLinks(flow, ['window', text])
   }
@@ -327,6 +340,7 @@ function againstLinks(flow: DataFlow, own: LimitFinding, linkGain = stretchOf(fl
   if (likelyGain >= GAIN_MIN)
     return (ackQueue?.waitUs ?? 0) > (way[0]?.waitUs ?? 0) ? ackRate(flow) : linkRate(flow)
   const tightest = way.find(({ room }) => room === ownGain)!
+  if (flow.hasExactLoads && tightest.load >= SATURATED) return linkRate(flow)
   return [
     'unknown',
     `It has nearly all that ${tightest.name} can give it, so no single remedy may gain much. ${own[1]}`,
@@ -461,7 +475,7 @@ function linkRate(flow: DataFlow): LimitFinding {
   const [first, last] = [samples[0]!, samples.at(-1)!]
   const shared = flow.rate < 0.7 * carried ? ' with other traffic' : ''
   const dropped =
-    last.dropped > first.dropped ? `, which dropped or marked ${last.dropped - first.dropped}` : ''
+    last.dropped > first.dropped ? `, which dropped or marked ${Math.ceil(last.dropped - first.dropped)}` : ''
   const use =
     load >= FULL
       ? `is full at ${rateOf(queue)}${shared}`

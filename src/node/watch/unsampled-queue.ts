@@ -21,7 +21,7 @@ export function unsampledQueueOf(
   sender: readonly ConnectionEntry[],
   rate: number,
   sampled: readonly QueueLoad[],
-  faults: readonly FaultEntry[],
+  faults: readonly Pick<FaultEntry, 'action' | 'options'>[],
   outline: Outline | undefined,
 ): UnsampledQueue {
   if (outline?.mode !== 'netns' || sender.length < 2) return null

@@ -42,7 +42,16 @@ function workload(from: string, timesMs: readonly (number | null)[]): WorkloadRe
   const common = { from, to: 'sink', startMs: 0, received: 9, retransmits: 0, lostPercent: null }
   const each = timesMs.map((completionMs, id): FlowResult => {
     const unfinished = completionMs === null ? 'timed out' : null
-    return { ...common, id, sizeBytes: 9, firstDataMs: 1, completionMs, bitsPerSecond: 5, unfinished }
+    return {
+      ...common,
+      id,
+      sizeBytes: 9,
+      firstDataMs: 1,
+      completionMs,
+      bitsPerSecond: 5,
+      unfinished,
+      limit: null,
+    }
   })
   const counts = { flows: each.length, unfinished: each.filter(flow => flow.unfinished).length }
   const completion = times(timesMs[0]!, timesMs.at(-1)!)
@@ -54,6 +63,7 @@ function workload(from: string, timesMs: readonly (number | null)[]): WorkloadRe
     ...rest,
     completion,
     isCapped: false,
+    limits: [],
     each,
     failed: null,
   }

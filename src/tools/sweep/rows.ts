@@ -26,7 +26,7 @@ export interface SingleFlows {
 }
 
 /** The columns of flows.csv. */
-export const FLOW_FIELDS: readonly (keyof FlowResult)[] = [
+export const FLOW_FIELDS: readonly Exclude<keyof FlowResult, 'limit'>[] = [
   'id',
   'from',
   'to',
@@ -43,6 +43,8 @@ export const FLOW_FIELDS: readonly (keyof FlowResult)[] = [
 
 function flatten(report: object, prefix = ''): [string, string | number][] {
   return Object.entries(report).flatMap(([key, value]): [string, string | number][] => {
+    // A sentence with figures is no cell.
+    if (prefix + key === 'limit.text') return []
     if (value === null || value === undefined || Array.isArray(value)) return []
     if (typeof value === 'object') return flatten(value, `${prefix}${key}.`)
     if (typeof value === 'number') return Number.isFinite(value) ? [[prefix + key, value]] : []

@@ -1,6 +1,10 @@
 /** The options of the events `ping`, `iperf` and `flows`, and those that do not go together. */
 
-import { type FlowSchedule, WORKLOAD_FLOWS_MAX } from '../../../node/flows/orders.ts'
+import {
+  type FlowSchedule,
+  WORKLOAD_CONNECTIONS_MAX,
+  WORKLOAD_FLOWS_MAX,
+} from '../../../node/flows/orders.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { NAME_RANGE } from '../../../stack/base/text/name-range.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../topology/topology.ts'
@@ -24,12 +28,12 @@ export const IPERF_OPTIONS = {
 }
 export const FLOWS_OPTIONS = {
   ...{ size: ANY, sizes: ANY, count: ANY, pairs: ANY, every: ANY, arrivals: ANY, load: ANY },
-  ...{ timeout: ANY, warmup: ANY, datagram: ANY, spacing: ANY, dscp: ANY, port: ANY },
+  ...{ timeout: ANY, warmup: ANY, datagram: ANY, spacing: ANY, dscp: ANY, port: ANY, connections: ANY },
   ...IPERF_OPTIONS,
 }
 
 const CHOICES = { udp: ['yes', 'no'], spacing: ['even', 'poisson'], pairs: ['all'] }
-const NOT_FOR_UDP = ['congestion', 'window', 'transport']
+const NOT_FOR_UDP = ['congestion', 'window', 'transport', 'connections']
 const ONLY_FOR_UDP = ['datagram', 'spacing']
 const SIZES = ['size', 'sizes']
 const STARTS = ['every', 'arrivals', 'load']
@@ -97,6 +101,11 @@ function checkTiming(event: LabEvent): void {
       refuse(event, 'the arrivals need an end: add "for=10s" or "count=1000"')
     return
   }
+  if ('connections' in options)
+    refuse(
+      event,
+      '"connections" is for transfers: add "size=64KiB"; for parallel flows with a duration, write "count="',
+    )
   const isUdp = options['udp'] === 'yes'
   if (isUdp && isRandom && !('count' in options && 'arrivals' in options))
     refuse(
@@ -144,7 +153,13 @@ export function checkWorkload(event: LabEvent, topology: Topology): void {
       refuse(event, `"${options[key]}" is not a value for "${key}": write ${choices.join(' or ')}`)
   checkTransport(event)
   if (action === 'flows') checkTiming(event)
-  const { senders, receivers, schedule, settings } = planOf(event, topology)
+  const { senders, receivers, schedule, settings, connections } = planOf(event, topology)
+  const kept = (connections ?? 0) * schedule.pairs.length
+  if (kept > WORKLOAD_CONNECTIONS_MAX)
+    refuse(
+      event,
+      `${kept} connections would stay open, and an event has at most ${WORKLOAD_CONNECTIONS_MAX}: lower "connections="`,
+    )
   checkSchedule(event, schedule, settings.warmupUs)
   const own = schedule.pairs.find(([from, to]) => senders[from] === receivers[to])
   if (own !== undefined && action === 'flows')

@@ -89,6 +89,7 @@ export function planOf(event: LabEvent, topology: Topology): WorkloadPlan {
       countsFromHandshake: action === 'iperf',
     },
     port: values.port ?? null,
+    connections: values.connections ?? null,
     timeoutMs: (values.timeout ?? TIMEOUT_US) / 1_000,
   }
 }

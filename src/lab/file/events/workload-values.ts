@@ -1,6 +1,11 @@
 /** Reads the values of the options of `iperf` and `flows`, each by itself. */
 
-import { FLOW_BYTES_MIN, FLOW_DATAGRAM_BYTES_MIN, WORKLOAD_FLOWS_MAX } from '../../../node/flows/orders.ts'
+import {
+  FLOW_BYTES_MIN,
+  FLOW_DATAGRAM_BYTES_MIN,
+  PAIR_CONNECTIONS_MAX,
+  WORKLOAD_FLOWS_MAX,
+} from '../../../node/flows/orders.ts'
 import { parseBytes } from '../../../stack/base/text/size.ts'
 import { parseRate, parseTime } from '../../../stack/base/text/units.ts'
 import { DSCP } from '../../../stack/inet/filter/rules/value-types.ts'
@@ -8,6 +13,8 @@ import type { LabEvent } from '../../topology/topology.ts'
 
 /** Size of the largest flow, in bytes. */
 export const FLOW_BYTES_MAX = 2 ** 40
+/** The largest `window=`, in bytes. */
+export const WINDOW_BYTES_MAX = 64 * 1024 * 1024
 const DAY_US = 86_400e6
 
 interface ValueForm {
@@ -54,13 +61,20 @@ const FORMS = {
     '64KiB',
   ),
   count: form(whole, 1, WORKLOAD_FLOWS_MAX, `a number of flows from 1 to ${WORKLOAD_FLOWS_MAX}`, '8'),
+  connections: form(
+    whole,
+    1,
+    PAIR_CONNECTIONS_MAX,
+    `a number of connections from 1 to ${PAIR_CONNECTIONS_MAX}`,
+    '4',
+  ),
   every: form(timeUs, 1, DAY_US, 'a time from 1us to 1d', '200ms'),
   arrivals: form(perSecond, Number.MIN_VALUE, Number.MAX_VALUE, 'a number of flows per time', '200/s'),
   load: form(parseRate, 1, Number.MAX_VALUE, 'a rate', '5mbit'),
   timeout: form(timeUs, 1_000, DAY_US, 'a time from 1ms to 1d', '2min'),
   warmup: form(timeUs, 0, Number.MAX_VALUE, 'a time', '5s'),
   rate: form(parseRate, 1, Number.MAX_VALUE, 'a rate', '2mbit'),
-  window: form(parseBytes, 4_096, 64 * 1024 * 1024, 'a size from 4KiB to 64MiB', '64KiB'),
+  window: form(parseBytes, 4_096, WINDOW_BYTES_MAX, 'a size from 4KiB to 64MiB', '64KiB'),
   datagram: form(
     parseBytes,
     FLOW_DATAGRAM_BYTES_MIN,

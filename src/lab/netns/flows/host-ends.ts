@@ -3,7 +3,7 @@
  * signals of a fault do not reach it.
  */
 
-import type { OpenSink } from '../../../node/flows/orders.ts'
+import type { OpenSink, OpenSource } from '../../../node/flows/orders.ts'
 import type { RunningLab } from '../running-lab.ts'
 
 /** Interval between checks for hosts that another command has stopped, in ms. */
@@ -20,7 +20,7 @@ export class HostEnds {
   }
 
   /** @throws Error if the host is stopped */
-  async open(host: string, open: () => Promise<OpenSink>): Promise<OpenSink> {
+  async open(host: string, open: () => Promise<OpenSink & OpenSource>): Promise<OpenSink & OpenSource> {
     if (this.running.summary().stopped.has(host)) throw new Error(`${host} does not run`)
     this.timer ??= setInterval(() => void this.endStopped(), CHECK_MS).unref()
     const end = await open()
@@ -33,7 +33,7 @@ export class HostEnds {
       void end.done.then(resolve, reject).then(() => this.aborts.delete(abort))
     })
     done.catch(() => {})
-    return { done, close: end.close, drain: expected => Promise.race([done, end.drain(expected)]) }
+    return { ...end, done, drain: expected => Promise.race([done, end.drain(expected)]) }
   }
 
   /** Resets the connections of a host, as the kernel does for a program that is killed. */

@@ -2,17 +2,25 @@
 
 import { EDGES, FAILED, PEER_ENDED, READABLE, WRITABLE } from '../../../node/gateway/relay/host-sockets.ts'
 import type {
+  BufferMax,
   BulkConnection,
+  BulkSample,
   EndName,
   PendingBytes,
   SenderFigures,
 } from '../../../node/services/iperf/bulk.ts'
 import { ERRNO, hostError } from '../../../stack/host/host-error.ts'
-import { CALLS_IN_A_ROW, type FlowSockets, KERNEL_BLOCK_BYTES } from './kernel-sockets.ts'
+import { LITTLE_ENDIAN } from '../../../stack/host/netlink/netlink.ts'
+import { kernelSample } from '../../../stack/host/netlink/tcp-diag.ts'
+import { CALLS_IN_A_ROW, type FlowSockets, KERNEL_BLOCK_BYTES, SOL_SOCKET } from './kernel-sockets.ts'
 
 export const SOL_TCP = 6
 export const TCP_CONGESTION = 13
-const TCP_INFO = 11
+const [TCP_INFO, TCP_CC_INFO, SO_MEMINFO] = [11, 26, 55]
+/** Room for the value of each of these, in bytes. */
+const OPTION_BYTES = 256
+/** Offsets of tcpi_rwnd_limited and tcpi_sndbuf_limited. */
+const [RWND_LIMITED, SNDBUF_LIMITED] = [176, 184]
 /** TCP_CA_NAME_MAX */
 const NAME_BYTES = 16
 /** Indexes of 32-bit words in struct tcp_info (linux/tcp.h). */
@@ -27,6 +35,7 @@ export class KernelBulk implements BulkConnection {
   onWritable: (() => void) | null = null
   onEnd: (() => void) | null = null
   onClosed: ((error: Error | null) => void) | null = null
+  readonly bufferMax: (side: 'send' | 'receive') => BufferMax | null
   private readonly sockets: FlowSockets
   /** -1 once the socket is closed. */
   private fd: number
@@ -44,7 +53,8 @@ export class KernelBulk implements BulkConnection {
   private last: SenderFigures | null = null
   private lastUnsent = 0
 
-  constructor(sockets: FlowSockets, fd: number, isConnected: boolean) {
+  constructor(sockets: FlowSockets, fd: number, isConnected: boolean, bufferMax: KernelBulk['bufferMax']) {
+    this.bufferMax = bufferMax
     this.sockets = sockets
     this.fd = fd
     this.isConnected = isConnected
@@ -100,6 +110,27 @@ export class KernelBulk implements BulkConnection {
     this.figures()
     const unacked = Math.max(0, this.sockets.calls.socketUnsent(this.fd) - this.lastUnsent)
     return { unsent: this.lastUnsent + this.head.length + this.padding, unacked }
+  }
+
+  sample(): BulkSample | null {
+    if (this.fd < 0) return null
+    const read = (level: number, option: number): DataView => {
+      const value = new Uint8Array(OPTION_BYTES)
+      this.sockets.calls.socketOption(this.fd, level, option, value, 0)
+      return new DataView(value.buffer)
+    }
+    const [info, congestion] = [read(SOL_TCP, TCP_INFO), this.congestion()]
+    const usAt = (at: number): number => Number(info.getBigUint64(at, LITTLE_ENDIAN))
+    const [local, remote] = [this.local, this.remote].map(({ address, port }) =>
+      address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`,
+    )
+    const sample = kernelSample({
+      ...{ local: local!, remote: remote!, congestion, info, unread: 0 },
+      memory: read(SOL_SOCKET, SO_MEMINFO),
+      bbr: congestion === 'bbr' ? read(SOL_TCP, TCP_CC_INFO) : undefined,
+      queued: this.sockets.calls.socketUnsent(this.fd),
+    })
+    return { ...sample, limitedUs: { receive: usAt(RWND_LIMITED), send: usAt(SNDBUF_LIMITED) } }
   }
 
   congestion(): string {

@@ -5,6 +5,7 @@ import type { NoteDeviation } from '../../../node/flows/channel-client.ts'
 import type { FlowPlace } from '../../../node/flows/place.ts'
 import { EDGES, READABLE } from '../../../node/gateway/relay/host-sockets.ts'
 import type {
+  BufferMax,
   BulkConnection,
   BulkListener,
   BulkSettings,
@@ -14,6 +15,7 @@ import type {
 import { ERRNO, errnoName, orThrow } from '../../../stack/host/host-error.ts'
 import { SOCK_DGRAM, SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
 import { kernelName } from '../host-congestion.ts'
+import { kernelBufferMax } from './kernel-buffers.ts'
 import { KernelBulk, SOL_TCP, TCP_CONGESTION } from './kernel-connection.ts'
 import { datagramListener, sendingFlow } from './kernel-datagrams.ts'
 import { type FlowSockets, KERNEL_BLOCK_BYTES, SOL_SOCKET } from './kernel-sockets.ts'
@@ -34,6 +36,9 @@ export class KernelNetwork implements FlowNetwork {
   private readonly sockets: FlowSockets
   private readonly namespace: string
   private readonly note: NoteDeviation
+  private readonly buffers: Partial<Record<'send' | 'receive', BufferMax | null>> = {}
+  private readonly bufferMax: KernelBulk['bufferMax'] = side =>
+    (this.buffers[side] ??= kernelBufferMax(this.sockets.calls, this.namespace, side))
 
   constructor(sockets: FlowSockets, namespace: string, note: NoteDeviation) {
     this.sockets = sockets
@@ -48,7 +53,7 @@ export class KernelNetwork implements FlowNetwork {
       orThrow(this.configure(fd, family, settings), `use the congestion control ${settings.congestion}`)
       const begun = sockets.calls.socketConnect(fd, address, port)
       if (begun !== -ERRNO.EINPROGRESS) orThrow(begun, 'connect')
-      return new KernelBulk(sockets, fd, false)
+      return new KernelBulk(sockets, fd, false, this.bufferMax)
     })
   }
 
@@ -77,7 +82,7 @@ export class KernelNetwork implements FlowNetwork {
   /** @returns false if no further connection can be accepted now */
   private accept(fd: number, listener: BulkListener): boolean {
     const accepted = this.sockets.calls.unixAccept(fd)
-    if (accepted >= 0) listener.onConnection?.(new KernelBulk(this.sockets, accepted, true))
+    if (accepted >= 0) listener.onConnection?.(new KernelBulk(this.sockets, accepted, true, this.bufferMax))
     else if (accepted !== -ERRNO.EAGAIN)
       this.note({
         kind: 'cap',

@@ -15,7 +15,7 @@ import {
   type NoteStall,
   silence,
 } from '../../../node/flows/channel-client.ts'
-import type { FlowNode, OpenSink, ReceivedFlow, SentFlow } from '../../../node/flows/orders.ts'
+import type { FlowNode, OpenSink, OpenSource, ReceivedFlow, SentFlow } from '../../../node/flows/orders.ts'
 import { compiledFile } from '../../base/compiled-file.ts'
 import { LabDirectory } from '../../state/lab-directory.ts'
 import { MARK_VARIABLE } from '../../state/marks.ts'
@@ -52,8 +52,8 @@ export class RealTimeNodes {
     return {
       openSink: (order, onFlow) => this.open(name, { op: 'sink', zeroUs, order }, onFlow),
       openSource: async (order, onFlow) => {
-        const { done, close } = await this.open(name, { op: 'source', zeroUs, order }, onFlow)
-        return { done, close }
+        const { done, close, gate } = await this.open(name, { op: 'source', zeroUs, order }, onFlow)
+        return { done, close, gate }
       },
     }
   }
@@ -62,7 +62,7 @@ export class RealTimeNodes {
     name: string,
     command: OpenCommand,
     onFlow: (flow: Flow) => void,
-  ): Promise<OpenSink> {
+  ): Promise<OpenSink & OpenSource> {
     const channel = await this.channel(name, command.op)
     if (!isKernelHost(this.topology, name)) return await channel.open(command, onFlow)
     const namespace = this.running!.namespacePath(name)

@@ -1,4 +1,5 @@
 /** The interface that a throughput test needs from a connection: bulk data without copies, and a few control bytes. */
+import type { TcpSample } from '../../../stack/base/tcp-sample.ts'
 import type { Clock, Duration } from '../../../stack/base/time.ts'
 import type { ProcessorUsage } from '../../../stack/streams/runtime.ts'
 import type { DatagramFigures } from './datagram-header.ts'
@@ -20,6 +21,19 @@ export interface SenderFigures {
 export interface PendingBytes {
   readonly unsent: number
   readonly unacked: number
+}
+
+export interface BulkSample extends TcpSample {
+  /** True if a stack lacks the memory for its buffers. */
+  readonly isMemoryShort?: boolean
+  /** The total time in which a kernel waited for the peer's window, and for its send buffer. */
+  readonly limitedUs?: Readonly<Record<'receive' | 'send', number>>
+}
+
+/** The size up to which a host lets a buffer grow. */
+export interface BufferMax {
+  readonly bytes: number
+  readonly isDefault: boolean
 }
 
 /** One connection. Callbacks are called by the stack, never synchronously from a method of this interface. */
@@ -49,6 +63,9 @@ export interface BulkConnection {
   figures(): SenderFigures | null
   /** null if unknown. */
   pending?(): PendingBytes | null
+  /** Null unless it is the built-in TCP or a kernel's, like the next. */
+  sample?(): BulkSample | null
+  bufferMax?(side: 'send' | 'receive'): BufferMax | null
   /** Received bytes that wait behind a gap; 0 if unknown. */
   outOfOrderBytes?(): number
   /** Payload bytes of a full segment on this path; null if unknown. */

@@ -1,5 +1,6 @@
 /** Runs throughput tests on a node's own TCP and UDP, without copying on the data path. */
 import type { StackError } from '../../../stack/base/errors.ts'
+import { TcpSampler } from '../../../stack/inet/tcp/sampler.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -12,12 +13,14 @@ import {
 } from '../../../stack/transport/congestion/controls.ts'
 import { protocolHosts, requireBuiltIn } from '../../../stack/transport/custom.ts'
 import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
-import type { ConnectionSettings } from '../../../stack/transport/settings.ts'
+import { type ConnectionSettings, TCP_SETTINGS } from '../../../stack/transport/settings.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
 import type {
+  BufferMax,
   BulkConnection,
   BulkListener,
   BulkNetwork,
+  BulkSample,
   BulkSettings,
   BulkTime,
   DatagramFlow,
@@ -132,6 +135,16 @@ class TcpBulk implements BulkConnection {
     return { unsent: held.notSentBytes + connection.stream.bottomNow.other.count, unacked: held.unackedBytes }
   }
 
+  sample(): BulkSample | null {
+    return this.network.sampler?.sampleEnd(this.connection.stream.driverState) ?? null
+  }
+
+  bufferMax(side: 'send' | 'receive'): BufferMax | null {
+    const key = `${side}BytesMax` as const
+    const bytes = this.network.sampler?.settings[key]
+    return bytes === undefined ? null : { bytes, isDefault: bytes === TCP_SETTINGS[key] }
+  }
+
   outOfOrderBytes(): number {
     return (this.connection.stream.driverState as ConnectionEnd).outOfOrderBytes?.() ?? 0
   }
@@ -152,6 +165,7 @@ class TcpBulk implements BulkConnection {
 export class TcpNetwork implements BulkNetwork {
   readonly blockBytes = PREPARED_BYTES_MAX
   readonly time: BulkTime
+  readonly sampler: TcpSampler | null
   private readonly runtime: Runtime
   private readonly transport: string
   private block: PreparedBlock | null = null
@@ -161,6 +175,7 @@ export class TcpNetwork implements BulkNetwork {
     this.runtime = runtime
     this.transport = transport
     this.time = stackTime(runtime)
+    this.sampler = transport === 'tcp' ? TcpSampler.of(runtime) : null
   }
 
   /** The bytes that all senders send: random, made once. @throws StackError `ERR_NO_BUFFERS` */

@@ -59,7 +59,26 @@ function nameOf(body: DataView, portAt: number, addressAt: number): string {
 }
 
 function sampleOf(body: DataView, attributes: netlink.NetlinkAttributes): TcpSample {
-  const [info, memory, bbr] = [attributes.get(INFO)!, attributes.get(SKMEMINFO), attributes.get(BBRINFO)]
+  return kernelSample({
+    ...{ local: nameOf(body, 4, 8), remote: nameOf(body, 6, 24) },
+    ...{ info: attributes.get(INFO)!, memory: attributes.get(SKMEMINFO), bbr: attributes.get(BBRINFO) },
+    congestion: netlink.stringOf(attributes.get(CONG)),
+    unread: body.getUint32(56, LITTLE_ENDIAN),
+    queued: body.getUint32(60, LITTLE_ENDIAN),
+  })
+}
+
+interface KernelSocketFacts extends Pick<TcpSample, 'local' | 'remote' | 'congestion' | 'unread'> {
+  /** struct tcp_info, the array SK_MEMINFO, and struct tcp_bbr_info. */
+  readonly info: DataView
+  readonly memory: DataView | undefined
+  readonly bbr: DataView | undefined
+  /** Written bytes that are not acknowledged. */
+  readonly queued: number
+}
+
+export function kernelSample(facts: KernelSocketFacts): TcpSample {
+  const { local, remote, congestion, unread, info, memory, bbr, queued } = facts
   // An older kernel's structures end earlier.
   const u32 = (view: DataView | undefined, at: number): number =>
     view !== undefined && at < view.byteLength ? view.getUint32(at, LITTLE_ENDIAN) : 0
@@ -67,11 +86,11 @@ function sampleOf(body: DataView, attributes: netlink.NetlinkAttributes): TcpSam
   const [mss, ssthresh, cwnd, unsent] = [u32(info, 16), u32(info, 76), u32(info, 80), u32(info, 144)]
   const acked = Number(info.getBigUint64(120, LITTLE_ENDIAN))
   return {
-    local: nameOf(body, 4, 8),
-    remote: nameOf(body, 6, 24),
+    local,
+    remote,
     owner: 'kernel',
-    state: STATES[body.getUint8(1)] ?? 'CLOSED',
-    congestion: netlink.stringOf(attributes.get(CONG)),
+    state: STATES[info.getUint8(0)] ?? 'CLOSED',
+    congestion,
     isSlowStart: bbr === undefined ? cwnd < ssthresh : u32(bbr, 12) > BBR_STARTUP_GAIN,
     mss,
     cwnd: cwnd * mss,
@@ -80,7 +99,7 @@ function sampleOf(body: DataView, attributes: netlink.NetlinkAttributes): TcpSam
     ownWindow: u32(info, 232),
     rttUs: u32(info, 68),
     minRttUs: ifSet(u32(info, 148)),
-    sent: acked + Math.max(0, u32(body, 60) - unsent),
+    sent: acked + Math.max(0, queued - unsent),
     acked,
     received: Number(info.getBigUint64(128, LITTLE_ENDIAN)),
     sinceSentUs: u32(info, 44) * 1_000,
@@ -88,7 +107,7 @@ function sampleOf(body: DataView, attributes: netlink.NetlinkAttributes): TcpSam
     backoff: Math.max(info.getUint8(2), info.getUint8(4)),
     sacked: u32(info, 28) * mss,
     unsent,
-    unread: u32(body, 56),
+    unread,
     // As in sk_stream_is_writeable: less is free than half of the queued memory.
     isBufferFull: 1.5 * u32(memory, 20) > u32(memory, 12),
   }

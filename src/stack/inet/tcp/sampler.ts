@@ -10,8 +10,10 @@ import { IPPROTO_TCP, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { nameText } from '../../transport/names.ts'
+import type { TcpSettings } from '../../transport/settings.ts'
 import { CLOSED, stateName } from '../../transport/states.ts'
 import { ipv4Destination, ipv4HeaderBytes, ipv4Source } from '../wire/ipv4.ts'
+import { memoryInUse, SHORT } from './memory.ts'
 import { localName, remoteName } from './names.ts'
 import { SACKED } from './recover/scoreboard.ts'
 import { pacingRate } from './send/pacing.ts'
@@ -82,6 +84,16 @@ export class TcpSampler {
       samples: [...closed, ...followed].map(tcb => this.sample(tcb)),
       isPartial: followed.size < table.size,
     }
+  }
+
+  /** Samples the connection of a stream. @param end - the state of its driver @returns null for another transport */
+  sampleEnd(end: unknown): (TcpSample & { readonly isMemoryShort: boolean }) | null {
+    if (!(end instanceof ConnectionStream) || end.tcb === null) return null
+    return { ...this.sample(end.tcb), isMemoryShort: memoryInUse(this.tcp) >= SHORT }
+  }
+
+  get settings(): Readonly<TcpSettings> {
+    return this.tcp.settings
   }
 
   private sample(tcb: Tcb): TcpSample {

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest'
+import type { BulkConnection } from '../services/iperf/bulk.ts'
+import { KeptConnections, type KeptUser } from './kept-connections.ts'
+
+it('node/flows: a reset fails only the transfer on that connection, which is opened again', () => {
+  const made: BulkConnection[] = []
+  const log: string[] = []
+  let ring!: () => void
+  const clock = {
+    nowUs: () => 0,
+    alarm(callback: () => void) {
+      ring = callback
+      return { set() {}, cancel() {} }
+    },
+  }
+  const kept = new KeptConnections(1, () => made[made.push({ abort() {} } as BulkConnection) - 1]!, clock)
+  const user = (name: string): KeptUser => ({
+    begin: connection => log.push(`${name} on ${made.indexOf(connection)}`),
+    writable() {},
+    finish(failure) {
+      log.push(`${name}: ${failure}`)
+      kept.release(made.at(-1)!, failure === null)
+    },
+  })
+  made[0]!.onConnect!()
+  kept.take(user('first'))
+  kept.take(user('second'))
+  made[0]!.onClosed!(new Error('reset'))
+  ring()
+  made[1]!.onConnect!()
+  expect(log).toEqual(['first on 0', 'first: reset', 'second on 1'])
+})
