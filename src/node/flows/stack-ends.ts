@@ -2,6 +2,7 @@
 
 import { after, microseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'
+import { TcpSampler } from '../../stack/inet/tcp/sampler.ts'
 import { admitsPlainText } from '../../stack/socket/plain-text.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { connectionNamesOf } from '../base/connection-names.ts'
@@ -49,7 +50,11 @@ export function stackFlowNode(name: string, runtime: Runtime, nowUs: () => numbe
   if (!portsOfStacks.has(runtime)) portsOfStacks.set(runtime, new Map())
   const place = { clock, nameConnection, datagramPorts: portsOfStacks.get(runtime)! }
   const networkOf = ({ transport }: FlowSettings) =>
-    new TcpNetwork(runtime, transport === 'udp' ? 'tcp' : transport)
+    new TcpNetwork(
+      runtime,
+      transport === 'udp' ? 'tcp' : transport,
+      transport === 'tcp' ? TcpSampler.of(runtime) : null,
+    )
 
   /** Makes an end close with its node at the latest. @param release - called once, after the end has closed */
   const bound = (end: OpenSource, release: () => void): OpenSource => {

@@ -1,6 +1,5 @@
 /** Runs throughput tests on a node's own TCP and UDP, without copying on the data path. */
 import type { StackError } from '../../../stack/base/errors.ts'
-import { TcpSampler } from '../../../stack/inet/tcp/sampler.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
@@ -13,7 +12,7 @@ import {
 } from '../../../stack/transport/congestion/controls.ts'
 import { protocolHosts, requireBuiltIn } from '../../../stack/transport/custom.ts'
 import type { ConnectionEnd } from '../../../stack/transport/ends.ts'
-import { type ConnectionSettings, TCP_SETTINGS } from '../../../stack/transport/settings.ts'
+import { type ConnectionSettings, TCP_SETTINGS, type TcpSettings } from '../../../stack/transport/settings.ts'
 import { PREPARED_BYTES_MAX, PreparedBlock } from '../prepared-block.ts'
 import type {
   BufferMax,
@@ -38,6 +37,12 @@ const WINDOW_BYTES_MAX = 64 * 1024 * 1024
 const BACKLOG = 4_096
 const SEGMENT_BYTES_MIN = 48
 const SEGMENT_BYTES_MAX = 65_495
+
+/** Looks into the built-in TCP, which a service cannot import. */
+interface EndSampler {
+  readonly settings: Readonly<TcpSettings>
+  sampleEnd(end: unknown): BulkSample | null
+}
 
 class TcpBulk implements BulkConnection {
   readonly connection: TcpConnection
@@ -165,17 +170,17 @@ class TcpBulk implements BulkConnection {
 export class TcpNetwork implements BulkNetwork {
   readonly blockBytes = PREPARED_BYTES_MAX
   readonly time: BulkTime
-  readonly sampler: TcpSampler | null
+  readonly sampler: EndSampler | null
   private readonly runtime: Runtime
   private readonly transport: string
   private block: PreparedBlock | null = null
 
   /** @param transport - a user's transport, which then carries all connections in place of TCP */
-  constructor(runtime: Runtime, transport = 'tcp') {
+  constructor(runtime: Runtime, transport = 'tcp', sampler: EndSampler | null = null) {
     this.runtime = runtime
     this.transport = transport
     this.time = stackTime(runtime)
-    this.sampler = transport === 'tcp' ? TcpSampler.of(runtime) : null
+    this.sampler = sampler
   }
 
   /** The bytes that all senders send: random, made once. @throws StackError `ERR_NO_BUFFERS` */
