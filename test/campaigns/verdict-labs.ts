@@ -127,6 +127,8 @@ export const CORNER_LABS: readonly string[] = [
   ),
 ]
 
+export const LONG_FLOW = filtered('delay: 40ms, rate: 10mbit', 'at 0s: flows a b for=4s')
+
 /** All flows start at once, and meet at a router that does not know the sink yet. A router has at most 509 links. */
 export function incastText(senders: number, flows: number, family: 4 | 6): string {
   const links = named('s', senders).map((name, at) => `${name} -- leaf${1 + (at % 4)}`)

@@ -4,12 +4,13 @@ import type { SimulationReport } from '../../src/lab/sim/lab.ts'
 import { seedsOf, sized } from '../support/run-size.ts'
 import { HANG_MS } from '../support/until.ts'
 import { unexplained } from './verdict-judge.ts'
-import { CORNER_LABS, drawLab, incastText, labText } from './verdict-labs.ts'
+import { CORNER_LABS, drawLab, incastText, LONG_FLOW, labText } from './verdict-labs.ts'
 import {
   ARP_QUEUE,
   BACK_PRESSURE,
   type PlayWith,
   shrinkableSimulator,
+  TINY_BUFFERS,
   TINY_LIMITS,
 } from './verdict-limits.ts'
 
@@ -68,6 +69,12 @@ describe('a tiny limit is flagged wherever it changes a result', () => {
     }
     expect(reached, 'no lab reaches this limit').toBeGreaterThan(0)
   })
+})
+
+it.each(TINY_BUFFERS)('$name is flagged if it holds back a long flow', async limit => {
+  const [usual, run] = [await usualRun(LONG_FLOW), await play(limit, LONG_FLOW)]
+  expect(run.flows[0]!.received).toBeLessThan(usual.flows[0]!.received! / 2)
+  expect([usual, run].map(({ verdict }) => verdict.deviations.map(({ kind }) => kind))).toEqual([[], ['cap']])
 })
 
 describe('back-pressure at a tiny queue changes a result no more than frames do', () => {
