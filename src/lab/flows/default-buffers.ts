@@ -120,21 +120,12 @@ function nodesText(nodes: readonly string[]): string {
   return all.length > 3 ? `${all[0]} to ${all.at(-1)}` : all.join(', ')
 }
 
-/** The setting for the senders' memory, if the buffers of one's flows would not fit. */
-function memorySetting(held: readonly HeldFlow[], bytes: number): string[] {
-  const flows = new Map<string, number>()
-  for (const { from } of held) flows.set(from, (flows.get(from) ?? 0) + 1)
-  const needed = 1.4 * bytes * Math.max(...flows.values())
-  if (needed <= TCP_SETTINGS.memoryBytes && held.every(({ by }) => by !== 'memory')) return []
-  const wanted = Math.min(2 * BUFFER_BYTES_MAX - MIB, Math.max(needed, 2 * TCP_SETTINGS.memoryBytes))
-  return [`memoryBytes: ${mibText(wanted)}`]
-}
-
 /** Names the settings of both ends: with only one, the other's default would be the next limit. */
 function remedyOf(held: readonly HeldFlow[], { settings }: WorkloadPlan, topology: Topology): string {
   const bytes = settings.windowBytes || held.reduce((most, flow) => Math.max(most, flow.wantedBytes), 0)
-  const ofStacks = held.filter(({ from }) => !isKernelHost(topology, from))
-  const memory = ofStacks.length === 0 ? [] : memorySetting(ofStacks, bytes)
+  // The senders' data is one shared block, so larger buffers alone need hardly more memory.
+  const isShort = held.some(({ by }) => by === 'memory')
+  const memory = isShort ? [`memoryBytes: ${mibText(4 * TCP_SETTINGS.memoryBytes)}`] : []
   const nodes = new Map<string, string[]>()
   for (const flow of held)
     for (const side of ['send', 'receive'] as const) {
