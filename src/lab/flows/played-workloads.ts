@@ -218,11 +218,11 @@ export class PlayedWorkloads {
     const { senders, receivers, schedule, settings } = plan
     if (settings.transport !== 'udp' || settings.datagramBytes > 0) return plan
     const { topology } = this.stage
-    const paths = senders.map(name => new ShortestPaths(topology, name))
+    const paths = senders.map(name => new ShortestPaths(topology, name, topology.multipath))
     let datagramBytes = DATAGRAM_BYTES_MAX
     for (const [sender, receiver] of schedule.pairs) {
       const to = receivers[receiver]!
-      const mtus = paths[sender]!.hopsTo(to).map(({ link }) => link.mtu)
+      const mtus = paths[sender]!.possibleHopsTo(to).map(({ link }) => link.mtu)
       const mtu = mtus.length === 0 ? nodeOf(topology, to).mtu : Math.min(...mtus)
       datagramBytes = Math.min(
         datagramBytes,

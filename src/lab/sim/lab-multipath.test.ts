@@ -52,6 +52,14 @@ describe('a lab with multipath', () => {
     expect(() => lab(text)).toThrow('give this one another metric')
   })
 
+  it('sizes datagrams for the narrowest path, wherever on it the narrow link is', async () => {
+    const text = `multipath: true
+nodes: {a: , s1..2: , r: , b: }
+links: [a -- s1..2, s1 -- r, {endpoints: [s2, r], mtu: 1300}, r -- b]
+events: [at 0s: flows a b udp=yes rate=${1248 * 8}bit for=1s]`
+    expect((await simulateLab(lab(text))).flows[0]).toMatchObject({ received: 1248, lostPercent: 0 })
+  })
+
   it('lets a simulated sender fill all paths', () => {
     const rateOf = (topology: Topology): number => pathRate(topology, [], 'a', 'b')
     expect([rateOf(lab(SHARED)), rateOf(lab(SPINES))]).toEqual([4e6, 1e6])

@@ -16,8 +16,7 @@ export function equalPathsNote(topology: Topology): string | null {
   if (topology.multipath !== undefined || topology.routing?.mode === 'none') return null
   const lab = asRouted(topology)
   for (const from of choosers(lab)) {
-    const paths = new ShortestPaths(lab, from, true)
-    const to = lab.nodes.find((_, i) => paths.hopsTowards([i]).length > 1)
+    const to = lab.nodes[new ShortestPaths(lab, from, true).firstTie()]
     if (to !== undefined)
       return (
         `note: ${from} has paths of equal cost to ${to.name}, and uses only one; ` +

@@ -67,6 +67,8 @@ export class ShortestPaths {
   /** By node index: the first hops of all cheapest paths, as a bit for each of {@link exits}. Null without ties. */
   private readonly ties: bigint[] | null
   private readonly exits: Hop[] = []
+  /** By node index: the last hops of all cheapest paths. Empty without ties. */
+  private readonly arrivals: Edge[][] = []
   /** Each set of first hops is listed once, so that lists compare by identity. */
   private readonly lists = new Map<bigint | Hop, readonly Hop[]>()
 
@@ -83,7 +85,7 @@ export class ShortestPaths {
   }
 
   private search(start: number): void {
-    const { topology, firstHops, lastHops, costs, ties } = this
+    const { topology, firstHops, lastHops, costs, ties, arrivals } = this
     const graph = graphOf(topology)
     costs[start] = 0
     // Sorted by cost. A node appears again if a cheaper path to it is found.
@@ -98,7 +100,10 @@ export class ShortestPaths {
           const cost = before + edge.cost
           if (ties !== null && cost <= costs[edge.target]!) {
             const bits = here === start ? 1n << BigInt(this.exits.push(edge) - 1) : ties[here]!
-            ties[edge.target] = cost < costs[edge.target]! ? bits : ties[edge.target]! | bits
+            const isCheaper = cost < costs[edge.target]!
+            ties[edge.target] = isCheaper ? bits : ties[edge.target]! | bits
+            if (isCheaper) arrivals[edge.target] = [edge]
+            else arrivals[edge.target]?.push(edge)
           }
           if (costs[edge.target]! <= cost) continue
           costs[edge.target] = cost
@@ -124,6 +129,24 @@ export class ShortestPaths {
     return hops.reverse()
   }
 
+  /** @returns the hops that flows to a node may take, in no order: with ties, those of all cheapest paths */
+  possibleHopsTo(node: string): Hop[] {
+    if (this.ties === null) return this.hopsTo(node)
+    const hops: Hop[] = []
+    const passed = new Set([nodeIndex(this.topology, node)])
+    for (const here of passed)
+      for (const hop of this.arrivals[here] ?? []) {
+        hops.push(hop)
+        passed.add(hop.source)
+      }
+    return hops
+  }
+
+  /** The index of the first node whose cheapest paths begin with different hops; -1 if there is none. */
+  firstTie(): number {
+    return this.ties?.findIndex(bits => (bits & (bits - 1n)) !== 0n) ?? -1
+  }
+
   /**
    * The first hops towards the nearest of some nodes that forwards. If none forwards, towards the nearest one.
    * @param nodes - their indexes
@@ -139,9 +162,13 @@ export class ShortestPaths {
     let bits = 0n
     if (ties !== null) for (const node of nodes) if (!this.isBetter(best, node)) bits |= ties[node]!
     const key = ties === null ? first : bits
-    if (!lists.has(key))
-      lists.set(key, ties === null ? [first] : this.exits.filter((_, i) => (bits >> BigInt(i)) & 1n))
+    if (!lists.has(key)) lists.set(key, ties === null ? [first] : this.exitsOf(bits))
     return lists.get(key)!
+  }
+
+  private exitsOf(bits: bigint): Hop[] {
+    const digits = bits.toString(2)
+    return this.exits.filter((_, i) => digits[digits.length - 1 - i] === '1')
   }
 
   private isBetter(one: number, other: number): boolean {
