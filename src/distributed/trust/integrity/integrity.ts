@@ -193,7 +193,7 @@ export const integrityModule: ModuleInfo<Integrity> = builtIn({
       })
     return new Integrity(stream.runtime, secretOf(options))
   },
-  close: () => {},
+  close: q => q.stream.runtime.drops.release(q.state.counters),
   write: { put: (q, mp) => forward(q, mp.type === M_DATA ? q.state.protect(mp) : mp) },
   read: { put: (q, mp) => forward(q, mp.type === M_DATA ? q.state.verify(mp) : narrowed(mp)) },
   counters: ({ counters }) => counters,

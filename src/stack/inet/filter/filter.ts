@@ -241,6 +241,7 @@ export class RuleFilter {
 
   close(): void {
     packetFilters.get(this.runtime)?.delete(this)
+    this.runtime.drops.release(this.counters)
     this.round?.close()
     this.runtime.timers.cancel(this.timer)
     this.fragments.expire(Number.POSITIVE_INFINITY)

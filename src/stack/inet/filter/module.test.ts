@@ -7,6 +7,7 @@ import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.
 import { LINK_FRAMES } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
+import type { RuleFilter } from './filter.ts'
 import { filterModule } from './module.ts'
 
 const RULES = `table inet t { chain c {
@@ -54,6 +55,17 @@ describe.each([
     }
     return isThere
   }
+
+  it('reports its limits when it is popped, and is then no longer watched', () => {
+    open()
+    const { counters } = (link.stream.top.other.next!.state as { filter: RuleFilter }).filter
+    const reported = (): number[] => test.runtime.drops.read(0).map(({ count }) => count)
+    counters['connection-table-full']++
+    link.stream.pop()
+    expect(reported()).toEqual([1])
+    counters['connection-table-full']++
+    expect(reported()).toEqual([1])
+  })
 
   it('lets in only the answers to packets that left, also large ones', () => {
     open()
