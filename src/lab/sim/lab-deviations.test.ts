@@ -1,4 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { textReply, WebServer } from '../../node/services/http1/server.ts'
+import { TcpConnection } from '../../stack/socket/tcp/connection.ts'
 import { UnaskedDrops } from '../../stack/streams/health/drops.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { Simulation } from './lab.ts'
@@ -39,6 +41,21 @@ it("prints a module's warning that is no deviation", async () => {
   simulation.lab.node('a').runtime.event('warn', 'module.leak', 'mine holds 9 messages')
   await simulation.end()
   expect(said).toContainEqual(expect.stringContaining('a: mine holds 9 messages'))
+})
+
+it("reports the connections that a service's HTTP server has no room for", async () => {
+  const text = "{version: 1, name: lab, nodes: {a: {}, b: {addresses: ['10.0.2.2/24']}}, links: [a -- b]}"
+  const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), { say() {} })
+  const [a, b] = [simulation.lab.node('a').runtime, simulation.lab.node('b').runtime]
+  const server = new WebServer(b, { port: 80, service: null }, null, () => textReply(200, 'ok'))
+  const clients = Array.from({ length: 66 }, () =>
+    TcpConnection.connect(a, { address: '10.0.2.2', port: 80 }),
+  )
+  await simulation.runTo(100)
+  expect(simulation.verdict().deviations).toMatchObject([{ kind: 'cap', node: 'b', place: 'http', count: 2 }])
+  for (const client of clients) client.abort()
+  server.close()
+  await simulation.end()
 })
 
 it('reports each counter of a limit that the parts of a lab make, also after they have closed', async () => {

@@ -1,10 +1,11 @@
 /** An HTTP or HTTPS server for small requests, one on each connection. */
 
 import {
-  ASKED,
   declareCounters,
+  limit,
   PROTOCOL,
   plainCounters,
+  SPLIT,
   TALLY,
 } from '../../../stack/base/counter-classes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -22,7 +23,15 @@ import { parseRequestHead, type WholeMessage, WholeMessageReader } from './whole
 const COUNTERS = declareCounters({
   requests: TALLY,
   malformedRequests: PROTOCOL,
-  connectionsRefused: ASKED,
+  connectionsRefused: SPLIT,
+})
+const LIMITS = declareCounters({
+  full: limit(
+    'cap',
+    'reset, because the HTTP server had as many as it takes',
+    'open fewer connections at once',
+    'connection',
+  ),
 })
 
 /** Most open connections, in all and from one address. Further ones are reset. */
@@ -99,6 +108,7 @@ export class WebServer {
     const fromThere = [...this.open.values()].filter(other => other === address).length
     if (this.open.size >= CONNECTIONS_MAX || fromThere >= CONNECTIONS_PER_ADDRESS_MAX) {
       this.counters.connectionsRefused++
+      tcp.stream.runtime.drops.at(LIMITS, 'http').full++
       return tcp.abort()
     }
     const seal = this.trust?.seal(tcp.stream, {
