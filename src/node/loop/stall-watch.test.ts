@@ -52,6 +52,20 @@ it('gives a short stall as a figure, and a long one as a deviation even before i
   ])
 })
 
+it.each([
+  { stallMs: 90, ofMs: 200, count: 1 },
+  { stallMs: 90, ofMs: 1_000, count: 0 },
+  { stallMs: 40, ofMs: 100, count: 0 },
+  { stallMs: 150, ofMs: 200, count: 1 },
+])('counts $count for $stallMs ms of $ofMs ms in an idle process', ({ stallMs, ofMs, count }) => {
+  const short = watch(1)
+  run(25, false)
+  nowMs += stallMs
+  run(ofMs - stallMs - 25, false)
+  short.stop()
+  expect(deviations.read().deviations.map(one => one.count)).toEqual(count === 0 ? [] : [count])
+})
+
 it('leaves out the stalls before and after its measurement, and those of an earlier one', () => {
   const first = watch(1)
   nowMs += 3_000
@@ -85,6 +99,7 @@ it('wakes an idle process five times a second, however many nodes it has', () =>
   const isExcused = vi.fn(() => false)
   for (let i = 0; i < 50; i++) watch(1)
   watch(1, { isExcused })
+  run(400, false)
   isExcused.mockClear()
   run(1_000, false)
   expect([isExcused.mock.calls.length, vi.getTimerCount()]).toEqual([5, 1])

@@ -7,18 +7,22 @@ const [BUSY_MS, IDLE_MS] = [25, 200]
 const WORK_MS = 0.5
 /** Shortest stall that is a deviation, in ms. */
 const STALL_MS = 100
+/** A shorter stall is one too if it takes this share of the whole measurement, and at least this time in ms. */
+const [STALL_SHARE, SHORT_STALL_MS] = [0.25, 50]
 
 /** The watches of this thread share one timer, since a process may have hundreds of nodes. */
 const watches = new Set<(lateMs: number) => void>()
 let timer: NodeJS.Timeout | undefined
 let [dueMs, workedMs] = [0, 0]
+/** Until then the latest measurement may turn out to be a short one, so an idle thread looks often too. */
+let briskUntilMs = 0
 
 const activeMs = (): number => performance.eventLoopUtilization().active
 
 function look(): void {
   clearTimeout(timer)
   const nowMs = performance.now()
-  const ms = activeMs() - workedMs < WORK_MS ? IDLE_MS : BUSY_MS
+  const ms = nowMs >= briskUntilMs && activeMs() - workedMs < WORK_MS ? IDLE_MS : BUSY_MS
   for (const tell of watches) tell(Math.max(0, nowMs - dueMs))
   dueMs = nowMs + ms
   if (watches.size > 0) timer = setTimeout(look, ms).unref()
@@ -39,6 +43,7 @@ export class StallWatch {
   /** The beginning of the measurement, in ms since 1970. */
   readonly sinceMs: number
   private readonly thread: WatchedThread
+  private readonly startMs = performance.now()
   private longestMs = 0
   /** Long stalls that are no deviations so far. */
   private pending = 0
@@ -47,6 +52,7 @@ export class StallWatch {
   constructor(thread: WatchedThread, sinceMs: number) {
     this.thread = thread
     this.sinceMs = sinceMs
+    briskUntilMs = this.startMs + STALL_MS / STALL_SHARE
     look()
     watches.add(this.take)
     look()
@@ -58,6 +64,8 @@ export class StallWatch {
     if (!watches.has(this.take)) return
     look()
     watches.delete(this.take)
+    const toleratedMs = Math.max(SHORT_STALL_MS, STALL_SHARE * (performance.now() - this.startMs))
+    if (this.longestMs < STALL_MS && this.longestMs >= toleratedMs) this.pending++
     this.report()
     if (watches.size === 0) clearTimeout(timer)
   }
@@ -70,10 +78,10 @@ export class StallWatch {
 
   private readonly take = (lateMs: number): void => {
     if (this.thread.isExcused?.(lateMs)) return
-    this.longestMs = Math.max(this.longestMs, Math.round(lateMs))
-    if (lateMs < STALL_MS) return
-    this.pending++
-    this.lastMs = Date.now()
+    const ms = Math.round(lateMs)
+    this.longestMs = Math.max(this.longestMs, ms)
+    if (ms >= STALL_MS) this.pending++
+    if (ms >= Math.min(STALL_MS, this.longestMs)) this.lastMs = Date.now()
   }
 
   private readonly probe: VerdictProbe = () => {
