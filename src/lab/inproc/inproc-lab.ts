@@ -91,6 +91,8 @@ export class InprocLab implements LiveLab {
   topology: Topology
   /** @internal */
   certifier: InprocCertifier | undefined
+  /** The number of events that came through {@link happen}. @internal */
+  happened = 0
   /** @kept */
   readonly watch: LabWatch
   /** The deviations of the lab as a whole. In a simulation they are the world's. */
@@ -337,6 +339,7 @@ export class InprocLab implements LiveLab {
         hint: 'leave it out, let the time pass with world.run(), and play "start NODE"',
       })
     await this.perform(event)
+    this.happened++
     if (endings.length === 0) return
     const after = this.place.after ?? afterRealTime
     after(event.forMs!, () => {

@@ -9,6 +9,7 @@ import { isInside } from '../netns/privileges.ts'
 import { removeLab } from '../netns/remove.ts'
 import { bringUp } from '../netns/up.ts'
 import type { PlayedLab } from '../play/play.ts'
+import { playedInProcess } from '../play/played-in-process.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { HeldLab, HoldSteps } from './held-lab.ts'
 
@@ -71,7 +72,7 @@ export async function holdInProcess(topology: Topology, { use }: HoldSteps): Pro
   let started!: InprocLab
   const onUp = (lab: InprocLab): Promise<void> => {
     started = lab
-    const play = playing(topology, () => ({ running: null, apply: event => lab.perform(event) }))
+    const play = playing(topology, () => playedInProcess(lab))
     return use({ play, refusal: () => null })
   }
   // A node in this process gets its port for programs only at its start, and the caller may ask for any node's sockets.

@@ -42,6 +42,13 @@ it('excuses at the end only the faults that the events ask for', () => {
   ])
 })
 
+it('reports faults from outside that were undone, and one that stays only once', () => {
+  const places = (after: object): string[] =>
+    conditionDeviations(LAB, CLEAN_VERDICT, statusWith(), statusWith(after), 0, 2).map(({ place }) => place)
+  expect(places({ differences: [cut('a--b')] })).toEqual(['the lab'])
+  expect(places({ differences: [cut('b--c')] })).toEqual(['b--c (cut)'])
+})
+
 it('reports ill health before and after, unless the verdict has it already', () => {
   const host = { nodes: [{ name: 'b', state: 'up', healthy: false, problem: 'its container has ended' }] }
   expect(found({ router: 'dead' }, host)).toEqual([

@@ -36,6 +36,7 @@ function faultsOf({ differences, nodes }: LabStatus): FileDifference[] {
  * @param topology - with the events that were played
  * @param verdict - of the measurement; what it says already is left out
  * @param before - null if it could not be read, and so is `after`
+ * @param changes - that faults from outside the play have made in between
  */
 export function conditionDeviations(
   topology: Topology,
@@ -43,6 +44,7 @@ export function conditionDeviations(
   before: LabStatus | null,
   after: LabStatus | null,
   lastMs: number,
+  changes = 0,
 ): Deviation[] {
   const found = new Map<string, Deviation>()
   const add = (one: Deviation): void => {
@@ -66,8 +68,15 @@ export function conditionDeviations(
     addAilments(before, 'before the measurement')
   }
   if (after !== null) {
+    const known = found.size
     for (const fault of faultsOf(after))
       if (!isAskedFor(fault, topology)) addFault(fault, 'that no event asked for')
+    if (changes > 0 && found.size === known)
+      add({
+        ...{ kind: 'skipped', place: 'the lab', count: changes, unit: 'change', lastMs },
+        text: 'by faults that no event asked for, during the measurement',
+        remedy: 'make each fault an event, or leave the lab alone while it measures',
+      })
     addAilments(after, 'after the measurement')
   }
   return [...found.values()]

@@ -22,6 +22,7 @@ import { LabDirectory } from '../state/lab-directory.ts'
 import { ignoredDeviations } from '../topology/notices.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 import { conditionDeviations } from './lab-condition.ts'
+import { OtherFaults } from './other-faults.ts'
 import { PlayClock } from './play-clock.ts'
 import { iperf3Obstacle, usesIperf3 } from './played-iperf.ts'
 import { PlayedStalls } from './played-stalls.ts'
@@ -38,6 +39,8 @@ export interface PlayedLab {
   /** True if the lab was up before this command, and may have a past of its own. */
   readonly wasUp?: boolean
   apply(event: LabEvent): Promise<void>
+  /** For a lab in this process: the number of faults so far that did not come through `apply`. */
+  otherFaults?(): number
 }
 
 /** The measurements of played events: pings in `traffic`, and the workloads in `iperf` and `flows`. @sealed */
@@ -97,7 +100,12 @@ export async function playEvents(
   const readStatus = (): Promise<LabStatus | null> =>
     (lab.running ? labStatus(lab.running) : inprocStatus(directory, topology)).catch(() => null)
   const first = await readStatus()
+  const journalled = new OtherFaults(directory.journal)
+  const otherFaults = (): number => lab.otherFaults?.() ?? journalled.count()
+  const earlierFaults = otherFaults()
   const stalls = new PlayedStalls(lab.running)
+  const apply = (event: LabEvent): Promise<void> =>
+    stalls.around(event, () => journalled.except(() => lab.apply(event)))
   const id = lab.running?.summary().id
   const clock = new PlayClock()
   const reach = async (ms: number): Promise<boolean> => {
@@ -117,7 +125,7 @@ export async function playEvents(
   const play = async (event: LabEvent): Promise<void> => {
     say(`${(clock.nowMs() / 1_000).toFixed(3)} s: ${shown(event)}`)
     try {
-      await workloads.play(event, () => stalls.around(event, () => lab.apply(event)))
+      await workloads.play(event, () => apply(event))
       due.push(...endingEvents(event, topology))
     } catch (error) {
       if (error instanceof StackError) {
@@ -128,15 +136,16 @@ export async function playEvents(
   }
   // The traces have run while the nodes started.
   const begin = async (): Promise<void> => {
-    for (const restart of traceRestarts(topology)) await stalls.around(restart, () => lab.apply(restart))
+    for (const restart of traceRestarts(topology)) await apply(restart)
   }
   const prepared = (): Promise<void> => stalls.start(due)
   const reports = await playInTurn(due, workloads, { clock, reach, prepared, begin, play }).finally(() => {
     workloads.close()
     return stalls.stop()
   })
+  const changes = otherFaults() - earlierFaults
   const last = lab.running?.summary().id === id ? await readStatus() : null
-  const ofLab = verdictOfPlay(topology, lab.wasUp ?? false, first, last)
+  const ofLab = verdictOfPlay(topology, lab.wasUp ?? false, first, last, changes)
   const verdict = stalls.complete(uniteVerdicts([ofLab, noted.read()]))
   // A module that failed before the first event is missing from this verdict, and from the measurement too.
   const fault = topology.expect?.includes('code')
@@ -185,12 +194,13 @@ async function askFault(
   return queueFault ?? (await askFailedModules(directory, topology.nodes)).map(labFailureText)[0]
 }
 
-/** A status is null if it could not be read. */
+/** A status is null if it could not be read. @param changes - by faults from outside the play */
 function verdictOfPlay(
   topology: Topology,
   wasUp: boolean,
   first: LabStatus | null,
   last: LabStatus | null,
+  changes: number,
 ): Verdict {
   const now = Date.now()
   // Code that failed or was skipped while a lab started for a measurement belongs to that measurement.
@@ -204,6 +214,6 @@ function verdictOfPlay(
   const settings = ignoredDeviations(topology, now).filter(one => !known.has(deviationKey(one)))
   return uniteVerdicts([
     span,
-    { deviations: [...settings, ...conditionDeviations(topology, span, first, last, now)] },
+    { deviations: [...settings, ...conditionDeviations(topology, span, first, last, now, changes)] },
   ])
 }

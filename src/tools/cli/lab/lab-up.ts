@@ -13,6 +13,7 @@ import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import type { PlayedLab, PlayedReports } from '../../../lab/play/play.ts'
+import { playedInProcess } from '../../../lab/play/played-in-process.ts'
 import { labPlugins } from '../../../lab/plugin.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { withIgnored } from '../../../lab/topology/notices.ts'
@@ -282,7 +283,7 @@ async function runHere(topology: Topology, play: PlayFile | null, invocation: In
     signal,
     onUp: async lab => {
       readVerdict = () => lab.verdict()
-      played = await play?.({ running: null, apply: event => lab.perform(event) })
+      played = await play?.(playedInProcess(lab))
     },
   })
   const verdict = readVerdict()

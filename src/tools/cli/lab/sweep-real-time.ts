@@ -9,6 +9,7 @@ import { removeLab } from '../../../lab/netns/remove.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
 import { type PlayedLab, playableEvents, playEvents } from '../../../lab/play/play.ts'
+import { playedInProcess } from '../../../lab/play/played-in-process.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -63,7 +64,7 @@ async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal):
     // The lab is to stay only until `onUp` has ended.
     signal: AbortSignal.abort(),
     onUp: async lab => {
-      reports = await play(topology, { running: null, apply: event => lab.perform(event) }, say, signal)
+      reports = await play(topology, playedInProcess(lab), say, signal)
     },
   })
   return reports!
