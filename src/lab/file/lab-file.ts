@@ -92,7 +92,8 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...(input.variables && { variables }),
     ...(code && { code }),
     ...(events && { events }),
-    ...(input.expect && { expect: input.expect }),
+    ...(input.expect && { expect: input.expect.filter(word => word !== 'ignored') }),
+    ...(input.expect?.includes('ignored') && { acceptsIgnored: true }),
   }
   const complaints = [...misfits, ...ofNodes, ...ofLinks]
   const complain: Complain = (path, message) => void complaints.push({ path, message })
@@ -121,7 +122,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   for (const { path, message } of notices) options.warn?.(problemText(name, file.problem(path, message)))
   // Without line numbers, so that a new comment does not make it another lab.
   const settings = notices.flatMap(({ path, message, isIgnored }) =>
-    isIgnored ? { place: path.join('.'), text: message } : [],
+    isIgnored && !placed.acceptsIgnored ? { place: path.join('.'), text: message } : [],
   )
   return withIgnored(options.seed === undefined ? placed : { ...placed, seed: options.seed }, settings)
 }

@@ -23,6 +23,14 @@ describe('lab/without-ipv6', () => {
     ])
   })
 
+  it('only addresses that the file asks for count as an ignored setting', () => {
+    const ignored = (rest: string) => withoutIpv6(parse(`${rest}\nlinks: [a -- b]`)).ignored
+    expect(ignored('nodes: {a: , b: }')).toBeUndefined()
+    expect(ignored('nodes: {a: {addresses: [10.9.0.2/24, "fd99::2/64"]}, b: }')).toEqual([
+      { place: 'IPv6', text: expect.stringContaining('lacks fd99::2/64') },
+    ])
+  })
+
   it('a node that has nothing else is refused, with a way out', () => {
     expect(() => withoutIpv6(parse('nodes: {a: {addresses: ["fd99::2/64"]}}'))).toThrow(
       'a has no IPv4 address',

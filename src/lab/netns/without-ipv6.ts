@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import { hasIpv6Sockets } from '../../stack/kernel/ipv6.ts'
-import { familyOf } from '../topology/addressing.ts'
+import { contains, DEFAULT_POOLS, familyOf, numberPrefix } from '../topology/addressing.ts'
+import { withIgnored } from '../topology/notices.ts'
 import type { Topology } from '../topology/topology.ts'
 
 /**
@@ -14,6 +15,16 @@ export function kernelHasIpv6(): boolean {
 }
 
 const isV4 = (address: string): boolean => familyOf(address) === 4
+
+/** The IPv6 addresses and routes that only the file can have asked for. Every lab has those of the default pools. */
+function writtenIpv6({ nodes, links, routes = [] }: Topology): string[] {
+  const pools = Object.values(DEFAULT_POOLS).map(({ ipv6 }) => numberPrefix(ipv6))
+  return [
+    ...nodes.flatMap(({ addresses }) => addresses),
+    ...links.flatMap(({ subnets }) => subnets),
+    ...routes.flatMap(({ route: { to } }) => (to === '::/0' ? [] : to)),
+  ].filter(cidr => !isV4(cidr) && !pools.some(pool => contains(pool, numberPrefix(cidr))))
+}
 
 /** @throws StackError `ERR_NOT_SUPPORTED` for a node that has IPv6 addresses only */
 export function withoutIpv6(topology: Topology): Topology {
@@ -37,7 +48,10 @@ export function withoutIpv6(topology: Topology): Topology {
     ends: link.ends.map(end => ({ ...end, addresses: end.addresses.filter(isV4) })),
   }))
   const routes = topology.routes?.filter(({ route }) => isV4(route.to))
-  return { ...topology, nodes, links, ...(routes && { routes }) }
+  const [first] = topology.acceptsIgnored ? [] : writtenIpv6(topology)
+  const text = `the kernel has no IPv6, so the lab lacks ${first} and all other IPv6 addresses`
+  const settings = first === undefined ? [] : [{ place: 'IPv6', text }]
+  return withIgnored({ ...topology, nodes, links, ...(routes && { routes }) }, settings)
 }
 
 /** @throws StackError as {@link withoutIpv6} */

@@ -15,6 +15,7 @@ it('counts ignored and replaced settings, in the modes that ignore them', () => 
   }
   expect(placesOf(keys)).toEqual([])
   expect(placesOf(keys, { mode: 'inproc' })).toEqual(['nodes.a.congestion', 'the kernel host a'])
+  expect(placesOf({ ...keys, expect: ['ignored'] }, { mode: 'inproc' })).toEqual([])
   expect(placesOf({ links: [{ endpoints: ['a', 'b'], impair: { gap: 3 } }] })).toEqual(['links.0.impair.gap'])
 })
 

@@ -20,16 +20,17 @@ export const ignored = (remarks: readonly Complaint[]): FileNotice[] =>
 export const withIgnored = (topology: Topology, more: readonly IgnoredSetting[]): Topology =>
   more.length === 0 ? topology : { ...topology, ignored: [...(topology.ignored ?? []), ...more] }
 
-const REMEDY = 'change or remove the setting; a file for several modes can accept it with "expect: [skipped]"'
+const REMEDY = 'change or remove the setting; a file for several modes can accept it with "expect: [ignored]"'
 
 export const HOST_REPLACED = 'a single-process lab replaces it with a stack, and does not run its programs'
 
 /** The deviations with which every run of the lab begins. Without events, no result depends on a kernel host. */
 export function ignoredDeviations(
-  { ignored = [], mode, nodes, events }: Topology,
+  { ignored = [], mode, nodes, events, acceptsIgnored }: Topology,
   lastMs: number,
 ): Deviation[] {
-  const hosts = mode === 'netns' || events === undefined ? [] : nodes.filter(({ kind }) => kind === 'linux')
+  const missesHosts = mode !== 'netns' && events !== undefined && !acceptsIgnored
+  const hosts = missesHosts ? nodes.filter(({ kind }) => kind === 'linux') : []
   const replaced = hosts.map(({ name }) => ({ place: `the kernel host ${name}`, text: HOST_REPLACED }))
   return [...ignored, ...replaced].map(one => ({ ...ignoredSetting(one), remedy: REMEDY, lastMs }))
 }

@@ -425,10 +425,10 @@ const labEntries = {
     v.description('Report each module on a link that passes on a wrong length or checksum (false)'),
   ),
   expect: v.pipe(
-    v.optional(v.array(v.picklist(DEVIATION_KINDS))),
+    v.optional(v.array(v.picklist([...DEVIATION_KINDS, 'ignored']))),
     v.description(
       'Kinds of deviation that the lab asks for, such as [memory] in a test of exhausted memory. They ' +
-        'neither fail a run nor cause a warning',
+        'neither fail a run nor cause a warning. "ignored" accepts only the keys that have no effect in this mode',
     ),
   ),
 }
