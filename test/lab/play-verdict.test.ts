@@ -60,6 +60,15 @@ it('reports a module that blocks a lab in one process, and a fault of an earlier
   }
 })
 
+it('reports a fault by hand that leaves no trace at the end', async () => {
+  await using lab = await startLab({ nodes: { a: {}, b: {} }, links: ['a -- b'] }, { mode: 'inproc' })
+  // The flow, and so the play, cannot end before the fault.
+  const played = lab.play([{ 'at 0s': 'impair a--b loss=100%' }, { 'at 0s': 'flows a b size=1KB' }])
+  await until(async () => (await lab.status()).differences.length > 0)
+  await lab.fault('clear a--b')
+  expect(skipped((await played).verdict)).toEqual(['the lab'])
+})
+
 const reason = missing('namespaces', 'tun')
 describe.skipIf(reason !== '')(titled('in namespaces', reason), () => {
   it('reports the node that stalls, and a program that has died on a kernel host', async () => {
