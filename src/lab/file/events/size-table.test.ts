@@ -76,6 +76,12 @@ describe('a table of sizes', () => {
     ...['NaN 0', '#DIV/0!,0', 'size,cdf\nabout 5,0'].map(top => [`${top}\n10,1`, 'not a size and a share']),
     ['Mb,cdf\n10,1', 'web.txt:1: "Mb" may be bits or bytes'],
     ['size (x1000),cdf\n10,1', 'web.txt:1: "x1000" is not a unit'],
+    ...['size (words) cdf', 'taille(Ko) cdf', '# size (K)', '# sizes are in K', 'size[1e3] cdf'].map(top => [
+      `${top}\n10 1`,
+      'is not a unit of size',
+    ]),
+    ['% size in KB\n10 0.5\n100 1', 'web.txt:1: this may be a title'],
+    ['0.5 10\n1 100', 'web.txt:2: no size is above 1 byte'],
     ['# in units of 100 bytes\n10 1', 'web.txt:1: "100 bytes" is not a unit'],
     ['# sizes in KB\nbytes cdf\n10 1', 'web.txt:2: this says "bytes", but line 1 says "KB"'],
     ['# sizes in KB (1 KB = 1024 bytes)\n10 1', 'for 1,024, write KiB'],

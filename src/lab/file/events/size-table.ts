@@ -107,7 +107,9 @@ function headerOf(remarks: readonly Remark[], rows: readonly Row[]): Header | nu
     // "CDF, sizes in KB" is a title.
     const isTitle = width === 2 && columns.share === 0 && !endsWhole(0) && endsWhole(1)
     if (isProse || isTitle) continue
-    if (remark.isComment && width === 2 && columns.share === 0 && Number(rows.at(-1)!.cells[1]) === 1)
+    // MATLAB's comments begin with %.
+    const mayBeComment = remark.isComment || remark.text.startsWith('%')
+    if (mayBeComment && width === 2 && columns.share === 0 && Number(rows.at(-1)!.cells[1]) === 1)
       throw new Mistake(
         remark,
         'this may be a title, or put the shares first: write "size cdf" or "cdf size" without #',
@@ -249,6 +251,8 @@ function parseTable(content: string): SizeTable {
       rows[fall]!,
       `the sizes fall from ${sizes[fall - 1]} to ${sizes[fall]}: sort the lines by size`,
     )
+  if (sizes.at(-1)! <= 1 && sizes.some(bytes => !Number.isInteger(bytes)))
+    throw new Mistake(rows.at(-1)!, 'no size is above 1 byte: name the columns, as "cdf bytes" or "MB cdf"')
   const table = sharesOf(rows, header?.share ?? 1).map((share, i) => [sizes[i]!, share] as const)
   if (mean !== null && !(Math.abs((Number(mean.text) * unitBytes) / meanBytes(table) - 1) <= MEAN_ERROR))
     throw new Mistake(

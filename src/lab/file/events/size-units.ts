@@ -19,7 +19,7 @@ const DECLARED = new RegExp(
     String.raw`\b(?:sizes?|units?|values?|lengths?|column(?: \d)?)\W{1,9}(?:(?:are|is|all|given|measured|counted|expressed|in|of|number|units|multiples)\W{1,9}){0,5}${UNIT}`,
     String.raw`[([](?:in )?${UNIT}[)\]]`,
     String.raw`\bin ${UNIT}(?= ?(?:$|[,;.:(]|and\b))`,
-    String.raw`\b(?:flow|message|the) sizes?\b[^.;,]{0,80} in (${SIZE_UNIT})(?![a-z]| flows)`,
+    String.raw`\b(?:flow|message|the) sizes?\b[^.;,]{0,80} (?:in|as) (${SIZE_UNIT})(?![a-z]| flows)`,
     `^${UNIT}(?=$| ?[,;])`,
   ].join('|'),
   'gi',
@@ -33,6 +33,12 @@ const SCALED = new RegExp(
   String.raw`\b(?:(?:units?|multiples|sizes? in)(?: of|:| ?=)? |size ?[([](?=\d+ ?\w+[)\]]))(\d[\d.,]* ?${UNIT}|${FACTOR})`,
   'i',
 )
+
+/** A unit that is not understood, right behind the name of the sizes: "size (words)", "sizes in K". */
+const FOREIGN =
+  /(?:sizes?|length|größe|taille)(?: ?[([](?:in )?| (?:are )?in )([kmg](?:i?o|i?bs)?|words|blocks|sectors|pages|chunks|1e\d+)(?=[)\],;]|$)/i
+
+const unusualUnit = (text: string): string | undefined => (SCALED.exec(text) ?? FOREIGN.exec(text))?.[1]
 
 /** Takes `sizeKB`, `size_kb` and `nbytes` apart. */
 export const spaced = (text: string): string =>
@@ -48,15 +54,15 @@ const unitsBy = (pattern: RegExp, text: string): string[] =>
 
 /** The units in the name of a column. In "packets of 1460 bytes", the bytes are none. */
 export function unitsInName(name: string): string[] {
-  const scaled = SCALED.exec(spaced(name))?.[1]
-  return scaled === undefined ? unitsBy(IN_NAME, spaced(name).replace(ASIDE, ' ')) : [scaled]
+  const unusual = unusualUnit(spaced(name))
+  return unusual === undefined ? unitsBy(IN_NAME, spaced(name).replace(ASIDE, ' ')) : [unusual]
 }
 
 /** The units that a sentence gives to the sizes. */
 export function declaredUnits(sentence: string): string[] {
   const text = spaced(sentence)
-  const scaled = SCALED.exec(text)?.[1]
-  return scaled === undefined ? unitsBy(DECLARED, text.replace(ASIDE, ' … ')) : [scaled]
+  const unusual = unusualUnit(text)
+  return unusual === undefined ? unitsBy(DECLARED, text.replace(ASIDE, ' … ')) : [unusual]
 }
 
 /** The units that a sentence names for any purpose but an aside. */
