@@ -18,7 +18,7 @@ import { bypassedStacks } from './bypassed-stacks.ts'
 import { asCopy } from './copies.ts'
 import { droppedByEvents } from './events/dropped-by-events.ts'
 import { expandLab } from './expand/expand.ts'
-import { chargeEvents, chargeNodesAndLinks, copiesIn } from './expand/extent.ts'
+import { chargeEvents, chargeFlows, chargeNodesAndLinks, copiesIn } from './expand/extent.ts'
 import { applyDefaults } from './expand/node-defaults.ts'
 import { spellOutRanges } from './expand/ranges.ts'
 import { idleKeys } from './key-support.ts'
@@ -81,6 +81,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     directory,
     running?.(input.name)?.numbers,
   )
+  if (misfits.length === 0) refuse(chargeFlows(input.events ?? [], expanded.events ?? [], file.budget))
   const { nodes, code, complaints: ofNodes } = placeModules(input, expanded, directory)
   const events = expanded.events?.map(event => ('file' in event.options ? { ...event, directory } : event))
   const shareProcesses = mode === 'netns' && (input.shareProcesses || options.shareProcesses)

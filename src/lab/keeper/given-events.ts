@@ -6,7 +6,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { readEvent } from '../file/events/events.ts'
 import { sizeTablesIn } from '../file/events/size-table.ts'
 import { withTwinNumber } from '../file/events/workload-plan.ts'
-import { chargeEvents } from '../file/expand/extent.ts'
+import { chargeEvents, chargeFlows } from '../file/expand/extent.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 
 /** An event as in a lab file: `{ 'at 1s': 'cut a--b' }`. */
@@ -41,5 +41,7 @@ export function readGivenEvents(written: readonly WrittenEvent[], topology: Topo
         ? new StackError('ERR_BAD_ARGUMENT', `${when}: ${error.message}`)
         : error
     }
+  const [mistake] = chargeFlows(written, events, new ExpansionBudget())
+  if (mistake !== undefined) throw new StackError('ERR_BAD_ARGUMENT', mistake.message)
   return events
 }

@@ -57,6 +57,16 @@ function gapUsOf({ every = 0, arrivals, load }: WorkloadValues, sizes: FlowSched
   return load === undefined ? every : (8e6 * meanBytes(sizes!)) / load
 }
 
+/** The flows that `count=` or the arrivals of an event ask for, on average. It is 0 if each pair has one flow. */
+export function askedFlows(event: LabEvent): number {
+  if (event.action !== 'flows') return 0
+  const values = workloadValues(event)
+  const sizes = event.sizes ?? values.size ?? null
+  const gapUs = gapUsOf(values, sizes)
+  if (gapUs === 0 || sizes === null || event.forMs === undefined) return values.count ?? 0
+  return Math.min(values.count ?? Number.POSITIVE_INFINITY, (event.forMs * 1_000) / gapUs)
+}
+
 /** @param event - `flows` or `iperf`, as `readEvent` has checked it */
 export function planOf(event: LabEvent, topology: Topology): WorkloadPlan {
   const { action, targets, options, forMs = action === 'iperf' ? IPERF_MS : null, twin = 0 } = event

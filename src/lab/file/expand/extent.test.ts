@@ -31,6 +31,10 @@ describe('the budget of a file', () => {
       'the events up to here',
       `${MANY}events:\n${lines(50, () => '- at 0s: flows n1..1000 n1..1000 pairs=all')}`,
     ],
+    ...['count=1000000 every=1ms', 'arrivals=1000/s for=900s', 'load=8mbit for=900s'].map(options => [
+      'the flows up to here',
+      `${PAIR}events:\n${lines(50, () => `- at 0s: flows a b size=1KB ${options}`)}`,
+    ]),
     ['the traces up to here', `${MANY}links: [{endpoints: [a, n1..300], impair: {trace: long.trace}}]`],
     [
       'the traces up to here',

@@ -10,7 +10,8 @@ import { rangeLength } from '../../../stack/base/text/name-range.ts'
 import { TEXT_BYTES_MAX } from '../../../stack/host/file/text-file.ts'
 import type { Complaint } from '../../topology/complaints.ts'
 import { type LabInput, LINKS_MAX, type LinkInput, MEMBERS_MAX, NODES_MAX } from '../../topology/schema.ts'
-import type { LabMode } from '../../topology/topology.ts'
+import type { LabEvent, LabMode } from '../../topology/topology.ts'
+import { askedFlows } from '../events/workload-plan.ts'
 
 const sumOf = <T>(all: readonly T[], part: (one: T) => number): number =>
   all.reduce((sum, one) => sum + part(one), 0)
@@ -88,10 +89,7 @@ export function chargeEvents(
   directory: string,
   budget: ExpansionBudget,
 ): Complaint[] {
-  const message = overBudget(
-    'the events up to here',
-    'use fewer events or fewer pairs of nodes; "count=" and "every=" repeat flows within one event',
-  )
+  const message = overBudget('the events up to here', 'use fewer events or fewer pairs of nodes')
   for (const [i, event] of events.entries())
     for (const [when, what] of Object.entries(event)) {
       // A program's own trace is one word, and is not taken apart.
@@ -101,4 +99,20 @@ export function chargeEvents(
         return [{ path: ['events', i, when], message }]
     }
   return []
+}
+
+/**
+ * Charges the flows, each of which keeps its results.
+ * @param events - all that are written, as they were read
+ * @returns the first event that does not fit, if any
+ */
+export function chargeFlows(
+  written: readonly Readonly<Record<string, string>>[],
+  events: readonly LabEvent[],
+  budget: ExpansionBudget,
+): Complaint[] {
+  const paths = written.flatMap((event, i) => Object.keys(event).map(when => ['events', i, when]))
+  const path = paths[events.findIndex(event => !budget.spend(askedFlows(event)))]
+  const message = overBudget('the flows up to here', 'start fewer, or share them out over several runs')
+  return path === undefined ? [] : [{ path, message }]
 }
