@@ -1,6 +1,6 @@
 /** A series of echo requests, and its statistics. */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { LateReply } from '../network/late-replies.ts'
+import { LATE_MS_MAX, type LateReply } from '../network/late-replies.ts'
 import type { EchoResult, Network } from '../network/network.ts'
 import type { PingRequest } from './requests.ts'
 
@@ -22,7 +22,7 @@ export interface PingSummary {
   readonly late?: { readonly count: number; readonly max: number }
 }
 
-/** A result, with the late replies to earlier requests that came since the result before. */
+/** A result, with the late replies that came since the result before. */
 export type SeriesResult = EchoResult & { readonly late?: readonly LateReply[] }
 
 /** Counts echo requests and replies. */
@@ -75,6 +75,7 @@ export async function pingSeries(
   const statistics = new PingStatistics(request.address)
   const { address, bytes, timeoutMs, ttl } = request
   const late: LateReply[] = []
+  const lastCame = new AbortController()
   for (let sequence = 1; sequence <= request.count && !signal.aborted; sequence++) {
     const began = performance.now()
     const own = await network.ping({
@@ -83,11 +84,21 @@ export async function pingSeries(
       bytes,
       timeoutMs,
       signal,
-      onLate: milliseconds => late.push({ sequence, milliseconds }),
+      onLate: milliseconds => {
+        late.push({ sequence, milliseconds })
+        if (sequence === request.count) lastCame.abort()
+      },
       ...(ttl === undefined ? {} : { ttl }),
     })
     // A request that was aborted before its timeout does not count as lost.
     if (signal.aborted && own.kind === 'timeout') break
+    if (sequence === request.count && own.kind === 'timeout') {
+      // As ping(8), wait at the end for twice the longest round trip.
+      const slowestMs = Math.max(statistics.summary().late?.max ?? 0, ...late.map(one => one.milliseconds))
+      const restMs = Math.min(2 * slowestMs, LATE_MS_MAX) - timeoutMs
+      if (restMs > 0)
+        await delay(restMs, undefined, { signal: AbortSignal.any([signal, lastCame.signal]) }).catch(() => {})
+    }
     const result = late.length === 0 ? own : { ...own, late: late.splice(0) }
     statistics.add(result)
     report(result)
