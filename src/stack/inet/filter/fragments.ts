@@ -49,7 +49,9 @@ export class FragmentVerdicts {
   private readonly key = new Int32Array(11)
   private readonly hasher: SipHash
   private readonly counters: FilterCounters
-  private waiting: WaitingFragment[] = []
+  /** Oldest first, as are those of each tag. */
+  private readonly waiting = new Set<WaitingFragment>()
+  private readonly byTag = new Map<number, WaitingFragment[]>()
   /** Lower half of the hash of the last fragment. */
   private tag = 0
   /** Set if the fragment that was just judged gave the length of its datagram. */
@@ -112,13 +114,17 @@ export class FragmentVerdicts {
 
   /** Keeps the fragment of the last {@link find}. @param mp - consumed */
   hold(mp: Mblk, nowSeconds: number, resume: (mp: Mblk) => void): void {
-    if (this.waiting.length >= (mp.dblk.arena.isRoomy ? WAITING_MAX : WAITING_BUSY_MAX)) {
+    if (this.waiting.size >= (mp.dblk.arena.isRoomy ? WAITING_MAX : WAITING_BUSY_MAX)) {
       this.counters['fragment-waiting-full']++
       this.dropOldest()
     }
     // Without a holder, the message is not freed if the module that passed it fails.
     mp.at = null
-    this.waiting.push({ mp, tag: this.tag, expires: nowSeconds + WAITING_SECONDS, resume })
+    const { tag, byTag } = this
+    const fragment = { mp, tag, expires: nowSeconds + WAITING_SECONDS, resume }
+    this.waiting.add(fragment)
+    if (!byTag.has(tag)) byTag.set(tag, [])
+    byTag.get(tag)!.push(fragment)
     if (!this.isEndNew) return
     this.isEndNew = false
     this.release()
@@ -126,12 +132,16 @@ export class FragmentVerdicts {
 
   /** Offers again the fragments that waited for the datagram of the last {@link note}. */
   release(): void {
-    if (this.waiting.length > 0) this.resumeAll(this.tag)
+    const ready = this.byTag.get(this.tag)
+    if (ready === undefined) return
+    this.byTag.delete(this.tag)
+    for (const fragment of ready) this.waiting.delete(fragment)
+    for (const { mp, resume } of ready) resume(mp)
   }
 
   /** Drops the fragments that have waited too long. */
   expire(nowSeconds: number): void {
-    while (this.waiting.length > 0 && this.waiting[0]!.expires <= nowSeconds) this.dropOldest()
+    while (this.waiting.size > 0 && this.oldest().expires <= nowSeconds) this.dropOldest()
   }
 
   private readonly addCounter = (counter: number): void => {
@@ -162,15 +172,18 @@ export class FragmentVerdicts {
     )
   }
 
-  private resumeAll(tag: number): void {
-    const ready = this.waiting.filter(one => one.tag === tag)
-    this.waiting = this.waiting.filter(one => one.tag !== tag)
-    for (const { mp, resume } of ready) resume(mp)
+  private oldest(): WaitingFragment {
+    return this.waiting.values().next().value!
   }
 
   private dropOldest(): void {
     this.counters['fragment-without-first']++
-    freemsg(this.waiting.shift()!.mp)
+    const fragment = this.oldest()
+    const ofTag = this.byTag.get(fragment.tag)!
+    ofTag.shift()
+    if (ofTag.length === 0) this.byTag.delete(fragment.tag)
+    this.waiting.delete(fragment)
+    freemsg(fragment.mp)
   }
 
   private slotOf(packet: FilteredPacket, way: number): number {
