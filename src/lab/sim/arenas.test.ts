@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { freemsg } from '../../stack/streams/mblk/alloc.ts'
 import { SUPER_BLOCK_BYTES } from '../../stack/streams/mblk/arena.ts'
-import { keepArena, takeArena } from './arenas.ts'
+import { keepArena, reserveArenas, takeArena } from './arenas.ts'
 
 /** No lab has arenas of this size, so none is left from another test. */
 const BYTES = 33 * 1024 * 1024
@@ -27,4 +27,12 @@ it('keeps no reference to the node that has ended', () => {
   keepArena(arena)
   expect(mp.at).toBeNull()
   takeArena(BYTES)
+})
+
+it('reserves only the arenas that are lacking, and hands out none twice', () => {
+  const old = takeArena(BYTES)
+  keepArena(old)
+  reserveArenas([BYTES, BYTES])
+  const taken = new Set([takeArena(BYTES), takeArena(BYTES), takeArena(BYTES)])
+  expect([taken.size, taken.has(old)]).toEqual([3, true])
 })

@@ -12,20 +12,25 @@ const TOUCHED_BYTES_MAX = 8 * 1024 * 1024
 /** The oldest is first. */
 const kept: Arena[] = []
 
+/** @returns null if none of this size is kept */
+function takeKept(sizeBytes: number): Arena | null {
+  const at = kept.findIndex(({ bytes }) => bytes.length === (sizeBytes & ~63))
+  return at === -1 ? null : kept.splice(at, 1)[0]!
+}
+
 /**
- * Allocates the arenas of a large lab before its nodes fill the heap. Each 64 MiB of arenas cost a full garbage
- * collection, so allocating them one by one takes quadratic time.
+ * Allocates the arenas that a lab lacks, all at once and before its nodes fill the heap. One by one, each 64 MiB of
+ * arenas would cost a full garbage collection.
  */
 export function reserveArenas(sizesBytes: readonly number[]): void {
-  if (sizesBytes.length <= KEPT_MAX) return
-  const memories = sizesBytes.map(sizeBytes => new Uint8Array(sizeBytes & ~63))
-  kept.splice(0, kept.length, ...memories.map(memory => new Arena({ memory })))
+  const found = sizesBytes.map(sizeBytes => takeKept(sizeBytes) ?? new Uint8Array(sizeBytes & ~63))
+  kept.push(...found.map(one => (one instanceof Arena ? one : new Arena({ memory: one }))))
+  kept.splice(0, kept.length - Math.max(KEPT_MAX, found.length))
 }
 
 export function takeArena(sizeBytes: number): Arena {
-  const at = kept.findIndex(({ bytes }) => bytes.length === (sizeBytes & ~63))
-  if (at === -1) return new Arena({ sizeBytes })
-  const arena = kept.splice(at, 1)[0]!
+  const arena = takeKept(sizeBytes)
+  if (arena === null) return new Arena({ sizeBytes })
   // The new node's metrics must not show the work of the last one.
   for (const sizeClass of arena.classes) sizeClass.peak = sizeClass.exhausted = 0
   for (const count of Object.values(arena.copies)) count.bytes = count.calls = 0

@@ -15,6 +15,7 @@ import type { Verdict } from '../../stack/base/verdict.ts'
 import type { WireOptions } from '../../stack/driver/wire.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import { letRequestsPass } from '../../stack/machine/host.ts'
+import { builtIn } from '../../stack/streams/built-in.ts'
 import { M_DATA } from '../../stack/streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, DriverInfo } from '../../stack/streams/module.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
@@ -440,7 +441,7 @@ class TracedWires extends LabWires {
   private traced(end: DriverInfo<object>, number: number): AnyDriver {
     const { trace } = this
     const { write } = end
-    return {
+    return builtIn({
       ...end,
       write: {
         ...write,
@@ -452,6 +453,6 @@ class TracedWires extends LabWires {
           write.put(q, mp)
         },
       },
-    } as AnyDriver
+    } as AnyDriver)
   }
 }
