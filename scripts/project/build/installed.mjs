@@ -65,7 +65,7 @@ function temporaryProject() {
 }
 
 /** With these in place, npm needs no registry. @param {string} folder of a package @param {string} clone @param {string} project */
-function copyDependencies(folder, clone, project) {
+export function copyDependencies(folder, clone, project) {
   const { dependencies = {} } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   for (const name of Object.keys(dependencies)) {
     const [from, to] = [join(clone, 'node_modules', name), join(project, 'node_modules', name)]
@@ -91,7 +91,7 @@ const optionsFor = project => [...NPM_OPTIONS, '--cache', join(project, 'npm')]
  * Packs a built clone into a project, and gives that the dependencies.
  * @param {string} clone @param {string} project @returns {string} the tarball's path from the project
  */
-export function packInto(clone, project) {
+function packInto(clone, project) {
   run(clone, 'npm', 'pack', '--pack-destination', project, ...optionsFor(project))
   copyDependencies(clone, clone, project)
   return `./${readdirSync(project).find(name => name.endsWith('.tgz'))}`

@@ -10,13 +10,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { CORE } from '../../../scripts/project/test/files.mjs'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
+import { memoryFolder } from '../../support/memory-folder.ts'
 
 const COPIED = [
   'src',
@@ -72,7 +72,7 @@ function putnext(...args: string[]): string {
 }
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'putnext-core-'))
+  folder = mkdtempSync(join(memoryFolder(), 'putnext-core-'))
   for (const path of COPIED)
     cpSync(PACKAGE_ROOT + path, at(path), {
       recursive: true,

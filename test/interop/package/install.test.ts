@@ -10,11 +10,11 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { memoryFolder } from '../../support/memory-folder.ts'
 import { NPM_OPTIONS, UserShell } from './user-shell.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
@@ -52,7 +52,7 @@ function fetched(): string[] {
 
 describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
   beforeAll(() => {
-    directory = mkdtempSync(join(tmpdir(), 'putnext-install-'))
+    directory = mkdtempSync(join(memoryFolder(), 'putnext-install-'))
     shell = new UserShell(directory)
   })
   afterAll(() => rmSync(directory, { recursive: true, force: true }))
@@ -67,6 +67,9 @@ describe.skipIf(reason !== '')(titled('an installed package', reason), () => {
         '--quiet',
         '--bare',
         '--depth=1',
+        // The search for deltas would be most of git's work.
+        '--upload-pack=git -c pack.window=0 -c pack.compression=0 upload-pack',
+        '--config=pack.window=0',
         pathToFileURL(ROOT).href,
         'putnext.git',
       ]

@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { PACKAGE_ROOT } from '../../../src/stack/host/package-path.ts'
+import { THRIFTY_COMPILER } from '../../support/compiler.ts'
 
 export const NPM_OPTIONS = ['--no-audit', '--no-fund', '--prefer-offline', '--loglevel=error']
 
@@ -24,7 +25,11 @@ export class UserShell {
     this.directory = directory
     this.env = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !OF_THE_TEST_RUN.test(name))),
+      ...THRIFTY_COMPILER,
+      // Further threads of npm mostly wake each other.
+      UV_THREADPOOL_SIZE: '1',
       CC: 'none',
+      TMPDIR: directory,
       PUTNEXT_STATE_DIR: join(directory, 'state'),
       npm_config_cache: join(directory, 'cache'),
       XDG_CACHE_HOME: directory,

@@ -1,5 +1,5 @@
-/** The declarations as a user's compiler reads them, in a project that has only the tarball and `@types/node`. */
-import { execFileSync, spawnSync } from 'node:child_process'
+/** The declarations as a user's compiler reads them, in a project that has only the packed files and `@types/node`. */
+import { spawnSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -11,14 +11,15 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { packInto } from '../../../scripts/project/build/installed.mjs'
+import { copyDependencies } from '../../../scripts/project/build/installed.mjs'
 import { filesUnder, readSource } from '../../../scripts/project/check/source-text.mjs'
+import { npmFiles } from '../../../src/distributed/plugins/centre/pack/npm-files.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
+import { memoryFolder } from '../../support/memory-folder.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
@@ -79,13 +80,13 @@ const typesOf = (version: number): string =>
 
 let project = ''
 
-beforeAll(() => {
-  project = realpathSync(mkdtempSync(join(tmpdir(), 'putnext-types-')))
+beforeAll(async () => {
+  project = realpathSync(mkdtempSync(join(memoryFolder(), 'putnext-types-')))
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }')
-  // Npm would write the same files, at ten times the cost. install.test.ts lets it do that.
-  const unpack = ['xzf', packInto(ROOT, project), '--strip-components=1', '-C', 'node_modules/putnext']
-  mkdirSync(join(project, 'node_modules/putnext'))
-  execFileSync('tar', unpack, { cwd: project })
+  // Npm chooses the files. To pack and install them would cost many times more; install.test.ts lets it do that.
+  for (const path of await npmFiles(realpathSync(ROOT), MANIFEST))
+    cpSync(join(ROOT, path), join(project, 'node_modules/putnext', path))
+  copyDependencies(ROOT, ROOT, project)
   mkdirSync(join(project, 'node_modules/@types'))
 })
 afterAll(() => rmSync(project, { recursive: true, force: true }))

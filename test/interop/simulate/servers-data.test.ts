@@ -17,7 +17,10 @@ import {
 } from '../../../src/entry/simulate.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { useMemoryFolder } from '../../support/memory-folder.ts'
 import { sized } from '../../support/run-size.ts'
+
+useMemoryFolder()
 
 const clients = fileURLToPath(new URL('servers', import.meta.url))
 /** Only its owner can enter it, and root's PostgreSQL runs as another user. */

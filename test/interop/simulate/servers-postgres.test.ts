@@ -14,8 +14,11 @@ import {
 } from '../../../src/entry/simulate.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { useMemoryFolder } from '../../support/memory-folder.ts'
 import { sized } from '../../support/run-size.ts'
 import { until } from '../../support/until.ts'
+
+useMemoryFolder()
 
 const directory = fileURLToPath(new URL('servers', import.meta.url))
 const OPTIONS = { directory, record: false, realLimit: '2min' }
