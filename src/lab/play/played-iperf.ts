@@ -14,8 +14,8 @@ import {
   iperfParameters,
   OVERTIME_MS,
 } from '../flows/iperf-plan.ts'
+import { isKernelHost } from '../flows/is-kernel-host.ts'
 import { declaredPort } from '../flows/sink-ports.ts'
-import { isKernelHost } from '../netns/flows/obstacles.ts'
 import { kernelName, withoutPacingOfBbr } from '../netns/host-congestion.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { flowNameWriter } from '../state/flow-name-file.ts'

@@ -1,12 +1,10 @@
 /** The workloads that a kernel host cannot play. They are refused before the lab starts. */
 
 import { existsSync, readFileSync } from 'node:fs'
+import { isKernelHost } from '../../flows/is-kernel-host.ts'
 import type { WorkloadPlan } from '../../flows/plan.ts'
-import { nodeOf, type Topology } from '../../topology/topology.ts'
+import type { Topology } from '../../topology/topology.ts'
 import { missingInKernel } from '../host-congestion.ts'
-
-export const isKernelHost = (topology: Topology, node: string): boolean =>
-  topology.mode === 'netns' && nodeOf(topology, node).kind === 'linux'
 
 export const pausedNodes = ({ events = [] }: Topology): string[] =>
   events.flatMap(({ action, targets }) => (action === 'pause' ? targets : []))

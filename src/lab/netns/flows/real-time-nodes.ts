@@ -17,12 +17,12 @@ import {
 } from '../../../node/flows/channel-client.ts'
 import type { FlowNode, OpenSink, OpenSource, ReceivedFlow, SentFlow } from '../../../node/flows/orders.ts'
 import { compiledFile } from '../../base/compiled-file.ts'
+import { isKernelHost } from '../../flows/is-kernel-host.ts'
 import { LabDirectory } from '../../state/lab-directory.ts'
 import { MARK_VARIABLE } from '../../state/marks.ts'
 import type { Topology } from '../../topology/topology.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { HostEnds } from './host-ends.ts'
-import { isKernelHost } from './obstacles.ts'
 
 type EndRole = 'source' | 'sink'
 
