@@ -28,21 +28,23 @@ function placeText({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: s
   return `${near(file!)}:${line}  ${name}${calledFrom === undefined ? '' : `, called from ${near(calledFrom)}`}`
 }
 
-function answer({ payload, copiedBytes, kernel }: CopyProfile): string[] {
+/** What the copies of a profile were divided by, in one line, and then the notes on that number. */
+export function payloadLines({ payload }: CopyProfile): string[] {
   if (payload === null)
-    return [
-      `${decimalBytesText(copiedBytes)} were copied in user space.`,
-      'No socket carried data. For copies per byte, give the size of the payload with --bytes.',
-    ]
-  const times = (bytes: number): string => `${(bytes / payload.bytes).toFixed(2)} times`
+    return ['No socket carried data. For copies per byte, give the size of the payload with --bytes.']
   const source = payload.source === 'given' ? 'as given by --bytes' : `seen on ${CHANNELS[payload.source]}`
   return [
-    `Each byte was copied ${times(copiedBytes)} in user space, and ${times(total(kernel))} by the kernel.`,
     `The payload is ${decimalBytesText(payload.bytes)}, ${source}.`,
     ...(payload.bytes < SMALL_PAYLOAD_BYTES
       ? ["With so little payload, the program's start adds much to these figures."]
       : []),
   ]
+}
+
+function answer({ payload, copiedBytes, kernel }: CopyProfile): string {
+  if (payload === null) return `${decimalBytesText(copiedBytes)} were copied in user space.`
+  const times = (bytes: number): string => `${(bytes / payload.bytes).toFixed(2)} times`
+  return `Each byte was copied ${times(copiedBytes)} in user space, and ${times(total(kernel))} by the kernel.`
 }
 
 /** @param cwd - paths below this folder are shortened @param showsAll - list the small places too */
@@ -63,7 +65,8 @@ export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean
       text,
     )
   return [
-    ...answer(profile),
+    answer(profile),
+    ...payloadLines(profile),
     '',
     columns('per byte', 'copied', '', 'place'),
     ...shown.map(place => row(place.bytes, placeText(place, cwd))),
