@@ -33,7 +33,7 @@ export interface HeldFlow extends BufferedFlow {
 /** The share of a flow's time from which a buffer has set its result. */
 const TIME_SHARE = 0.2
 /** The least share of a buffer's largest size that a flow which it limits has on the path, without any queue. */
-const PATH_SHARE = 0.3
+export const PATH_SHARE = 0.3
 /** Growth of the round trip that shows a queue where none is measured, as in front of a busy CPU. */
 const QUEUED = 1.5
 const MIB = 2 ** 20
@@ -51,7 +51,7 @@ const ownerOf = ({ from, to }: BufferedFlow, by: HeldBy): string => (by === 'rec
 const keyOf = (topology: Topology, node: string, by: HeldBy): string =>
   by !== 'memory' && isKernelHost(topology, node) ? SYSCTLS[by] : KEYS[by]
 
-function isDefault(flow: BufferedFlow, by: HeldBy, topology: Topology): boolean {
+export function isDefault(flow: BufferedFlow, by: HeldBy, topology: Topology): boolean {
   const node = ownerOf(flow, by)
   const { tcp, host } = nodeOf(topology, node)
   const written = Object.keys({ ...tcp, ...host?.sysctls }).map(key => key.replaceAll('/', '.'))
@@ -103,14 +103,21 @@ export function heldByDefault(
   )
   const rate = Math.min(settings.bitsPerSecond || Number.POSITIVE_INFINITY, ...rates)
   const bytes = buffers[by === 'memory' ? 'send' : by]!.bytes
+  return [{ ...flow, by, wantedBytes: wantedBytes(flow, bytes, rate, samples.at(-1)!.minRttUs, topology) }]
+}
+
+/** @param bytes - the size that is too small @param rate - the flow's share of its path, in bit/s */
+export function wantedBytes(
+  { from, to }: BufferedFlow,
+  bytes: number,
+  rate: number,
+  rttUs: number,
+  topology: Topology,
+): number {
   // A buffer needs twice the bytes of the path, and Linux counts its own overhead too. Without a rate, nothing is enough.
-  const factor = [flow.from, flow.to].some(node => isKernelHost(topology, node)) ? 3 : 2
-  const needed = Number.isFinite(rate) ? (factor * rate * samples.at(-1)!.minRttUs) / 8e6 : 4 * bytes
-  const wantedBytes = Math.min(
-    BUFFER_BYTES_MAX,
-    STEP_BYTES * Math.ceil(Math.max(needed, 2 * bytes) / STEP_BYTES),
-  )
-  return [{ ...flow, by, wantedBytes }]
+  const factor = [from, to].some(node => isKernelHost(topology, node)) ? 3 : 2
+  const needed = Number.isFinite(rate) ? (factor * rate * rttUs) / 8e6 : 4 * bytes
+  return Math.min(BUFFER_BYTES_MAX, STEP_BYTES * Math.ceil(Math.max(needed, 2 * bytes) / STEP_BYTES))
 }
 
 const mibText = (bytes: number): string => `${Math.ceil(bytes / MIB)}MiB`

@@ -6,11 +6,14 @@ import type { NoteDeviation, NoteStall } from '../../node/flows/channel-client.t
 import { eventText } from '../file/events/events.ts'
 import { planOf } from '../file/events/workload-plan.ts'
 import type { AskedLinks } from '../flows/asked-links.ts'
+import { noteDefaults } from '../flows/default-buffers.ts'
+import type { IperfFigures } from '../flows/iperf-plan.ts'
 import { lateBeginning, lateFlows } from '../flows/lateness.ts'
 import type { WorkloadPlan } from '../flows/plan.ts'
 import type { WorkloadRecords } from '../flows/play.ts'
 import { PlayedWorkloads } from '../flows/played-workloads.ts'
 import { declaredPort } from '../flows/sink-ports.ts'
+import { heldOnAverage } from '../flows/unsampled-buffers.ts'
 import { pausedNodes } from '../netns/flows/obstacles.ts'
 import { RealTimeNodes } from '../netns/flows/real-time-nodes.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
@@ -125,7 +128,9 @@ export class PlayedFlows {
     else
       void this.played.iperf(event, beginUs, async (port, isOwn, name) => {
         await clock.reach(beginUs, this.over.signal)
-        return await this.iperf3.measure(event, port, isOwn, name)
+        const figures = await this.iperf3.measure(event, port, isOwn, name)
+        this.judgeBuffers(event, figures)
+        return figures
       })
   }
 
@@ -139,6 +144,22 @@ export class PlayedFlows {
   /** Resolves when all workloads have ended. */
   reports(): ReturnType<PlayedWorkloads['reports']> {
     return this.played.reports()
+  }
+
+  private judgeBuffers(event: LabEvent, figures: IperfFigures): void {
+    const { topology, note } = this.place
+    const [[from = '', to = ''], plan] = [event.targets, this.planOf(event)]
+    const buffers = {
+      send: this.iperf3.bufferMax(from, 'send'),
+      receive: this.iperf3.bufferMax(to, 'receive'),
+    }
+    noteDefaults(
+      note,
+      eventText(event),
+      heldOnAverage({ from, to, buffers }, figures, plan, topology),
+      plan,
+      topology,
+    )
   }
 
   private planOf(event: LabEvent): WorkloadPlan {

@@ -3,9 +3,12 @@
 import { execFile, spawn } from 'node:child_process'
 import { promisify } from 'node:util'
 import { ControlClient } from '../../node/control/client.ts'
+import type { BufferMax } from '../../node/services/iperf/bulk.ts'
 import type { TestParameters } from '../../node/services/iperf/parameters.ts'
+import { parseBytes } from '../../stack/base/text/size.ts'
 import { insideNamespace } from '../../stack/host/namespace.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
+import { TCP_SETTINGS } from '../../stack/transport/settings.ts'
 import {
   datagramFigures,
   IPERF_STEP_MS,
@@ -16,6 +19,7 @@ import {
 } from '../flows/iperf-plan.ts'
 import { isKernelHost } from '../flows/is-kernel-host.ts'
 import { declaredPort } from '../flows/sink-ports.ts'
+import { kernelBufferMax } from '../netns/flows/kernel-buffers.ts'
 import { kernelName, withoutPacingOfBbr } from '../netns/host-congestion.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { flowNameWriter } from '../state/flow-name-file.ts'
@@ -66,6 +70,18 @@ export class PlayedIperf {
     } finally {
       over.abort()
       this.nameConnections(event, port, '')
+    }
+  }
+
+  /** The size up to which a node lets a buffer of TCP grow. */
+  bufferMax(node: string, side: 'send' | 'receive'): BufferMax | null {
+    if (isKernelHost(this.topology, node))
+      return kernelBufferMax(this.running!.site.shim, this.running!.namespacePath(node), side)
+    const key = `${side}BytesMax` as const
+    const own = nodeOf(this.topology, node).tcp?.[key]
+    return {
+      bytes: own === undefined ? TCP_SETTINGS[key] : parseBytes(String(own)),
+      isDefault: own === undefined,
     }
   }
 

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { planOf } from '../file/events/workload-plan.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { workloadLine } from '../flows/lines.ts'
+import { heldOnAverage } from '../flows/unsampled-buffers.ts'
 import { simulateLab } from './lab.ts'
 
 function play(impair: string, events: string[], nodes = 'a: , b: ', mtu = 1_500) {
@@ -24,6 +26,30 @@ describe('lab/flows: what limited a flow', () => {
     expect(flows[0]!.each![0]!.limit!.text).toMatch(/limits it to/)
     expect(workloadLine(flows[0]!).text).toMatch(/, limited by /)
     expect(verdict.deviations).toEqual([])
+  })
+
+  it('misses no reset for the segments that follow the end of a flow', async () => {
+    const nodes = 'a: {tcp: {resetsPerSecond: 5}}, b: {tcp: {resetsPerSecond: 5}}'
+    const ended = await play('rate: 10mbit, delay: 40ms', ['at 0s: flows a b for=1s'], nodes)
+    expect(ended.verdict.deviations).toEqual([])
+  })
+
+  it.each([
+    ['rate: 800mbit', 'a: ', 280e6, 0, 'send'],
+    ['rate: 800mbit', 'a: {tcp: {sendBytesMax: 4MiB}}', 280e6, 0, undefined],
+    ['rate: 800mbit', 'a: ', 280e6, 9, undefined],
+    ['rate: 800mbit', 'a: ', 50e6, 0, undefined],
+    ['rate: 200mbit', 'a: ', 150e6, 0, undefined],
+  ])('is judged by its mean if iperf3 runs it: %s, %s, %d, %d', (rate, a, bitsPerSecond, retransmits, by) => {
+    const links = `links: [{endpoints: [a, b], impair: {${rate}, delay: 40ms}}]`
+    const lab = parseLab('f', `version: 1\nname: x\nnodes: {${a}, b: }\n${links}\nevents: [at 0s: iperf a b]`)
+    const buffers = {
+      send: { bytes: 4 << 20, isDefault: true },
+      receive: { bytes: 8 << 20, isDefault: true },
+    }
+    const plan = planOf(lab.events![0]!, lab)
+    const held = heldOnAverage({ from: 'a', to: 'b', buffers }, { bitsPerSecond, retransmits }, plan, lab)
+    expect(held[0]?.by).toBe(by)
   })
 
   const long = (options: string, nodes?: string, rate = '400mbit') =>
