@@ -8,8 +8,8 @@ import { fillsPeerWindow, fillsSendBuffer, SATURATED } from '../../node/watch/tc
 import { bytesText } from '../../stack/base/text/size.ts'
 import { TCP_SETTINGS } from '../../stack/transport/settings.ts'
 import { WINDOW_BYTES_MAX } from '../file/events/workload-values.ts'
+import { isKernelHost } from '../topology/is-kernel-host.ts'
 import { nodeOf, type Topology } from '../topology/topology.ts'
-import { isKernelHost } from './is-kernel-host.ts'
 import type { WorkloadPlan } from './plan.ts'
 
 type BufferSide = 'send' | 'receive'

@@ -17,7 +17,6 @@ import {
   iperfParameters,
   OVERTIME_MS,
 } from '../flows/iperf-plan.ts'
-import { isKernelHost } from '../flows/is-kernel-host.ts'
 import { declaredPort } from '../flows/sink-ports.ts'
 import { kernelBufferMax } from '../netns/flows/kernel-buffers.ts'
 import { kernelName, withoutPacingOfBbr } from '../netns/host-congestion.ts'
@@ -25,6 +24,7 @@ import type { RunningLab } from '../netns/running-lab.ts'
 import { flowNameWriter } from '../state/flow-name-file.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
+import { isKernelHost } from '../topology/is-kernel-host.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
 
 const NO_RESULT = 'it ended without a result'

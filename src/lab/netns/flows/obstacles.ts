@@ -1,8 +1,8 @@
 /** The workloads that a kernel host cannot play. They are refused before the lab starts. */
 
 import { existsSync, readFileSync } from 'node:fs'
-import { isKernelHost } from '../../flows/is-kernel-host.ts'
 import type { WorkloadPlan } from '../../flows/plan.ts'
+import { isKernelHost } from '../../topology/is-kernel-host.ts'
 import type { Topology } from '../../topology/topology.ts'
 import { missingInKernel } from '../host-congestion.ts'
 
