@@ -3,6 +3,7 @@ import { counted } from '../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../stack/base/text/size.ts'
 import type { CopyProfile, ProfiledPlace } from './profile.ts'
 import type { TrafficChannel } from './table.ts'
+import { unseenLines } from './unseen.ts'
 
 const PLACES_SHOWN = 15
 /** Share of the payload below which a place has no line of its own. */
@@ -23,9 +24,10 @@ const total = (amounts: readonly { readonly bytes: number }[]): number =>
 
 function placeText({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: string): string {
   const near = (path: string): string => (path.startsWith(`${cwd}/`) ? path.slice(cwd.length + 1) : path)
-  if (line === null) return name
+  const caller = calledFrom === undefined ? '' : `, called from ${near(calledFrom)}`
+  if (line === null) return name + caller
   if (kind === 'putnext') return `Putnext ${name}`
-  return `${near(file!)}:${line}  ${name}${calledFrom === undefined ? '' : `, called from ${near(calledFrom)}`}`
+  return `${near(file!)}:${line}  ${name}${caller}`
 }
 
 /** What the copies of a profile were divided by, in one line, and then the notes on that number. */
@@ -80,7 +82,6 @@ export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean
       row(bytes, `kernel: ${direction} on ${CHANNELS[channel].replace("the kernel's ", '')}`),
     ),
     '',
-    `Not counted: copies of less than ${profile.shortestBytes} bytes, loops that copy byte by byte, the kernel's`,
-    'copies for files and pipes, and programs other than Node.js.',
+    ...unseenLines(profile.unseen, profile.shortestBytes, cwd),
   ].join('\n')
 }

@@ -1,5 +1,6 @@
 /** Adds up the rows of the table to a profile. */
 import type { CountedRow, RowKey, TrafficChannel } from './table.ts'
+import { type UnseenCopies, unseenIn } from './unseen.ts'
 
 export interface CopyOrigin {
   /**
@@ -47,6 +48,8 @@ export interface CopyProfile {
   readonly processes: number
   /** Programs that were started without the profiler's environment. */
   readonly uncounted: readonly string[]
+  /** What the program uses whose copies cannot be seen. */
+  readonly unseen: readonly UnseenCopies[]
   /** The table was full, so some copies are unattributed for that reason. */
   readonly hasOverflowed: boolean
 }
@@ -102,6 +105,7 @@ export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings
     shortestBytes: settings.shortestBytes,
     processes: rows.find(({ key }) => key[0] === 'process')?.calls ?? 0,
     uncounted: rows.flatMap(({ key }) => (key[0] === 'uncounted' ? key[1] : [])).sort(),
+    unseen: unseenIn(rows, settings.originOf, payload?.bytes),
     hasOverflowed: rows.some(({ key }) => key[0] === ''),
   }
 }

@@ -25,11 +25,15 @@ export type RowKey =
   | readonly ['traffic', channel: TrafficChannel, direction: 'received' | 'sent']
   | readonly ['process']
   | readonly ['uncounted', program: string]
+  /** A use of something whose copies cannot be seen, with its stack trace or its name. */
+  | readonly ['unseen', kind: UnseenKind, ...details: string[]]
   /** The table had no room for the key. */
   | readonly ['']
 
 /** The kernel's IP sockets, its Unix sockets, TUN devices and packet sockets, and Putnext's own sockets. */
 export type TrafficChannel = 'network' | 'unix' | 'device' | 'putnext'
+
+export type UnseenKind = 'files' | 'webassembly' | 'shared-memory' | 'addons' | 'http2' | 'programs'
 
 export interface CountedRow {
   readonly key: RowKey

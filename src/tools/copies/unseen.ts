@@ -1,0 +1,67 @@
+/** Names what a program uses that may copy where the profiler cannot see it. */
+import { basename } from 'node:path'
+import { decimalBytesText } from '../../stack/base/text/size.ts'
+import type { CountedRow, RowKey, UnseenKind } from './table.ts'
+
+export interface UnseenCopies {
+  readonly kind: UnseenKind
+  /** The lines that use WebAssembly or shared memory, the files of the addons, or the names of the programs. */
+  readonly where: readonly string[]
+  /** The bytes that the kernel has read or written, for the kind `files`. */
+  readonly bytes: number | null
+}
+
+/** A program reads its own code too. Its files are named from this size, and from this share of the payload. */
+const FILES_NAMED = { bytes: 1_000_000, share: 0.05 }
+const PLACES_SHOWN = 3
+
+const WORDS: Readonly<Record<UnseenKind, string>> = {
+  files: "the kernel's copies for files and pipes",
+  webassembly: 'copies within WebAssembly',
+  'shared-memory': 'new typed arrays that copy shared memory',
+  addons: 'loops in native addons',
+  http2: 'text for HTTP/2 that is not ASCII',
+  programs: 'programs other than Node.js',
+}
+
+type OriginOf = (
+  key: RowKey,
+) => { readonly kind: string; readonly file: string | null; readonly line: number | null } | null
+
+export function unseenIn(rows: readonly CountedRow[], originOf: OriginOf, payloadBytes = 0): UnseenCopies[] {
+  /** @returns null for a use by Node or Putnext, which the user cannot change */
+  const placeOf = (kind: UnseenKind, details: readonly string[]): readonly string[] | null => {
+    if (kind !== 'webassembly' && kind !== 'shared-memory') return details
+    const origin = originOf(['script', kind, ...details])
+    return origin?.kind === 'program' ? [`${origin.file}:${origin.line}`] : null
+  }
+  const found = new Map<UnseenKind, UnseenCopies>()
+  for (const { key, bytes } of rows) {
+    if (key[0] !== 'unseen') continue
+    const [, kind, ...details] = key
+    const place = placeOf(kind, details)
+    if (place === null) continue
+    if (kind === 'files' && bytes < Math.max(FILES_NAMED.bytes, FILES_NAMED.share * payloadBytes)) continue
+    const where = [...new Set([...(found.get(kind)?.where ?? []), ...place])].sort()
+    found.set(kind, { kind, where, bytes: kind === 'files' ? bytes : null })
+  }
+  return Object.keys(WORDS).flatMap(kind => found.get(kind as UnseenKind) ?? [])
+}
+
+/** The end of a report. */
+export function unseenLines(unseen: readonly UnseenCopies[], shortestBytes: number, cwd: string): string[] {
+  const line = ({ kind, where, bytes }: UnseenCopies): string => {
+    const details = [
+      ...(bytes === null ? [] : [decimalBytesText(bytes)]),
+      ...where
+        .slice(0, PLACES_SHOWN)
+        .map(path => (kind === 'addons' ? basename(path) : path.replace(`${cwd}/`, ''))),
+      ...(where.length > PLACES_SHOWN ? [`${where.length - PLACES_SHOWN} more`] : []),
+    ]
+    return `  ${WORDS[kind]}${details.length > 0 ? ` (${details.join(', ')})` : ''}`
+  }
+  return [
+    `Not counted: copies of less than ${shortestBytes} bytes, and loops that copy byte by byte.`,
+    ...(unseen.length > 0 ? ['Also not counted, and used by this program:', ...unseen.map(line)] : []),
+  ]
+}
