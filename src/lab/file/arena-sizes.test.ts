@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest'
+import { checkNodeConfig } from '../../node/config/config.ts'
 import { arenaBytes } from './arena-sizes.ts'
+import { inprocConfigOf, wiresOf } from './inproc-wiring.ts'
 import { parseLab } from './lab-file.ts'
+import { nodeConfigOf } from './node-file.ts'
 
 it("a node's memory depends on the number of nodes that it is connected with", () => {
   const chain = Array.from({ length: 63 }, (_, i) => `n${i + 1} -- n${i + 2}`)
@@ -15,4 +18,26 @@ it('the receiver of many senders has as much memory as in a small lab', () => {
   const text = `{version: 1, name: x, nodes: {n1..64: }, links: [n1 -- n2..64], ${events}}`
   const topology = parseLab('f', text, { mode: 'sim' })
   expect(['n1', 'n2'].map(name => arenaBytes(topology, name) / 2 ** 20)).toEqual([64, 32])
+})
+
+it.each(['sim', 'netns'] as const)('large buffers raise the limits that follow from them (%s)', mode => {
+  const text = `{version: 1, name: x, links: [a -- b, a -- c, a -- d, a -- e],
+    events: [at 0s: flows a b for=1s window=48MiB], nodes: {
+    a: , b: {tcp: {reassemblySegments: 100}}, c: {tcp: {receiveBytesMax: 1GiB}}, d: {tcp: {memoryBytes: 96MiB}}, e: }}`
+  const topology = parseLab('f', text, { mode })
+  const configs = topology.nodes.map(node =>
+    checkNodeConfig(
+      mode === 'sim'
+        ? inprocConfigOf(topology, node, wiresOf(topology), null)
+        : nodeConfigOf(topology, node, { control: false, ipc: 'x' }),
+    ),
+  )
+  expect(configs.map(({ arena }) => arena.size / 2 ** 20)).toEqual([384, 384, 2_047, 128, 64])
+  expect(configs.map(({ tcp }) => tcp)).toEqual([
+    { memoryBytes: 288 * 2 ** 20, reassemblySegments: 49_152 },
+    { memoryBytes: 288 * 2 ** 20, reassemblySegments: 100 },
+    { receiveBytesMax: 2 ** 30 },
+    { memoryBytes: 96 * 2 ** 20 },
+    {},
+  ])
 })

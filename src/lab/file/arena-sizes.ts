@@ -1,12 +1,18 @@
-/** The packet memory of the nodes of a lab in one process. Only the part that a node uses is resident. */
+/** The packet memory of a lab's nodes. Only the part that a node uses is resident. */
+import { TCP_SETTINGS } from '../../stack/transport/settings.ts'
 import type { Topology } from '../topology/topology.ts'
 import { nodesIn } from './events/workload-pairs.ts'
+import { askedMemoryBytes } from './tcp-limits.ts'
 
 /** Memory for all nodes that are connected, then the minimum and maximum for one, in bytes. */
 const NETWORK_BYTES = 2 ** 31
 const ARENA_BYTES_MIN = 8 * 1024 * 1024
 const ARENA_BYTES_MAX = 64 * 1024 * 1024
+/** Memory that the nodes which ask for more can get together, and the most for one, in bytes. */
+const GROWN_BYTES = 2 ** 34
+const GROWN_BYTES_MAX = 2 ** 31 - 2 ** 20
 
+const growths = new WeakMap<Topology, Map<string, number>>()
 const shares = new WeakMap<Topology, Map<string, number>>()
 
 /** For each node, the nodes that it is connected with, and itself. */
@@ -35,9 +41,31 @@ function sharesOf(topology: Topology): Map<string, number> {
   return sizes
 }
 
-/** A node gets as much as in namespaces, unless its network is large. Nodes that it cannot reach have no effect. */
+/** For each node whose TCP needs more memory than the default, the factor. */
+function growthsOf(topology: Topology): Map<string, number> {
+  const all = topology.nodes.map(
+    node => [node.name, askedMemoryBytes(topology, node) / TCP_SETTINGS.memoryBytes] as const,
+  )
+  return new Map(all.filter(([, factor]) => factor > 1))
+}
+
+/** Enlarges an arena of `bytes` in proportion to the memory of the node's TCP. */
+function grown(topology: Topology, node: string, bytes: number): number {
+  if (!growths.has(topology)) growths.set(topology, growthsOf(topology))
+  const factors = growths.get(topology)!
+  const most = Math.min(GROWN_BYTES_MAX, GROWN_BYTES / factors.size)
+  return Math.max(bytes, Math.floor(Math.min(most, bytes * (factors.get(node) ?? 1))))
+}
+
+/** The key `arena` of a node in namespaces, if the default is too small. */
+export function arenaKey(topology: Topology, node: string): { arena?: { size: number } } {
+  const size = grown(topology, node, ARENA_BYTES_MAX)
+  return size > ARENA_BYTES_MAX ? { arena: { size } } : {}
+}
+
+/** In one process, a node gets as much as in namespaces, unless the network that it can reach is large. */
 export function arenaBytes(topology: Topology, node: string): number {
   if (!shares.has(topology)) shares.set(topology, sharesOf(topology))
   const share = shares.get(topology)!.get(node) ?? NETWORK_BYTES
-  return Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share))
+  return grown(topology, node, Math.max(ARENA_BYTES_MIN, Math.min(ARENA_BYTES_MAX, share)))
 }

@@ -8,6 +8,7 @@ import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { asHostRoute } from '../topology/addressing.ts'
 import { hasCable } from '../topology/stacked-links.ts'
 import { type LabLink, type LabModule, type LabNode, linksOf, type Topology } from '../topology/topology.ts'
+import { arenaKey } from './arena-sizes.ts'
 import { macOfEnd } from './end-mac.ts'
 import { ownAddresses } from './expand/own-addresses.ts'
 import { hostsOf } from './hosts.ts'
@@ -81,6 +82,7 @@ export function ethernetConfigOf(topology: Topology, node: LabNode, sockets: Nod
     routes,
     hosts: hostsOf(topology),
     services: { ...node.services },
-    ...inheritedConfig(node),
+    ...arenaKey(topology, node.name),
+    ...inheritedConfig(topology, node),
   } as NodeConfigInput
 }

@@ -112,6 +112,6 @@ export function inprocConfigOf(
     links: [self, ...links, ...tunnelLinks(node)],
     routes: wireRoutes(topology, node, wireFinder(own, node.name)),
     services: { ...node.services },
-    ...inheritedConfig(node),
+    ...inheritedConfig(topology, node),
   } as NodeConfigInput
 }

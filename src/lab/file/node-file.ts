@@ -6,10 +6,12 @@ import type { NodeKeys } from '../plugin.ts'
 import { familyOf } from '../topology/addressing.ts'
 import { cidrAddress } from '../topology/cidr-address.ts'
 import { type LabNode, type Topology, TUN_DEVICE, TUNNEL_LINK } from '../topology/topology.ts'
+import { arenaKey } from './arena-sizes.ts'
 import { hostsOf } from './hosts.ts'
 import { pluginKeysOf } from './plugin-settings.ts'
 import { asNodeRoute, writtenRoutes } from './routes/routes.ts'
 import { anyService } from './service-places.ts'
+import { tcpKeyOf } from './tcp-limits.ts'
 
 /** The link of a stack node in mode netns. */
 export const NODE_LINK = TUN_DEVICE
@@ -36,8 +38,9 @@ export interface NodeSockets {
 }
 
 /** Converts a node's lab file settings to node file format: modules, DNS servers, filter, and the keys of plug-ins. */
-export function inheritedConfig(node: LabNode): NodeKeys {
-  const { autopush, dns, filter, tcp } = node
+export function inheritedConfig(topology: Topology, node: LabNode): NodeKeys {
+  const { autopush, dns, filter } = node
+  const tcp = tcpKeyOf(topology, node)
   return {
     ...pluginKeysOf(node),
     ...(filter === undefined ? {} : { filter }),
@@ -96,6 +99,7 @@ export function nodeConfigOf(topology: Topology, node: LabNode, sockets: NodeSoc
     ],
     hosts: hostsOf(topology),
     services: { ...node.services },
-    ...inheritedConfig(node),
+    ...arenaKey(topology, node.name),
+    ...inheritedConfig(topology, node),
   } as NodeConfigInput
 }

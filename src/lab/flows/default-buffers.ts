@@ -6,8 +6,8 @@ import type { BufferMax } from '../../node/services/iperf/bulk.ts'
 import type { KnownQueue } from '../../node/watch/bottleneck.ts'
 import { fillsPeerWindow, fillsSendBuffer, SATURATED } from '../../node/watch/tcp-limit.ts'
 import { bytesText } from '../../stack/base/text/size.ts'
-import { TCP_SETTINGS } from '../../stack/transport/settings.ts'
 import { WINDOW_BYTES_MAX } from '../file/events/workload-values.ts'
+import { askedMemoryBytes } from '../file/tcp-limits.ts'
 import { isKernelHost } from '../topology/is-kernel-host.ts'
 import { nodeOf, type Topology } from '../topology/topology.ts'
 import type { WorkloadPlan } from './plan.ts'
@@ -40,6 +40,7 @@ const MIB = 2 ** 20
 /** Sizes in a remedy are multiples of this. */
 const STEP_BYTES = 8 * MIB
 const BUFFER_BYTES_MAX = 2 ** 30
+const MEMORY_BYTES_MAX = 2 ** 31 - MIB
 
 const KEYS = { send: 'sendBytesMax', receive: 'receiveBytesMax', memory: 'memoryBytes' } as const
 const SYSCTLS = { send: 'net.ipv4.tcp_wmem', receive: 'net.ipv4.tcp_rmem' } as const
@@ -50,6 +51,9 @@ const ownerOf = ({ from, to }: BufferedFlow, by: HeldBy): string => (by === 'rec
 
 const keyOf = (topology: Topology, node: string, by: HeldBy): string =>
   by !== 'memory' && isKernelHost(topology, node) ? SYSCTLS[by] : KEYS[by]
+
+const memoryOf = (topology: Topology, { from }: BufferedFlow): number =>
+  askedMemoryBytes(topology, nodeOf(topology, from))
 
 export function isDefault(flow: BufferedFlow, by: HeldBy, topology: Topology): boolean {
   const node = ownerOf(flow, by)
@@ -132,7 +136,8 @@ function remedyOf(held: readonly HeldFlow[], { settings }: WorkloadPlan, topolog
   const bytes = settings.windowBytes || held.reduce((most, flow) => Math.max(most, flow.wantedBytes), 0)
   // The senders' data is one shared block, so larger buffers alone need hardly more memory.
   const isShort = held.some(({ by }) => by === 'memory')
-  const memory = isShort ? [`memoryBytes: ${mibText(4 * TCP_SETTINGS.memoryBytes)}`] : []
+  const memoryBytes = held.reduce((most, flow) => Math.max(most, 4 * memoryOf(topology, flow)), 0)
+  const memory = isShort ? [`memoryBytes: ${mibText(Math.min(MEMORY_BYTES_MAX, memoryBytes))}`] : []
   const nodes = new Map<string, string[]>()
   for (const flow of held)
     for (const side of ['send', 'receive'] as const) {
@@ -167,7 +172,7 @@ export function noteDefaults(
   if (flow === undefined) return
   const { by } = flow
   const what = by === 'memory' ? 'memory' : `largest ${by} buffer`
-  const size = bytesText(by === 'memory' ? TCP_SETTINGS.memoryBytes : flow.buffers[by]!.bytes)
+  const size = bytesText(by === 'memory' ? memoryOf(topology, flow) : flow.buffers[by]!.bytes)
   const text = `limited by the default of TCP's ${what} (${keyOf(topology, ownerOf(flow, by), by)}, ${size})`
   note({ kind: 'cap', place, count: held.length, unit: 'flow', text, remedy: remedyOf(held, plan, topology) })
 }

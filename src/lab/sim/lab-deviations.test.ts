@@ -87,3 +87,30 @@ it('reports each counter of a limit that the parts of a lab make, also after the
   await simulation.end()
   expect(total()).toBe(whileOpen)
 })
+
+async function deviationsOfLab(keys: string): Promise<string[]> {
+  const lab = parseLab('lab', `{version: 1, name: lab, ${keys}}`, { mode: 'sim' })
+  const simulation = await Simulation.start(lab, { say() {}, isSilent: true })
+  await simulation.runToEnd()
+  await simulation.end()
+  return simulation.verdict().deviations.map(({ kind, place }) => `${kind} ${place}`)
+}
+
+it.each([
+  ['0s', 'rate: 1gbit, limit: 32', true],
+  ['19ms', 'rate: 1gbit, limit: 32', true],
+  ['1s', 'rate: 1gbit, limit: 32', false],
+  ['0s', 'rate: 1gbit', false],
+])("reports an incast that meets the lab's start (at %s, %s)", async (at, port, isReported) => {
+  const found = await deviationsOfLab(`ethernet: true, nodes: {s1..8: {}, sw: {kind: switch}, sink: {}},
+    links: [{endpoints: [s1..8, sw], impair: {rate: 1gbit}}, {endpoints: [sw, sink], impair: {${port}}}],
+    events: [{at ${at}: flows s1..8 sink size=32KB}]`)
+  expect(found).toEqual(isReported ? ['cap flows s1..8 sink'] : [])
+})
+
+it('a loss in a window of more than 8,192 segments reaches no limit, if the buffers allow that window', async () => {
+  const found = await deviationsOfLab(`links: [{endpoints: [a, b], impair: {rate: 1gbit, delay: 100ms}}],
+    nodes: {a: {tcp: {sendBytesMax: 48MiB}}, b: {tcp: {receiveBytesMax: 48MiB}}},
+    events: [{at 0s: flows a b size=150MB}, {at 2900ms: impair a--b loss=1%}, {at 2910ms: impair a--b loss=0%}]`)
+  expect(found).toEqual([])
+})

@@ -4,6 +4,7 @@ import { stackFlowNode } from '../../node/flows/stack-ends.ts'
 import { TIMELESS_BITS_PER_SECOND } from '../../node/services/iperf/traffic.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { unknownNames } from '../file/events/workload-names.ts'
+import { planOf } from '../file/events/workload-plan.ts'
 import { type IperfReport, iperfRemarks } from '../flows/iperf-plan.ts'
 import { limitRemark, workloadLine } from '../flows/lines.ts'
 import { linkReports } from '../flows/link-sums.ts'
@@ -14,6 +15,7 @@ import { flowTitle } from '../player/flow-names.ts'
 import { Player, type PlayerReports, type Plays, type ResultLine } from '../player/player.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import { pathRate } from './path-rate.ts'
+import { noteStartTraffic, START_MS } from './start-traffic.ts'
 import type { WholeStage } from './whole-stage.ts'
 
 /** The reason of a workload that was still running at the end of the simulation. */
@@ -28,7 +30,11 @@ export class LabFlows extends Player<WholeStage> {
   override readonly endingTurn = 1
   readonly plays: Plays = {
     iperf: event => this.follow(event, this.played.iperf(event, this.nowUs()), iperfLine),
-    flows: event => this.follow(event, this.played.flows(event, this.nowUs()), workloadLine),
+    flows: event => {
+      const run = this.played.flows(event, this.nowUs())
+      void run.then(report => this.judgeStart(event, report))
+      this.follow(event, run, workloadLine)
+    },
   }
   private readonly over = new AbortController()
   private readonly nowUs = (): number => Math.round(this.world.nowMs * 1_000)
@@ -85,6 +91,19 @@ export class LabFlows extends Player<WholeStage> {
       .filter(([from]) => senders[from] === sender)
       .map(([, to]) => pathRate(this.stage.topology, links, sender, receivers[to]!))
     return Math.max(TIMELESS_BITS_PER_SECOND, 2 * Math.max(...rates))
+  }
+
+  private judgeStart(event: LabEvent, report: WorkloadReport): void {
+    const { topology, links, world } = this.stage
+    if (report.failed !== null || topology.ethernet !== true || event.atMs >= START_MS) return
+    noteStartTraffic(
+      deviation => world.deviations.note(deviation),
+      ['flows', ...event.targets].join(' '),
+      report,
+      planOf(event, topology),
+      topology,
+      linkReports(topology, links.period.peek()),
+    )
   }
 
   private follow<Report extends IperfReport | WorkloadReport>(

@@ -13,7 +13,7 @@ import type { ListenOptions, StreamListener, StreamSocket } from '../../stack/so
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import { checkForwarding } from '../../stack/transport/rpc-transport.ts'
-import { TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
+import { limitsForBuffers, TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 import type { AddressLink } from '../base/address-link.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import { prefixOf } from '../config/network.ts'
@@ -32,6 +32,8 @@ import type {
   StreamOptions,
 } from './network.ts'
 import type { PacketBalancer } from './packet-balancer.ts'
+
+const tcpOf = ({ tcp }: NodeConfig): NodeConfig['tcp'] => ({ ...tcp, ...limitsForBuffers(tcp) })
 
 export const inetNetwork: NetworkFactory = (runtime, config) => new InetNetwork(runtime, config)
 
@@ -53,7 +55,7 @@ export class InetNetwork implements Network {
   constructor(runtime: Runtime, config: NodeConfig, Switch?: typeof FrameSwitch) {
     this.runtime = runtime
     // The node chooses the congestion control after it has loaded its files.
-    const { congestion: _, ...tcp } = config.tcp
+    const { congestion: _, ...tcp } = tcpOf(config)
     this.stack = new InetStack(runtime, { ip: ipOptions(config.limits), tcp, replace: config.replace })
     this.stack.setForwarding(config.forwarding)
     if (config.multipath) this.stack.useMultipath(seedOf(config.seed ?? 0, config.name))
@@ -63,14 +65,16 @@ export class InetNetwork implements Network {
     if (perSecond !== undefined) this.stack.setErrorLimit({ perSecond })
   }
 
-  configure(before: NodeConfig, { forwarding, limits, tcp }: NodeConfig): void {
+  configure(before: NodeConfig, config: NodeConfig): void {
     const { stack } = this
+    const { forwarding, limits } = config
+    const [earlier, tcp] = [tcpOf(before), tcpOf(config)]
     if (forwarding && !before.forwarding) checkForwarding(stack.runtime)
     if (forwarding !== before.forwarding) stack.setForwarding(forwarding)
     if (!isDeepStrictEqual(limits, before.limits))
       stack.setLimits(limits.ttl, limits.icmpErrorsPerSecond, ipOptions(limits))
-    const changed = (Object.keys({ ...before.tcp, ...tcp }) as (keyof TcpSettings)[])
-      .filter(name => tcp[name] !== before.tcp[name])
+    const changed = (Object.keys({ ...earlier, ...tcp }) as (keyof TcpSettings)[])
+      .filter(name => tcp[name] !== earlier[name])
       .map(name => [name, tcp[name] ?? TCP_SETTINGS[name]])
     if (changed.length > 0) stack.setTcp(Object.fromEntries(changed))
   }

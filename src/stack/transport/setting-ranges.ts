@@ -40,7 +40,11 @@ export const CONGESTION_TEXT =
   'Congestion control of new connections: cubic, newreno, bbr, or one from a file. Options follow the name, as in cubic:beta=0.8'
 
 export const TCP_SETTING_RANGES: Readonly<Record<TcpAmount, SettingRange>> = {
-  memoryBytes: bytes(MIB, 2 * GIB - 1, 'Maximum memory for all connections together'),
+  memoryBytes: bytes(
+    MIB,
+    2 * GIB - 1,
+    'Maximum memory for all connections together. The default grows with larger buffers',
+  ),
   receiveBytes: bytes(2 * KIB, GIB, "Initial size of a connection's receive buffer"),
   receiveBytesMax: bytes(2 * KIB, GIB, 'Maximum size of an auto-tuned receive buffer'),
   sendBytes: bytes(2 * KIB, GIB, "Initial size of a connection's send buffer"),
@@ -82,7 +86,11 @@ export const TCP_SETTING_RANGES: Readonly<Record<TcpAmount, SettingRange>> = {
   ),
   challengeAcksPerSecond: count(0, 1_000_000, 'Maximum challenge ACKs per connection and second (RFC 5961)'),
   resetsPerSecond: count(0, 10_000_000, 'Maximum resets per second in reply to stray segments'),
-  reassemblySegments: count(1, 65_536, 'Maximum number of out-of-order segments per connection'),
+  reassemblySegments: count(
+    1,
+    1_048_576,
+    'Maximum number of out-of-order segments per connection. The default grows with larger buffers',
+  ),
   initialWindowSegments: count(1, 64, 'Initial congestion window in segments (RFC 6928)'),
   mssMin: bytes(28, 1_460, 'Lower limit for the maximum segment size (MSS) that a peer announces'),
   mtuProbing: choice(2, 'Path MTU probing', '0 never, 1 when a black hole is suspected, 2 always'),

@@ -113,6 +113,23 @@ export const TCP_SETTINGS: Readonly<TcpSettings> = {
 }
 
 /**
+ * The limits that follow from buffers above the default size. They grow in proportion, unless they are `given`.
+ * @param windowBytes - the largest buffer that a connection will ask for by itself
+ */
+export function limitsForBuffers(
+  given: Readonly<Partial<TcpSettings>>,
+  windowBytes = 0,
+): Partial<Pick<TcpSettings, 'memoryBytes' | 'reassemblySegments'>> {
+  const { receiveBytesMax = 0, sendBytesMax = 0 } = given
+  const scale = Math.max(receiveBytesMax, sendBytesMax, windowBytes) / TCP_SETTINGS.receiveBytesMax
+  if (scale <= 1) return {}
+  return {
+    memoryBytes: given.memoryBytes ?? Math.min(2 ** 31 - 1, Math.ceil(scale * TCP_SETTINGS.memoryBytes)),
+    reassemblySegments: given.reassemblySegments ?? Math.ceil(scale * TCP_SETTINGS.reassemblySegments),
+  }
+}
+
+/**
  * Settings of one connection. Immutable: a change makes a new object, so that connections with equal settings share
  * one.
  * @sealed

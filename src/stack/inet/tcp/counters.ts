@@ -7,7 +7,10 @@ import { declareCounters, limit, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../..
 import type { Counters } from '../../base/counters.ts'
 
 const MORE_MEMORY =
-  'raise "tcp: {memoryBytes}" and, in a node file, "arena: {size}"; or use fewer connections'
+  'raise "tcp: {memoryBytes}", by default 48MiB or 6 times the largest buffer; ' +
+  'a lab then adds packet memory, and a node file needs a larger "arena: {size}"'
+const MORE_SEGMENTS =
+  'raise "tcp: {reassemblySegments}", by default 8192 or one for each KiB of the largest buffer'
 const TCP_MEMORY = limit('memory', "dropped for lack of TCP's memory", MORE_MEMORY, 'segment')
 
 /** The limits that only the verdict shows. */
@@ -16,7 +19,7 @@ export const TCP_SHORTAGES = declareCounters({
   'reassembly-too-many': limit(
     'cap',
     'dropped, because too many had arrived out of order',
-    'raise "tcp: {reassemblySegments}"',
+    MORE_SEGMENTS,
     'segment',
   ),
   'window-no-memory': limit('cap', 'kept small, as memory was short', MORE_MEMORY, 'window'),
@@ -47,7 +50,7 @@ export const TCP_SHORTAGES = declareCounters({
   'sack-records-full': limit(
     'cap',
     'used only in part, because a connection tracked too many segments',
-    'use a smaller window, or several connections',
+    MORE_SEGMENTS,
     'SACK block',
   ),
   'resent-forgotten': limit(

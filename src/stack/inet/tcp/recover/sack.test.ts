@@ -197,6 +197,22 @@ describe('tcp/sack', () => {
     t.take()
   })
 
+  it('keeps more records if more segments may be out of order', () => {
+    t = makeTcpTest({ connection: { sendBytes: 1_000_000 }, settings: { reassemblySegments: 9_216 } })
+    const peer = established(t, { mss: 48, sack: true, windowScale: 7, window: 8_000 })
+    peer.send('A')
+    peer.tcb.cwnd = 1_000_000
+    t.write(peer.tcb, new Uint8Array(10_400 * 48))
+    t.take()
+    const first = peer.ack
+    for (let n = 1; n < 10_400; n += 2)
+      peer.send('A', { sack: [[first + n * 48, first + (n + 1) * 48]] }, {}, false)
+    expect(peer.tcb.flight!.board.count).toBe(9_216)
+    peer.send('A', { ack: peer.tcb.sndNxt }, {}, false)
+    t.flush()
+    t.take()
+  })
+
   it('CVE-2019-11478: a SACK of every second segment of half a megabyte cuts 8,192 records and no more', () => {
     t = makeTcpTest({ connection: { sendBytes: 1_000_000 } })
     const peer = established(t, { mss: 48, sack: true, windowScale: 7, window: 8_000 })

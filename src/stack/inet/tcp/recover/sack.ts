@@ -1,5 +1,6 @@
 /** Processes selective acknowledgments (RFC 2018, 2883, 6675). */
 
+import { TCP_SETTINGS } from '../../../transport/settings.ts'
 import type { Segment } from '../segment.ts'
 import type { Flight } from '../send/flight.ts'
 import { F_REORDERING, type Tcb } from '../tcb.ts'
@@ -11,7 +12,7 @@ import { undoDsack } from './undo.ts'
 
 /**
  * Maximum records per connection. Beyond it, a SACK no longer splits records and marks only whole ones
- * (CVE-2019-11478).
+ * (CVE-2019-11478). It grows with `reassemblySegments`, the bound for the same segments at a receiver.
  */
 const RECORDS_MAX = 8_192
 
@@ -82,7 +83,8 @@ function takeBlock(tcp: Tcp, tcb: Tcb, flight: Flight, left: number, right: numb
 }
 
 function maySplit(tcp: Tcp, { board }: Flight): boolean {
-  if (board.count < RECORDS_MAX) return true
+  const scale = Math.max(1, tcp.settings.reassemblySegments / TCP_SETTINGS.reassemblySegments)
+  if (board.count < scale * RECORDS_MAX) return true
   tcp.shortages['sack-records-full']++
   return false
 }
