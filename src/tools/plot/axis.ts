@@ -12,6 +12,7 @@ export interface PlotAxis {
   /** Maps a value to a coordinate. */
   readonly place: (value: number) => number
   readonly ticks: readonly Tick[]
+  readonly isLog: boolean
 }
 
 export interface AxisOptions {
@@ -44,13 +45,12 @@ export function axisOf(given: readonly number[], span: Span, options: AxisOption
   const values = given.filter(value => Number.isFinite(value) && Math.abs(value) <= MAGNITUDES[1])
   const positive = values.filter(value => value >= MAGNITUDES[0])
   const isWide = Math.max(...positive) / Math.min(...positive) > LOG_RATIO
-  const isLog = options.log ?? (isWide && values.every(value => value >= 0))
+  const isLog = positive.length > 0 && (options.log ?? (isWide && values.every(value => value >= 0)))
   const { text = tickText, at } = options
   const hasZero = positive.length < values.length
-  const axis =
-    isLog && positive.length > 0 ? logAxis(positive, hasZero, span, at) : linearAxis(values, span, options)
+  const axis = isLog ? logAxis(positive, hasZero, span, at) : linearAxis(values, span, options)
   const ticks = axis.steps.map(value => ({ at: axis.place(value), text: text(value) }))
-  return { place: axis.place, ticks: thinned(ticks, span) }
+  return { place: axis.place, ticks: thinned(ticks, span), isLog }
 }
 
 interface Scale {

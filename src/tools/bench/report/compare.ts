@@ -208,8 +208,10 @@ export function comparisonText(comparison: Comparison, all: boolean, width = Inf
   ])
   return [
     `bench ${of}\n${headText('A', a)}\n${headText('B', b)}`,
-    `${rows.length} figures: ${counts.map(count => count.join(' ')).join(', ')}. Medians of B over those of A; what differs by ${digits(tolerance * 100)} % or less is the same.`,
-    shown.length === 0 ? '' : textTable({ head: ['', 'A', 'B', 'B / A', 'range', ''], rows: cells }, width),
+    `${rows.length} figures: ${counts.map(count => count.join(' ')).join(', ')}. A is the baseline, and a difference of ${digits(tolerance * 100)} % or less counts as the same.`,
+    shown.length === 0
+      ? ''
+      : textTable({ head: ['', 'A', 'B', 'B / A', 'range', 'B is'], rows: cells }, width),
     conclusionsText(comparison, width),
     only('A', onlyInA),
     only('B', onlyInB),

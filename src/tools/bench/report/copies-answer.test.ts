@@ -3,6 +3,8 @@ import { copiesResult } from '../copies/copies-report.ts'
 import type { CopiesResult, CountedCopies } from '../copies/copies-result.ts'
 import type { BenchFigure } from '../harness/figures.ts'
 import { describeMachine } from '../harness/machine.ts'
+import { summarizeSamples } from '../harness/statistics.ts'
+import { answerOf } from './copies-answer.ts'
 import { copiesPage } from './copies-page.ts'
 import { copiesText } from './copies-text.ts'
 
@@ -57,10 +59,55 @@ it("the terminal and the page open with a module's cost in both directions", () 
   ]
   const text = copiesText(withModule(COUNTED))
   expect(text.split('\n', 2)).toEqual(answer)
-  expect(text).toMatch(/receiving +1.25 ×.* ░{32}█{8}\n░ the time without/)
+  expect(text).toMatch(/receiving +1.25 ×.* ░{32}█{8}\n░ the baseline's time/)
+  // The table has the direction of the sentence and the chart.
+  expect(text).toMatch(/\nreceiving .* 1.25 × .* slower\n/)
   expect(text).toMatch(/own.mjs:7 put +your module, receiving +2\n/)
   expect(copiesPage(withModule(COUNTED))).toContain(`<p>${answer.join('</p>\n<p>')}</p>\n<figure>`)
   expect(copiesText(withModule(COUNTED, 1))).toContain('1 round decides nothing')
+})
+
+it('divides every cost by one baseline, and names it', () => {
+  const rates = { g: 12, h: 8, e: 6, d: 4, c: 3, f: 10 }
+  const figures = Object.entries(rates).flatMap(([id, rate]) =>
+    load(
+      '65536',
+      id,
+      STEADY.map(() => rate),
+    ),
+  )
+  const result = copiesResult({ ...RUN, figures })
+  expect(
+    answerOf(result).charts.map(({ rows }) => rows.map(row => [row.id, row.ratio.medianOfRatios])),
+  ).toEqual([
+    [
+      ['h', 1.5],
+      ['e', 2],
+      ['d', 3],
+      ['c', 4],
+    ],
+  ])
+  expect(copiesText(result)).toContain('Baseline: the variant "standard"')
+  expect(copiesPage(result)).toMatch(/>Baseline: the variant &quot;standard&quot;/)
+})
+
+it('gives variants with different baselines a chart each', () => {
+  const own = withModule(COUNTED)
+  const [base, mine] = ['g', 'own'].map(id => own.arms.find(arm => arm.id === id)!)
+  const compared = own.comparisons.find(({ arm }) => arm === 'own')!
+  const slow = { ...base!, id: 'read-write', figures: { gbitPerSecond: summarizeSamples([5, 5, 5, 5, 5]) } }
+  const result = {
+    ...own,
+    workloads: [],
+    arms: [base, slow, { ...mine, id: 'one' }, { ...mine, id: 'two' }],
+    comparisons: [
+      { ...compared, arm: 'one' },
+      { ...compared, arm: 'two', against: 'read-write' },
+    ],
+  } as CopiesResult
+  expect(copiesText(result)).toMatch(
+    /Baseline: .* "standard"\n.*\n"one".* 1(\.00)? × .*\n░.*\n\nBaseline: .* "read-write"\n.*\n"two".* 0\.50* × /,
+  )
 })
 
 it('without the profiler, no table shows 0 copies for a module', () => {

@@ -9,15 +9,16 @@ import type { CopiesArm, CopiesComparison, CopiesResult, CopiesWorkload } from '
 import { armName, DIRECTIONS, isUsers } from '../copies/copies-steps.ts'
 import { compareCommon, type Ratio, ROUNDS_MIN, tooFewRounds } from '../harness/statistics.ts'
 import { copiesCell, isCounted, medianCell, perByteText } from './copies-cells.ts'
-import { openingOf, type Slowdown, slowdownsOf } from './copies-opening.ts'
+import { costsChart, openingOf } from './copies-opening.ts'
 import { digits, rangeText } from './numbers.ts'
+import { type SlowdownChart, slowdownChart } from './slowdowns.ts'
 import { type ResultTable, ratioCell, verdictText } from './tables.ts'
 
 export interface CopiesAnswer {
   readonly title: string
   readonly sentences: readonly string[]
-  /** The rows of the chart. */
-  readonly slowdowns: readonly Slowdown[]
+  /** One chart for each baseline. */
+  readonly charts: readonly SlowdownChart[]
   /** The numbers behind the answer, and the limits of those numbers. */
   readonly tables: readonly ResultTable[]
   readonly notes: readonly string[]
@@ -50,7 +51,7 @@ export function answerOf(result: CopiesResult): CopiesAnswer {
     return {
       title: 'What copies cost',
       sentences: openingOf(result),
-      slowdowns: slowdownsOf(result),
+      charts: [costsChart(result)],
       tables: [],
       notes: [],
     }
@@ -60,11 +61,7 @@ export function answerOf(result: CopiesResult): CopiesAnswer {
       load =>
         `${capitalized(directionOf(load))} with ${subjectOf(load)}: ${copiesClause(result, load)}. ${timeSentence(load)}`,
     ),
-    slowdowns: main.map(load => ({
-      id: load.arm,
-      label: `${subjectOf(load)}, ${directionOf(load)}`,
-      ratio: slowdownOf(load),
-    })),
+    charts: [...new Set(main.map(({ against }) => against))].map(id => chartAgainst(id, main)),
     tables: [
       placesTable(result, main),
       ...users.map(({ arm, loads }) => beforeAndAfter(result, arm, loads)),
@@ -86,6 +83,19 @@ function loadsOf(result: CopiesResult, id: string): ComparedLoad[] {
     const [before, after] = [found?.against, id].map(wanted => arms.find(arm => arm.id === wanted))
     return found && before && after ? [{ ...found, name, title, before, after }] : []
   })
+}
+
+function chartAgainst(id: string, loads: readonly ComparedLoad[]): SlowdownChart {
+  const variants = loads
+    .filter(({ against }) => against === id)
+    .map(load => ({
+      id: load.arm,
+      label: `${subjectOf(load)}, ${directionOf(load)}`,
+      arms: [load.before, load.after],
+    }))
+  const isModule = variants.every(variant => variant.id === 'own')
+  const label = `the same transfer ${isModule ? 'without your module' : `with the variant "${armName(id)}"`}`
+  return slowdownChart({ id, label }, variants)
 }
 
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
@@ -137,24 +147,14 @@ function beforeAndAfter(
 ): ResultTable {
   return {
     caption: `Before: ${armName(against)}. After: ${armName(id)}. ${what}`,
-    head: [
-      '',
-      'copies before',
-      'after',
-      'CPU ns/B',
-      'after',
-      'Gbit/s',
-      'after',
-      'ratio of Gbit/s',
-      'verdict',
-    ],
-    rows: loads.map(({ name, title, before, after, ratio, verdict }) => [
-      id === 'own' && name in DIRECTIONS ? DIRECTIONS[name]! : title,
-      ...[before, after].map(arm => copiesCell(result, arm)),
-      ...[before, after].map(arm => medianCell(arm, 'cpuNsPerByte')),
-      ...[before, after].map(arm => medianCell(arm, 'gbitPerSecond')),
-      ratioCell(ratio),
-      verdictText(verdict),
+    head: ['', 'copies before', 'after', 'CPU ns/B', 'after', 'Gbit/s', 'after', 'times as long', 'verdict'],
+    rows: loads.map(load => [
+      id === 'own' ? directionOf(load) : load.title,
+      ...[load.before, load.after].map(arm => copiesCell(result, arm)),
+      ...[load.before, load.after].map(arm => medianCell(arm, 'cpuNsPerByte')),
+      ...[load.before, load.after].map(arm => medianCell(arm, 'gbitPerSecond')),
+      ratioCell(slowdownOf(load)),
+      verdictText(load.verdict),
     ]),
   }
 }

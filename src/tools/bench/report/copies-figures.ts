@@ -2,6 +2,7 @@
  * The plots of `bench copies`, each with the table it was drawn from. Quantities that were not measured are omitted.
  */
 
+import { counted } from '../../../stack/base/text/counted.ts'
 import { bytesText } from '../../plot/axis.ts'
 import type {
   CopiesComparison,
@@ -11,7 +12,7 @@ import type {
   CopiesWorkload,
 } from '../copies/copies-result.ts'
 import { ARM_TEXTS, armName, isUsers, WORK_TITLES } from '../copies/copies-steps.ts'
-import { figureName, roundsOf } from '../harness/figures.ts'
+import { figureInfo, figureName, roundsOf } from '../harness/figures.ts'
 import { summarizeSamples } from '../harness/statistics.ts'
 import { copiesCell, medianCell } from './copies-cells.ts'
 import { type DotRow, dotPlot } from './dot-plot.ts'
@@ -31,12 +32,12 @@ export interface ReportFigure {
 
 /** Small panels that each answer one question. An arm may appear in several. */
 const PANELS: readonly { readonly title: string; readonly ids: readonly string[] }[] = [
-  { title: 'A process between, or none', ids: ['a', 'b', 'g'] },
-  { title: 'Copies, or chains', ids: ['c', 'd', 'e', 'i'] },
-  { title: 'Work that the device takes over', ids: ['e', 'f', 'p', 'g'] },
+  { title: 'With a daemon, or without', ids: ['a', 'b', 'g'] },
+  { title: 'Three copies, one, or none', ids: ['c', 'd', 'e', 'i'] },
+  { title: 'Offload', ids: ['e', 'f', 'p', 'g'] },
   { title: 'Copies in small packets and in large ones', ids: ['p', 'q', 'g', 'h'] },
-  { title: 'Beside the experiment', ids: ['g', 'own', 'kernel', 'nodenet', 'rawtun'] },
-  { title: "At the program's edge", ids: ['write', 'sendOwned'] },
+  { title: "Putnext and the kernel's sockets", ids: ['g', 'own', 'kernel', 'nodenet', 'rawtun'] },
+  { title: 'A write that copies, and one that does not', ids: ['write', 'sendOwned'] },
 ]
 
 /** Per-arm figures, grouped by topic. The first ones are plotted. */
@@ -69,6 +70,8 @@ export function copiesFigures(result: CopiesResult): ReportFigure[] {
   ].filter(({ tables }) => tables.some(({ rows }) => rows.length > 0))
 }
 
+const axisFor = (figure: CopiesFigure) => ({ axis: figureName(figure), better: figureInfo(figure).better })
+
 function armFigure(
   { arms }: CopiesResult,
   run: BenchRun,
@@ -83,7 +86,7 @@ function armFigure(
       const rounds = arm.figures[name]?.samples
       return rounds === undefined ? [] : [{ label: armName(arm.id), rounds }]
     })
-    const plot = { id: `${id}-${name}`, title: figureName(name), axis: figureName(name), rows }
+    const plot = { id: `${id}-${name}`, title: figureName(name), ...axisFor(name), rows }
     return rows.length === 0 ? [] : [dotPlot(plot)]
   })
   const caption = `${title}, messages of ${scenario.name}: medians and ranges`
@@ -102,35 +105,32 @@ function copiedFigure(result: CopiesResult): ReportFigure {
   return { ...figure([], COPIED_BY_PLACE), plots: figure([hasSum ? 'copiedUser' : 'copiedStack'], []).plots }
 }
 
-function stepsFigure({ comparisons }: CopiesResult): ReportFigure {
-  const reported = comparisons
-    .filter(({ arm }) => !isUsers(arm))
-    .map(one => ({
-      ...one,
-      label: `${armName(one.arm)} over ${armName(one.against)}: ${one.step}`,
-    }))
-  const id = 'steps'
-  const title = 'The gain of each step'
-  const axis = 'throughput of the first over the second, in the same round'
-  const rows = reported.map(({ label, ratio }) => ({ label, rounds: ratio.samples }))
-  return {
-    id,
-    title,
-    plots: rows.length === 0 ? [] : [dotPlot({ id, title, axis, rows, isRatio: true })],
-    tables: [
-      {
-        caption: `${title}: ratios by round, medians and intervals`,
-        head: ['step', 'throughput', 'verdict', 'processor time per byte, outside the kernel'],
-        rows: reported.map(({ label, ratio, verdict, user }) => [
-          label,
+/** Has no plot, because each pair has its own baseline. */
+const stepsFigure = ({ comparisons }: CopiesResult): ReportFigure => ({
+  id: 'steps',
+  title: 'The variants in pairs',
+  plots: [],
+  tables: [
+    {
+      caption:
+        'The first variant divided by the second, which is the baseline of its row: medians and intervals',
+      head: [
+        'pair',
+        'throughput (more is better)',
+        'the first is',
+        'CPU time outside the kernel (less is better)',
+      ],
+      rows: comparisons
+        .filter(({ arm }) => !isUsers(arm))
+        .map(({ arm, against, step, ratio, verdict, user }) => [
+          `${armName(arm)} over ${armName(against)}: ${step}`,
           ratioCell(ratio),
           verdictText(verdict),
           user === null ? '' : ratioCell(user),
         ]),
-      },
-    ],
-  }
-}
+    },
+  ],
+})
 
 /** Plots one quantity against the message size or the number of modules. */
 function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigure {
@@ -160,7 +160,7 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigu
     title,
     panels,
     x: { title: x.title, log: isSize, at: xs, text },
-    y: { title: figureName(figure), log: !isCount },
+    y: { title: figureName(figure), better: figureInfo(figure).better, log: !isCount },
   }
   return {
     id,
@@ -184,12 +184,12 @@ function seriesFigure({ id, title, x, figure, lines }: CopiesSeries): ReportFigu
 
 const crossoverFigure = ({ crossover }: CopiesResult): ReportFigure => ({
   id: 'crossover',
-  title: 'Where copying wins, and where it does not',
+  title: 'The write size at which zero copy pays',
   plots: [],
   tables: [
     {
-      caption: 'Time per byte with a copy over time per byte without, by round: medians and intervals',
-      head: ['size of a message', 'ratio', 'a write that does not copy is'],
+      caption: 'A write that copies, compared with the baseline sendOwned: medians and intervals',
+      head: ['size of a message', 'times as much CPU time with a copy', 'a write that does not copy is'],
       rows: (crossover?.ratios ?? []).map(({ bytes, ratio, verdict, isCopied }) => [
         bytesText(bytes),
         ratioCell(ratio),
@@ -209,7 +209,8 @@ function operationsFigure(run: BenchRun): ReportFigure {
     rounds: roundsOf(run.figures, 'calls', name, 'nanoseconds') ?? [],
   }))
   const table = { ...scenarioTable(run, calls), caption: `${title}: medians and ranges` }
-  return { id, title, plots: [dotPlot({ id, title, axis: 'nanoseconds a call', rows })], tables: [table] }
+  const plot = dotPlot({ id, title, axis: 'time of one call, ns', better: 'less', rows })
+  return { id, title, plots: [plot], tables: [table] }
 }
 
 export const missingTexts = ({ missing }: CopiesResult): string[] =>
@@ -233,7 +234,7 @@ export function workFigures(result: CopiesResult): ReportFigure[] {
         const label = `${armName(arm.id)} × ${connections}`
         const found = comparisons.find(one => one.arm === arm.id)
         const rounds = arm.figures.gbitPerSecond?.samples ?? []
-        dots.push({ label, rounds })
+        dots.push({ label: `${armName(arm.id)}, ${counted(connections, 'connection')}`, rounds })
         rows.push([
           label,
           ...WORK_FIGURES.map(name =>
@@ -245,8 +246,8 @@ export function workFigures(result: CopiesResult): ReportFigure[] {
         ])
       }
     if (rows.length === 0) return []
-    const caption = `${title}: medians, copies of each byte, and ratios of throughput with their intervals`
-    const plot = dotPlot({ id, title, axis: figureName('gbitPerSecond'), rows: dots })
+    const caption = `${title}: medians, copies of each byte, and throughput divided by the baseline's`
+    const plot = dotPlot({ id, title, ...axisFor('gbitPerSecond'), rows: dots })
     return [{ id, title, plots: [plot], tables: [{ caption, head: WORK_HEAD, rows }] }]
   })
 }
@@ -258,7 +259,7 @@ const WORK_HEAD = [
   'CPU ns/B',
   'user copies',
   'kernel copies',
-  'over',
+  'baseline',
   'ratio',
   'verdict',
 ]

@@ -1,52 +1,44 @@
-/** The answer of `bench copies` for the built-in arms: three sentences, and the rows of its picture. */
+/** The answer of `bench copies` for the built-in arms: three sentences, and its chart. */
 
 import { bytesText } from '../../plot/axis.ts'
 import { orderOf } from '../copies/copies-report.ts'
 import type { CopiesResult } from '../copies/copies-result.ts'
 import { compareCommon, median, type Ratio } from '../harness/statistics.ts'
 import { digits } from './numbers.ts'
+import { type SlowdownChart, slowdownChart, throughputOf } from './slowdowns.ts'
 
-export interface Slowdown {
-  readonly id: string
-  readonly label: string
-  /** Time of the transfer with this cost, over the time without. */
-  readonly ratio: Ratio
-}
+const BASELINE = { id: 'g', label: 'the variant "standard", with no copy, with offload, and in one process' }
 
-/** Each cost, with the arm that has it and the arm that does not. */
+/** Each arm's label names all the costs that the baseline lacks. */
 const COSTS = [
-  ['one copy', 'h', 'g'],
-  ['three copies', 'c', 'e'],
-  ['checksums in software', 'e', 'f'],
-  ['a keyed hash for each packet', 'i', 'e'],
-  ['a daemon with shared memory', 'b', 'g'],
-  ['a daemon behind a socket', 'a', 'g'],
-  ['packets of 1,500 bytes', 'p', 'g'],
-] as const
+  { id: 'h', label: 'one copy', hasCopy: true },
+  { id: 'b', label: 'a daemon with shared memory' },
+  { id: 'a', label: 'a daemon behind a socket' },
+  { id: 'e', label: 'checksums in software' },
+  { id: 'd', label: 'checksums in software, and one copy', hasCopy: true },
+  { id: 'c', label: 'checksums in software, and three copies', hasCopy: true },
+  { id: 'i', label: 'checksums in software, and a keyed hash' },
+  { id: 'p', label: 'packets of 1,500 bytes' },
+]
 
-export const SLOWDOWNS_TITLE = 'How many times as long the same transfer takes with…'
 const AND = new Intl.ListFormat('en-GB')
 
-const throughputOf = ({ arms }: CopiesResult, id: string): readonly number[] | undefined =>
-  arms.find(arm => arm.id === id)?.figures.gbitPerSecond?.samples
-
-/** @returns the measured costs, the smallest first */
-export const slowdownsOf = (result: CopiesResult): Slowdown[] =>
-  COSTS.flatMap(([label, id, without]) => {
-    const [slow, fast] = [throughputOf(result, id), throughputOf(result, without)]
-    return slow === undefined || fast === undefined ? [] : [{ id, label, ratio: compareCommon(fast, slow) }]
-  }).sort((one, other) => one.ratio.medianOfRatios - other.ratio.medianOfRatios)
+export const costsChart = ({ arms }: CopiesResult): SlowdownChart =>
+  slowdownChart(
+    BASELINE,
+    COSTS.map(cost => ({ ...cost, arms })),
+  )
 
 /** A sentence claims only what its confidence interval supports. */
 export function openingOf(result: CopiesResult): string[] {
-  const all = slowdownsOf(result)
+  const all = costsChart(result).rows
   const copy = all.find(({ id }) => id === 'h')?.ratio
   // A run with --extra-copy has measured no other size and no other cost.
   if (copy !== undefined && result.arms.length === 2 && !result.crossover) return [copySentence(result, copy)]
   const dearer = all
-    .filter(({ id, ratio }) => id !== 'h' && id !== 'c' && exceeds(ratio))
+    .filter(({ id, ratio }) => !COSTS.some(cost => cost.id === id && cost.hasCopy) && exceeds(ratio))
     .filter(({ ratio }) => copy !== undefined && exceeds(compareCommon(ratio.samples, copy.samples)))
-    .reverse()
+    .sort((one, other) => other.ratio.medianOfRatios - one.ratio.medianOfRatios)
     .map(({ label, ratio }) => `${label} (${digits(ratio.medianOfRatios)} times as long)`)
   return [
     copySentence(result, copy),
@@ -64,7 +56,7 @@ function copySentence(result: CopiesResult, copy: Ratio | undefined): string {
   if (copy === undefined || !exceeds(copy))
     return `This run cannot tell the cost of copying ${size} from the noise: take more rounds, on a quiet machine.`
   const added = copy.medianOfRatios - 1
-  const us = (added * result.messageBytes * 8e-3) / median(throughputOf(result, 'g')!)
+  const us = (added * result.messageBytes * 8e-3) / median(throughputOf(result.arms, BASELINE.id)!)
   return `On this machine one copy of a ${size} message costs ${digits(us)} µs, and makes a transfer take ${Math.round(added * 100)} % longer.`
 }
 

@@ -18,7 +18,6 @@ describe('bench/report/copies-page', () => {
     expect(ids(page)).toEqual([
       'slowdowns',
       'throughput-gbitPerSecond',
-      'steps',
       'throughput-by-size',
       'cpu-by-size',
       'edge-throughput-by-size',
@@ -44,7 +43,13 @@ describe('bench/report/copies-page', () => {
   it('shows one chart with a legend, and folds the rest', () => {
     const shown = page.replace(/<details>.*?<\/details>/gs, '')
     expect(ids(shown)).toEqual(['slowdowns'])
-    expect(shown).toMatch(/>median<.*>one round<.*>range of rounds<.*>no difference</)
+    expect(shown).toMatch(/>median<.*>one round<.*>range of rounds<.*>the baseline</)
+  })
+
+  it('says of every plot which way is better, and whether its scale is logarithmic', () => {
+    for (const [plot] of page.matchAll(/<svg.*?<\/svg>/gs)) expect(plot).toMatch(/\((more|less) is better/)
+    expect(page).toContain('>throughput, Gbit/s (more is better)<')
+    expect(page).toContain('>time of one call, ns (less is better; log scale)<')
   })
 
   it('aligns n/a with the numbers of its column', () => {
@@ -97,7 +102,7 @@ describe('bench/report/copies-page', () => {
     const series = SAMPLE.series.filter(({ id }) => id === 'modules')
     const small = { ...SAMPLE, mode: 'wire' as const, arms, missing, series, crossover: null, operations: [] }
     const told = copiesPage(small)
-    expect(ids(told)).toEqual(['throughput-gbitPerSecond', 'steps', 'modules'])
+    expect(ids(told)).toEqual(['throughput-gbitPerSecond', 'modules'])
     expect(told).toContain('Not measured: daemon: needs root')
     expect(told).toContain('no device')
     expect(told.replace(/<script[\s\S]*/, '')).not.toMatch(/NaN|Infinity|undefined/)

@@ -7,11 +7,10 @@ import { armName } from '../copies/copies-steps.ts'
 import { timeText } from '../harness/progress.ts'
 import { answerOf, type CopiesAnswer } from './copies-answer.ts'
 import { copiesFigures, missingTexts } from './copies-figures.ts'
-import { SLOWDOWNS_TITLE } from './copies-opening.ts'
-import { dotPlot } from './dot-plot.ts'
 import { digits } from './numbers.ts'
 import { commandsBlock, list, pageMarkup, paragraph, type Section, tableMarkup } from './page.ts'
 import { runOf, withArmNames } from './run.ts'
+import { slowdownPlot } from './slowdowns.ts'
 import { type ResultTable, requirementsTable } from './tables.ts'
 
 /** One self-contained HTML file. */
@@ -48,16 +47,17 @@ export function copiesPage(result: CopiesResult): string {
 }
 
 function answerMarkup(
-  { sentences, slowdowns, tables, notes }: CopiesAnswer,
+  { sentences, charts, tables, notes }: CopiesAnswer,
   warnings: readonly string[],
 ): string {
-  const rows = slowdowns.map(({ label, ratio }) => ({ label, rounds: ratio.samples }))
-  const axis = 'how many times as long the same transfer takes'
-  const plot = { id: 'slowdowns', title: SLOWDOWNS_TITLE, axis, rows, isRatio: true }
   // A picture of one cost would compare nothing.
-  const picture = rows.length < 2 ? '' : `<figure>${dotPlot(plot)}</figure>`
+  const pictures = charts
+    .filter(({ rows }) => rows.length > 1)
+    .map(
+      (chart, i) => `<figure>${slowdownPlot(chart, i === 0 ? 'slowdowns' : `slowdowns-${i + 1}`)}</figure>`,
+    )
   const cautions = `<div class="notice fine">${list([...notes, ...warnings])}</div>`
-  return [...sentences.map(paragraph), picture, ...tables.map(tableMarkup), cautions].join('\n')
+  return [...sentences.map(paragraph), ...pictures, ...tables.map(tableMarkup), cautions].join('\n')
 }
 
 function armsSection(result: CopiesResult): Section {
@@ -72,7 +72,7 @@ function armsSection(result: CopiesResult): Section {
   }
   const body = [
     paragraph(
-      'All variants move the same bytes through the same modules. Each variant differs from the previous variant in one respect, and every round runs them one after another.',
+      'All variants move the same bytes through the same modules. A description names the variant that it starts from. Every round runs them one after another.',
     ),
     tableMarkup(table),
     list(missingTexts(result)),

@@ -2,7 +2,9 @@
 
 import { axisOf } from '../../plot/axis.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, textWidth, wrap } from '../../plot/svg.ts'
+import type { Better } from '../harness/figures.ts'
 import { median } from '../harness/statistics.ts'
+import { axisTitle } from './axis-title.ts'
 import { mark, PLAIN } from './marks.ts'
 import { digits } from './numbers.ts'
 
@@ -17,8 +19,9 @@ interface DotPlot {
   /** Label of the axis, with its unit. */
   readonly axis: string
   readonly rows: readonly DotRow[]
-  /** Plot ratios, on a log axis with 1 marked. */
-  readonly isRatio?: boolean
+  readonly better: Better
+  /** Name of the one variant that all rows are divided by. The axis is then logarithmic, with 1 marked. */
+  readonly baseline?: string
 }
 
 const WIDTH = 780
@@ -30,8 +33,10 @@ const GAP = 14
 const LABEL_CHARACTERS = 42
 const DESCRIPTION = 'Each dot is a round, the mark is the median, the line is the range.'
 
-export function dotPlot({ id, title, axis: meaning, rows, isRatio = false }: DotPlot): string {
-  let bottom = HEAD
+export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: DotPlot): string {
+  const isRatio = baseline !== undefined
+  const top = isRatio ? HEAD + 2 * LINE_HEIGHT : HEAD
+  let bottom = top
   const placed = rows.map(row => {
     const rounds = row.rounds.filter(Number.isFinite)
     const lines = wrap(row.label, LABEL_CHARACTERS)
@@ -54,13 +59,14 @@ export function dotPlot({ id, title, axis: meaning, rows, isRatio = false }: Dot
   const span = [left + 4, right - 10] as const
   const axis = isRatio ? axisOf([...values, 0.5, 2], span, { log: true }) : axisOf(values, span)
   const marks = [
+    ...(isRatio ? [textAt(0, LINE_HEIGHT, `Baseline: ${baseline}`, 'start', 'panel-title')] : []),
     ...axis.ticks.flatMap(({ at, text }) => [
-      line(at, HEAD - 4, at, bottom, 'grid'),
+      line(at, top - 4, at, bottom, 'grid'),
       ...(text === '' ? [] : [textAt(at, bottom + 16, text, 'middle', 'tick')]),
     ]),
-    ...(isRatio ? [line(axis.place(1), HEAD - 4, axis.place(1), bottom, 'equal')] : []),
+    ...(isRatio ? [line(axis.place(1), top - 4, axis.place(1), bottom, 'equal')] : []),
     line(left, bottom, right, bottom, 'axis'),
-    textAt((left + right) / 2, bottom + 36, meaning, 'middle', 'axis-title'),
+    textAt((left + right) / 2, bottom + 36, axisTitle(meaning, axis, better), 'middle', 'axis-title'),
     element('g', { class: 'legend' }, ...legend(bottom + FOOT - 10, isRatio)),
     ...placed.flatMap(row => {
       const first = row.y - ((row.lines.length - 1) * LINE_HEIGHT) / 2 + 4
@@ -90,7 +96,7 @@ function legend(y: number, isRatio: boolean): string[] {
     ['one round', x => dot(x, y)],
     ['range of rounds', x => line(x - 8, y, x + 8, y, 'whisker t0')],
   ]
-  if (isRatio) entries.push(['no difference', x => line(x, y - 7, x, y + 7, 'equal')])
+  if (isRatio) entries.push(['the baseline', x => line(x, y - 7, x, y + 7, 'equal')])
   return entries.flatMap(([text, draw], i) => {
     const x = WIDTH - (entries.length - i) * LEGEND_STEP
     return [draw(x), textAt(x + GAP, y + 4, text, 'start', 'tick')]

@@ -1,6 +1,8 @@
 /** Line plots of one quantity against another: small panels with shared axes, each with a legend. */
 import { type AxisOptions, axesMarks, axisOf } from '../../plot/axis.ts'
 import { drawing, element, LINE_HEIGHT, line, textAt, units, wrap } from '../../plot/svg.ts'
+import type { Better } from '../harness/figures.ts'
+import { axisTitle } from './axis-title.ts'
 import { mark, styleOf } from './marks.ts'
 
 interface Series {
@@ -26,7 +28,7 @@ interface LinePlot {
   readonly title: string
   readonly panels: readonly Panel[]
   readonly x: { readonly title: string } & AxisOptions
-  readonly y: { readonly title: string } & AxisOptions
+  readonly y: { readonly title: string; readonly better: Better; readonly log: boolean }
 }
 
 const WIDTH = 780
@@ -71,7 +73,10 @@ export function linePlot({ id, title, panels, x, y }: LinePlot): string {
       ...keyMarks(panel, right + 16, top),
     )
   })
-  const marks = [textAt(0, 12, y.title, 'start', 'axis-title'), ...drawn]
+  const marks = [
+    textAt(0, 12, axisTitle(y.title, { isLog: y.log }, y.better), 'start', 'axis-title'),
+    ...drawn,
+  ]
   const rows = Math.ceil(panels.length / columns)
   return drawing({ id, title, description: DESCRIPTION, width: WIDTH, height: HEAD + rows * height, marks })
 }

@@ -42,11 +42,13 @@ export interface BenchRun {
   readonly figures: readonly BenchFigure[]
   readonly scenarios: readonly ScenarioTable[]
   readonly ratios: readonly Compared[]
+  /** Lines that explain the names in the ratios. */
+  readonly legend?: readonly string[]
   readonly requirements: readonly BenchRequirement[]
   readonly gaps: readonly BenchGap[]
 }
 
-type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios'>
+type RunSummary = Pick<BenchRun, 'setting' | 'figures' | 'scenarios' | 'ratios' | 'legend'>
 
 /** @param nameOf - names an arm of `bench copies`, given its id */
 export function runOf(report: BenchReport, nameOf = armName): BenchRun {
@@ -99,6 +101,13 @@ function ofScenarios({ scenarios, placement }: SuiteReport): RunSummary {
         verdict: '',
       })),
     ),
+    legend: scenarios.flatMap(({ name: scenario, arms, ratios = [] }) =>
+      arms
+        .filter(
+          ({ name, title }) => name !== title && ratios.some(one => [one.arm, one.against].includes(name)),
+        )
+        .map(({ name, title }) => `${scenario}: "${name}" is ${title}`),
+    ),
   }
 }
 
@@ -143,6 +152,10 @@ const ofModules = ({ points, slope, ownSlope, operations, memory }: ModulesRepor
 
 const UDP = 'udp'
 const INSIDE = 'inside'
+const UDP_LEGEND = [
+  'The first variant is the node that joins datagrams, unless a row names another.',
+  '"The ceiling" is C on a TUN device, and "C that lingers" is C that polls.',
+]
 
 function ofUdp(report: UdpReport): RunSummary {
   const { bytes, window, family } = report
@@ -189,6 +202,7 @@ function ofUdp(report: UdpReport): RunSummary {
         })),
       ]),
     ],
+    legend: UDP_LEGEND,
     ratios: report.comparisons?.map(one => ({ ...one, scenario: UDP, verdict: '' })) ?? [
       ...udpRatios('ceiling', ratios),
       ...udpRatios('lingering', lingeringRatios),

@@ -91,12 +91,24 @@ function comparisonText({ figure, ratio, verdict }: BenchRun['ratios'][number]):
   return isHigher === (better === 'more') ? 'faster' : 'slower'
 }
 
-/** Table of the comparisons within the run. */
-const ratiosTable = (ratios: BenchRun['ratios']): ResultTable => ({
-  caption: 'Ratios: the result of the first variant, divided by that of the second',
-  head: ['', 'ratio', 'verdict'],
-  rows: ratios.map(one => [one.name, ratioCell(one.ratio), comparisonText(one)]),
-})
+/** Table of the comparisons within the run. A pair that was compared in both directions is shown in one. */
+function ratiosTable({ ratios, legend = [] }: BenchRun): ResultTable {
+  const shown = ratios.filter(
+    ({ scenario, figure, arm, against }, i) =>
+      !ratios
+        .slice(0, i)
+        .some(
+          one =>
+            one.scenario === scenario && one.figure === figure && one.arm === against && one.against === arm,
+        ),
+  )
+  return {
+    caption: 'Ratios: the result of the first variant, divided by that of the second',
+    head: ['', 'ratio', 'verdict'],
+    rows: shown.map(one => [one.name, ratioCell(one.ratio), comparisonText(one)]),
+    notes: legend,
+  }
+}
 
 /** Formats a number that was chosen, not measured. */
 export const exact = (value: number): string => value.toLocaleString('en', { maximumFractionDigits: 9 })
@@ -146,7 +158,7 @@ export function runText(run: BenchRun, width = Infinity, first: readonly ResultT
   const tables = [
     ...first,
     ...scenarios.map(scenario => scenarioTable(run, scenario)),
-    ...(ratios.length === 0 ? [] : [ratiosTable(ratios)]),
+    ...(ratios.length === 0 ? [] : [ratiosTable(run)]),
     ...(requirements.length === 0 ? [] : [requirementsTable(requirements)]),
   ]
   return [head, ...tables.map(table => `${table.caption}\n${textTable(table, width)}`)].join('\n\n')
