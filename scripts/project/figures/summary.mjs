@@ -21,7 +21,7 @@ const ETCD = { etcd: 'etcd' }
 /** @satisfies {Record<string, Row>} */
 const ROWS = {
   receive: ['Bulk TCP, receiving', 'tcp / bulk / node / receive Gbit/s', ' Gbit/s', STACKS],
-  send: ['Bulk TCP, sending', 'tcp / bulk / node / send Gbit/s', ' Gbit/s', STACKS],
+  send: ['Bulk TCP, sending one cached buffer', 'tcp / bulk / node / send Gbit/s', ' Gbit/s', STACKS],
   socket: [
     'Bulk TCP, `net.Socket` at both ends',
     'tcp / pair / duplex / Gbit/s',
@@ -61,7 +61,7 @@ const ROWS = {
   shortDelay: ["Error of a link's delay of 200 µs", 'link / delay / 200µs / error µs', ' µs', {}],
   delay: ["Error of a link's delay of 20 ms", 'link / delay / 20ms / error µs', ' µs', {}],
   copy: [
-    'Bulk TCP with one copy of each byte',
+    'Sending from 4 MiB of data, with one copy of each byte',
     'copies / 65536 bytes / extra-copy / gbitPerSecond',
     ' Gbit/s',
     { standard: 'no copy' },

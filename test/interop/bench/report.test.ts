@@ -186,7 +186,7 @@ describe.skipIf(CHROMIUM === null)(title, () => {
     })
   })
 
-  it('takes the picture of the guide to copies', async () => {
+  it('takes the picture of "What copies cost"', async () => {
     await open(read(COMMITTED))
     await show(WINDOW)
     const png = await figurePicture(page)

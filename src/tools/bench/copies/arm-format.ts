@@ -10,17 +10,26 @@ type ArmModule = AnyModule | string | { readonly module: AnyModule | string; rea
  */
 export interface BenchArm {
   readonly version: 1
-  /** 2 to 24 lower-case letters, digits and hyphens. */
+  /** 2 to 24 lower-case letters, digits and hyphens, with a letter first. */
   readonly name: string
-  /** The arm to compare with: `standard` (default), `read-write`, or another arm of the same command. */
+  /** The baseline: `standard` (default, no copies), `read-write` (calls that copy), or the name of another `--arm`. */
   readonly against?: string
-  /** Modules to push, in this order, on each connection and between IP and the device. */
+  /**
+   * Modules to push, in this order, on each connection and between IP and the device. An entry is a module, the name of
+   * a built-in module, or `{ module, options }`. With `--inproc`, link modules run at both ends of the link.
+   *
+   * If a module throws or changes the data during the first transfers, the command fails. If it throws later, the
+   * report lists the variant as not measured.
+   */
   readonly modules?: { readonly connection?: readonly ArmModule[]; readonly link?: readonly ArmModule[] }
   /** `messages` (default) reads with `getmsg`, `copy` with `fill`. */
   readonly read?: 'messages' | 'copy'
   /** `messages` (default) writes with `putmsg`, `copy` with `write`, `owned` with `sendOwned`. */
   readonly write?: 'messages' | 'copy' | 'owned'
-  /** Defaults: 1,500 bytes and `segmentation`. */
+  /**
+   * `mtu` is from 576 to 65,520 bytes, by default 1,500. `offload` is `segmentation` by default. Unless it is `none`,
+   * the kernel may send large segments to the node.
+   */
   readonly device?: { readonly mtu?: number; readonly offload?: 'none' | 'checksum' | 'segmentation' }
 }
 

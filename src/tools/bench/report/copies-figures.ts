@@ -58,9 +58,10 @@ export function copiesFigures(result: CopiesResult): ReportFigure[] {
   const [throughput, ...others] = BY_ARM.map(([id, title, drawn, told]) =>
     armFigure(result, run, id, title, drawn, told),
   )
+  const notes = cacheNotes(result)
   return [
-    throughput!,
-    stepsFigure(result),
+    { ...throughput!, tables: throughput!.tables.map(table => ({ ...table, notes })) },
+    stepsFigure(result, notes),
     ...workFigures(result),
     ...result.series.map(series => seriesFigure(series)),
     crossoverFigure(result),
@@ -68,6 +69,13 @@ export function copiesFigures(result: CopiesResult): ReportFigure[] {
     copiedFigure(result),
     ...others,
   ].filter(({ tables }) => tables.some(({ rows }) => rows.length > 0))
+}
+
+/** The C programs have an easier job than the other arms, which a reader must know to compare them. */
+function cacheNotes({ arms }: CopiesResult): string[] {
+  const names = arms.filter(({ id }) => id === 'kernel' || id === 'rawtun').map(({ id }) => armName(id))
+  const note = `The job is easier in C (${names.join(', ')}): it repeats one cached buffer, and the others send 4 MiB.`
+  return names.length === 0 ? [] : [note]
 }
 
 const axisFor = (figure: CopiesFigure) => ({ axis: figureName(figure), better: figureInfo(figure).better })
@@ -106,7 +114,7 @@ function copiedFigure(result: CopiesResult): ReportFigure {
 }
 
 /** Has no plot, because each pair has its own baseline. */
-const stepsFigure = ({ comparisons }: CopiesResult): ReportFigure => ({
+const stepsFigure = ({ comparisons }: CopiesResult, notes: readonly string[]): ReportFigure => ({
   id: 'steps',
   title: 'The variants in pairs',
   plots: [],
@@ -120,6 +128,7 @@ const stepsFigure = ({ comparisons }: CopiesResult): ReportFigure => ({
         'the first is',
         'CPU time outside the kernel (less is better)',
       ],
+      notes,
       rows: comparisons
         .filter(({ arm }) => !isUsers(arm))
         .map(({ arm, against, step, ratio, verdict, user }) => [
@@ -270,6 +279,7 @@ const ARM_FIGURES = ['cpuNsPerByte', 'copiedUser', 'copiedIpcKernel', 'syscallsP
 export const armsTable = (result: CopiesResult): ResultTable => ({
   caption: 'Sending messages: medians, and copies of each byte',
   head: ['', 'Gbit/s (range)', 'CPU ns/B', 'user copies', 'IPC copies', 'I/O calls/MB', 'round trip µs'],
+  notes: cacheNotes(result),
   rows: result.arms.map(arm => [
     armName(arm.id),
     arm.figures.gbitPerSecond ? cellOf(arm.figures.gbitPerSecond) : 'missing',

@@ -7,7 +7,7 @@ import { compareCommon, median, type Ratio } from '../harness/statistics.ts'
 import { digits } from './numbers.ts'
 import { type SlowdownChart, slowdownChart, throughputOf } from './slowdowns.ts'
 
-const BASELINE = { id: 'g', label: 'the variant "standard", with no copy, with offload, and in one process' }
+const BASELINE = { id: 'g', label: 'the variant "standard" (no copy, offload on, no daemon)' }
 
 /** Each arm's label names all the costs that the baseline lacks. */
 const COSTS = [

@@ -52,6 +52,10 @@ describe('bench/report/copies-page', () => {
     expect(page).toContain('>time of one call, ns (less is better; log scale)<')
   })
 
+  it('says that the C programs have an easier job', () => {
+    expect(page).toContain('The job is easier in C (kernel, raw-tun)')
+  })
+
   it('aligns n/a with the numbers of its column', () => {
     const rows = [
       ['one', { value: '1', range: '' }],
