@@ -88,3 +88,12 @@ it('lab/iperf: a run waits for its test, and a test without a result has no figu
   expect((await play(far, [test, 'at 4s: kill a'])).iperf).toMatchObject([failed('a has died')])
   expect((await play(far, ['at 0s: cut a--b', test])).iperf).toMatchObject([failed('')])
 })
+
+it.each(['iperf', 'flows'])(
+  'lab/iperf: %s counts the data that waits behind a gap at its end',
+  async action => {
+    const { total, links } = await play('rate: 2mbit, delay: 10ms', [`at 0s: ${action} a b for=30s`])
+    // A segment of 1,500 bytes has 1,448 of payload.
+    expect(total!.bitsPerSecond / links[0]!.bitsPerSecond).toBeCloseTo(1_448 / 1_500, 2)
+  },
+)

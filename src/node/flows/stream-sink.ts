@@ -27,6 +27,11 @@ interface Arriving {
   all: number
   counted: number
   inTotal: number
+  /** These two counts with the data behind a gap, from the last look at it. */
+  withHeld: number
+  inTotalWithHeld: number
+  /** True after the look at the end of its time. */
+  isCounted: boolean
   firstUs: number
   lastUs: number
 }
@@ -62,16 +67,25 @@ export class StreamSink implements OpenSink {
     const { beginUs, totalFromUs = 0 } = this.order
     if (forUs !== null && settings.warmupUs > 0) this.leaveOutHeld(beginUs + settings.warmupUs, 'counted')
     if (totalFromUs > beginUs) this.leaveOutHeld(totalFromUs, 'inTotal')
+    // No source resets its connection before this time. A reset discards the data behind a gap.
+    if (forUs !== null)
+      this.at(beginUs + forUs, () => {
+        for (const flow of this.open) this.countHeld(flow)
+      })
     return this
+  }
+
+  private at(atUs: number, ring: () => void): void {
+    const alarm = this.place.clock.alarm(ring)
+    this.alarms.push(alarm)
+    alarm.set(atUs)
   }
 
   /** Data that waits behind a gap is read later, but has arrived before. With it, a result could exceed the link's rate. */
   private leaveOutHeld(atUs: number, count: 'counted' | 'inTotal'): void {
-    const alarm = this.place.clock.alarm(() => {
+    this.at(atUs, () => {
       for (const flow of this.open) flow[count] -= flow.connection.outOfOrderBytes?.() ?? 0
     })
-    this.alarms.push(alarm)
-    alarm.set(atUs)
   }
 
   private accept(connection: BulkConnection): void {
@@ -86,8 +100,10 @@ export class StreamSink implements OpenSink {
         ? endAfterHandshake(beginUs, forUs, nowUs)
         : beginUs + (forUs ?? Number.POSITIVE_INFINITY),
       ...{ id: -1, size: 0, all: 0, counted: 0, inTotal: 0, firstUs: nowUs, lastUs: nowUs },
+      ...{ withHeld: 0, inTotalWithHeld: 0, isCounted: false },
     }
     this.open.add(flow)
+    if (isShifted) this.at(flow.toUs, () => void (this.open.has(flow) && this.countHeld(flow)))
     connection.onEnd = () => this.end(flow, false)
     connection.onClosed = () => this.end(flow, false)
     connection.onReadable = () => this.read(flow)
@@ -127,15 +143,15 @@ export class StreamSink implements OpenSink {
 
   private end(flow: Arriving, isWhole: boolean): void {
     if (!this.open.delete(flow)) return
-    const held = this.heldAtEnd(flow)
+    if (this.place.clock.nowUs() >= flow.toUs) this.countHeld(flow)
     const isLong = flow.id >= 0 && (flow.size === 0 || flow.size >= LONG_FLOW_BYTES)
     const buffer = (isLong && flow.connection.bufferMax?.('receive')) || undefined
     if (!isWhole) flow.connection.abort()
     else if (this.order.connections === undefined) flow.connection.close()
     else this.confirm(flow.connection)
     const { id, firstUs, lastUs, fromUs, toUs } = flow
-    const heldInTotal = toUs > (this.order.totalFromUs ?? 0) ? held : 0
-    const [bytes, totalBytes] = [Math.max(0, flow.counted + held), Math.max(0, flow.inTotal + heldInTotal)]
+    const bytes = Math.max(flow.counted, flow.withHeld)
+    const totalBytes = Math.max(flow.inTotal, flow.inTotalWithHeld)
     if (id < 0) return
     const untilUs = this.order.forUs === null ? lastUs : toUs
     this.onFlow({ id, firstUs, lastUs, fromUs, toUs: untilUs, bytes, totalBytes, buffer, datagrams: null })
@@ -150,10 +166,15 @@ export class StreamSink implements OpenSink {
     write()
   }
 
-  /** The counterpart of {@link leaveOutHeld}, for a flow that is closed at the end of its time. */
-  private heldAtEnd({ connection, toUs }: Arriving): number {
-    const isAtEnd = !this.order.settings.countsFromHandshake && this.place.clock.nowUs() >= toUs
-    return isAtEnd ? (connection.outOfOrderBytes?.() ?? 0) : 0
+  /** The counterpart of {@link leaveOutHeld}: at a flow's end, the data behind a gap has arrived in time. */
+  private countHeld(flow: Arriving): void {
+    if (flow.isCounted) return
+    const nowUs = this.place.clock.nowUs()
+    const held = flow.connection.outOfOrderBytes?.() ?? 0
+    const isInTotal = Math.min(nowUs, flow.toUs) > (this.order.totalFromUs ?? 0)
+    flow.withHeld = Math.max(flow.withHeld, flow.counted + held)
+    if (isInTotal) flow.inTotalWithHeld = Math.max(flow.inTotalWithHeld, flow.inTotal + held)
+    flow.isCounted = nowUs >= flow.toUs
   }
 
   /** Only a duration that counts from the handshake ends later at the sink than at the source. */
