@@ -25,6 +25,7 @@ export const LINKS_MAX = 4_096
 /** Most hosts of a segment, or behind connected switches: they share a /24. */
 export const MEMBERS_MAX = 254
 const EVENTS_MAX = 4_096
+const EVENT_FORM = 'write an event without quotes around it, as [at 5s: cut n1--n2]'
 
 const name = v.pipe(
   v.string(),
@@ -442,9 +443,9 @@ const linksAndEvents = {
     ),
   ),
   events: v.pipe(
-    v.optional(v.pipe(v.array(byName(v.string(), v.string())), v.maxLength(EVENTS_MAX))),
+    v.optional(v.pipe(v.array(byName(v.string(), v.string(), EVENT_FORM)), v.maxLength(EVENTS_MAX))),
     v.description(
-      'Scheduled faults and workloads, as "at 5s: cut n1--n2". A simulation runs them, and so does "lab ' +
+      'Scheduled faults and workloads, as [at 5s: cut n1--n2]. A simulation runs them, and so does "lab ' +
         'up --play"',
     ),
   ),
