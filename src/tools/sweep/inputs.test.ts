@@ -21,3 +21,23 @@ it('marks each run if all values of a variable give the same lab', () => {
   for (const combination of plan.combinations)
     expect(inputs.labOf(combination).ignored).toMatchObject([{ place: '--set usual' }])
 })
+
+it.each([
+  ['flows a b for=1s congestion=cubic', ['cc']],
+  ['iperf a b window=1MB', ['buffer']],
+  ['flows a b for=1s', []],
+  ['flows a b for=1s congestion=cubic, at 1s: iperf a b', []],
+  ['ping a b', []],
+])('finds the variables that "%s" overrides', (events, names) => {
+  const folder = mkdtempSync(join(tmpdir(), 'putnext-inputs-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(
+    join(folder, 'l.yaml'),
+    `{ version: 1, name: l, variables: { cc: cubic, buffer: 1MB }, nodes: { a: {}, b: {} }, links: [a -- b],
+       defaults: { node: { tcp: { congestion: $cc, receiveBytesMax: $buffer } } }, events: [at 0s: ${events}] }`,
+  )
+  const plan = planSweep({ cc: 'cubic,bbr', buffer: '1MB,2MB' }, [1])
+  const inputs = new SweepInputs(join(folder, 'l.yaml'), { mode: 'sim' })
+  for (const combination of plan.combinations) inputs.labOf(combination)
+  expect([...inputs.findOverriddenVariables(plan.values).keys()]).toEqual(names)
+})

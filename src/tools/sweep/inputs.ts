@@ -10,7 +10,8 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
 import { importedNames } from '../../stack/base/text/imports.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
-import type { Combination, SweepPlan } from './plan.ts'
+import { OVERRIDING_OPTIONS, splitOverridden } from './overridden.ts'
+import { type Combination, changesNothing, type SweepPlan } from './plan.ts'
 
 const SCRIPT_IN_JSON = /"([^"]+\.[cm]?[jt]s)"/g
 /** Endings that `require` tries. */
@@ -40,6 +41,12 @@ export class SweepInputs {
   private readonly labs = new Map<Combination, string>()
   /** The same without what the sweep itself sets, so that equal hashes mean equal experiments. */
   private readonly experiments = new Map<Combination, string>()
+  /** For each option of workloads, hashes of the settings that it replaces, and of the rest of the experiments. */
+  private readonly overrides = OVERRIDING_OPTIONS.map(option => ({
+    option,
+    replaced: new Map<Combination, string>(),
+    rest: new Map<Combination, string>(),
+  }))
   private idle: readonly IgnoredSetting[] = []
   private latest: readonly [Combination, Topology] | null = null
 
@@ -63,8 +70,7 @@ export class SweepInputs {
     for (const [, path] of json.matchAll(SCRIPT_IN_JSON)) this.addScript(resolve(this.directory, path!))
     for (const { sizes, options } of topology.events ?? [])
       if (sizes !== undefined) this.addTable(resolve(this.directory, options['sizes']!))
-    if (!this.experiments.has(variables))
-      this.experiments.set(variables, sha256(JSON.stringify({ ...topology, variables: null, seed: null })))
+    if (!this.experiments.has(variables)) this.addExperiment(variables, topology)
     this.latest = [variables, topology]
     return withIgnored(topology, this.idle)
   }
@@ -74,17 +80,33 @@ export class SweepInputs {
    * Call it when all combinations have been read.
    */
   findIdleVariables(values: SweepPlan['values']): readonly IgnoredSetting[] {
-    const isIdle = (name: string): boolean => {
-      const others = [...this.experiments].map(([one, hash]) => [
-        JSON.stringify({ ...one, [name]: null }),
-        hash,
-      ])
-      return new Set(others.map(String)).size === new Set(others.map(([rest]) => rest)).size
-    }
     this.idle = Object.keys(values)
-      .filter(name => values[name]!.length > 1 && isIdle(name))
+      .filter(name => values[name]!.length > 1 && changesNothing(name, this.experiments))
       .map(name => ({ place: `--set ${name}`, text: 'has no effect: all its values give the same lab' }))
     return this.idle
+  }
+
+  /** The variables that change only settings which the workloads replace. Other traffic may still use these. */
+  findOverriddenVariables(values: SweepPlan['values']): Map<string, IgnoredSetting> {
+    const found = new Map<string, IgnoredSetting>()
+    for (const name of Object.keys(values))
+      for (const { option, replaced, rest } of this.overrides)
+        if (!changesNothing(name, replaced) && changesNothing(name, rest))
+          found.set(name, {
+            place: `--set ${name}`,
+            text: `has no effect: ${option}= of the events overrides it`,
+          })
+    return found
+  }
+
+  private addExperiment(variables: Combination, topology: Topology): void {
+    const hashOf = (lab: object): string => sha256(JSON.stringify({ ...lab, variables: null, seed: null }))
+    this.experiments.set(variables, hashOf(topology))
+    for (const { option, replaced, rest } of this.overrides) {
+      const [values, lab] = splitOverridden(topology, option)
+      replaced.set(variables, hashOf({ values }))
+      rest.set(variables, hashOf(lab))
+    }
   }
 
   private addTable(path: string): void {

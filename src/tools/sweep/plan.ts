@@ -61,3 +61,9 @@ export const combinationText = (combination: Combination): string =>
   Object.entries(combination)
     .map(([name, value]) => `${name}=${value}`)
     .join(' ')
+
+/** True if the combinations that differ only in this variable have equal hashes. */
+export function changesNothing(name: string, hashes: ReadonlyMap<Combination, string>): boolean {
+  const others = [...hashes].map(([one, hash]) => [JSON.stringify({ ...one, [name]: null }), hash])
+  return new Set(others.map(String)).size === new Set(others.map(([rest]) => rest)).size
+}

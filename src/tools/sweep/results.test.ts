@@ -77,7 +77,7 @@ function link(from: string, usePercent: number, drops = 0): LinkReport {
 async function sweep(
   lists: Record<string, string>,
   reportsOf: (values: Combination, seed: number) => Partial<FlowReports>,
-  { seeds = '1-2', beside = '' } = {},
+  { seeds = '1-2', beside = '', overridden = '' } = {},
 ): Promise<SweepSummary> {
   const plan = planSweep(lists, parseSeeds(seeds, ''))
   const versions = { version: 1, formats: FORMATS, putnext: '', node: '', kernel: '' }
@@ -94,7 +94,8 @@ async function sweep(
     const { signal } = new AbortController()
     await runSweep({ plan, inputs, folder, runners: [{ run }], signal, onFinished() {} })
     const besides = new Map(beside ? [['old', parseCsv('old', beside)]] : [])
-    return await writeResults(folder, plan, record, besides, { measures: 'virtual' })
+    const ignored = new Map([[overridden, { place: `--set ${overridden}`, text: 'is overridden' }]])
+    return await writeResults(folder, plan, record, besides, { measures: 'virtual' }, ignored)
   } finally {
     await folder.close()
   }
@@ -240,6 +241,21 @@ describe('a sweep of iperf and ping', () => {
   it('sets the error bars of two flows side by side', async () => {
     await sweep({ n: '1,2' }, reports)
     expect(found('iperf-bitsPerSecond.svg', /"M(\S+) \S+m-4 0h8/g)).toEqual(['350', '595', '360', '605'])
+  })
+
+  it('warns of a variable whose values gave the same runs, which deviate only if it is overridden', async () => {
+    const lists = { same: '1,2', packets: '1,2', figures: '1,2' }
+    const reportsOf = ({ packets, figures }: Combination, seed: number) => ({
+      flows: [workload('a', [seed + Number(figures)])],
+      trace: `${packets} ${seed}`,
+    })
+    const { warnings, deviating } = await sweep(lists, reportsOf, { overridden: 'packets' })
+    expect(warnings).toEqual([expect.stringMatching(/^All values of same gave the same runs/)])
+    expect(deviating).toBe(0)
+    expect(read('index.html')).toContain(`<p class="warning">${warnings[0]}`)
+    const again = await sweep(lists, reportsOf, { overridden: 'same' })
+    expect(again).toMatchObject({ deviating: 16, verdict: { deviations: [{ place: '--set same' }] } })
+    expect(again.warnings).not.toContain(warnings[0])
   })
 
   it('warns of the combinations for which all seeds gave the same figures', async () => {

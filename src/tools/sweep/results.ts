@@ -1,6 +1,7 @@
 /** Writes the tables, the plots and their page from the runs in a sweep's folder. */
 
 import { join } from 'node:path'
+import { type IgnoredSetting, ignoredSetting } from '../../stack/base/ignored-setting.ts'
 import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
@@ -14,9 +15,10 @@ import type { SweepPlan } from './plan.ts'
 import { plotSvg } from './plot-svg.ts'
 import { SweepPlots } from './plots.ts'
 import { columnOf, type SingleFlows, type SweepRow } from './rows.ts'
+import { variablesWithSameRuns } from './same-runs.ts'
 import { SeriesNames } from './series-names.ts'
 import { writeFlows, writeTable } from './tables.ts'
-import { type JudgedRun, judgeRun } from './verdicts.ts'
+import { type JudgedRun, judgeRun, type SweepRun } from './verdicts.ts'
 
 export interface SweepSummary {
   readonly runs: number
@@ -99,23 +101,41 @@ function drawPlots(
   return drawn.sort((a, b) => placeOf(a) - placeOf(b) || a.rank - b.rank)
 }
 
-/** @param besides - the rows of other files to draw, by their names */
+function withIgnored(run: SweepRun, settings: readonly IgnoredSetting[]): SweepRun {
+  if (run.verdict === undefined) return run
+  const added = settings.map(one => ({ ...ignoredSetting(one), lastMs: 0 }))
+  return { ...run, verdict: { ...run.verdict, deviations: [...run.verdict.deviations, ...added] } }
+}
+
+const sameRunsNote = (name: string): string =>
+  `All values of ${name} gave the same runs, packet for packet. Either another setting overrides it, or it never comes into play.`
+
+/**
+ * @param besides - the rows of other files to draw, by their names
+ * @param overridden - by variable. Each counts as ignored if all its values gave the same runs.
+ */
 export async function writeResults(
   folder: SweepFolder,
   plan: SweepPlan,
   record: SweepRecord,
   besides: ReadonlyMap<string, readonly SweepRow[]>,
   rules: VerdictRules,
+  overridden: ReadonlyMap<string, IgnoredSetting> = new Map(),
 ): Promise<SweepSummary> {
   const variables = Object.keys(plan.values)
   const ofVerdict = columnOf('verdict', variables)
+  const same = variablesWithSameRuns(plan, folder.runs())
+  const ignored = same.flatMap(name => overridden.get(name) ?? [])
+  function* finished(): Generator<SweepRun> {
+    for (const run of folder.runs()) yield withIgnored(run, ignored)
+  }
   function* judged(): Generator<JudgedRun> {
-    for (const run of folder.runs()) yield judgeRun(run, rules, ofVerdict)
+    for (const run of finished()) yield judgeRun(run, rules, ofVerdict)
   }
   const [names, plots, findings] = [new SeriesNames(), new SweepPlots(plan), new SweepFindings(plan)]
   const gathered = { names, plots, curves: new CompletionCurves() }
   const tables = new Set(['results.csv'])
-  for (const run of folder.runs()) {
+  for (const run of finished()) {
     const one = judgeRun(run, rules, ofVerdict)
     findings.add(one, run.verdict)
     names.see(one.rows, one.links)
@@ -145,7 +165,9 @@ export async function writeResults(
 
   const { runs } = plan
   const { failed, failures, details, unfinished, identical, deviating, verdict } = findings
-  const notes = findings.warnings
+  const isExplained = (name: string): boolean =>
+    verdict.deviations.some(({ place }) => place === `--set ${name}`)
+  const notes = [...findings.warnings, ...same.filter(name => !isExplained(name)).map(sameRunsNote)]
   const warnings = [...notes, ...details]
   if (failed > 0) notes.unshift(`${failed} of ${counted(runs, 'run')} failed; results.csv has the reasons.`)
   if (folder.finished < runs) notes.push(`Incomplete: ${folder.finished} of ${runs} runs have finished.`)

@@ -17,6 +17,8 @@ export interface FlowReports {
   readonly total?: RunTotal | null
   readonly links?: readonly LinkReport[]
   readonly verdict?: Verdict
+  /** Only of a simulation. */
+  readonly trace?: string
 }
 
 /** The flows of one workload in one run. */

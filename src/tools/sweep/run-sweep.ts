@@ -34,6 +34,7 @@ const measuredRun = (reports: FlowReports): Measured => ({
   totals: totalRows(reports),
   flows: singleFlows(reports),
   verdict: reports.verdict,
+  trace: reports.trace,
 })
 
 /** An error from a thread keeps its fields, but not its class. */
@@ -55,7 +56,7 @@ export async function runSweep(work: SweepWork): Promise<void> {
         if (folder.has(run)) continue
         const [combination, seed] = runAt(plan, run)
         const lab = { ...inputs.labOf(combination), seed }
-        const { rows, links, totals, flows, verdict } = await runner
+        const { rows, links, totals, flows, verdict, trace } = await runner
           .run(lab, signal)
           .then(measuredRun, failedRun)
         if (signal.aborted) return
@@ -63,7 +64,7 @@ export async function runSweep(work: SweepWork): Promise<void> {
         const named = (some: readonly SweepRow[] = []): SweepRow[] =>
           some.map(row => withRun(row, combination, seed))
         const tables = { rows: named(rows), links: named(links), totals: named(totals) }
-        folder.add(run, { ...tables, verdict, expect: lab.expect }, flows)
+        folder.add(run, { ...tables, verdict, trace, expect: lab.expect }, flows)
         work.onFinished()
       }
     } catch (error) {

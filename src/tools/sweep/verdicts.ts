@@ -22,6 +22,8 @@ export interface SweepRun {
   readonly totals?: readonly SweepRow[]
   readonly flowsAt?: FlowsPlace | undefined
   readonly verdict?: Verdict | undefined
+  /** The hash of a simulation's packets. */
+  readonly trace?: string | undefined
   /** The kinds that the run's lab asks for. */
   readonly expect?: readonly DeviationKind[] | undefined
 }

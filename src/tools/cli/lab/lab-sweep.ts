@@ -74,7 +74,8 @@ export const labSweep: CommandRun = async invocation => {
         ? Array.from({ length: jobs }, () => new SimRunner(args.required('FILE')))
         : [realTimeRunner(path, out)]
     await runSweep({ plan, inputs, folder, runners, signal, onFinished: showProgress(plan, folder, out) })
-    return report(await writeResults(folder, plan, record, besides, rules), path, out)
+    const overridden = inputs.findOverriddenVariables(plan.values)
+    return report(await writeResults(folder, plan, record, besides, rules, overridden), path, out)
   } finally {
     await folder.close()
   }
