@@ -11,6 +11,8 @@ export interface WorkloadPlan {
   readonly port: number | null
   /** The number of connections that stay open for each pair; null if each flow has its own. */
   readonly connections: number | null
+  /** True if the source ports follow from the seed, because they decide the paths. */
+  readonly hasSeededPorts?: boolean
   /** Time for which flows with a size may go on after the last one has started, in ms. */
   readonly timeoutMs: number
 }

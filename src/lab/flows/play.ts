@@ -147,7 +147,8 @@ export async function playWorkload(
   }
   const addresses = receivers.map(name => stage.addressOf(name))
   const openSource = async (name: string, sender: number): Promise<OpenSource> => {
-    const order = { ...common, schedule, sender, addresses, capBitsPerSecond: capOf(name) }
+    const ports = plan.hasSeededPorts && { hasSeededPorts: true }
+    const order = { ...common, ...ports, schedule, sender, addresses, capBitsPerSecond: capOf(name) }
     const source = await stage.node(name).openSource(order, flow => (sent[flow.id] = flow))
     ends.push(source)
     if (isOver) await source.close()

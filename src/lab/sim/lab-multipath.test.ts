@@ -60,6 +60,23 @@ events: [at 0s: flows a b udp=yes rate=${1248 * 8}bit for=1s]`
     expect((await simulateLab(lab(text))).flows[0]).toMatchObject({ received: 1248, lostPercent: 0 })
   })
 
+  it.each(['size=100', 'size=100 connections=16', 'udp=yes rate=8kbit datagram=100 for=1s'])(
+    'takes the paths of flows with %s from the seed, whatever ports their host would choose',
+    async options => {
+      const packetsAfter = async (count: number): Promise<number[]> => {
+        // These flows cross no spine, but they draw on the host's choice of ports.
+        const before = `at 0s: flows a l count=${count} udp=yes rate=8kbit for=10ms, at 0s: flows a l count=${count} size=8`
+        const { links } = await simulateLab(
+          lab(`${SHARED}\nevents: [${before}, at 3s: flows a b count=16 ${options}]`),
+        )
+        return links.flatMap(({ from, to, packets }) => (from === 'l' && to !== 'a' ? packets : []))
+      }
+      const packets = await packetsAfter(1)
+      expect(packets.filter(Boolean)).toHaveLength(4)
+      expect(await packetsAfter(4)).toEqual(packets)
+    },
+  )
+
   it('lets a simulated sender fill all paths', () => {
     const rateOf = (topology: Topology): number => pathRate(topology, [], 'a', 'b')
     expect([rateOf(lab(SHARED)), rateOf(lab(SPINES))]).toEqual([4e6, 1e6])

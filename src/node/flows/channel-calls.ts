@@ -55,6 +55,7 @@ const sourceOrder = v.pipe(
     sender: count,
     addresses: v.array(text),
     capBitsPerSecond: amount,
+    hasSeededPorts: v.exactOptional(v.boolean()),
   }),
   v.check(
     ({ schedule, addresses }) => schedule.pairs.every(([, receiver]) => receiver < addresses.length),

@@ -6,6 +6,7 @@ import { writeDatagramHeader } from './headers.ts'
 import { FLOW_DATAGRAM_BYTES_MIN } from './orders.ts'
 import { exponential } from './schedule.ts'
 import { FlowSender, type SenderCounts } from './sender.ts'
+import { fromSourcePort } from './source-ports.ts'
 
 /** Wait after the socket had no room, in µs. A lack of memory is not followed by `onWritable`. */
 const RETRY_US = 1_000
@@ -35,7 +36,9 @@ export class DatagramSender extends FlowSender {
 
   protected open(address: string): void {
     const { port, settings } = this.order
-    this.socket = this.place.network.openDatagrams(address, port, settings.dscp << 2)
+    this.socket = fromSourcePort(this.order, this.flow.id, localPort =>
+      this.place.network.openDatagrams(address, port, settings.dscp << 2, localPort),
+    )
     this.socket.onWritable = () => this.send()
     this.socket.onError = error => this.end(false, error.message)
     if (settings.isPoisson) this.dueUs += exponential(this.random, this.gapUs)

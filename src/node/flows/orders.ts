@@ -89,6 +89,8 @@ export interface SourceOrder extends EndOrder {
   readonly addresses: readonly string[]
   /** Limit of a flow without a size or a rate, where computing takes no time; 0 for none. */
   readonly capBitsPerSecond: number
+  /** If true, the source ports follow from the schedule's seed. Otherwise the host chooses them. */
+  readonly hasSeededPorts?: boolean
 }
 
 export interface SinkOrder extends EndOrder {

@@ -7,6 +7,7 @@ import type { OpenSource, PlannedFlow, SentFlow, SourceGate, SourceOrder } from 
 import { connectionSettings, type FlowAlarm, type FlowPlace } from './place.ts'
 import { plannedFlows } from './schedule.ts'
 import type { FlowSender } from './sender.ts'
+import { fromSourcePort } from './source-ports.ts'
 import { StreamSender } from './stream-sender.ts'
 
 export class FlowSource implements OpenSource {
@@ -38,9 +39,13 @@ export class FlowSource implements OpenSource {
   private connect(count: number): SourceGate {
     const { schedule, sender, addresses, port, settings } = this.order
     const { network, clock } = this.place
-    for (const [from, to] of schedule.pairs) {
+    for (const [pair, [from, to]] of schedule.pairs.entries()) {
       if (from !== sender || this.kept.has(to)) continue
-      const connect = () => network.connect(addresses[to]!, port, connectionSettings(settings, true))
+      let opened = 0
+      const connect = () =>
+        fromSourcePort(this.order, pair + schedule.pairs.length * opened++, localPort =>
+          network.connect(addresses[to]!, port, connectionSettings(settings, true), localPort),
+        )
       this.kept.set(to, new KeptConnections(count, connect, clock))
     }
     return {

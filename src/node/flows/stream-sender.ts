@@ -10,6 +10,7 @@ import { ARRIVAL_US_MAX, connectionSettings, endAfterHandshake, type FlowAlarm, 
 import { FlowSender, type SenderCounts } from './sender.ts'
 import { CapWatch } from './sender-cap.ts'
 import { SenderSamples } from './sender-samples.ts'
+import { fromSourcePort } from './source-ports.ts'
 
 /** Fewest writes of a flow with a rate. Whole blocks would leave in bursts. */
 const WRITES_PER_SECOND = 50
@@ -41,7 +42,9 @@ export class StreamSender extends FlowSender {
     const { port, settings, schedule, beginUs } = this.order
     const { network, clock } = this.place
     const hasSize = this.flow.bytes !== null
-    const connection = network.connect(address, port, connectionSettings(settings, hasSize))
+    const connection = fromSourcePort(this.order, this.flow.id, localPort =>
+      network.connect(address, port, connectionSettings(settings, hasSize), localPort),
+    )
     this.use(connection)
     connection.onConnect = () => this.connected()
     connection.onWritable = () => this.send()

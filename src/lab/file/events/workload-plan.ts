@@ -100,6 +100,7 @@ export function planOf(event: LabEvent, topology: Topology): WorkloadPlan {
     },
     port: values.port ?? null,
     connections: values.connections ?? null,
+    ...(topology.multipath && { hasSeededPorts: true }),
     timeoutMs: (values.timeout ?? TIMEOUT_US) / 1_000,
   }
 }

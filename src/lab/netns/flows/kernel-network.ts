@@ -46,11 +46,12 @@ export class KernelNetwork implements FlowNetwork {
     this.note = note
   }
 
-  connect(address: string, port: number, settings: BulkSettings): BulkConnection {
+  connect(address: string, port: number, settings: BulkSettings, localPort?: number): BulkConnection {
     const { sockets } = this
     const family = familyOf(address)
     return sockets.open(this.namespace, family, SOCK_STREAM, fd => {
       orThrow(this.configure(fd, family, settings), `use the congestion control ${settings.congestion}`)
+      if (localPort !== undefined) sockets.bind(fd, family, localPort)
       const begun = sockets.calls.socketConnect(fd, address, port)
       if (begun !== -ERRNO.EINPROGRESS) orThrow(begun, 'connect')
       return new KernelBulk(sockets, fd, false, this.bufferMax)
@@ -110,11 +111,12 @@ export class KernelNetwork implements FlowNetwork {
     return calls.socketOption(fd, SOL_TCP, TCP_CONGESTION, Buffer.from(kernelName(congestion)), 1)
   }
 
-  openDatagrams(address: string, port: number, trafficClass = 0): DatagramFlow {
+  openDatagrams(address: string, port: number, trafficClass = 0, localPort?: number): DatagramFlow {
     const { sockets } = this
     const family = familyOf(address)
     return sockets.open(this.namespace, family, SOCK_DGRAM, fd => {
       sockets.setTrafficClass(fd, family, trafficClass)
+      if (localPort !== undefined) sockets.bind(fd, family, localPort)
       orThrow(sockets.calls.socketConnect(fd, address, port), 'connect')
       return sendingFlow(sockets, fd, { address, port })
     })

@@ -140,14 +140,14 @@ export interface BulkNetwork {
   /** Bytes that {@link BulkConnection.sendShared} can send at once. */
   readonly blockBytes: number
   /** @throws StackError */
-  connect(address: string, port: number, settings: BulkSettings): BulkConnection
+  connect(address: string, port: number, settings: BulkSettings, localPort?: number): BulkConnection
   /**
    * @param settings - apply from the handshake on, which {@link apply} comes too late for
    * @throws StackError
    */
   listen(port: number, address?: string, settings?: BulkSettings): Promise<BulkListener>
   /** @throws StackError */
-  openDatagrams(address: string, port: number, trafficClass?: number): DatagramFlow
+  openDatagrams(address: string, port: number, trafficClass?: number, localPort?: number): DatagramFlow
   /** @throws StackError `ERR_ADDR_IN_USE` */
   listenDatagrams(port: number, address?: string): Promise<DatagramListener>
   /** Applies settings to an accepted connection. */

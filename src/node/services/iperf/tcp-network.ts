@@ -192,7 +192,7 @@ export class TcpNetwork implements BulkNetwork {
     return this.block
   }
 
-  connect(address: string, port: number, settings: BulkSettings): BulkConnection {
+  connect(address: string, port: number, settings: BulkSettings, localPort?: number): BulkConnection {
     if (settings.congestion !== undefined && this.transport === 'tcp')
       requireBuiltIn(this.runtime, 'tcp', `the congestion control ${settings.congestion}`)
     this.shared()
@@ -201,6 +201,7 @@ export class TcpNetwork implements BulkNetwork {
       TcpConnection.connect(this.runtime, {
         address,
         port,
+        ...(localPort === undefined ? {} : { localPort }),
         transport: this.transport,
         settings: settingsOf(settings),
       }),
@@ -230,8 +231,8 @@ export class TcpNetwork implements BulkNetwork {
     return listener
   }
 
-  openDatagrams(address: string, port: number, trafficClass = 0): DatagramFlow {
-    return openUdpFlow(this.runtime, this.shared(), address, port, trafficClass)
+  openDatagrams(address: string, port: number, trafficClass = 0, localPort = 0): DatagramFlow {
+    return openUdpFlow(this.runtime, this.shared(), address, port, trafficClass, localPort)
   }
 
   async listenDatagrams(port: number, address?: string): Promise<DatagramListener> {

@@ -110,11 +110,12 @@ export function openUdpFlow(
   address: string,
   port: number,
   trafficClass: number,
+  localPort: number,
 ): DatagramFlow {
   const family = address.includes(':') ? 6 : 4
   const endpoint = UdpEndpoint.open(
     runtime,
-    { family, bind: { port: 0 }, connect: { address, port }, superDatagrams: true, trafficClass },
+    { family, bind: { port: localPort }, connect: { address, port }, superDatagrams: true, trafficClass },
     'iperf',
   )
   const flow = new UdpFlow(endpoint, block, { address, port }, null, () => endpoint.close())
