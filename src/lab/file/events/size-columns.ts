@@ -6,6 +6,8 @@ const SIZE_NAME = /size|length|\blen\b|größe|taille/i
 const CUMULATIVE = /(?<!c)cdf|\bcum|[ck]umul|percentile|quantile/i
 const SHARE_NAME = /share|\bprob|\bfrac|percent|proportion|\bpct\b|(?<!\d ?)%|anteil|^[pfy](?:\(.*\))?$/i
 const NOT_CUMULATIVE = /\b(?:pdf|pmf|ccdf|density|counts?|freq\w*|weights?|histogram)\b|\bnon-?cum|\bnot cum/i
+const UNIT_NAME = /^(?:units?|unités?|einheit|uom|scale|multiplier)$/i
+const UNIT_CELL = new RegExp(`^[([]?(?:${SIZE_UNIT}|${PACKETS})[)\\]]?$`, 'i')
 const BEFORE_UNIT = new RegExp(
   String.raw`(?<=\d)[ \u00a0\u202f](?=%|(?:${SIZE_UNIT}|${PACKETS}|b)(?![a-z]))`,
   'gi',
@@ -91,4 +93,17 @@ export function columnsOf(header: string, count: number): Columns | null {
     if (count > 2) throw new RangeError(`the columns ${twins.join(' and ')} both fit: keep one of them`)
   }
   return null
+}
+
+/** The columns beside those of the sizes and the shares that are named for units, or hold one. */
+export function unitColumnsOf(
+  { size, share, names }: Columns,
+  lines: readonly (readonly string[])[],
+): number[] {
+  const width = Math.max(names.length, ...lines.map(cells => cells.length))
+  return Array.from({ length: width }, (_, column) => column).filter(column => {
+    const cells = lines.map(cells => cells[column] ?? '').filter(Boolean)
+    if (column === size || column === share || cells.length === 0) return false
+    return UNIT_NAME.test(spaced(names[column] ?? '')) || cells.some(cell => UNIT_CELL.test(cell))
+  })
 }

@@ -6,7 +6,14 @@ import type { SizeTable } from '../../../node/flows/orders.ts'
 import { parseBytes } from '../../../stack/base/text/size.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { SOCKET_SAFE } from '../../../stack/host/socket-file.ts'
-import { type Columns, cellsOf, columnsOf, isNotCumulative, namesShares } from './size-columns.ts'
+import {
+  type Columns,
+  cellsOf,
+  columnsOf,
+  isNotCumulative,
+  namesShares,
+  unitColumnsOf,
+} from './size-columns.ts'
 import { bytesOfUnit, declaredUnits, mentionedUnits, unitsInName } from './size-units.ts'
 import { meanBytes } from './workload-plan.ts'
 import { FLOW_BYTES_MAX } from './workload-values.ts'
@@ -155,6 +162,36 @@ function unitOf(remarks: readonly Remark[], header: Header | null, firstLine: nu
   return 1
 }
 
+/**
+ * The bytes in one unit of each line's size.
+ * @param unitBytes - as the words of the table give it
+ */
+function unitsOfRows(rows: readonly Row[], header: Header | null, unitBytes: number): number[] {
+  const [column, other] =
+    header === null
+      ? []
+      : unitColumnsOf(
+          header,
+          rows.map(({ cells }) => cells),
+        )
+  if (column === undefined) return rows.map(() => unitBytes)
+  if (other !== undefined)
+    throw new Mistake(
+      header!,
+      `the columns ${column + 1} and ${other + 1} both give units: keep that of the sizes`,
+    )
+  return rows.map(row => {
+    const unit = row.cells[column] ?? ''
+    if (unit === '') throw new Mistake(row, `column ${column + 1} has no unit here: give one in each line`)
+    const bytes = at(row, () => bytesOfUnit(unit))
+    const own = SIZE.exec(row.cells[header!.size] ?? '')?.[2] || unit
+    const isNamed = unitBytes !== 1 || unitsInName(header!.names[header!.size]!).length > 0
+    if (own.toLowerCase() !== unit.toLowerCase() || (isNamed && bytes !== unitBytes))
+      throw new Mistake(row, `this says "${unit}", but the size or the header has another unit: keep one`)
+    return bytes
+  })
+}
+
 /** Explains why a line has more cells than the table has columns. */
 function surplusText({ text, cells }: Row): string {
   const hasCommas = cells.join() === text.replace(/\s|,+$/g, '')
@@ -179,11 +216,11 @@ function checkWidth(rows: readonly Row[]): void {
   )
 }
 
-function sizesOf(rows: readonly Row[], column: number, unitBytes: number): number[] {
+function sizesOf(rows: readonly Row[], column: number, unitsBytes: readonly number[]): number[] {
   const cellOf = ({ cells }: Row): string => cells[column] ?? ''
   // Beside 0.125 or 1500.000, the point in 10.000 is a decimal point too.
   const hasDecimals = rows.map(cellOf).some(cell => /^\d+\.\d+[a-z]*$/i.test(cell) && !GROUPED.test(cell))
-  return rows.map(row => {
+  return rows.map((row, i) => {
     const [cell, mark] = [cellOf(row), GROUPED.exec(cellOf(row))?.[1]]
     const [, number, unit] = SIZE.exec(cell) ?? []
     if (mark !== undefined && !(mark === '.' && hasDecimals && number !== undefined))
@@ -194,7 +231,7 @@ function sizesOf(rows: readonly Row[], column: number, unitBytes: number): numbe
       )
     if (number === undefined) throw new Mistake(row, `not a size and a share: ${FORMAT}`)
     const own = /^[kmgt]i?$/i.test(unit!) ? parseBytes(`1${unit}`) : null
-    const factor = unit === '' ? unitBytes : (own ?? at(row, () => bytesOfUnit(unit!)))
+    const factor = unit === '' ? unitsBytes[i]! : (own ?? at(row, () => bytesOfUnit(unit!)))
     const bytes = factor === 1 ? numberOf(number) : Number((numberOf(number) * factor).toPrecision(15))
     if (bytes > FLOW_BYTES_MAX) throw new Mistake(row, `a flow has at most 1 TiB, not ${bytes} bytes`)
     return bytes
@@ -244,7 +281,7 @@ function parseTable(content: string): SizeTable {
   )
   if (stray !== undefined) throw new Mistake(stray, `not a size and a share: ${FORMAT}`)
   const unitBytes = unitOf(remarks, header, rows[0]!.line)
-  const sizes = sizesOf(rows, header?.size ?? 0, unitBytes)
+  const sizes = sizesOf(rows, header?.size ?? 0, unitsOfRows(rows, header, unitBytes))
   const fall = sizes.findIndex((bytes, i) => bytes < sizes[i - 1]!)
   if (fall > 0)
     throw new Mistake(
