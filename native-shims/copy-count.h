@@ -48,6 +48,8 @@ extern PER_THREAD int64_t diverted_bytes;
 
 /* Finds or adds the row of a key. */
 uint32_t row_of(const char *key);
+/* Returns 0 if the key has no row. */
+uint32_t find_row(const char *key);
 void add_to_row(uint32_t row, int64_t bytes);
 /* Adds the rows of the kernel's copies, which must not be lost in a full table. */
 void add_kernel_rows(void);

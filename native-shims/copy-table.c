@@ -25,11 +25,25 @@ static void write_key(struct row *row, const char *key) {
   row->key_bytes = bytes;
 }
 
-uint32_t row_of(const char *key) {
-  /* FNV-1a */
+/* FNV-1a; never 0. */
+static uint64_t hash_of(const char *key) {
   uint64_t hash = 0xcbf29ce484222325;
   for (const char *at = key; *at != 0; at++) hash = (hash ^ (uint8_t)*at) * 0x100000001b3;
-  hash |= 1;
+  return hash | 1;
+}
+
+uint32_t find_row(const char *key) {
+  uint64_t hash = hash_of(key);
+  for (uint32_t probe = 0; probe < PROBES_MAX; probe++) {
+    uint32_t index = 1 + (hash + probe) % (ROW_COUNT - 1);
+    if (table->rows[index].hash == hash) return index;
+    if (table->rows[index].hash == 0) break;
+  }
+  return 0;
+}
+
+uint32_t row_of(const char *key) {
+  uint64_t hash = hash_of(key);
   for (uint32_t probe = 0; probe < PROBES_MAX; probe++) {
     uint32_t index = 1 + (hash + probe) % (ROW_COUNT - 1);
     uint64_t found = 0;

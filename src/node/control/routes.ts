@@ -78,7 +78,7 @@ const OWN_ROUTES: readonly ControlRoute[] = [
     summary: 'bytes copied, by place, and bytes moved for programs',
     async run({ node }) {
       const { copyTotals } = await import('../plumbing/copy-totals.ts')
-      return readWhole(node, ['counters', 'copies'], () => copyTotals(node))
+      return readWhole(node, ['counters', 'copies', 'payload'], () => copyTotals(node))
     },
   },
   { method: 'GET', path: '/metrics', summary: 'everything counted, as Prometheus text', run: getMetrics },

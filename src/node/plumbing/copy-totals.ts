@@ -1,7 +1,7 @@
-/** Bytes that a node has copied, and bytes that it has moved for programs. Their ratio shows the cost of copying. */
+/** Bytes that a node has copied, and the payload of its programs. Their ratio shows the cost of copying. */
 import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
+import type { PayloadCounts } from '../../stack/streams/payload.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { protocolHosts } from '../../stack/transport/custom.ts'
 import type { PartCounters } from '../network/network.ts'
 
 export interface CopyTotals {
@@ -10,29 +10,32 @@ export interface CopyTotals {
    * the IPC port.
    */
   readonly copies: CopyCounts
-  /** Payload bytes that TCP and UDP received from or delivered to programs, each counted once. */
+  /** The sum of `sentBytes` and `receivedBytes`. */
   readonly movedBytes: number
+  /** Bytes that programs have written to their sockets. Nodes before 0.7.0 do not report it. */
+  readonly sentBytes?: number
+  /** Bytes that programs have read from their sockets. Nodes before 0.7.0 do not report it. */
+  readonly receivedBytes?: number
+  /** Packets that the node has routed or switched. They are copied too, but are no payload. */
+  readonly forwardedPackets?: number
 }
 
 interface CountingNode {
   readonly runtime: Runtime
-  readonly whole: { copies(): CopyCounts } | null
+  readonly whole: { copies(): CopyCounts; payload(): PayloadCounts } | null
   counters(): PartCounters
 }
 
-export function copyTotals(node: CountingNode): CopyTotals {
-  const { tcp = {}, udp = {} } = node.counters()
-  const of = (counters: Readonly<Record<string, number>>, name: string): number => counters[name] ?? 0
-  // The counters of a protocol in UDP's place are those of `udp` already.
-  const ofSockets = [...(protocolHosts.get(node.runtime)?.installed.values() ?? [])]
-    .filter(({ datagramDriver }) => datagramDriver !== undefined && datagramDriver.name !== 'udp')
-    .reduce((sum, { counters = {} }) => sum + of(counters, 'bytes-in') + of(counters, 'bytes-out'), 0)
-  const movedBytes =
-    ofSockets +
-    of(tcp, 'bytes-in') +
-    of(tcp, 'bytes-out') -
-    of(tcp, 'retransmitted-bytes') +
-    of(udp, 'bytes-in') +
-    of(udp, 'bytes-out')
-  return { copies: node.whole?.copies() ?? node.runtime.arena.copies, movedBytes }
+export function copyTotals(node: CountingNode): Required<CopyTotals> {
+  const { ip = {}, switch: ports = {} } = node.counters()
+  const { 'bytes-sent': sentBytes, 'bytes-received': receivedBytes } =
+    node.whole?.payload() ?? node.runtime.payload
+  const forwarded = [ip['packets-forwarded'], ports['frames-in']]
+  return {
+    copies: node.whole?.copies() ?? node.runtime.arena.copies,
+    movedBytes: sentBytes + receivedBytes,
+    sentBytes,
+    receivedBytes,
+    forwardedPackets: forwarded.reduce((sum: number, count = 0) => sum + count, 0),
+  }
 }

@@ -26,6 +26,7 @@ const READERS = {
   counters: countersOf,
   metrics: (share: NodeShare) => stackFamilies(share.node.runtime, countersOf(share)),
   copies: ({ node }: NodeShare) => node.runtime.arena.copies,
+  payload: ({ node }: NodeShare) => node.runtime.payload,
   ports: ({ node }: NodeShare) => listeningPorts(node.runtime),
 }
 

@@ -10,6 +10,7 @@ import type { FilterTraceLine } from '../../stack/inet/filter/traces.ts'
 import type { CaptureSink } from '../../stack/module/capture/capture-options.ts'
 import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
 import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
+import type { PayloadCounts } from '../../stack/streams/payload.ts'
 import { type FailedModule, type FailureChoice, withFailures } from '../base/failed-module.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { StallRequest } from '../loop/node-stalls.ts'
@@ -122,6 +123,10 @@ export class WholeNode {
 
   copies(): CopyCounts {
     return uniteParts(this.ofAll('copies'))
+  }
+
+  payload(): PayloadCounts {
+    return sumCounters(this.ofAll('payload'))
   }
 
   metrics(): MetricFamily[][] {

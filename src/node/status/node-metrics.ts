@@ -79,7 +79,7 @@ function runtimeFamilies(runtime: Runtime): MetricFamily[] {
   ]
 }
 
-function arenaFamilies({ arena }: Runtime): MetricFamily[] {
+function arenaFamilies({ arena, payload }: Runtime): MetricFamily[] {
   const byClass = (value: (one: (typeof arena.classes)[number]) => number): Sample[] =>
     arena.classes.map(each => ({ labels: { class: each.name }, value: value(each) }))
   const places = Object.keys(arena.copies) as (keyof typeof arena.copies)[]
@@ -112,6 +112,15 @@ function arenaFamilies({ arena }: Runtime): MetricFamily[] {
       help: 'Copies made, by place.',
       type: 'counter',
       samples: places.map(place => ({ labels: { place }, value: arena.copies[place].calls })),
+    },
+    {
+      name: 'putnext_payload_bytes_total',
+      help: 'Bytes that programs have sent and received on their sockets.',
+      type: 'counter',
+      samples: [
+        { labels: { direction: 'sent' }, value: payload['bytes-sent'] },
+        { labels: { direction: 'received' }, value: payload['bytes-received'] },
+      ],
     },
   ]
 }

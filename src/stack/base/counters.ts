@@ -1,5 +1,3 @@
-import { sharedHook } from './shared-table.ts'
-
 /** Named counters of a module or component. The object's shape is fixed, so `c.name++` is a plain store. */
 export type Counters<Name extends string = string> = Record<Name, number>
 
@@ -10,15 +8,6 @@ export function makeCounters<Name extends string>(names: readonly Name[]): Count
   const counters = Object.fromEntries(names.map(name => [name, name.includes('bytes') ? 0.5 : 0]))
   for (const name of names) counters[name] = 0
   return counters as Counters<Name>
-}
-
-/** The key of a hook that the copy profiler sets. It needs the payload to count copies per byte. */
-export const WATCH_PAYLOAD: unique symbol = Symbol.for('putnext.watchPayload')
-
-/** Shows the profiler the counters of a transport protocol, whose `bytes-in` and `bytes-out` count its payload. */
-export function asPayloadCounters<Own extends Counters>(counters: Own): Own {
-  sharedHook(WATCH_PAYLOAD)?.(counters)
-  return counters
 }
 
 /** Returns the non-zero counters, for display and tests. */

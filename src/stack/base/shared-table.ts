@@ -13,5 +13,6 @@ export function sharedValue<Value>(name: string, make: () => Value): Value {
 export const sharedTable = <Key extends object, Value>(name: string): WeakMap<Key, Value> =>
   sharedValue(name, () => new WeakMap())
 
-/** Returns a function that a tool has installed for all copies of this package, before any of them was loaded. */
-export const sharedHook = (key: symbol): ((value: object) => void) | undefined => Reflect.get(globalThis, key)
+/** Returns an object that a tool has installed for all copies of this package, before any of them was loaded. */
+export const sharedHook = <Hook>(name: string): Hook | undefined =>
+  Reflect.get(globalThis, Symbol.for(`putnext.${name}`))

@@ -10,6 +10,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { BlockKeeper, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
+import { payloadWatcher } from '../streams/payload.ts'
 import { Account } from './account.ts'
 import { InstanceRecord } from './instance.ts'
 import type { KindName } from './kinds.ts'
@@ -18,6 +19,8 @@ import { HookRunner } from './runner.ts'
 
 /** The functions that pass data on, so that a Promise from one of them may do so later. */
 const PROCEDURES = ['put', 'service', 'timer', 'callback']
+
+const runsModule = (arena: Arena): boolean => arena.running !== null
 
 /** @internal */
 export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
@@ -51,6 +54,7 @@ export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
     this.name = info.name
     this.usesCheckedCalls = !hasBuiltInCode(info)
     this.arena = queue.stream.runtime.arena
+    payloadWatcher?.modules(this.arena, runsModule.bind(null, this.arena))
   }
 
   get isClosed(): boolean {

@@ -2,6 +2,7 @@
  * The plain channel: a Unix stream socket. One writev(2) sends a turn's frames directly from their blocks, and one
  * readv(2) fills large blocks, which `frame-reader.ts` parses. The socket's copies are counted as `ipc-kernel`.
  */
+
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
@@ -18,6 +19,7 @@ import { allocb, freeb, freemsg } from '../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import type { Mblk, UniqueMblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
+import { payloadWatcher } from '../streams/payload.ts'
 import { qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import {
@@ -100,6 +102,7 @@ export class SocketChannel implements Channel {
     this.run = place.run
     this.q = q
     this.user = user
+    payloadWatcher?.carrier(fd)
     this.reader = new IpcFrameReader(runtime.arena, (stream, kind, detail, mp) => {
       this.counters['frames-in']++
       return this.user.frame(stream, kind, detail, mp) && !this.closed

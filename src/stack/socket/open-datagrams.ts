@@ -20,7 +20,7 @@ export function openDatagrams(
   // The driver of an attached program passes the choice to its node; that of the kernel refuses it.
   if (host === undefined) return Stream.open(runtime, udp, { name, options: given })
   const driver = host.installed.get(protocol)?.datagramDriver
-  if (driver !== undefined) return Stream.open(runtime, driver, { name, options })
+  if (driver !== undefined) return Stream.open(runtime, driver, { name, options, isSocket: true })
   throw new StackError('ERR_NOT_FOUND', `this stack has no protocol with sockets named "${protocol}"`, {
     hint: 'give its definition "sockets", and list its file under "modules" of the node',
   })

@@ -22,6 +22,7 @@ import type { Arena } from './mblk/arena.ts'
 import type { Holder, Mblk } from './mblk/mblk.ts'
 import { INSPECT } from './mblk/print.ts'
 import type { AnyQueue } from './module.ts'
+import { makePayloadCounts, type PayloadCounts } from './payload.ts'
 import { fault } from './putnext.ts'
 import { Registry } from './registry.ts'
 import { Scheduler } from './scheduler.ts'
@@ -171,6 +172,8 @@ export class Runtime {
   /** Counters of the STREAMS framework itself, such as `module-faults`. */
   readonly counters: Counters<'module-faults' | 'messages-flushed-by-pop' | 'messages-reclaimed'> =
     plainCounters(COUNTERS)
+  /** Bytes that programs have passed through this stack's sockets. @internal */
+  readonly payload: PayloadCounts = makePayloadCounts()
   /** The drops, delays and failures that no setting asked for. */
   readonly deviations = new Deviations(() => this.wallMs())
   /** Counts drops for {@link deviations}. Not for modules. @internal */

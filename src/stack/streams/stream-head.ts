@@ -11,6 +11,7 @@ import { headFlush } from './flush.ts'
 import { readIoctl } from './ioctl.ts'
 import { freemsg } from './mblk/alloc.ts'
 import { type Mblk, toProgram } from './mblk/mblk.ts'
+import { msgdsize } from './mblk/message.ts'
 import {
   isHighPriority,
   M_CTL,
@@ -23,6 +24,7 @@ import {
   M_SETOPTS,
 } from './mblk/types.ts'
 import type { ModuleInfo } from './module.ts'
+import { countReceived } from './payload.ts'
 import { FLUSHALL, flushq, getq, putq, type Queue, qenable } from './queue.ts'
 
 /** Maximum pending ioctl requests per stream. */
@@ -190,7 +192,9 @@ export function takeQueued(q: Queue<Head>): Mblk | null {
   const mp = getq(q)
   // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
   if (q.first === null) q.wantsReader = true
-  return mp === null ? null : toProgram(mp)
+  if (mp === null) return null
+  countReceived(q.stream, msgdsize(mp))
+  return toProgram(mp)
 }
 
 function readService(q: Queue<Head>): void {

@@ -11,6 +11,7 @@ import { closeModule, openInstance, retire } from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
 import { freemsg } from './mblk/alloc.ts'
 import type { Mblk } from './mblk/mblk.ts'
+import { msgdsize } from './mblk/message.ts'
 import { INSPECT } from './mblk/print.ts'
 import { messageFrom } from './mblk/pullup.ts'
 import { isHighPriority } from './mblk/types.ts'
@@ -23,6 +24,7 @@ import {
   type LowerInfo,
 } from './module.ts'
 import { linkBelow, unlinkBelow } from './multiplexing.ts'
+import { countReceived, countSent, type PayloadCounts, payloadOfNew } from './payload.ts'
 import { insertModule, removeModule } from './plumbing.ts'
 import { putnext } from './putnext.ts'
 import { bcanputnext, canputnext, putbq, type Queue, qenable } from './queue.ts'
@@ -42,6 +44,8 @@ export interface OpenOptions {
   readonly name?: string
   /** Passed to the driver's `open`. */
   readonly options?: unknown
+  /** Whether the stream's data is payload. By default, that of the drivers `tcp` and `udp` is. @internal */
+  readonly isSocket?: boolean
 }
 
 /** The result of {@link Stream.poll}. */
@@ -70,6 +74,8 @@ export class Stream {
   readonly driver: AnyDriver
   /** @internal */
   readonly head = new Head()
+  /** Counts the data that passes the head; null unless the stream is a program's socket. @internal */
+  payload: PayloadCounts | null = null
   /** The read queues of both ends; null while the stream rests. @internal */
   headQueue: Queue<Head> | null = null
   /** @internal */
@@ -120,6 +126,8 @@ export class Stream {
     if (!isDriver(info))
       throw new StackError('ERR_PLUMBING', `${info.name} is a module, not a driver: push it on a stream`)
     const stream = new Stream(runtime, info, options.name ?? null, options.options)
+    if (options.isSocket ?? (info.name === 'tcp' || info.name === 'udp'))
+      stream.payload = payloadOfNew(stream, options.options)
     runtime.streams.add(stream)
     try {
       for (const spec of runtime.registry.autopush(info.name))
@@ -220,6 +228,7 @@ export class Stream {
 
   /** Puts back a message that `getmsg` returned, in front. @param mp - consumed */
   ungetmsg(mp: Mblk): void {
+    countReceived(this, -msgdsize(mp))
     putbq(this.topNow, mp)
   }
 
@@ -237,6 +246,7 @@ export class Stream {
     }
     if (!isHighPriority(mp) && !bcanputnext(this.topNow.other, mp.band)) return false
     if (mp.keeper !== null) this.runtime.supervisor.sent(mp)
+    countSent(this, mp)
     putnext(this.topNow.other, mp)
     return true
   }

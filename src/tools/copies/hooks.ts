@@ -7,7 +7,7 @@ import type { CallCounter } from './call-counter.ts'
 import { ADDON_CALLS } from './copying-calls.ts'
 import type { CountingLibrary } from './library.ts'
 
-/** The counters of a transport that add up to its payload. */
+/** The counters of a transport that add up to its payload, in a program that uses Putnext 0.6.0 or earlier. */
 const PAYLOAD = [
   ['bytes-in', 'received', 1],
   ['bytes-out', 'sent', 1],

@@ -1,7 +1,8 @@
 /** Starts the counting. Node loads this file into each process and worker thread of the program, before its own code. */
+
 import { readFileSync, writeFileSync, writeSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
-import { WATCH_PAYLOAD } from '../../stack/base/counters.ts'
+import { sharedValue } from '../../stack/base/shared-table.ts'
 import { CallCounter } from './call-counter.ts'
 import { copyingCalls } from './copying-calls.ts'
 import { countInAddon, countInWorkers, countWrittenText, watchPayload } from './hooks.ts'
@@ -13,6 +14,10 @@ import {
   requireOption,
   TABLE_VARIABLE,
 } from './library.ts'
+import { PayloadHooks } from './payload-hooks.ts'
+
+/** The hook through which Putnext 0.6.0 and earlier show their payload. It also marks a thread that counts. */
+const WATCH_PAYLOAD = Symbol.for('putnext.watchPayload')
 
 /** A worker may have an environment of its own, so the path comes from the memory map. */
 function openPreloaded(): CountingLibrary {
@@ -46,6 +51,7 @@ function startCounting(): void {
   countWrittenText(counter, shortestBytes)
   countInWorkers(requireOption(__filename))
   Object.defineProperty(globalThis, WATCH_PAYLOAD, { value: watchPayload(library), configurable: true })
+  sharedValue('payloadWatcher', () => new PayloadHooks(library))
   if (isMainThread) library.add(library.rowOf('process'), 0)
   library.resume()
 }

@@ -1,6 +1,8 @@
 /** A profile as text for a terminal. */
+
 import { counted } from '../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../stack/base/text/size.ts'
+import { hasBothEnds, hasSeveralHops, type ProfiledPayload } from './payload.ts'
 import type { CopyProfile, ProfiledPlace } from './profile.ts'
 import type { TrafficChannel } from './table.ts'
 import { unseenLines } from './unseen.ts'
@@ -11,6 +13,10 @@ const SHARE_SHOWN = 0.005
 const BAR_WIDTH = 10
 /** Payload below which the copies of a program's start distort the result. */
 const SMALL_PAYLOAD_BYTES = 50_000_000
+
+/** Traffic of the kernel that shows forwarding: so many times the payload, and so many bytes more. */
+const FORWARDED_TIMES = 3
+const FORWARDED_BYTES = 1_000_000
 
 const CHANNELS: Readonly<Record<TrafficChannel, string>> = {
   network: "the kernel's TCP and UDP sockets",
@@ -30,17 +36,52 @@ function placeText({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: s
   return `${near(file!)}:${line}  ${name}${caller}`
 }
 
-/** What the copies of a profile were divided by, in one line, and then the notes on that number. */
-export function payloadLines({ payload }: CopyProfile): string[] {
-  if (payload === null)
-    return ['No socket carried data. For copies per byte, give the size of the payload with --bytes.']
-  const source = payload.source === 'given' ? 'as given by --bytes' : `seen on ${CHANNELS[payload.source]}`
+function endsNotes(payload: ProfiledPayload, copiedBytes: number): string[] {
+  if (!hasBothEnds(payload)) return []
+  const both =
+    'The command is both ends of a transfer, so the figures include the copies of sender and receiver.'
+  if (!hasSeveralHops(payload)) return [both]
+  const { oneHopBytes } = payload
   return [
-    `The payload is ${decimalBytesText(payload.bytes)}, ${source}.`,
+    both,
+    'It has several servers. If the same bytes pass each, as with a proxy, they count several times, and the figures',
+    `are too low: with --bytes ${oneHopBytes}, each byte was copied ${(copiedBytes / oneHopBytes).toFixed(2)} times in user space.`,
+  ]
+}
+
+/** What the copies of a profile were divided by, in one line, and then the notes on that number. */
+export function payloadLines(profile: CopyProfile): string[] {
+  const { payload, copiedBytes } = profile
+  const forwarding = mostlyForwards(profile)
+    ? ["Most traffic passed devices or tunnels, but no program's socket. Forwarded packets are no payload."]
+    : []
+  if (payload === null)
+    return [
+      'No socket carried data. For copies per byte, give the size of the payload with --bytes.',
+      ...forwarding,
+    ]
+  const [bytes, sent, received] = [payload.bytes, payload.sentBytes, payload.receivedBytes].map(
+    decimalBytesText,
+  )
+  const source =
+    payload.source === 'given'
+      ? 'as given by --bytes'
+      : `seen on ${CHANNELS[payload.source]} (${sent} sent, ${received} received)`
+  return [
+    `The payload is ${bytes}, ${source}.`,
+    ...endsNotes(payload, copiedBytes),
+    ...forwarding,
     ...(payload.bytes < SMALL_PAYLOAD_BYTES
       ? ["With so little payload, the program's start adds much to these figures."]
       : []),
   ]
+}
+
+/** Headers, tunnels and retransmissions do not explain so much traffic beside the payload. */
+function mostlyForwards({ payload, kernel }: CopyProfile): boolean {
+  if (payload?.source === 'given') return false
+  const most = Math.max(0, ...kernel.map(({ bytes }) => bytes))
+  return most > FORWARDED_BYTES + FORWARDED_TIMES * (payload?.bytes ?? 0)
 }
 
 function answer({ payload, copiedBytes, kernel }: CopyProfile): string {

@@ -1,4 +1,5 @@
 /** Adds up the rows of the table to a profile. */
+import { type ProfiledPayload, payloadIn } from './payload.ts'
 import type { CountedRow, RowKey, TrafficChannel } from './table.ts'
 import { type UnseenCopies, unseenIn } from './unseen.ts'
 
@@ -35,7 +36,7 @@ export interface ChannelTraffic extends CopyAmount {
 export interface CopyProfile {
   readonly version: 1
   /** The bytes by which copies are divided, and where that number comes from. */
-  readonly payload: { readonly bytes: number; readonly source: TrafficChannel | 'given' } | null
+  readonly payload: ProfiledPayload | null
   /** Bytes copied in user space: the sum of all places. */
   readonly copiedBytes: number
   readonly perByte: number | null
@@ -64,17 +65,15 @@ interface ProfileSettings {
 const largestFirst = (one: { bytes: number }, other: { bytes: number }): number => other.bytes - one.bytes
 
 export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings): CopyProfile {
-  const traffic = rows
+  const kernel = rows
     .flatMap(({ key, ...amount }) =>
-      key[0] === 'traffic' ? { channel: key[1], direction: key[2], ...amount } : [],
+      key[0] === 'traffic' && key[1] !== 'putnext' && key[1] !== 'hosted'
+        ? { channel: key[1], direction: key[2], ...amount }
+        : [],
     )
     .filter(({ bytes }) => bytes > 0)
     .sort(largestFirst)
-  // The largest, not the sum: a proxy, or a test with both ends, receives the same bytes that it sends.
-  const busiest = traffic.find(({ channel }) => channel !== 'device')
-  const seen = busiest === undefined ? null : { bytes: busiest.bytes, source: busiest.channel }
-  const payload =
-    settings.payloadBytes === undefined ? seen : { bytes: settings.payloadBytes, source: 'given' as const }
+  const payload = payloadIn(rows, settings.payloadBytes)
   const perByte = (bytes: number): number | null => (payload === null ? null : bytes / payload.bytes)
 
   const byOrigin = new Map<string, ProfiledPlace>()
@@ -99,9 +98,7 @@ export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings
     copiedBytes,
     perByte: perByte(copiedBytes),
     places,
-    kernel: traffic.flatMap(one =>
-      one.channel === 'putnext' ? [] : { ...one, perByte: perByte(one.bytes) },
-    ),
+    kernel: kernel.map(one => ({ ...one, perByte: perByte(one.bytes) })),
     shortestBytes: settings.shortestBytes,
     processes: rows.find(({ key }) => key[0] === 'process')?.calls ?? 0,
     uncounted: rows.flatMap(({ key }) => (key[0] === 'uncounted' ? key[1] : [])).sort(),

@@ -22,7 +22,12 @@ export type RowKey =
   /** A call of memcpy, by its return address in an ELF file. */
   | readonly ['native', address: string, path: string]
   | readonly ['unattributed']
-  | readonly ['traffic', channel: TrafficChannel, direction: 'received' | 'sent']
+  | readonly ['traffic', channel: TrafficChannel | SocketGroup, direction: 'received' | 'sent']
+  /** A socket of the kernel that a stack, a driver or a module uses for itself, and the traffic of all such sockets. */
+  | readonly ['carrier', inode: string]
+  | readonly ['carried', channel: TrafficChannel, direction: 'received' | 'sent']
+  /** A server in the counted processes, and the traffic of their clients with a server, in both directions. */
+  | readonly ['serves' | 'calls', group: SocketGroup, server: string]
   | readonly ['process']
   | readonly ['uncounted', program: string]
   /** A use of something whose copies cannot be seen, with its stack trace or its name. */
@@ -34,6 +39,9 @@ export type RowKey =
 export type TrafficChannel = 'network' | 'unix' | 'device' | 'putnext'
 
 export type UnseenKind = 'files' | 'webassembly' | 'shared-memory' | 'addons' | 'http2' | 'programs'
+
+/** The kinds of programs' sockets. `hosted` are Putnext's in an attached process, or on a host without a stack. */
+export type SocketGroup = Exclude<TrafficChannel, 'device'> | 'hosted'
 
 export interface CountedRow {
   readonly key: RowKey

@@ -6,7 +6,6 @@ import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { linkb, messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
-import { putbq } from '../../../stack/streams/queue.ts'
 import { PREFACE } from '../http2/protocol.ts'
 
 /** Number of bytes to inspect. HTTP/2 starts with `PRI`, and no HTTP/1.1 method does. */
@@ -28,10 +27,7 @@ export function detectProtocol(tcp: TcpConnection, onDetected: (speech: Speech |
     if (speech === null) {
       if (mp !== null) freemsg(mp)
       tcp.close()
-    } else {
-      tcp.bytesRead -= messageBytes(mp!)
-      putbq(tcp.stream.topNow, mp!)
-    }
+    } else tcp.unread(mp!)
     onDetected(speech)
   }
   const silence = new Timer(() => settle(null))

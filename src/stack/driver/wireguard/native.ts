@@ -1,8 +1,10 @@
 /** The fast way: the shim encrypts a batch with one call, and moves it with one system call. */
+
 import { assert } from '../../base/assert.ts'
 import { ERRNO, errnoName, orThrow } from '../../host/host-error.ts'
 import { DESC_WORDS, POLL_READABLE, POLL_WRITABLE, type Shim } from '../../host/shim.ts'
 import { openUdp } from '../../host/udp.ts'
+import { payloadWatcher } from '../../streams/payload.ts'
 import {
   type BatchCipher,
   type Carrier,
@@ -78,6 +80,7 @@ export class NativeCarrier implements Carrier {
     this.shim = shim
     this.events = events
     this.fd = fd
+    payloadWatcher?.carrier(fd)
     this.port = shim.udpPort(fd)
     const set = ([level, name]: readonly [number, number], value: number): boolean =>
       shim.packetOption(fd, level, name, value) === 0

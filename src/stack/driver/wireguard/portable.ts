@@ -5,6 +5,7 @@ import { formatAddress, parseAddress } from '../../base/address/address.ts'
 import { putI32le } from '../../base/bytes.ts'
 import { onKernel } from '../../base/on-kernel.ts'
 import { ERRNO, hostError } from '../../host/host-error.ts'
+import { payloadWatcher } from '../../streams/payload.ts'
 import {
   type BatchCipher,
   type Carrier,
@@ -72,6 +73,7 @@ function bind(type: 'udp4' | 'udp6', port: number): Socket | number {
       lookup: (address, _, done) => done(null, address, type === 'udp4' ? 4 : 6),
     }),
   )
+  socket.once('listening', () => payloadWatcher?.carrier(socket))
   let errno = 0
   socket.once('error', (error: NodeJS.ErrnoException) => {
     errno = -(error.errno ?? -ERRNO.EINVAL)

@@ -2,7 +2,7 @@
 
 import { destinationOf, formatAddress, type IpAddress } from '../../base/address/address.ts'
 import { ASKED, declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '../../base/counter-classes.ts'
-import { asPayloadCounters, type Counters } from '../../base/counters.ts'
+import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import {
   IPV4_HEADER_SIZE,
@@ -108,7 +108,7 @@ export class ProtocolCarrier {
     name: string,
     over: ProtocolClaim,
     user: CarrierUser,
-    counters = asPayloadCounters(plainCounters(COUNTERS)),
+    counters = plainCounters(COUNTERS),
   ) {
     this.runtime = runtime
     this.host = protocolHosts.get(runtime)!

@@ -6,7 +6,6 @@
  */
 
 import type { CountersOf } from '../../base/counter-classes.ts'
-import { asPayloadCounters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
 import type { UnaskedDrops } from '../../streams/health/drops.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
@@ -137,7 +136,7 @@ export class Tcp {
     secret: Int32Array,
     settings: Partial<TcpSettings> = {},
   ) {
-    this.counters = asPayloadCounters(drops.counters(TCP_COUNTERS, 'tcp'))
+    this.counters = drops.counters(TCP_COUNTERS, 'tcp')
     this.shortages = drops.counters(TCP_SHORTAGES, 'tcp')
     this.arena = arena
     this.random = random

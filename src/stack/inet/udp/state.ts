@@ -1,7 +1,6 @@
 /** State shared by all endpoints of one stack. */
 
 import type { IpAddress } from '../../base/address/address.ts'
-import { asPayloadCounters } from '../../base/counters.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import type { Runtime } from '../../streams/runtime.ts'
@@ -62,7 +61,7 @@ export class Udp {
   private lastWaiting: UdpState | null = null
 
   constructor(runtime: Runtime, name = 'udp') {
-    this.counters = asPayloadCounters(runtime.drops.counters(UDP_COUNTERS, name))
+    this.counters = runtime.drops.counters(UDP_COUNTERS, name)
     this.runtime = runtime
     this.demux = new Demux(runtime.identity.int32())
   }

@@ -8,7 +8,6 @@ import { FRAME_BLOCK_BYTES } from '../../streams/mblk/arena.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
-import { putbq } from '../../streams/queue.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
 
 /** Length from which a run is worth a call of its own, in bytes. */
@@ -73,9 +72,8 @@ function take(connection: TcpConnection, first: Mblk, before: number, length: nu
     const size = messageBytes(mp)
     if (size <= left) freemsg(mp)
     else {
-      connection.bytesRead -= size - left
       adjmsg(mp, left)
-      putbq(connection.stream.topNow, dropEmptyHead(mp))
+      connection.unread(dropEmptyHead(mp))
     }
     left -= size
   }

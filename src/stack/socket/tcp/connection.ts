@@ -5,6 +5,7 @@
  * All callbacks are called by the run queue, with the connection as `this`, never from within one of the program's
  * calls. Data that a program does not read stays queued and closes the window: that is how it pauses.
  */
+
 import { StackError } from '../../base/errors.ts'
 import { rethrow } from '../../base/rethrow.ts'
 import { checkSent } from '../../checks/calls/sent.ts'
@@ -15,8 +16,9 @@ import { type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../streams/mblk/message.ts'
 import { messageFrom, readMessage } from '../../streams/mblk/pullup.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
+import { countReceived } from '../../streams/payload.ts'
 import { putnext } from '../../streams/putnext.ts'
-import { canputnext, getq, putbq, qenable } from '../../streams/queue.ts'
+import { canputnext, getq, qenable } from '../../streams/queue.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { Stream } from '../../streams/stream.ts'
 import type { Program } from '../../streams/stream-head.ts'
@@ -162,8 +164,16 @@ export class TcpConnection implements Program {
     if (mp === null) return null
     // If the queue is now empty, request a wake-up for the next message: the reader may stop without calling again.
     if (top.first === null) top.wantsReader = true
-    this.bytesRead += messageBytes(mp)
+    const size = messageBytes(mp)
+    this.bytesRead += size
+    countReceived(this.stream, size)
     return toProgram(mp)
+  }
+
+  /** Puts back data that {@link getmsg} returned, in front. @param mp - consumed @internal */
+  unread(mp: Mblk): void {
+    this.bytesRead -= messageBytes(mp)
+    this.stream.ungetmsg(mp)
   }
 
   /**
@@ -181,9 +191,8 @@ export class TcpConnection implements Program {
       done += part
       if (part === size) freemsg(mp)
       else {
-        this.bytesRead -= size - part
         adjmsg(mp, part)
-        putbq(this.stream.topNow, dropEmptyHead(mp))
+        this.unread(dropEmptyHead(mp))
       }
     }
     this.stream.runtime.watcher?.copied(this.stream, done)

@@ -49,7 +49,7 @@ export class TcpListener {
   private constructor(stream: Stream) {
     this.stream = stream
     this.listening = stream.bottom.state as ListeningEnd
-    this.acceptOptions = { options: { accept: this.listening } }
+    this.acceptOptions = { options: { accept: this.listening }, isSocket: stream.payload !== null }
     stream.onReadable = () => this.reportPrimitives()
     stream.onDown = () => this.goesDown()
     stream.hold()

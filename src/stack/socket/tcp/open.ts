@@ -18,7 +18,7 @@ export function openTcp(runtime: Runtime, call: 'connect' | 'listen', given: Tcp
   const host = protocolHosts.get(runtime)
   const driver = transport === 'tcp' ? transport : host?.installed.get(transport)?.driver
   checkPort(runtime, transport, call === 'listen' ? 'served' : 'called', rest.port)
-  if (driver !== undefined) return Stream.open(runtime, driver, { options: { [call]: rest } })
+  if (driver !== undefined) return Stream.open(runtime, driver, { options: { [call]: rest }, isSocket: true })
   // The driver of an attached program passes the choice to its node; that of the kernel refuses it.
   if (host === undefined) return Stream.open(runtime, 'tcp', { options: { [call]: given } })
   throw new StackError('ERR_NOT_FOUND', `${call}: this stack has no transport named "${transport}"`, {

@@ -594,7 +594,7 @@ export class Arena {
     this.freeForeign = dblk
     this.foreignInUse--
     dblk.lender = null
-    if (lender === null) returnToProgram(freeRoutine!, bytes, cookie)
+    if (lender === null) returnToProgram(this, freeRoutine!, bytes, cookie)
     else lender.runFreeRoutine(freeRoutine!, bytes, cookie)
   }
 
@@ -610,12 +610,16 @@ export class Arena {
 }
 
 /** The caller is in the middle of freeing a message, which an exception would leave half freed. */
-function returnToProgram(freeRoutine: FreeRoutine, bytes: Uint8Array, cookie: number): void {
+function returnToProgram(arena: Arena, freeRoutine: FreeRoutine, bytes: Uint8Array, cookie: number): void {
+  // The routine is the program's code, even if a module has freed the message.
+  const { running } = arena
+  arena.running = null
   try {
     freeRoutine(bytes, cookie)
   } catch (error) {
     rethrow(error)
   }
+  arena.running = running
 }
 
 // These rare steps are functions, so that `giveBack` stays short enough for V8 to inline it.

@@ -19,7 +19,10 @@ const PLACES: readonly (readonly [Place, string])[] = [
   ['ipc', 'port'],
   ['ipc-kernel', 'port/kernel'],
 ]
-const WIDTH = 12
+const NAMES = ['moved', 'sent', 'received', ...PLACES.map(([, name]) => name), 'copied/byte']
+const WIDTH = 9
+/** Size of a full packet, by which forwarded packets are compared with the payload. */
+const PACKET_BYTES = 1_500
 /** Number of lines between repeated column headers. */
 const PAGE_LINES = 20
 
@@ -31,8 +34,12 @@ interface CopyLine {
   /** Seconds since the previous line. Null for the first line, which covers the node's whole uptime. */
   readonly seconds: number | null
   readonly movedBytes: number
+  /** Null, like `receivedBytes`, for a node before 0.7.0. */
+  readonly sentBytes: number | null
+  readonly receivedBytes: number | null
+  readonly forwardedPackets: number
   readonly copiedBytes: Readonly<Record<Place, number>>
-  /** Bytes copied per byte moved. Null if no bytes were moved. */
+  /** Bytes copied per byte of payload. Null without a payload, or if the node mostly forwarded packets. */
   readonly perByte: number | null
 }
 
@@ -66,12 +73,18 @@ async function nodeCopies(invocation: Invocation, node: string): Promise<undefin
   const client = nodeClient(invocation, node)
   const count = args.number('count') ?? Number.POSITIVE_INFINITY
   let before: Sample | null = null
+  const noted = new Set<string>()
   for (let line = 0; line < count && !signal.aborted; line++) {
     if (line > 0) await delay(args.number('interval') ?? INTERVAL_MS, undefined, { signal }).catch(() => {})
     if (signal.aborted) return
     const now: Sample = { ...(await client.copies()), at: performance.now() }
     const reported = between(before, now)
-    if (line % PAGE_LINES === 0) out.line(out.style('dim', headText()))
+    const note = noteOn(reported)
+    if (note !== null && !noted.has(note)) {
+      noted.add(note)
+      out.warn(note)
+    }
+    if (line % PAGE_LINES === 0) out.line(out.style('dim', row(NAMES)))
     out.record(reported, lineText(reported))
     before = now
   }
@@ -85,21 +98,36 @@ function between(before: Sample | null, now: Sample): CopyLine {
     Place,
     number
   >
-  const movedBytes = now.movedBytes - (before?.movedBytes ?? 0)
+  const added = (name: Exclude<keyof CopyTotals, 'copies'>): number | null =>
+    now[name] === undefined ? null : now[name] - (before?.[name] ?? 0)
+  const [sentBytes, receivedBytes] = [added('sentBytes'), added('receivedBytes')]
+  const forwardedPackets = added('forwardedPackets') ?? 0
+  // As in the profiler, a byte that is received and sent on counts once.
+  const payload = Math.max(sentBytes ?? 0, receivedBytes ?? 0)
   const all = Object.values(copiedBytes).reduce((sum, bytes) => sum + bytes, 0)
   return {
     seconds: before === null ? null : (now.at - before.at) / 1_000,
-    movedBytes,
+    movedBytes: added('movedBytes')!,
+    sentBytes,
+    receivedBytes,
+    forwardedPackets,
     copiedBytes,
-    perByte: movedBytes > 0 ? all / movedBytes : null,
+    perByte: payload > forwardedPackets * PACKET_BYTES ? all / payload : null,
   }
 }
 
-const row = (cells: readonly string[]): string => cells.map(cell => cell.padStart(WIDTH)).join('')
+function noteOn({ sentBytes, forwardedPackets, perByte }: CopyLine): string | null {
+  if (sentBytes === null) return 'the node runs an older Putnext, which does not tell its payload'
+  if (forwardedPackets === 0) return null
+  const effect = perByte === null ? 'there is no figure per byte' : 'their copies raise the figure per byte'
+  return `the node forwards packets, which are no payload of its programs, so ${effect}`
+}
 
-const headText = (): string => row(['moved', ...PLACES.map(([, name]) => name), 'copied/byte'])
+const row = (cells: readonly string[]): string =>
+  cells.map((cell, at) => ` ${cell.padStart(Math.max(WIDTH, NAMES[at]!.length + 1))}`).join('')
 
-function lineText({ movedBytes, copiedBytes, perByte }: CopyLine): string {
-  const cells = PLACES.map(([place]) => decimalBytesText(copiedBytes[place]))
-  return row([decimalBytesText(movedBytes), ...cells, perByte === null ? '-' : perByte.toFixed(3)])
+function lineText({ movedBytes, sentBytes, receivedBytes, copiedBytes, perByte }: CopyLine): string {
+  const amounts = [movedBytes, sentBytes, receivedBytes, ...PLACES.map(([place]) => copiedBytes[place])]
+  const cells = amounts.map(bytes => (bytes === null ? '-' : decimalBytesText(bytes)))
+  return row([...cells, perByte === null ? '-' : perByte.toFixed(3)])
 }

@@ -1,4 +1,5 @@
 /** `putnext copies -- COMMAND`: runs a program under the copy profiler. */
+
 import { writeFileSync } from 'node:fs'
 import { parseBytes } from '../../../stack/base/text/size.ts'
 import { writeError } from '../../../stack/host/file/write-error.ts'
@@ -6,6 +7,7 @@ import { GuestStartError } from '../../../stack/host/guest/errors.ts'
 import { runInForeground } from '../../../stack/host/guest/foreground.ts'
 import { wasHangupIgnored } from '../../../stack/host/guest/inherited.ts'
 import { exitLike, type GuestExit } from '../../../stack/host/guest/program.ts'
+import { hasSeveralHops } from '../../copies/payload.ts'
 import type { CopyProfile } from '../../copies/profile.ts'
 import { profileText } from '../../copies/profile-text.ts'
 import { CopyProfiler } from '../../copies/profiler.ts'
@@ -82,14 +84,15 @@ function save(file: string | undefined, text: string): void {
 }
 
 /** A count that may be too low does not pass. */
-function checkLimit({ perByte, uncounted }: CopyProfile, limit: number | undefined): ErrorDocument | null {
+function checkLimit(profile: CopyProfile, limit: number | undefined): ErrorDocument | null {
+  const { payload, copiedBytes, perByte, uncounted } = profile
   if (limit === undefined) return null
   const failure = (message: string, hint: string): ErrorDocument => ({
     code: 'ERR_CHECK_FAILED',
     message,
     hint,
   })
-  if (perByte === null)
+  if (payload === null || perByte === null)
     return failure(
       'the limit cannot be checked: no socket carried data',
       'give the size of the payload with --bytes',
@@ -98,6 +101,11 @@ function checkLimit({ perByte, uncounted }: CopyProfile, limit: number | undefin
     return failure(
       `the limit cannot be checked: ${uncounted[0]} was not counted`,
       'start it as the same user, with env: { ...process.env }',
+    )
+  if (perByte <= limit && hasSeveralHops(payload) && copiedBytes / payload.oneHopBytes > limit)
+    return failure(
+      'the limit cannot be checked: the command calls several servers of its own, so a byte may have counted twice',
+      `add --bytes ${payload.oneHopBytes} if the same bytes pass each server, or else --bytes ${payload.bytes}`,
     )
   if (perByte <= limit) return null
   return failure(

@@ -9,7 +9,7 @@ import { dupmsg, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead, messageBytes } from '../../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../../stack/streams/mblk/pullup.ts'
-import { putbq, qenable } from '../../../../stack/streams/queue.ts'
+import { qenable } from '../../../../stack/streams/queue.ts'
 
 /** Largest head in bytes, including its empty line. */
 export const HEAD_BYTES_MAX = 32 * 1024
@@ -99,8 +99,7 @@ export class Inlet {
   private putBack(mp: Mblk, size: number, taken: number): void {
     if (taken === size) return freemsg(mp)
     adjmsg(mp, taken)
-    this.tcp.bytesRead -= size - taken
-    putbq(this.tcp.stream.topNow, dropEmptyHead(mp))
+    this.tcp.unread(dropEmptyHead(mp))
   }
 
   /** Discards all received data. */
