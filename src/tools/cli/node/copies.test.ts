@@ -11,7 +11,7 @@ import { Node } from '../../../node/node.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { createSocket } from '../../../stack/socket/index.ts'
 
-it('a datagram that comes back: what was copied, where, and for each byte moved', async () => {
+it('a datagram that comes back: what was copied, where, and for each byte of payload', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'putnext-copies-'))
   const config = checkNodeConfig({ version: 1, name: 'n1', arena: { size: '4MiB' }, services: ['echo'] })
   const node = await Node.start(config, { shim: null })
@@ -31,7 +31,13 @@ it('a datagram that comes back: what was copied, where, and for each byte moved'
     expect(copied).toBeGreaterThanOrEqual(2_000)
     expect(second).toMatchObject({ movedBytes: 0, perByte: null })
     const { stdout } = await run('copies n1 --count 1')
-    expect(stdout).toMatch(/^ +moved .* link +port .*copied\/byte\n +4\.0 kB .* 2\.\d kB .* 0\.5\d\d\n$/)
+    expect(stdout).toMatch(
+      /^ +moved .* link +port .*copied\/byte\n +4\.0 kB( +2\.0 kB){2} .* 2\.\d kB .* 1\.\d{3}\n$/,
+    )
+    node.counters = () => ({ ip: { 'packets-forwarded': 10 } })
+    const router = await run('copies n1 --count 1')
+    expect(router.stdout).toMatch(/ -\n$/)
+    expect(router.stderr).toContain('forwards packets')
     socket.close()
   } finally {
     await port.close()

@@ -374,14 +374,15 @@ const copies: CommandSpec = {
     "With a NODE, shows that node's own counters. " +
     'The first line shows the totals since the node started. Each later line covers the time since ' +
     'the previous line. The columns are:\n\n' +
-    '- moved: payload bytes that TCP and UDP accepted from programs or delivered to programs.\n' +
+    '- moved: the sum of the next two columns.\n' +
+    '- sent, received: bytes that programs passed through their sockets. The larger number is the payload.\n' +
     '- stack: bytes copied inside the stack, also by calls such as copymsg in your own modules.\n' +
     '- edge: bytes copied between the stack and a program.\n' +
     '- kernel: bytes that the kernel copied when the node read from or wrote to the device.\n' +
     '- link: bytes copied into the memory that a lab link shares with the next node.\n' +
     '- port: bytes that Putnext copied between the node and programs in other processes.\n' +
     '- port/kernel: bytes that the kernel copied in the Unix sockets to those programs.\n' +
-    '- copied/byte: the total number of bytes copied, divided by the number of bytes moved.',
+    '- copied/byte: the total number of bytes copied, divided by the payload.',
   arguments: [{ ...NODE, optional: true }],
   passThrough: 'COMMAND...',
   isPassThroughAlone: true,

@@ -1,0 +1,80 @@
+// Sends 200,000 bytes and a reply of 1,000 through three nested tunnels, whose driver opens its own sockets.
+import { createSocket as createKernelSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
+import { createSocket } from 'putnext/dgram'
+import { defineDriver } from 'putnext/driver'
+import { connect, createServer } from 'putnext/net'
+import { checkNodeConfig, Node } from 'putnext/node'
+
+const PORT = 4000
+const shared = (globalThis.tunnelled ??= { nodes: [], kernelPorts: [] })
+
+/** Each opens a socket, calls `deliver` with the packets that arrive, and returns a function that sends one. */
+const CARRIERS = {
+  kernel(end, deliver) {
+    const socket = createKernelSocket('udp4').on('message', deliver)
+    socket.bind(0, '127.0.0.1', () => (shared.kernelPorts[end] = socket.address().port))
+    return packet => socket.send(packet, shared.kernelPorts[1 - end], '127.0.0.1')
+  },
+  udp(end, deliver, { runtime }) {
+    const socket = createSocket({ runtime }, 'udp4').on('message', deliver).bind(PORT)
+    return packet => socket.send(packet, PORT, `10.1.0.${2 - end}`)
+  },
+  // Opens its sockets outside the driver's hooks.
+  tcp(end, deliver) {
+    let socket
+    const use = opened => {
+      let unread = Buffer.alloc(0)
+      socket = opened.setNoDelay().on('data', chunk => {
+        unread = Buffer.concat([unread, chunk])
+        for (let size; unread.length >= 4 && unread.length >= (size = unread.readUInt16BE(2)); ) {
+          deliver(unread.subarray(0, size))
+          unread = unread.subarray(size)
+        }
+      })
+    }
+    shared.ready.then(() =>
+      end === 0
+        ? use(connect(shared.nodes[0], PORT, '10.2.0.2'))
+        : createServer(shared.nodes[1], use).listen(PORT),
+    )
+    return packet => socket?.write(packet)
+  },
+}
+
+export default defineDriver({
+  name: 'carried',
+  mtu: 1400,
+  settings: options => options.value('over'),
+  open: (link, [carrier, end]) =>
+    CARRIERS[carrier](
+      end,
+      link.callback(packet => link.deliver(packet)),
+      link,
+    ),
+  send: (mp, send, link) => void send(link.takeBytes(mp)),
+})
+
+async function main() {
+  let begin
+  shared.ready = new Promise(resolve => (begin = resolve))
+  for (const end of [0, 1]) {
+    // Each tunnel runs inside the one before it.
+    const links = Object.keys(CARRIERS).map((carrier, at) => ({
+      name: carrier,
+      driver: { [fileURLToPath(import.meta.url)]: { over: [carrier, end] } },
+      addresses: [`10.${at + 1}.0.${end + 1}/24`],
+      eager: true,
+    }))
+    const config = { version: 1, name: `n${end}`, control: false, links }
+    shared.nodes.push(await Node.start(checkNodeConfig(config)))
+  }
+  begin()
+  const answer = socket => socket.resume().on('end', () => socket.end(Buffer.alloc(1_000)))
+  await once(createServer(shared.nodes[1], { allowHalfOpen: true }, answer).listen(7), 'listening')
+  await once(connect(shared.nodes[0], 7, '10.3.0.2').end(Buffer.alloc(200_000)).resume(), 'end')
+  process.exit()
+}
+
+if (shared.ready === undefined) main()
