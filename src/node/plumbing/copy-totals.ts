@@ -1,6 +1,7 @@
 /** Bytes that a node has copied, and the payload of its programs. Their ratio shows the cost of copying. */
+
+import type { PayloadCounts } from '../../stack/base/payload.ts'
 import type { CopyCounts } from '../../stack/streams/mblk/copy.ts'
-import type { PayloadCounts } from '../../stack/streams/payload.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { PartCounters } from '../network/network.ts'
 

@@ -4,13 +4,13 @@
  */
 
 import { isPromise } from '../base/is-promise.ts'
+import { payloadWatcher } from '../base/payload.ts'
 import { rethrow } from '../base/rethrow.ts'
 import { hasBuiltInCode } from '../streams/built-in.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
 import type { BlockKeeper, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
-import { payloadWatcher } from '../streams/payload.ts'
 import { Account } from './account.ts'
 import { InstanceRecord } from './instance.ts'
 import type { KindName } from './kinds.ts'

@@ -3,6 +3,7 @@
  * readv(2) fills large blocks, which `frame-reader.ts` parses. The socket's copies are counted as `ipc-kernel`.
  */
 
+import { payloadWatcher } from '../base/payload.ts'
 import { after, milliseconds } from '../base/time.ts'
 import type { Timer } from '../base/timers.ts'
 import { ERRNO, errnoName } from '../host/host-error.ts'
@@ -19,7 +20,6 @@ import { allocb, freeb, freemsg } from '../streams/mblk/alloc.ts'
 import { FRAME_BLOCK_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
 import type { Mblk, UniqueMblk } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
-import { payloadWatcher } from '../streams/payload.ts'
 import { qenable } from '../streams/queue.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import {

@@ -6,6 +6,7 @@
 
 import { StackError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
+import type { PayloadCounts } from '../base/payload.ts'
 import { callGuarded } from '../base/rethrow.ts'
 import { closeModule, openInstance, retire } from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
@@ -24,7 +25,7 @@ import {
   type LowerInfo,
 } from './module.ts'
 import { linkBelow, unlinkBelow } from './multiplexing.ts'
-import { countReceived, countSent, type PayloadCounts, payloadOfNew } from './payload.ts'
+import { countReceived, countSent, payloadOfNew } from './payload.ts'
 import { insertModule, removeModule } from './plumbing.ts'
 import { putnext } from './putnext.ts'
 import { bcanputnext, canputnext, putbq, type Queue, qenable } from './queue.ts'

@@ -2,10 +2,7 @@
 import { Socket as DatagramSocket } from 'node:dgram'
 import { fstatSync } from 'node:fs'
 import { Socket } from 'node:net'
-import type { PayloadCounts, PayloadWatcher } from '../../stack/streams/payload.ts'
-import type { Stream } from '../../stack/streams/stream.ts'
-import { protocolHosts } from '../../stack/transport/custom.ts'
-import type { ConnectionEnd } from '../../stack/transport/ends.ts'
+import type { PayloadCounts, PayloadWatcher, WatchedSocket } from '../../stack/base/payload.ts'
 import type { CountingLibrary } from './library.ts'
 
 /** Number of servers that a thread tells apart. Each takes a row of the table. */
@@ -35,17 +32,18 @@ export class PayloadHooks implements PayloadWatcher {
     this.library = library
   }
 
-  socket(stream: Stream, options: unknown, totals: PayloadCounts): PayloadCounts {
+  socket({ isHosted, options, state }: WatchedSocket, totals: PayloadCounts): PayloadCounts {
     // The node of an attached program counts the same bytes, and so does the kernel for a host on its sockets.
-    const group = protocolHosts.has(stream.runtime) ? 'putnext' : 'hosted'
+    const group = isHosted ? 'hosted' : 'putnext'
     const { connect, accept } = (options ?? {}) as { connect?: unknown; accept?: unknown }
     let hop: number | null | undefined
     const findHop = (): number | null => {
-      const { local, remote } = stream.driverState as Partial<ConnectionEnd>
-      const server = connect === undefined ? accept && local : remote
-      if (!server || this.rows.size >= SERVERS_MAX) return null
-      const { address, port } = server as ConnectionEnd['local']
-      return this.rowOf(`${connect === undefined ? 'serves' : 'calls'}\n${group}\n${address} ${port}`)
+      const { local, remote } = state as Partial<
+        Record<'local' | 'remote', { address: string; port: number }>
+      >
+      if (!(connect || accept) || this.rows.size >= SERVERS_MAX) return null
+      const [kind, server] = connect ? ['calls', remote] : ['serves', local]
+      return this.rowOf(`${kind}\n${group}\n${server?.address} ${server?.port}`)
     }
     const counter = (direction: 'sent' | 'received'): PropertyDescriptor => {
       const row = this.rowOf(`traffic\n${group}\n${direction}`)

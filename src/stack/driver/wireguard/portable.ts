@@ -4,8 +4,8 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { formatAddress, parseAddress } from '../../base/address/address.ts'
 import { putI32le } from '../../base/bytes.ts'
 import { onKernel } from '../../base/on-kernel.ts'
+import { payloadWatcher } from '../../base/payload.ts'
 import { ERRNO, hostError } from '../../host/host-error.ts'
-import { payloadWatcher } from '../../streams/payload.ts'
 import {
   type BatchCipher,
   type Carrier,
