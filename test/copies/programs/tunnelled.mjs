@@ -8,9 +8,13 @@ import { connect, createServer } from 'putnext/net'
 import { checkNodeConfig, Node } from 'putnext/node'
 
 const PORT = 4000
-const shared = (globalThis.tunnelled ??= { nodes: [], kernelPorts: [] })
+/** The nodes load this file again, as their driver. @type {{ nodes: any[], kernelPorts: number[], ready?: Promise<unknown> }} */
+const shared = /** @type {any} */ ((globalThis).tunnelled ??= { nodes: [], kernelPorts: [] })
 
-/** Each opens a socket, calls `deliver` with the packets that arrive, and returns a function that sends one. */
+/**
+ * Each opens a socket, calls `deliver` with the packets that arrive, and returns a function that sends one.
+ * @type {Record<string, (end: number, deliver: (packet: Buffer) => void, link: any) => (packet: Uint8Array) => unknown>}
+ */
 const CARRIERS = {
   kernel(end, deliver) {
     const socket = createKernelSocket('udp4').on('message', deliver)
@@ -23,18 +27,20 @@ const CARRIERS = {
   },
   // Opens its sockets outside the driver's hooks.
   tcp(end, deliver) {
+    /** @type {import('node:net').Socket | undefined} */
     let socket
+    /** @param {any} opened */
     const use = opened => {
       let unread = Buffer.alloc(0)
-      socket = opened.setNoDelay().on('data', chunk => {
+      socket = opened.setNoDelay().on('data', (/** @type {Buffer} */ chunk) => {
         unread = Buffer.concat([unread, chunk])
-        for (let size; unread.length >= 4 && unread.length >= (size = unread.readUInt16BE(2)); ) {
+        for (let size = 0; unread.length >= 4 && unread.length >= (size = unread.readUInt16BE(2)); ) {
           deliver(unread.subarray(0, size))
           unread = unread.subarray(size)
         }
       })
     }
-    shared.ready.then(() =>
+    shared.ready?.then(() =>
       end === 0
         ? use(connect(shared.nodes[0], PORT, '10.2.0.2'))
         : createServer(shared.nodes[1], use).listen(PORT),
@@ -46,7 +52,7 @@ const CARRIERS = {
 export default defineDriver({
   name: 'carried',
   mtu: 1400,
-  settings: options => options.value('over'),
+  settings: options => /** @type {[string, number]} */ (options.value('over')),
   open: (link, [carrier, end]) =>
     CARRIERS[carrier](
       end,
@@ -57,8 +63,8 @@ export default defineDriver({
 })
 
 async function main() {
-  let begin
-  shared.ready = new Promise(resolve => (begin = resolve))
+  let begin = () => {}
+  shared.ready = new Promise(resolve => (begin = () => resolve(null)))
   for (const end of [0, 1]) {
     // Each tunnel runs inside the one before it.
     const links = Object.keys(CARRIERS).map((carrier, at) => ({
@@ -71,6 +77,7 @@ async function main() {
     shared.nodes.push(await Node.start(checkNodeConfig(config)))
   }
   begin()
+  /** @param {any} socket */
   const answer = socket => socket.resume().on('end', () => socket.end(Buffer.alloc(1_000)))
   await once(createServer(shared.nodes[1], { allowHalfOpen: true }, answer).listen(7), 'listening')
   await once(connect(shared.nodes[0], 7, '10.3.0.2').end(Buffer.alloc(200_000)).resume(), 'end')
