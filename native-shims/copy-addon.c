@@ -1,7 +1,9 @@
 /* The library's calls for JavaScript. src/tools/copies/library.ts describes them. */
 #include "copy-count.h"
 
+#include <errno.h>
 #include <node_api.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define TEXT_BYTES 8192
@@ -35,6 +37,7 @@ static napi_value call_start(napi_env env, napi_callback_info info) {
   if (table == NULL) return number(env, 0);
   if (!is_counting) add_kernel_rows();
   is_counting = true;
+  remember_copies();
   return number(env, table->shortest_bytes);
 }
 
@@ -64,6 +67,25 @@ static napi_value call_add(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
+static napi_value call_take_back(napi_env env, napi_callback_info info) {
+  int64_t bytes;
+  bool is_taken = napi_get_value_int64(env, argument(env, info, 0), &bytes) == napi_ok && take_back(bytes);
+  return number(env, is_taken ? bytes : 0);
+}
+
+static napi_value call_forget(napi_env env, napi_callback_info info) {
+  (void)env, (void)info;
+  forget_copies();
+  return NULL;
+}
+
+/* Without Node-API, this process is not Node.js. */
+void note_if_other_program(void) {
+  char key[512];
+  snprintf(key, sizeof key, "unseen\nprograms\n%s", program_invocation_short_name);
+  if (napi_create_int64 == NULL) add_to_row(row_of(key), 0);
+}
+
 static napi_value call_demangle(napi_env env, napi_callback_info info) {
   char symbol[TEXT_BYTES];
   char *name = __cxa_demangle && text_argument(env, info, symbol) ? __cxa_demangle(symbol, NULL, NULL, NULL) : NULL;
@@ -78,6 +100,7 @@ EXPORT napi_value napi_register_module_v1(napi_env env, napi_value exports) {
       {.utf8name = "start", .method = call_start},   {.utf8name = "divert", .method = call_divert},
       {.utf8name = "resume", .method = call_resume}, {.utf8name = "rowOf", .method = call_row_of},
       {.utf8name = "add", .method = call_add},       {.utf8name = "demangle", .method = call_demangle},
+      {.utf8name = "forget", .method = call_forget}, {.utf8name = "takeBack", .method = call_take_back},
   };
   return napi_define_properties(env, exports, sizeof methods / sizeof *methods, methods) == napi_ok ? exports : NULL;
 }

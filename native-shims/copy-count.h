@@ -46,6 +46,12 @@ extern _Atomic bool is_counting;
 /* While this is not negative, the thread's copies are added to it, and not to the table. */
 extern PER_THREAD int64_t diverted_bytes;
 
+/* Makes this thread remember its latest copies, so that JavaScript can give them a line afterwards. */
+void remember_copies(void);
+/* Removes the latest remembered copy of exactly this length from its row. Returns false if there is none. */
+bool take_back(int64_t bytes);
+void forget_copies(void);
+
 /* Finds or adds the row of a key. */
 uint32_t row_of(const char *key);
 /* Returns 0 if the key has no row. */
@@ -53,5 +59,6 @@ uint32_t find_row(const char *key);
 void add_to_row(uint32_t row, int64_t bytes);
 /* Adds the rows of the kernel's copies, which must not be lost in a full table. */
 void add_kernel_rows(void);
+void note_if_other_program(void);
 
 #endif

@@ -33,8 +33,10 @@ union name {
 static const char *const channels[] = {"network", "unix", "device"};
 /* All traffic, and the part of it on sockets that Putnext has marked as carriers. */
 static uint32_t rows[OTHER][2], carried_rows[OTHER][2];
+static uint32_t files_row;
 
 void add_kernel_rows(void) {
+  files_row = row_of("unseen\nfiles");
   for (int i = 0; i < OTHER * 2; i++) {
     char key[KEY_BYTES];
     const char *direction = i % 2 == SENT ? "sent" : "received";
@@ -151,6 +153,9 @@ static ssize_t counted(int fd, enum direction direction, ssize_t bytes, const vo
     if (is_carrier(inode)) add_to_row(carried_rows[channel][direction], bytes);
     else count_call(fd, direction, bytes, peer);
   }
+  if (channel == OTHER && bytes >= table->shortest_bytes) add_to_row(files_row, bytes);
+  /* Older copies cannot be of the data that has just arrived. */
+  if (direction == RECEIVED) forget_copies();
   errno = before;
   return bytes;
 }
@@ -171,6 +176,10 @@ COUNTED(RECEIVED, recv, (int fd, void *to, size_t size, int flags), to, size, fl
 COUNTED(RECEIVED, recvmsg, (int fd, struct msghdr *to, int flags), to, flags)
 COUNTED(RECEIVED, recvfrom, (int fd, void *to, size_t size, int flags, __SOCKADDR_ARG peer, socklen_t *length), to,
         size, flags, peer, length)
+COUNTED(RECEIVED, pread64, (int fd, void *to, size_t size, off64_t at), to, size, at)
+COUNTED(RECEIVED, preadv64, (int fd, const struct iovec *to, int count, off64_t at), to, count, at)
+COUNTED(SENT, pwrite64, (int fd, const void *from, size_t size, off64_t at), from, size, at)
+COUNTED(SENT, pwritev64, (int fd, const struct iovec *from, int count, off64_t at), from, count, at)
 COUNTED(SENT, write, (int fd, const void *from, size_t size), from, size)
 COUNTED(SENT, writev, (int fd, const struct iovec *from, int count), from, count)
 COUNTED(SENT, send, (int fd, const void *from, size_t size, int flags), from, size, flags)

@@ -5,9 +5,11 @@
 #include <limits.h>
 #include <link.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define CALLER_COUNT 8191
+#define RECENT_MAX 1024
 #define ROW_BITS 14
 _Static_assert(ROW_COUNT == 1 << ROW_BITS, "a row must fit beside an address");
 
@@ -15,6 +17,9 @@ PER_THREAD int64_t diverted_bytes = -1;
 
 /* A cache. One word holds a caller's address and its row, so that threads need no lock. */
 static _Atomic uint64_t callers[CALLER_COUNT];
+/* A ring of the thread's latest copies. One word holds a copy's length and its row. */
+static PER_THREAD uint64_t *recent;
+static PER_THREAD uint64_t recent_count;
 static char program_path[PATH_MAX];
 static __typeof__(memmove) *real_move;
 
@@ -49,6 +54,25 @@ static __attribute__((noinline)) void count_for(uintptr_t caller, size_t bytes) 
     callers[caller % CALLER_COUNT] = known = (uint64_t)caller << ROW_BITS | row_of(search.key);
   }
   add_to_row(known % ROW_COUNT, bytes);
+  if (recent != NULL) recent[recent_count++ % RECENT_MAX] = (uint64_t)bytes << ROW_BITS | known % ROW_COUNT;
+}
+
+void remember_copies(void) {
+  if (recent == NULL) recent = calloc(RECENT_MAX, sizeof *recent);
+}
+
+void forget_copies(void) { recent_count = 0; }
+
+bool take_back(int64_t bytes) {
+  for (uint64_t age = 1; age <= recent_count && age <= RECENT_MAX; age++) {
+    uint64_t *copy = recent + (recent_count - age) % RECENT_MAX;
+    if (bytes <= 0 || *copy >> ROW_BITS != (uint64_t)bytes) continue;
+    table->rows[*copy % ROW_COUNT].bytes -= bytes;
+    table->rows[*copy % ROW_COUNT].calls--;
+    *copy = 0;
+    return true;
+  }
+  return false;
 }
 
 /* Constructors of other libraries run before ours. The volatile keeps the compiler from calling memmove here. */

@@ -75,6 +75,7 @@ __attribute__((constructor)) static void map_table(void) {
     table = memory;
     snprintf(table_entry, sizeof table_entry, TABLE_VARIABLE "=%s", getenv(TABLE_VARIABLE));
     restore_option();
+    note_if_other_program();
   }
   errno = before;
 }

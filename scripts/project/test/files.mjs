@@ -57,7 +57,8 @@ export const INTERNALS = [
   // putnext/simulate
   'src/lab/simulate/',
   'test/simulate/',
-  // The profiler names Node's functions
+  // The profiler names and replaces Node's functions
+  'test/copies/lines.',
   'test/copies/profiler.',
 ]
 

@@ -1,13 +1,39 @@
 /** Counts calls of JavaScript that copy, by their stack trace. Runs in each thread of the program. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { runInNewContext } from 'node:vm'
 import { type CopySize, runsProgramCode } from './copying-calls.ts'
 import type { CountingLibrary } from './library.ts'
+import { type AnyFunction, disguised } from './replace.ts'
+import type { UnseenKind } from './table.ts'
 
 const FRAME_COUNT = 16
+/** The parts of Node that work for an earlier caller. Other code may inherit that caller's context by chance. */
+const WORKS_LATER = /node:internal\/(deps\/undici|fs\/read)/
 /** Number of traces whose row a thread remembers. */
 const TRACES_MAX = 20_000
 
-type AnyFunction = (...args: unknown[]) => unknown
+/** A place in the program, for which Node copies later. */
+export interface Caller {
+  readonly trace: string
+  /** The rows of the calls that were counted for it. */
+  readonly rows: Map<string, number>
+}
+
+const callerOf = (trace: string): Caller => ({ trace, rows: new Map() })
+
+function joinedCallers(here: Caller, earlier: Caller): Caller {
+  if (!WORKS_LATER.test(here.trace)) return here
+  const lines = `${here.trace}\n${earlier.trace}`.split('\n').filter(line => !line.includes(__filename))
+  return callerOf(lines.slice(0, 2 * FRAME_COUNT).join('\n'))
+}
+
+function remembered<Key, Value>(known: Map<Key, Value>, key: Key, compute: () => Value): Value {
+  if (!known.has(key)) {
+    if (known.size === TRACES_MAX) known.clear()
+    known.set(key, compute())
+  }
+  return known.get(key)!
+}
 
 /** The `Error` of another context gives a cheap identity of a trace, whatever the program does to its own. */
 const TRACE_IDENTITY = `
@@ -37,10 +63,13 @@ function printedTrace(below: AnyFunction): string {
 }
 
 export class CallCounter {
+  /** The caller on whose behalf Node is working. Its frames continue the traces of that work. */
+  readonly callers = new AsyncLocalStorage<Caller | undefined>()
   private readonly native: CountingLibrary
   private readonly shortestBytes: number
   private readonly identify: (below: AnyFunction) => string = runInNewContext(TRACE_IDENTITY)
-  private readonly rows = new Map<string, number>()
+  private readonly joined = new WeakMap<Caller, Map<Caller, Caller>>()
+  private readonly traces = new Map<string, Caller>()
   /** A counted call is running. The calls that it makes belong to it. */
   private isInCall = false
 
@@ -52,7 +81,44 @@ export class CallCounter {
   /** Replaces methods of an object by ones that count. */
   wrap(owner: object, label: string, methods: Readonly<Record<string, CopySize>>): void {
     for (const [name, size] of Object.entries(methods))
-      Reflect.set(owner, name, this.counting(Reflect.get(owner, name), label + name, size))
+      if (name in owner) Reflect.set(owner, name, this.counting(Reflect.get(owner, name), label + name, size))
+  }
+
+  /** @returns the place that is running now */
+  caller(): Caller {
+    return this.uncounted(() => this.callerBelow(this.uncounted as AnyFunction))
+  }
+
+  /**
+   * Gives a caller the copy of `bytes` that native code has just made.
+   * @returns false if there was no such copy
+   */
+  claim(caller: Caller, call: string, bytes: number): boolean {
+    if (!(bytes >= this.shortestBytes) || this.native.takeBack(bytes) === 0) return false
+    this.uncounted(() => this.native.add(this.rowOf('script', call, caller), bytes))
+    return true
+  }
+
+  /** No later {@link claim} gets a copy that was made before now. */
+  forgetRecent(): void {
+    this.native.forget()
+  }
+
+  noteUnseen(kind: UnseenKind, ...details: string[]): void {
+    this.uncounted(() => this.native.add(this.native.rowOf(['unseen', kind, ...details].join('\n')), 0))
+  }
+
+  /** Leaves out the copies of the counting itself. */
+  private uncounted<Result>(action: () => Result): Result {
+    if (this.isInCall) return action()
+    this.isInCall = true
+    this.native.divert()
+    try {
+      return action()
+    } finally {
+      this.isInCall = false
+      this.native.resume()
+    }
   }
 
   private counting(original: AnyFunction, call: string, size: CopySize): AnyFunction {
@@ -69,28 +135,31 @@ export class CallCounter {
         // The copies of the counting itself are left out.
         native.divert()
         const bytes = Math.max(0, size(result, this, args) ?? seen)
-        if (bytes >= shortestBytes) native.add(counter.rowOf(call, counted), bytes)
-        if (seen > bytes) native.add(withinRow, seen - bytes)
+        const caller = bytes >= shortestBytes ? counter.callerBelow(counted) : null
+        if (caller !== null) native.add(counter.rowOf('script', call, caller), bytes)
+        // A small rest is not worth a line of its own.
+        const hasLine = caller !== null && seen > 1.5 * bytes
+        if (seen > bytes)
+          native.add(hasLine ? counter.rowOf('within', call, caller) : withinRow, seen - bytes)
         return result
       } finally {
         counter.isInCall = false
         native.resume()
       }
     }
-    return Object.defineProperties(counted, {
-      name: { value: original.name },
-      length: { value: original.length },
-    })
+    return disguised(counted, original)
   }
 
-  private rowOf(call: string, below: AnyFunction): number {
-    const identity = call + this.identify(below)
-    let row = this.rows.get(identity)
-    if (row === undefined) {
-      if (this.rows.size === TRACES_MAX) this.rows.clear()
-      row = this.native.rowOf(`script\n${call}\n${printedTrace(below)}`)
-      this.rows.set(identity, row)
-    }
-    return row
+  private callerBelow(below: AnyFunction): Caller {
+    const here = remembered(this.traces, this.identify(below), () => callerOf(printedTrace(below)))
+    const earlier = this.callers.getStore()
+    if (earlier === undefined) return here
+    const joined = this.joined.get(earlier) ?? new Map<Caller, Caller>()
+    this.joined.set(earlier, joined)
+    return remembered(joined, here, () => joinedCallers(here, earlier))
+  }
+
+  private rowOf(kind: 'script' | 'within', call: string, caller: Caller): number {
+    return remembered(caller.rows, kind + call, () => this.native.rowOf(`${kind}\n${call}\n${caller.trace}`))
   }
 }

@@ -1,6 +1,10 @@
 /** The calls of JavaScript that copy, with the bytes that each was asked to copy. */
+import crypto from 'node:crypto'
 import { StringDecoder } from 'node:string_decoder'
 import { isAnyArrayBuffer } from 'node:util/types'
+import v8 from 'node:v8'
+import threads from 'node:worker_threads'
+import zlib from 'node:zlib'
 
 /**
  * Computes the size of a call's copy from its result, its `this` and its arguments. Some calls copy in a loop, where
@@ -45,14 +49,26 @@ const ofParts: CopySize = (result, _, [parts]) =>
 const ofCopy: CopySize = (bytes, self, [target, to = 0, from = 0]) =>
   target === self && to === from ? 0 : bytes
 
+/** Node encodes text in native code: with memcpy, with SIMD or in a loop, depending on its version and on the text. */
+export const ofTextAt =
+  (index: number, encodingIndex = -1): CopySize =>
+  (_result, _self, args) => {
+    const [text, encoding] = [args[index], args[encodingIndex]]
+    if (typeof text !== 'string') return 0
+    return Buffer.byteLength(text, Buffer.isEncoding(encoding) ? encoding : 'utf8')
+  }
+
 /** Such a call is a loop, and the calls within it are counted by themselves. */
 export const runsProgramCode = (call: string, args: readonly unknown[]): boolean =>
-  call === 'TypedArray.from' && (args[1] !== undefined || !ArrayBuffer.isView(args[0]))
+  call === 'TypedArray.from'
+    ? args[1] !== undefined || !ArrayBuffer.isView(args[0])
+    : call.startsWith('JSON.') && typeof args[1] === 'function'
 
 export function copyingCalls(): Owner[] {
   const TypedArray = Object.getPrototypeOf(Uint8Array)
   const from: CopySize = (result, _, [source]) => (isAnyArrayBuffer(source) ? 0 : result.length)
   const set: CopySize = (_, self, [source]) => (source.length ?? 0) * self.BYTES_PER_ELEMENT
+  const update = ofTextAt(0, 1)
   return [
     [Buffer, 'Buffer.', { from, concat: ofParts, copyBytesFrom: ofResult }],
     [Buffer.prototype, 'buffer.', { copy: ofCopy, write: returned, toString: ofText, fill: asSeen }],
@@ -64,6 +80,16 @@ export function copyingCalls(): Owner[] {
     [StringDecoder.prototype, 'decoder.', { write: ofInput }],
     [TextEncoder.prototype, 'encoder.', { encode: ofResult, encodeInto: result => result.written }],
     [globalThis, '', { structuredClone: asSeen }],
+    [JSON, 'JSON.', { stringify: text => text?.length ?? 0, parse: asSeen }],
+    [v8, 'v8.', { serialize: asSeen, deserialize: asSeen }],
+    [threads.MessagePort.prototype, '', { postMessage: asSeen }],
+    [threads, '', { receiveMessageOnPort: asSeen }],
+    [crypto.Hash.prototype, 'text for hash.', { update, _transform: update }],
+    [crypto.Hmac.prototype, 'text for hmac.', { update, _transform: update }],
+    [crypto.Sign.prototype, 'text for sign.', { update }],
+    [crypto.Verify.prototype, 'text for verify.', { update }],
+    [crypto, 'text for crypto.', { hash: ofTextAt(1) }],
+    [zlib, 'text for zlib.', { crc32: ofTextAt(0) }],
   ]
 }
 

@@ -1,11 +1,12 @@
 /** Hooks into Node and Putnext, for the copies and the payload that no public call of JavaScript shows. */
-import { syncBuiltinESMExports } from 'node:module'
+import crypto from 'node:crypto'
 import { Socket } from 'node:net'
 import threads from 'node:worker_threads'
 import type { Counters } from '../../stack/base/counters.ts'
 import type { CallCounter } from './call-counter.ts'
-import { ADDON_CALLS } from './copying-calls.ts'
+import { ADDON_CALLS, ofTextAt } from './copying-calls.ts'
 import type { CountingLibrary } from './library.ts'
+import { replace } from './replace.ts'
 
 /** The counters of a transport that add up to its payload, in a program that uses Putnext 0.6.0 or earlier. */
 const PAYLOAD = [
@@ -18,7 +19,7 @@ export function countInAddon(counter: CallCounter): void {
   const { dlopen } = process
   process.dlopen = (...args) => {
     dlopen(...args)
-    if (!args[1].endsWith('/putnext.node')) return
+    if (!args[1].endsWith('/putnext.node')) return counter.noteUnseen('addons', args[1])
     const addon = args[0] as { exports: object }
     addon.exports = { ...addon.exports }
     counter.wrap(addon.exports, '', ADDON_CALLS)
@@ -72,6 +73,61 @@ export function countWrittenText(counter: CallCounter, shortestBytes: number): v
   }
 }
 
+/** @returns null if Node's permission model forbids it */
+function fileBinding(): object | null {
+  const quiet = Object.getOwnPropertyDescriptor(process, 'noDeprecation')
+  Reflect.set(process, 'noDeprecation', true)
+  try {
+    return Reflect.get(process, 'binding')('fs')
+  } catch {
+    return null
+  } finally {
+    if (quiet === undefined) Reflect.deleteProperty(process, 'noDeprecation')
+    else Object.defineProperty(process, 'noDeprecation', quiet)
+  }
+}
+
+/** All the calls for files that convert text in native code end in three functions of Node's binding. */
+export function countFileText(counter: CallCounter): void {
+  const binding = fileBinding()
+  if (binding === null) {
+    counter.noteUnseen('file-text')
+    return
+  }
+  counter.wrap(binding, 'text for file.', {
+    writeString: ofTextAt(1, 3),
+    writeFileUtf8: ofTextAt(1),
+    readFileUtf8: text => (typeof text === 'string' ? Buffer.byteLength(text) : null),
+  })
+}
+
+/**
+ * A cipher may copy its output, and encodes text in native code. So text is encoded one step earlier, where it is
+ * counted. The class of the native handle can be reached only through a cipher.
+ */
+export function countInCiphers(counter: CallCounter): void {
+  const calls = { update: (text: string, encoding: BufferEncoding) => Buffer.from(text, encoding) }
+  counter.wrap(calls, 'text for cipher.', { update: bytes => bytes.length })
+  const hooked = new WeakSet<object>()
+  const hook = (cipher: object): void => {
+    const key = Object.getOwnPropertySymbols(cipher).find(({ description }) => description === 'kHandle')
+    const handles = key && Object.getPrototypeOf(Reflect.get(cipher, key))
+    if (!handles || hooked.has(handles)) return
+    hooked.add(handles)
+    counter.wrap(handles, 'cipher.', { update: () => null })
+    replace(handles, 'update', (update, handle, [data, encoding]) => {
+      const known = Buffer.isEncoding(encoding as string) ? (encoding as BufferEncoding) : 'utf8'
+      return update.call(handle, typeof data === 'string' ? calls.update(data, known) : data, encoding)
+    })
+  }
+  for (const name of ['Cipheriv', 'Decipheriv'])
+    for (const method of ['update', '_transform'])
+      replace(Reflect.get(crypto, name).prototype, method, (original, cipher, args) => {
+        hook(cipher)
+        return Reflect.apply(original, cipher, args)
+      })
+}
+
 /** A worker with an environment of its own reads NODE_OPTIONS from there. */
 export function countInWorkers(option: string): void {
   threads.Worker = new Proxy(threads.Worker, {
@@ -82,5 +138,4 @@ export function countInWorkers(option: string): void {
       return Reflect.construct(Worker, [file, { ...options, env: { ...env, NODE_OPTIONS } }], target)
     },
   })
-  syncBuiltinESMExports()
 }

@@ -10,6 +10,9 @@ export const refusalFile = (table: string): string => `${table}.refused`
 /** The path of the built preload.ts in dist/. */
 export const PRELOAD = 'copies/preload.cjs'
 
+/** The name of the copy that decodes a message from another thread. */
+export const RECEIVED_MESSAGE = 'received message'
+
 /** The words in NODE_OPTIONS that load a script. */
 export const requireOption = (path: string): string => `--require "${path.replace(/["\\]/g, '\\$&')}"`
 
@@ -24,6 +27,10 @@ export interface CountingLibrary {
   rowOf(key: string): number
   /** Counts one call. */
   add(row: number, bytes: number): void
+  /** Removes a copy of this length, among this thread's latest, from its row. @returns 0 if there is none */
+  takeBack(bytes: number): number
+  /** Puts the copies so far out of reach of {@link takeBack}. Each read from the kernel does that too. */
+  forget(): void
   demangle(symbol: string): string
 }
 

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { traceFrames } from '../../stack/base/stack-trace.ts'
 import { readSourceMap } from '../../stack/host/file/source-map.ts'
 import { readText } from '../../stack/host/privilege.ts'
-import { PRELOAD } from './library.ts'
+import { PRELOAD, RECEIVED_MESSAGE } from './library.ts'
 import type { CopyOrigin } from './profile.ts'
 import { shortFunctionName, symbolFinder } from './symbols.ts'
 import type { RowKey } from './table.ts'
@@ -13,8 +13,13 @@ import type { RowKey } from './table.ts'
 const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|entry)\/.*)$/
 /** Files of Putnext that copy on behalf of their caller. */
 const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/mblk\/|checks\/calls\/|driver\/shim-memory)/
+/** Files of Node that do so. */
+const NODE_HELPERS =
+  /^node:(buffer|fs|zlib|async_hooks|internal\/(fs\/(promises|read)|crypto\/|worker|event_target|async_local_storage))/
 /** The word in a path that names a module, such as `tcp`, `wire`, `socket` or `store`. */
 const MODULE = /^src\/(?:stack\/(?:inet|module|driver)|node\/services|distributed\/service|\w+)\/([a-z\d]+)/
+
+const TEXT = 'text for '
 
 const UNATTRIBUTED: CopyOrigin = { kind: 'unattributed', name: 'unattributed', file: null, line: null }
 
@@ -33,7 +38,16 @@ function cached<Value>(compute: (key: string) => Value): (key: string) => Value 
 const pathOf = (name: string): string => (name.startsWith('file:///') ? fileURLToPath(name) : name)
 
 const isHelper = ({ kind, file }: Frame): boolean =>
-  kind === 'putnext' ? HELPERS.test(file) : file === 'node:buffer'
+  kind === 'putnext' ? HELPERS.test(file) : NODE_HELPERS.test(file)
+
+/** @param helper - the function that the program called, if that is not `call` itself */
+function nameThrough(helper: Frame | undefined, call: string): string {
+  if (!helper?.name) return call
+  if (call.startsWith(TEXT)) return TEXT + helper.name
+  return helper.kind === 'putnext' || helper.file === 'node:buffer'
+    ? helper.name
+    : `${call} in ${helper.name}`
+}
 
 export class CopyOrigins {
   private readonly demangle: (symbol: string) => string
@@ -58,9 +72,17 @@ export class CopyOrigins {
   private find(key: RowKey): CopyOrigin | null {
     if (key[0] === 'script') return this.inScript(key[1], key.slice(2))
     if (key[0] === 'native') return this.inBinary(key[2], Number(key[1]))
-    if (key[0] === 'within')
-      return { kind: 'native', name: `further copies within ${key[1]}`, file: null, line: null }
+    if (key[0] === 'within') return this.within(key[1], key.slice(2))
     return key[0] === 'unattributed' || key[0] === '' ? UNATTRIBUTED : null
+  }
+
+  private within(call: string, trace: readonly string[]): CopyOrigin {
+    const { kind, name, file, line, calledFrom } = this.inScript(call, trace)
+    const own = calledFrom ?? (kind === 'program' ? `${file}:${line}` : undefined)
+    const rest = { kind: 'native', file: null, line: null } as const
+    return own === undefined
+      ? { ...rest, name: `further copies within ${call}` }
+      : { ...rest, name: `further copies within ${name}`, calledFrom: own }
   }
 
   private inBinary(file: string, returnAddress: number): CopyOrigin {
@@ -74,14 +96,16 @@ export class CopyOrigins {
 
   private inScript(call: string, trace: readonly string[]): CopyOrigin {
     const frames = trace.flatMap(text => this.frameOf(text) ?? [])
+    // A message was received for the line that listened, by whichever of Node's calls.
+    const isReceived = call === RECEIVED_MESSAGE
     const at = Math.max(
       0,
-      frames.findIndex(frame => !isHelper(frame)),
+      frames.findIndex(frame => (isReceived ? frame.kind !== 'node' : !isHelper(frame))),
     )
     if (frames[at] === undefined) return UNATTRIBUTED
     const { kind, name, file, line } = frames[at]
     if (kind === 'putnext') return { kind, name: `${MODULE.exec(file)?.[1]}: ${name || call}`, file, line }
-    const origin = { kind, name: frames[at - 1]?.name || call, file, line }
+    const origin = { kind, name: isReceived ? call : nameThrough(frames[at - 1], call), file, line }
     const own = frames.find(frame => frame.kind === 'program' && !frame.file.includes('/node_modules/'))
     return own === undefined || own === frames[at]
       ? origin
@@ -92,7 +116,7 @@ export class CopyOrigins {
     const [frame] = traceFrames(` ${text}`)
     if (!frame?.file || frame.file.endsWith(`/dist/${PRELOAD}`)) return null
     // The bundler appends a number to a name that a chunk has twice.
-    const name = frame.name.replace(/^Object\.|\$\d+| \[as .*/g, '')
+    const name = frame.name.replace(/^(Object|Module)\.|\$\d+| \[as .*/g, '')
     const { file, line } = this.inSource(frame.file, frame.line, frame.column)
     const [, root, path] = SOURCE_PATH.exec(file) ?? []
     if (root !== undefined && this.isPutnext(root)) return { kind: 'putnext', name, file: path!, line }

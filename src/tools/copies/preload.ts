@@ -1,11 +1,20 @@
 /** Starts the counting. Node loads this file into each process and worker thread of the program, before its own code. */
 
 import { readFileSync, writeFileSync, writeSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { isMainThread } from 'node:worker_threads'
 import { sharedValue } from '../../stack/base/shared-table.ts'
 import { CallCounter } from './call-counter.ts'
+import { followFetch, followMessages, followReadFile } from './callers.ts'
 import { copyingCalls } from './copying-calls.ts'
-import { countInAddon, countInWorkers, countWrittenText, watchPayload } from './hooks.ts'
+import {
+  countFileText,
+  countInAddon,
+  countInCiphers,
+  countInWorkers,
+  countWrittenText,
+  watchPayload,
+} from './hooks.ts'
 import {
   type CountingLibrary,
   LIBRARY,
@@ -15,6 +24,7 @@ import {
   TABLE_VARIABLE,
 } from './library.ts'
 import { PayloadHooks } from './payload-hooks.ts'
+import { noteUnseenUses } from './unseen-uses.ts'
 
 /** The hook through which Putnext 0.6.0 and earlier show their payload. It also marks a thread that counts. */
 const WATCH_PAYLOAD = Symbol.for('putnext.watchPayload')
@@ -38,6 +48,7 @@ function checkThatCopiesAreSeen(library: CountingLibrary, bytes: number): void {
 
 function startCounting(): void {
   const library = openPreloaded()
+  if (!('takeBack' in library)) throw new Error(`${LIBRARY} is out of date; scripts/build-shim compiles it`)
   const shortestBytes = library.start()
   if (shortestBytes === 0) {
     writeSync(2, `putnext: process ${process.pid} is not counted: it cannot open the table of counts\n`)
@@ -49,7 +60,14 @@ function startCounting(): void {
   for (const [owner, label, methods] of copyingCalls()) counter.wrap(owner, label, methods)
   countInAddon(counter)
   countWrittenText(counter, shortestBytes)
+  countInCiphers(counter)
   countInWorkers(requireOption(__filename))
+  followFetch(counter)
+  followReadFile(counter)
+  followMessages(counter)
+  noteUnseenUses(counter, shortestBytes)
+  countFileText(counter)
+  syncBuiltinESMExports()
   Object.defineProperty(globalThis, WATCH_PAYLOAD, { value: watchPayload(library), configurable: true })
   sharedValue('payloadWatcher', () => new PayloadHooks(library))
   if (isMainThread) library.add(library.rowOf('process'), 0)

@@ -18,7 +18,7 @@ export type RowKey =
   /** A call of JavaScript that copies, with its stack trace. */
   | readonly ['script', call: string, ...frames: string[]]
   /** Copies that such a call makes in addition to the one that it was asked for. */
-  | readonly ['within', call: string]
+  | readonly ['within', call: string, ...frames: string[]]
   /** A call of memcpy, by its return address in an ELF file. */
   | readonly ['native', address: string, path: string]
   | readonly ['unattributed']
@@ -38,7 +38,14 @@ export type RowKey =
 /** The kernel's IP sockets, its Unix sockets, TUN devices and packet sockets, and Putnext's own sockets. */
 export type TrafficChannel = 'network' | 'unix' | 'device' | 'putnext'
 
-export type UnseenKind = 'files' | 'webassembly' | 'shared-memory' | 'addons' | 'http2' | 'programs'
+export type UnseenKind =
+  | 'files'
+  | 'file-text'
+  | 'webassembly'
+  | 'shared-memory'
+  | 'addons'
+  | 'http2'
+  | 'programs'
 
 /** The kinds of programs' sockets. `hosted` are Putnext's in an attached process, or on a host without a stack. */
 export type SocketGroup = Exclude<TrafficChannel, 'device'> | 'hosted'

@@ -17,6 +17,7 @@ const PLACES_SHOWN = 3
 
 const WORDS: Readonly<Record<UnseenKind, string>> = {
   files: "the kernel's copies for files and pipes",
+  'file-text': 'text for files, under --permission',
   webassembly: 'copies within WebAssembly',
   'shared-memory': 'new typed arrays that copy shared memory',
   addons: 'loops in native addons',
