@@ -20,7 +20,7 @@ import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import { defineProtocol } from '../../src/stack/inet/custom/define.ts'
 import type { Ip } from '../../src/stack/inet/ip/ip.ts'
 import { createSocket } from '../../src/stack/socket/dgram/dgram.ts'
-import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
+import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { netOn } from '../../src/stack/socket/net/net.ts'
 import { builtIn } from '../../src/stack/streams/built-in.ts'
 import { pullupmsg, unshare } from '../../src/stack/streams/mblk/pullup.ts'
@@ -176,6 +176,24 @@ describe('tunnels', () => {
     ])
     // The outer packets are no payload.
     expect(copyTotals(a).movedBytes).toBe(12 * 40_000)
+  })
+
+  it("leave a socket to its program, although a driver's free calls the program", async () => {
+    const { world, start } = site()
+    const sink = write(
+      'sink.mjs',
+      `export default defineDriver({ name: 'sink', open: () => null, send: freemsg })`,
+    )
+    const node = await start('a', [{ name: 's', driver: sink, addresses: ['10.1.0.1/24'] }])
+    await world.run(10)
+    const socket = UdpEndpoint.open(node.runtime)
+    let left = 3
+    const send = (): unknown =>
+      left-- > 0 && socket.sendOwned(Buffer.alloc(1_200), destination('10.1.0.2', 9), send)
+    send()
+    await world.run(10)
+    socket.close()
+    expect(copyTotals(node)).toMatchObject({ sentBytes: 3_600, receivedBytes: 0 })
   })
 
   it('RFC 7348 §5: gives each flow a source port of its own, and sets DF and the usual hop limit', async () => {

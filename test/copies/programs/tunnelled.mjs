@@ -9,7 +9,8 @@ import { checkNodeConfig, Node } from 'putnext/node'
 
 const PORT = 4000
 /** The nodes load this file again, as their driver. @type {{ nodes: any[], kernelPorts: number[], ready?: Promise<unknown> }} */
-const shared = /** @type {any} */ ((globalThis).tunnelled ??= { nodes: [], kernelPorts: [] })
+const shared = Reflect.get(globalThis, 'tunnelled') ?? { nodes: [], kernelPorts: [] }
+Reflect.set(globalThis, 'tunnelled', shared)
 
 /**
  * Each opens a socket, calls `deliver` with the packets that arrive, and returns a function that sends one.
@@ -54,12 +55,12 @@ export default defineDriver({
   mtu: 1400,
   settings: options => /** @type {[string, number]} */ (options.value('over')),
   open: (link, [carrier, end]) =>
-    CARRIERS[carrier](
+    CARRIERS[carrier]?.(
       end,
       link.callback(packet => link.deliver(packet)),
       link,
     ),
-  send: (mp, send, link) => void send(link.takeBytes(mp)),
+  send: (mp, send, link) => void send?.(link.takeBytes(mp)),
 })
 
 async function main() {
