@@ -35,6 +35,7 @@ const [ascii, accents, wide] = isMainThread
   ? ['a', 'é', 'ж'].map(one => Buffer.alloc(SIZE, one).toString())
   : []
 
+/** @param {any} text */
 async function text(text) {
   const fd = openSync('out', 'w')
   const handle = await files.open('out', 'w')
@@ -84,15 +85,16 @@ async function requests() {
   const packed = gzipSync(data)
   const server = createServer((request, response) => {
     if (request.url === '/packed') response.setHeader('content-encoding', 'gzip')
-    request.resume().on('end', () => response.end({ '/': data, '/packed': packed }[request.url]))
+    request.resume().on('end', () => response.end({ '/': data, '/packed': packed }[`${request.url}`]))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const url = `http://127.0.0.1:${server.address().port}/`
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
+  const url = `http://127.0.0.1:${port}/`
   await (await fetch(url)).arrayBuffer() // 4
   await (await fetch(url)).text() // 4
   await (await fetch(url)).blob() // 4
   await (await fetch(`${url}packed`)).arrayBuffer() // 3
-  for await (const _ of (await fetch(url)).body); // 2
+  for await (const _ of (await fetch(url)).body ?? []); // 2
   await Promise.all([1, 2].map(async () => (await fetch(url)).arrayBuffer())) // 8
   await (await fetch(`${url}none`, { method: 'POST', body: data })).text() // >= 2
   server.close().closeAllConnections()
@@ -108,7 +110,8 @@ if (isMainThread) {
   const serialized = serialize(ascii) // 1
   deserialize(serialized) // 1
 } else {
+  /** @param {any} message */
   const answer = message =>
-    message === null ? parentPort.close() : message.length && parentPort.postMessage(message) // 1
-  parentPort.on('message', answer) // 1
+    message === null ? parentPort?.close() : message.length && parentPort?.postMessage(message) // 1
+  parentPort?.on('message', answer) // 1
 }
