@@ -1,4 +1,4 @@
-/** Runs the first program of a guide, and compares its output with the text that follows it there. */
+/** Runs the first program of a guide that imports Putnext, and compares its output with the text that follows it there. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +10,9 @@ it.each(['docs/guides/sockets.md', 'docs/guides/copy-avoidance.md', 'docs/refere
   'the first program of %s',
   async page => {
     const guide = readFileSync(join(ROOT, page), 'utf8')
-    const [, program, output] = /^```js\n(.*?)^```$.*?^```text\n(.*?)^```$/ms.exec(guide)!
+    const [, program, output] = /^```js\n((?:(?!^```).)*'putnext\/.*?)^```$.*?^```text\n(.*?)^```$/ms.exec(
+      guide,
+    )!
     // In the package's folder, imports of "putnext" resolve to the package itself.
     const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program!], { cwd: ROOT })
     expect((await run).stdout).toBe(output)

@@ -49,6 +49,8 @@ export interface OptionSpec extends Completable {
   readonly max?: number
   /** Description of the default, shown in help. */
   readonly fallback?: string
+  /** The hint for a word too many on a line with this option. */
+  readonly extraWordHint?: string
 }
 
 /** Kinds of names that completion offers: running nodes; nodes and kernel hosts of labs with namespaces; labs. */

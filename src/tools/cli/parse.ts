@@ -256,6 +256,9 @@ function extraWord(
   places: readonly number[],
 ): UsageError {
   const message = `"${args[at]}" is one argument too many`
+  for (const [name, { extraWordHint }] of Object.entries(command?.options ?? {}))
+    if (extraWordHint !== undefined && args.includes(`--${name}`))
+      return new UsageError(message, extraWordHint)
   if (command?.optionForExtraWords !== undefined) {
     const extra = places.filter(place => place >= at)
     const value = extra.map(place => args[place]).join(' ')

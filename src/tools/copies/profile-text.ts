@@ -28,7 +28,7 @@ const CHANNELS: Readonly<Record<TrafficChannel, string>> = {
 const total = (amounts: readonly { readonly bytes: number }[]): number =>
   amounts.reduce((sum, { bytes }) => sum + bytes, 0)
 
-function placeText({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: string): string {
+export function placeText({ kind, name, file, line, calledFrom }: ProfiledPlace, cwd: string): string {
   const near = (path: string): string => (path.startsWith(`${cwd}/`) ? path.slice(cwd.length + 1) : path)
   const caller = calledFrom === undefined ? '' : `, called from ${near(calledFrom)}`
   if (line === null) return name + caller

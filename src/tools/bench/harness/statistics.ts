@@ -53,17 +53,18 @@ export type ConfidenceInterval = readonly [low: number, high: number]
 /**
  * Returns the sign test's 95 % confidence interval of the median, which assumes no distribution. Five samples give
  * their range, with 94 %; fewer give null.
+ * @param risk - the greatest chance that the interval misses the median, in place of 5 %; null if the samples are too few for it
  */
-export function intervalOf(samples: readonly number[]): ConfidenceInterval | null {
+export function intervalOf(samples: readonly number[], risk?: number): ConfidenceInterval | null {
   const sorted = sortedPresent(samples)
   const { length } = sorted
-  if (length < ROUNDS_MIN) return null
+  if (length < ROUNDS_MIN || 2 ** (1 - length) > (risk ?? 1)) return null
   let logChance = -length * Math.LN2
   let tail = Math.exp(logChance)
   for (let outside = 0; ; outside++) {
     logChance += Math.log((length - outside) / (outside + 1))
     tail += Math.exp(logChance)
-    if (tail > 0.025) return [sorted[outside]!, sorted[length - 1 - outside]!]
+    if (tail > (risk ?? 0.05) / 2) return [sorted[outside]!, sorted[length - 1 - outside]!]
   }
 }
 

@@ -43,17 +43,42 @@ interface CopyLine {
   readonly perByte: number | null
 }
 
-const OPTIONS = { node: ['interval', 'count'], program: ['limit', 'bytes', 'shortest', 'output'] }
+/** The options of each form of the command. */
+const OPTIONS = {
+  node: ['interval', 'count'],
+  program: ['limit', 'bytes', 'shortest', 'output'],
+  comparison: ['rounds', 'timeout', 'bytes', 'shortest', 'output'],
+}
+const COMPARE_USAGE = "write: putnext copies --compare 'node before.js' 'node after.js'"
 const USAGE = 'write "putnext copies NODE", or "putnext copies -- node app.js"'
 
 export const copies: CommandRun = async invocation => {
   const { args } = invocation
+  const before = args.string('compare')
+  if (before !== undefined) {
+    const after = args.optional('NODE') ?? ''
+    if (before.trim() === '' || after.trim() === '' || args.rest.length > 0)
+      throw new UsageError('--compare needs two commands, each in quotes', COMPARE_USAGE)
+    checkOptions(invocation, 'comparison')
+    return (await import('./compare-copies.ts')).compareCopies(invocation, before, after)
+  }
   const node = nodeOf(invocation)
-  const other = node === undefined ? 'node' : 'program'
-  const misplaced = OPTIONS[other].find(name => args.string(name) !== undefined)
-  if (misplaced !== undefined) throw new UsageError(`--${misplaced} applies only to a ${other}`, USAGE)
+  checkOptions(invocation, node === undefined ? 'program' : 'node')
   if (node !== undefined) return nodeCopies(invocation, node)
   return (await import('./program-copies.ts')).programCopies(invocation)
+}
+
+function checkOptions({ args }: Invocation, form: keyof typeof OPTIONS): void {
+  for (const [other, names] of Object.entries(OPTIONS)) {
+    const misplaced = names.find(name => args.string(name) !== undefined && !OPTIONS[form].includes(name))
+    if (misplaced === undefined) continue
+    if (form === 'comparison')
+      throw new UsageError(`--${misplaced} does not apply to --compare`, 'leave it out')
+    throw new UsageError(
+      `--${misplaced} applies only to a ${other}`,
+      other === 'comparison' ? COMPARE_USAGE : USAGE,
+    )
+  }
 }
 
 /** @returns undefined if the command line names a program */

@@ -371,6 +371,8 @@ const copies: CommandSpec = {
     'With a command after --, runs that command and counts the copies of all its Node.js processes. When it ends, ' +
     'a report on stderr shows how often each byte was copied, and where. Output, signals and the exit code are ' +
     "the program's. With --json, the program's stdout goes to stderr.\n\n" +
+    'With --compare, counts the copies of two shell commands, and then times them in turns without the profiler. ' +
+    'The report says whether the second needs less CPU time, or that it cannot tell.\n\n' +
     "With a NODE, shows that node's own counters. " +
     'The first line shows the totals since the node started. Each later line covers the time since ' +
     'the previous line. The columns are:\n\n' +
@@ -397,6 +399,28 @@ const copies: CommandSpec = {
       fallback: '1s',
     },
     count: { type: 'integer', short: 'c', value: 'N', min: 1, summary: 'for a node: stop after N lines' },
+    compare: {
+      type: 'string',
+      value: 'BEFORE AFTER',
+      summary: 'compare the copies, times and memory of two commands, each in quotes',
+      extraWordHint: "put each command in quotes: --compare 'node before.js' 'node after.js'",
+    },
+    rounds: {
+      type: 'integer',
+      value: 'N',
+      min: 1,
+      max: 1_000,
+      summary: 'with --compare: how often each command is timed',
+      fallback: '16',
+    },
+    timeout: {
+      type: 'duration',
+      value: 'TIME',
+      min: 1_000,
+      max: 86_400_000,
+      summary: 'with --compare: fail if one run takes longer',
+      fallback: '1m',
+    },
     limit: {
       type: 'number',
       value: 'N',
@@ -421,18 +445,23 @@ const copies: CommandSpec = {
       type: 'string',
       short: 'o',
       value: 'FILE',
-      summary: 'also write the profile to a file, as JSON',
+      summary: 'also write the profile to a file, as JSON; a comparison is HTML, unless FILE ends in .json',
     },
   },
   examples: [
     { command: 'copies -- node app.js', text: 'Find the places where a program copies its data' },
     { command: 'copies --limit 2.1 -- node upload-test.js', text: 'Fail a CI job if a change adds a copy' },
+    {
+      command: "copies --compare 'node before.js' 'node after.js'",
+      text: 'Find out whether removing a copy has paid',
+    },
     { command: 'copies n1', text: 'Print one line about a node per second until you press Ctrl-C' },
     { command: 'copies n1 --count 1', text: 'Print the totals since the node started' },
   ],
   streams: true,
   isLight: true,
-  runsUntilStopped: args => args.rest.length === 0 && args.number('count') === undefined,
+  runsUntilStopped: args =>
+    args.rest.length === 0 && args.number('count') === undefined && args.string('compare') === undefined,
   runsProgram: args => args.rest.length > 0,
   load: async () => (await import('./copies.ts')).copies,
 }

@@ -67,14 +67,14 @@ async function run(
   }
 }
 
-function readPayload(text: string | undefined): number | undefined {
+export function readPayload(text: string | undefined): number | undefined {
   if (text === undefined) return undefined
   const bytes = parseBytes(text)
   if (bytes > 0) return bytes
   throw new UsageError(`--bytes: "${text}" is not a size such as 100MB, 64MiB or 1000000`)
 }
 
-function save(file: string | undefined, text: string): void {
+export function save(file: string | undefined, text: string): void {
   if (file === undefined) return
   try {
     writeFileSync(file, text)

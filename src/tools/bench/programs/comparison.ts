@@ -1,0 +1,119 @@
+/** Compares two commands: counts the copies of each, and then times them in turns without the profiler. */
+import { readFileSync } from 'node:fs'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { CopyProfile } from '../../copies/profile.ts'
+import { CopyProfiler } from '../../copies/profiler.ts'
+import {
+  describeMachine,
+  type MachineInfo,
+  readProcessorTimes,
+  stolenTimeWarnings,
+} from '../harness/machine.ts'
+import { BenchProgress, type OnProgress } from '../harness/progress.ts'
+import { rotated } from '../harness/statistics.ts'
+import { type ChangedPlace, changedPlaces, type SourceLine } from './changed-places.ts'
+import { changeOf, type FigureChange, type RunFigure } from './changes.ts'
+import { type RunSettings, type TimedRun, timedRun } from './timed-run.ts'
+
+export const SIDES = ['before', 'after'] as const
+export type Side = (typeof SIDES)[number]
+
+export interface ComparedProgram {
+  readonly command: string
+  readonly profile: CopyProfile
+  /** One for each round. */
+  readonly runs: readonly TimedRun[]
+}
+
+export interface ProgramComparison extends Readonly<Record<Side, ComparedProgram>> {
+  readonly version: 1
+  readonly rounds: number
+  readonly changes: Readonly<Record<RunFigure, FigureChange>>
+  readonly places: readonly ChangedPlace[]
+  readonly machine: MachineInfo
+  readonly warnings: readonly string[]
+}
+
+interface ComparisonSettings extends Pick<RunSettings, 'env' | 'timeoutMs' | 'signal'> {
+  readonly rounds: number
+  readonly payloadBytes: number | undefined
+  readonly shortestBytes: number | undefined
+  readonly onProgress: OnProgress
+}
+
+/** The number of rounds is fixed beforehand: stopping at the first clear result would find changes that do not exist. */
+export async function comparePrograms(
+  commands: Readonly<Record<Side, string>>,
+  settings: ComparisonSettings,
+): Promise<ProgramComparison> {
+  const { rounds, onProgress } = settings
+  const profiles = {
+    before: await countCopies(commands.before, settings),
+    after: await countCopies(commands.after, settings),
+  }
+  const places = changedPlaces(profiles.before, profiles.after, sourceReader())
+  const machine = describeMachine()
+  const timesBefore = readProcessorTimes()
+  const runs: Record<Side, TimedRun[]> = { before: [], after: [] }
+  onProgress('warming up')
+  const begun = performance.now()
+  for (const side of SIDES) await timedRun(commands[side], { ...settings, when: 'in the warm-up' })
+  const step = { kind: 'round', ms: performance.now() - begun }
+  const progress = new BenchProgress(Array(rounds).fill(step), Infinity, onProgress)
+  for (let round = 0; round < rounds; round++) {
+    progress.say('timing both programs')
+    for (const side of rotated(SIDES, round))
+      runs[side].push(await timedRun(commands[side], { ...settings, when: `in round ${round + 1}` }))
+    progress.step()
+  }
+  const program = (side: Side): ComparedProgram => ({
+    command: commands[side],
+    profile: profiles[side],
+    runs: runs[side],
+  })
+  const change = (figure: RunFigure): FigureChange => changeOf(figure, runs.before, runs.after)
+  return {
+    version: 1,
+    rounds,
+    changes: { cpuMs: change('cpuMs'), elapsedMs: change('elapsedMs'), peakBytes: change('peakBytes') },
+    places,
+    before: program('before'),
+    after: program('after'),
+    machine,
+    warnings: stolenTimeWarnings(timesBefore, readProcessorTimes()),
+  }
+}
+
+async function countCopies(command: string, settings: ComparisonSettings): Promise<CopyProfile> {
+  settings.onProgress(`counting the copies of "${command}"`)
+  const profiler = new CopyProfiler({ shortestBytes: settings.shortestBytes })
+  try {
+    const env = profiler.environment(settings.env)
+    await timedRun(command, { ...settings, env, when: 'under the profiler' })
+    return profiler.read(settings.payloadBytes)
+  } catch (error) {
+    if (!(error instanceof StackError) || error.code !== 'ERR_NOT_SUPPORTED') throw error
+    throw new StackError(error.code, `"${command}": ${error.message}`, {
+      hint: `a server must be started by the command itself. ${error.hint}`,
+    })
+  } finally {
+    profiler.close()
+  }
+}
+
+function sourceReader(): SourceLine {
+  const files = new Map<string, string[]>()
+  return (file, line) => {
+    if (!files.has(file)) files.set(file, linesOf(file))
+    return files.get(file)![line - 1] ?? ''
+  }
+}
+
+/** Node's own modules, and code from `node -e`, have no file. */
+function linesOf(file: string): string[] {
+  try {
+    return readFileSync(file, 'utf8').split('\n')
+  } catch {
+    return []
+  }
+}

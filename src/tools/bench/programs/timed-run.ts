@@ -1,0 +1,161 @@
+/** Runs a shell command once, and measures all its processes. A run that cannot be trusted throws. */
+import { closeSync, readSync, writeSync } from 'node:fs'
+import { finished } from 'node:stream/promises'
+import { setTimeout as delay } from 'node:timers/promises'
+import { StackError } from '../../../stack/base/errors.ts'
+import { GuestHelper, guestShim } from '../../../stack/host/guest/helper.ts'
+import { type GuestExit, startInGuest } from '../../../stack/host/guest/program.ts'
+import { hostError, orThrow } from '../../../stack/host/host-error.ts'
+import { timeText } from '../harness/progress.ts'
+import { endedChildrenMs, ProcessWatch } from './process-watch.ts'
+
+/** Time that processes get to finish their work after the command has ended. */
+const SETTLE_MS = 5_000
+const STDERR_CHARACTERS = 2_000
+const STDERR_LINES = 20
+/** Only a process that could not be ended keeps stderr open for so long. */
+const STDERR_WAIT_MS = 1_000
+/** Node's last line after an uncaught exception. A shell ignores the exit code of a process in the background. */
+const CRASH = /^Node\.js v\d+\.\d+\.\d+\S*$/m
+
+export interface TimedRun {
+  /** In user space and in the kernel, of all processes. */
+  readonly cpuMs: number
+  /** Until the command itself ended. */
+  readonly elapsedMs: number
+  readonly peakBytes: number
+  /** Sampled, so it lacks the end of each process. */
+  readonly cpuMsByProcess: Readonly<Record<string, number>>
+  /** Idle processes that outlived the command, and were ended. */
+  readonly leftRunning: readonly string[]
+}
+
+export interface RunSettings {
+  readonly env: NodeJS.ProcessEnv
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+  /** For errors, such as "in round 3". */
+  readonly when: string
+}
+
+/** What became of a run. */
+interface RunEnd {
+  /** Null if its time ran out. */
+  readonly exit: GuestExit | null
+  readonly hasReadInput: boolean
+  readonly hasCrashed: boolean
+  readonly isSettled: boolean
+  readonly leftRunning: readonly string[]
+}
+
+/** @returns why a run gives no figure, or null */
+function faultOf(end: RunEnd, timeoutMs: number): { what: string; hint: string } | null {
+  const { exit, hasReadInput, hasCrashed, isSettled, leftRunning } = end
+  if (hasReadInput)
+    return {
+      what: 'read its standard input',
+      hint: "each run needs the same input: redirect it within the quotes, as in 'node app.js < input', or from /dev/null",
+    }
+  if (exit === null)
+    return {
+      what: `did not end within ${timeText(timeoutMs)}`,
+      hint: 'for a server, compare a script that starts it with "&" and then sends the load; for a long run, raise --timeout',
+    }
+  if (exit.status !== 0)
+    return {
+      what: `ended with ${exit.signal ?? `exit code ${exit.status}`}`,
+      hint: 'both commands must succeed in every run',
+    }
+  if (hasCrashed)
+    return {
+      what: 'started a Node.js process that crashed',
+      hint: 'if a server from elsewhere holds the port, stop it; if the crash is intended, add 2>/dev/null',
+    }
+  if (isSettled) return null
+  return {
+    what: `left ${leftRunning.join(', ')} still working ${timeText(SETTLE_MS)} after its end`,
+    hint: 'let the command wait for that work, or end the process itself',
+  }
+}
+
+/** A pipe with one newline. If that is gone after the run, the program wanted an input that no run gets. */
+function markedInput(): number {
+  const ends = new Int32Array(2)
+  orThrow(guestShim().pipeMake(ends), 'make a pipe')
+  writeSync(ends[1]!, '\n')
+  closeSync(ends[1]!)
+  return ends[0]!
+}
+
+/** @returns null if the time runs out or the signal is aborted */
+function endOf(exited: Promise<GuestExit>, { timeoutMs, signal }: RunSettings): Promise<GuestExit | null> {
+  return new Promise(resolve => {
+    const end = (exit: GuestExit | null): void => {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', giveUp)
+      resolve(exit)
+    }
+    const giveUp = (): void => end(null)
+    const timer = setTimeout(giveUp, timeoutMs)
+    signal.addEventListener('abort', giveUp)
+    void exited.then(end)
+  })
+}
+
+/**
+ * The keeper adopts and waits for every process of the command, so their CPU time reaches this process with the
+ * keeper's end. No other child of this process may end meanwhile.
+ */
+export async function timedRun(command: string, settings: RunSettings): Promise<TimedRun> {
+  const { env, signal, timeoutMs, when } = settings
+  signal.throwIfAborted()
+  const holder = new GuestHelper({
+    lists: [[], [], [], []],
+    explain: (_, errno) => hostError('start a process', errno),
+  })
+  const input = markedInput()
+  try {
+    const cpuBeforeMs = endedChildrenMs()
+    const begun = performance.now()
+    const { keeper, program } = startInGuest(holder, [], ['/bin/sh', '-c', command], {
+      env,
+      cwd: '.',
+      stdio: [input, 'ignore', 'pipe'],
+    })
+    let said = ''
+    let hasCrashed = false
+    const stderr = program.stderr!.setEncoding('utf8')
+    stderr.on('data', text => {
+      hasCrashed ||= CRASH.test(said + text)
+      said = (said + text).slice(-STDERR_CHARACTERS)
+    })
+    const watch = new ProcessWatch(keeper.pid)
+    const exit = await endOf(program.exited, settings)
+    const elapsedMs = performance.now() - begun
+    const isSettled = exit?.status === 0 && (await watch.settles(SETTLE_MS, signal))
+    watch.close()
+    await keeper.close()
+    const cpuMs = endedChildrenMs() - cpuBeforeMs
+    await Promise.race([finished(stderr).catch(() => {}), delay(STDERR_WAIT_MS, null, { ref: false })])
+    stderr.destroy()
+    signal.throwIfAborted()
+
+    const hasReadInput = readSync(input, new Uint8Array(1)) === 0
+    const leftRunning = watch.names
+    const fault = faultOf({ exit, hasReadInput, hasCrashed, isSettled, leftRunning }, timeoutMs)
+    if (fault !== null) {
+      const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoted(said)}`
+      throw new StackError('ERR_HOST', message, { hint: fault.hint })
+    }
+    return { cpuMs, elapsedMs, peakBytes: watch.peakBytes, cpuMsByProcess: watch.cpuMsByName, leftRunning }
+  } finally {
+    closeSync(input)
+    await holder.close()
+  }
+}
+
+function quoted(stderr: string): string {
+  if (stderr.trim() === '') return ''
+  const lines = stderr.trimEnd().split('\n').slice(-STDERR_LINES)
+  return `. Its stderr ends with:\n${lines.map(line => `  | ${line}`).join('\n')}`
+}

@@ -1,0 +1,38 @@
+/** `putnext copies --compare BEFORE AFTER`: says whether the second program copies less, and whether that paid. */
+import { ROUNDS_DEFAULT } from '../../bench/programs/changes.ts'
+import { comparePrograms } from '../../bench/programs/comparison.ts'
+import { programsAnswer } from '../../bench/report/programs-answer.ts'
+import { programsPage, programsText } from '../../bench/report/programs-report.ts'
+import type { Invocation } from '../command.ts'
+import { readPayload, save } from './program-copies.ts'
+
+const TIMEOUT_MS = 60_000
+
+export async function compareCopies(
+  invocation: Invocation,
+  before: string,
+  after: string,
+): Promise<undefined> {
+  const { args, out, host, signal } = invocation
+  const payloadBytes = readPayload(args.string('bytes'))
+  const file = args.string('output')
+  // A wrong path fails before the runs, and a failed run leaves no earlier report behind.
+  save(file, '')
+  const settings = {
+    rounds: args.number('rounds') ?? ROUNDS_DEFAULT,
+    timeoutMs: args.number('timeout') ?? TIMEOUT_MS,
+    shortestBytes: args.number('shortest'),
+    payloadBytes,
+    env: host.env,
+    signal,
+    onProgress: (text: string) => out.progress(text, text.startsWith('[0/')),
+  }
+  const comparison = await comparePrograms({ before, after }, settings).finally(() => out.progressDone())
+  const document = { ...programsAnswer(comparison), ...comparison }
+  const cwd = process.cwd()
+  out.report(document, () => programsText(comparison, cwd, out.columns))
+  save(
+    file,
+    file?.endsWith('.json') ? `${JSON.stringify(document, null, 2)}\n` : programsPage(comparison, cwd),
+  )
+}
