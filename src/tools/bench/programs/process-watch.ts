@@ -88,7 +88,9 @@ export class ProcessWatch {
       // Until it starts its program, a child has the name and the memory of this process.
       if (fields === null || peak === null || name === '' || name === nameOf(this.root)) continue
       const cpuMs = timeAt(fields, OWN_TIME)
-      if (fields[0] === 'R' || cpuMs > (this.seen.get(pid)?.cpuMs ?? 0)) this.workedAt = performance.now()
+      // A process that waits for a CPU or for the disk has work, although its time stands still.
+      if (fields[0] === 'R' || fields[0] === 'D' || cpuMs > (this.seen.get(pid)?.cpuMs ?? 0))
+        this.workedAt = performance.now()
       this.seen.set(pid, { name, cpuMs })
       this.alive.push(pid)
       bytes += Number(peak[1]) * 1_024

@@ -4,7 +4,7 @@ import type { MachineInfo } from '../harness/machine.ts'
 import { changedPlaces } from '../programs/changed-places.ts'
 import { changeOf } from '../programs/changes.ts'
 import type { ComparedProgram, ProgramComparison } from '../programs/comparison.ts'
-import { programsAnswer } from './programs-answer.ts'
+import { type ProgramsAnswer, programsAnswer } from './programs-answer.ts'
 import { programsPage, programsText } from './programs-report.ts'
 
 const PAYLOAD = 200e6
@@ -60,13 +60,15 @@ function comparison(
   }
 }
 
+const answerOf = (compared: ProgramComparison): ProgramsAnswer => programsAnswer(compared, '/')
+
 const FASTER = [1_700, 1_760, 1_780, 1_780, 1_800, 1_860]
 const NOISY = [1_800, 1_900, 1_900, 1_900, 1_950, 2_100]
 
 describe('the answer of a comparison', () => {
   it('claims a change of the CPU time with its interval', () => {
     const sentence = '1.0 fewer copies per byte; 11 % less CPU time (7 to 15 %).'
-    expect(programsAnswer(comparison(FASTER))).toMatchObject({ sentence, advice: null })
+    expect(answerOf(comparison(FASTER))).toMatchObject({ sentence, advice: null })
     expect(programsText(comparison(FASTER), '/')).toMatch(/^a\.js:2 {2}Buffer\.from +1\.00 +0\.00 +-1\.00$/m)
     const page = programsPage(comparison(FASTER), '/')
     expect(page).toContain(`<p>${sentence}</p>`)
@@ -74,21 +76,27 @@ describe('the answer of a comparison', () => {
   })
 
   it('says what would help if it cannot tell', () => {
-    expect(programsAnswer(comparison(NOISY, undefined, true))).toMatchObject({
+    expect(answerOf(comparison(NOISY, undefined, true))).toMatchObject({
       sentence: '1.0 fewer copies per byte; cannot tell whether the CPU time changed (-10 to +5 %).',
       advice: 'What would help: an idle machine; --rounds 30, to see a change of 5 %.',
     })
-    expect(programsAnswer(comparison(FASTER.slice(1))).advice).toBe('What would help: --rounds 16.')
+    expect(answerOf(comparison(FASTER.slice(1))).advice).toBe('What would help: --rounds 16.')
   })
 
   it('says that the payloads differ, or that the start is much of a run', () => {
-    const { sentence, notes } = programsAnswer(comparison(Array(6).fill(300), profile({ 'b.js:1': 2 }, 1e8)))
+    const { sentence, notes } = answerOf(comparison(Array(6).fill(300), profile({ 'b.js:1': 2 }, 1e8)))
     expect(sentence).toMatch(/^As many copies per byte; 85 % less .*; but the payloads differ\.$/)
     expect(notes.join('\n')).toMatch(/^After: The payload is 100\.0 MB.*only 0\.30 s of CPU time/ms)
   })
 
+  it('names the copies that it cannot see, for the program that makes them', () => {
+    const unseen = [{ kind: 'addons', where: ['/x/zip.node'], bytes: null }] as const
+    const { notes } = answerOf(comparison(FASTER, { ...profile({ 'b.js:1': 1 }), unseen }))
+    expect(notes.filter(note => note.includes('zip.node'))).toEqual([expect.stringMatching(/^After: /)])
+  })
+
   it('compares bytes without a payload', () => {
-    const { sentence } = programsAnswer(comparison(FASTER, profile({ 'b.js:1': 1 }, null)))
+    const { sentence } = answerOf(comparison(FASTER, profile({ 'b.js:1': 1 }, null)))
     expect(sentence).toMatch(/^200\.0 MB less copied;/)
   })
 })

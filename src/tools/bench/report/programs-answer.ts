@@ -2,6 +2,7 @@
 import { counted } from '../../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { payloadLines } from '../../copies/profile-text.ts'
+import { unseenLines } from '../../copies/unseen.ts'
 import { type ConfidenceInterval, median, tooFewRounds } from '../harness/statistics.ts'
 import { type FigureChange, ROUNDS_DECISIVE, ROUNDS_DEFAULT } from '../programs/changes.ts'
 import { type ComparedProgram, type ProgramComparison, SIDES } from '../programs/comparison.ts'
@@ -34,13 +35,14 @@ export const intervalText = ([low, high]: ConfidenceInterval): string =>
   `${changeText(low)} to ${changeText(high)} %`
 export const secondsText = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`
 
-export function programsAnswer(comparison: ProgramComparison): ProgramsAnswer {
+/** @param cwd - paths below this folder are shortened */
+export function programsAnswer(comparison: ProgramComparison, cwd: string): ProgramsAnswer {
   const { changes, rounds } = comparison
   const caveat = payloadsDiffer(comparison) ? '; but the payloads differ' : ''
   return {
     sentence: `${copiesClause(comparison)}; ${cpuClause(changes.cpuMs, rounds)}${caveat}.`,
     advice: changes.cpuMs.verdict === 'unclear' ? adviceOf(comparison) : null,
-    notes: notesOf(comparison),
+    notes: notesOf(comparison, cwd),
   }
 }
 
@@ -90,9 +92,9 @@ function payloadsDiffer({ before, after }: ProgramComparison): boolean {
   return Math.abs(now - old) > PAYLOAD_NOISE * Math.max(old, now)
 }
 
-function notesOf(comparison: ProgramComparison): string[] {
+function notesOf(comparison: ProgramComparison, cwd: string): string[] {
   const { changes, machine, warnings } = comparison
-  const [olds = [], news = []] = SIDES.map(side => programNotes(comparison[side]))
+  const [olds = [], news = []] = SIDES.map(side => programNotes(comparison[side], cwd))
   const shortestMs = Math.min(changes.cpuMs.before, changes.cpuMs.after)
   return [
     ...(payloadsDiffer(comparison)
@@ -114,18 +116,21 @@ function notesOf(comparison: ProgramComparison): string[] {
   ]
 }
 
-function programNotes({ profile, runs }: ComparedProgram): string[] {
+function programNotes({ profile, runs }: ComparedProgram, cwd: string): string[] {
   const names = new Set(runs.flatMap(run => Object.keys(run.cpuMsByProcess)))
   const shares = [...names]
     .map(name => ({ name, share: median(runs.map(run => (run.cpuMsByProcess[name] ?? 0) / run.cpuMs)) }))
     .filter(({ share }) => share >= SHARE_NAMED)
     .sort((one, other) => other.share - one.share)
   const sharesText = shares.map(({ name, share }) => `${name} (${percent(share)} %)`).join(', ')
+  const [never, ...gaps] = unseenLines(profile.unseen, profile.shortestBytes, cwd)
   const left = [...new Set(runs.flatMap(run => run.leftRunning))]
   const leftIn = runs.filter(run => run.leftRunning.length > 0).length
   const when = leftIn === runs.length ? 'each run' : counted(leftIn, 'run')
   return [
     ...payloadLines(profile),
+    never!,
+    ...(gaps.length > 0 ? [gaps.join('\n')] : []),
     ...profile.uncounted.map(program => `The copies of ${program} were not counted.`),
     ...(shares.length > 1 ? [`The CPU time went to ${sharesText}.`] : []),
     ...(left.length > 0

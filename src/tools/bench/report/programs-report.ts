@@ -73,7 +73,7 @@ function tablesOf(comparison: ProgramComparison, cwd: string): ResultTable[] {
 
 /** @param cwd - paths below this folder are shortened */
 export function programsText(comparison: ProgramComparison, cwd: string, width = Infinity): string {
-  const { sentence, advice, notes } = programsAnswer(comparison)
+  const { sentence, advice, notes } = programsAnswer(comparison, cwd)
   return [
     advice === null ? sentence : `${sentence}\n${advice}`,
     ...tablesOf(comparison, cwd).map(table => `${table.caption}\n${textTable(table, width)}`),
@@ -84,7 +84,7 @@ export function programsText(comparison: ProgramComparison, cwd: string, width =
 /** One self-contained HTML file. */
 export function programsPage(comparison: ProgramComparison, cwd: string): string {
   const { before, after, machine, rounds } = comparison
-  const { sentence, advice, notes } = programsAnswer(comparison)
+  const { sentence, advice, notes } = programsAnswer(comparison, cwd)
   const day = machine.startedAt.slice(0, 10)
   const secondsOf = (side: (typeof SIDES)[number]): number[] =>
     comparison[side].runs.map(run => run.cpuMs / 1_000)

@@ -28,8 +28,8 @@ export async function compareCopies(
     onProgress: (text: string) => out.progress(text, text.startsWith('[0/')),
   }
   const comparison = await comparePrograms({ before, after }, settings).finally(() => out.progressDone())
-  const document = { ...programsAnswer(comparison), ...comparison }
   const cwd = process.cwd()
+  const document = { ...programsAnswer(comparison, cwd), ...comparison }
   out.report(document, () => programsText(comparison, cwd, out.columns))
   save(
     file,
