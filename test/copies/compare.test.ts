@@ -26,7 +26,7 @@ const run = (command: string, timeoutMs = HANG_MS): Promise<TimedRun> =>
 describe.skipIf(reason !== '')(titled('a timed run', reason), () => {
   it('includes the work and the memory of a process that outlives the command', async () => {
     const work = `globalThis.kept = Buffer.alloc(1e8, 1); setInterval(() => {}, 1e6)
-      while (process.cpuUsage().user < 2e5); console.log()`
+      while (process.cpuUsage().user + process.cpuUsage().system < 2e5); console.log()`
     const measured = await run(`{ "${NODE}" -e '${work}' & } | head -n 1`)
     expect(measured.cpuMs).toBeGreaterThanOrEqual(180)
     expect(measured.peakBytes).toBeGreaterThan(1e8)

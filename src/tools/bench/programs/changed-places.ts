@@ -3,6 +3,8 @@ import type { CopyProfile, ProfiledPlace } from '../../copies/profile.ts'
 
 /** Share of the payload below which a change is left out. */
 const CHANGE_MIN = 0.02
+/** Bytes by which two counts of one program may differ, even if it copies next to nothing. */
+export const NOISE_BYTES = 100_000
 /** Places with nothing in common but their call are the same if their amounts differ by less than this share. */
 const ALIKE = 0.1
 
@@ -25,7 +27,7 @@ export const amountIn =
 export function changedPlaces(before: CopyProfile, after: CopyProfile, sourceOf: SourceLine): ChangedPlace[] {
   const amount = amountIn(before, after)
   const isPerByte = before.payload !== null && after.payload !== null
-  const least = CHANGE_MIN * (isPerByte ? 1 : Math.max(1, before.copiedBytes, after.copiedBytes))
+  const least = isPerByte ? CHANGE_MIN : Math.max(NOISE_BYTES, CHANGE_MIN * before.copiedBytes)
   const code = (file: string | null, line: number | null): string =>
     file === null || line === null ? '' : sourceOf(file, line).trim() || `${file}:${line}`
   const codeOf = ({ file, line, calledFrom = '' }: ProfiledPlace): string => {

@@ -16,7 +16,7 @@ import { changeOf, type FigureChange, type RunFigure } from './changes.ts'
 import { type RunSettings, type TimedRun, timedRun } from './timed-run.ts'
 
 export const SIDES = ['before', 'after'] as const
-export type Side = (typeof SIDES)[number]
+export type ComparedSide = (typeof SIDES)[number]
 
 export interface ComparedProgram {
   readonly command: string
@@ -25,7 +25,7 @@ export interface ComparedProgram {
   readonly runs: readonly TimedRun[]
 }
 
-export interface ProgramComparison extends Readonly<Record<Side, ComparedProgram>> {
+export interface ProgramComparison extends Readonly<Record<ComparedSide, ComparedProgram>> {
   readonly version: 1
   readonly rounds: number
   readonly changes: Readonly<Record<RunFigure, FigureChange>>
@@ -43,7 +43,7 @@ interface ComparisonSettings extends Pick<RunSettings, 'env' | 'timeoutMs' | 'si
 
 /** The number of rounds is fixed beforehand: stopping at the first clear result would find changes that do not exist. */
 export async function comparePrograms(
-  commands: Readonly<Record<Side, string>>,
+  commands: Readonly<Record<ComparedSide, string>>,
   settings: ComparisonSettings,
 ): Promise<ProgramComparison> {
   const { rounds, onProgress } = settings
@@ -54,7 +54,7 @@ export async function comparePrograms(
   const places = changedPlaces(profiles.before, profiles.after, sourceReader())
   const machine = describeMachine()
   const timesBefore = readProcessorTimes()
-  const runs: Record<Side, TimedRun[]> = { before: [], after: [] }
+  const runs: Record<ComparedSide, TimedRun[]> = { before: [], after: [] }
   onProgress('warming up')
   const begun = performance.now()
   for (const side of SIDES) await timedRun(commands[side], { ...settings, when: 'in the warm-up' })
@@ -66,7 +66,7 @@ export async function comparePrograms(
       runs[side].push(await timedRun(commands[side], { ...settings, when: `in round ${round + 1}` }))
     progress.step()
   }
-  const program = (side: Side): ComparedProgram => ({
+  const program = (side: ComparedSide): ComparedProgram => ({
     command: commands[side],
     profile: profiles[side],
     runs: runs[side],

@@ -85,7 +85,7 @@ describe('the answer of a comparison', () => {
 
   it('says that the payloads differ, or that the start is much of a run', () => {
     const { sentence, notes } = answerOf(comparison(Array(6).fill(300), profile({ 'b.js:1': 2 }, 1e8)))
-    expect(sentence).toMatch(/^As many copies per byte; 85 % less .*; but the payloads differ\.$/)
+    expect(sentence).toMatch(/^About as many copies per byte; 85 % less .*; but the payloads differ\.$/)
     expect(notes.join('\n')).toMatch(/^After: The payload is 100\.0 MB.*only 0\.30 s of CPU time/ms)
   })
 

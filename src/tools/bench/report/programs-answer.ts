@@ -4,6 +4,7 @@ import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { payloadLines } from '../../copies/profile-text.ts'
 import { unseenLines } from '../../copies/unseen.ts'
 import { type ConfidenceInterval, median, tooFewRounds } from '../harness/statistics.ts'
+import { NOISE_BYTES } from '../programs/changed-places.ts'
 import { type FigureChange, ROUNDS_DECISIVE, ROUNDS_DEFAULT } from '../programs/changes.ts'
 import { type ComparedProgram, type ProgramComparison, SIDES } from '../programs/comparison.ts'
 import { digits } from './numbers.ts'
@@ -50,12 +51,13 @@ function copiesClause({ before: { profile: old }, after: { profile: now } }: Pro
   if (old.uncounted.length + now.uncounted.length > 0) return 'Not all copies were counted'
   if (old.perByte === null || now.perByte === null) {
     const bytes = now.copiedBytes - old.copiedBytes
-    if (Math.abs(bytes) <= COPIES_NOISE * old.copiedBytes) return 'As many bytes copied'
+    if (Math.abs(bytes) <= Math.max(NOISE_BYTES, COPIES_NOISE * old.copiedBytes))
+      return 'About as many bytes copied'
     return `${decimalBytesText(Math.abs(bytes))} ${bytes < 0 ? 'less' : 'more'} copied`
   }
   const added = now.perByte - old.perByte
   const size = Math.abs(added)
-  if (size < COPIES_NOISE) return 'As many copies per byte'
+  if (size < COPIES_NOISE * Math.max(1, old.perByte)) return 'About as many copies per byte'
   return `${size.toFixed(size < 0.95 ? 2 : 1)} ${added < 0 ? 'fewer' : 'more'} copies per byte`
 }
 
