@@ -34,6 +34,12 @@ describe('docs/examples/programs', () => {
     expect(stdout).toBe('1000000 bytes echoed, 0 copied\n')
   })
 
+  it('proxy.mjs: a relay copies nothing', async () => {
+    const program = 'docs/examples/programs/proxy.mjs'
+    const { stdout } = await promisify(execFile)(process.execPath, [program], { cwd: root, timeout: HANG_MS })
+    expect(stdout).toBe('1000000 bytes arrived\n0 copied\n')
+  })
+
   it.skipIf(missing('shim') !== '')(
     titled(
       'grpc-service.mjs, grpc-caller.mjs: every call that succeeded in another process did run',

@@ -18,6 +18,11 @@ const server = createServer(node, { allowHalfOpen: true }, socket => {
     if (socket.readableEnded) socket.end()
   }
   socket.takeMessages(echo).on('drain', echo).on('end', echo)
+  socket.on('error', error => console.error(`a client failed: ${error.code}`))
+  socket.on('close', () => {
+    if (held !== null) freemsg(held)
+    held = null
+  })
 })
 await once(server.listen(7, '127.0.0.1'), 'listening')
 

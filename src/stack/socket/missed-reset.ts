@@ -1,7 +1,8 @@
-/** Finds the resets of a kernel's TCP socket that Node does not report. */
+/** Finds the resets of a TCP socket that Node does not report. */
 import { readSync, writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import type { Socket as StackSocket } from './net/socket.ts'
 
 /** Time between two checks of a half-closed connection, in ms. */
 const CHECK_MS = 1_000
@@ -35,6 +36,7 @@ export function onOrderlyEnd(socket: Duplex, ended: () => void): void {
 
 /** After the peer's FIN, libuv no longer polls an idle socket. An empty write sends nothing, but finds a later reset. */
 export function watchHalfClosed(socket: Duplex): void {
+  if (!socket.writableEnded) (socket as StackSocket)._handle?.tcp?.watchFailure()
   // On a Unix socket, the write would also fail after an orderly close.
   if (descriptorOf(socket) < 0 || socket.writableEnded || (socket as Socket).localPort === undefined) return
   const timer = setInterval(() => {

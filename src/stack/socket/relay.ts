@@ -1,17 +1,36 @@
 /** Joins two connections: data, half-close, reset and back pressure pass in both directions, without added delay. */
 import type { Duplex } from 'node:stream'
 import { resetSocket } from '../base/reset-socket.ts'
+import { argumentTypeError } from './coded-error.ts'
 import { onOrderlyEnd, watchHalfClosed } from './missed-reset.ts'
+import type { Socket } from './net/socket.ts'
+import { passMessages, sharesMessages } from './relay-messages.ts'
 
 interface RelayedStream extends Duplex {
   readonly connecting?: boolean
   setNoDelay?(noDelay: boolean): unknown
 }
 
-/** Takes over both streams, which may still be connecting. Resolves when both are closed, and never rejects. */
-export async function relay(one: RelayedStream, other: RelayedStream): Promise<void> {
-  await Promise.all([carry(one, other), carry(other, one)])
+/**
+ * Joins two connections, as a proxy does. Data, backpressure, half-close and resets pass in both directions. Between
+ * two sockets of one node, the data is not copied, unless one of them has a `data` listener. Other streams are piped.
+ *
+ * The relay takes over both streams, and handles their errors. They may still be connecting, or have buffered data.
+ * @returns resolves when both streams are closed, and never rejects; a stream's `errored` says why it failed
+ * @throws TypeError `ERR_INVALID_ARG_TYPE` unless the arguments are two different Duplex streams
+ */
+export function relay(one: Duplex, other: Duplex): Promise<void> {
+  if (!isDuplex(one)) throw argumentTypeError('one', 'a socket or another Duplex stream', one)
+  if (!isDuplex(other) || other === one)
+    throw argumentTypeError('other', 'a second socket or Duplex stream', other)
+  const isZeroCopy = sharesMessages(one, other)
+  const closed = Promise.all([carry(one, other), carry(other, one)])
+  if (isZeroCopy) passMessages(one as Socket, other as Socket)
+  return closed.then(() => {})
 }
+
+const isDuplex = (stream: Partial<Duplex> | null | undefined): boolean =>
+  typeof stream?.read === 'function' && typeof stream.write === 'function'
 
 async function carry(from: RelayedStream, to: RelayedStream): Promise<void> {
   from.allowHalfOpen = true

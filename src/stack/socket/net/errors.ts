@@ -1,10 +1,15 @@
 /** Errors of node:net: system errors in Node's wording, and the `ERR_*` errors for invalid calls. */
+import type { Writable } from 'node:stream'
 import { getSystemErrorMap, inspect } from 'node:util'
 import { StackError } from '../../base/errors.ts'
 import { type CodedError, coded, received } from '../coded-error.ts'
 import { type SystemCallError, uvStatus } from '../errors.ts'
 
 export const closedError = (): CodedError => coded(Error, 'ERR_SOCKET_CLOSED', 'Socket is closed')
+
+/** Whether the program learns of a socket's failure by its `error` event. A `once` listener may be gone by now. */
+export const hearsErrors = (socket: Writable): boolean =>
+  socket.listenerCount('error') > 0 || socket.errored !== null
 
 /** Maximum characters of a value shown in an error message. */
 const SHOWN = 128

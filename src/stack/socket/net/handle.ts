@@ -72,6 +72,8 @@ export class TcpHandle extends AsyncResource {
   private shutdownDone: (() => void) | null = null
   /** Whether a sender is waiting for room after a refused message. */
   private wantsRoom = false
+  /** Whether a failure is reported although nothing is pending. */
+  private watchesFailure = false
   private toldReset = false
   private wantsRef = true
   private holdsRef = false
@@ -171,7 +173,8 @@ export class TcpHandle extends AsyncResource {
   private isDue(): boolean {
     if (this.connecting) return this.connected || this.over
     if (this.reading && (this.readable || this.ended || this.over)) return true
-    if (this.wantsRoom && this.writable) return true
+    if (this.wantsRoom && (this.writable || this.over)) return true
+    if (this.watchesFailure && this.over) return true
     return this.writeDone !== null && (this.writable || this.over)
   }
 
@@ -251,7 +254,22 @@ export class TcpHandle extends AsyncResource {
       this.writeDone = null
       this.outbox.clear()
       writeDone(this.errorCode())
-    }
+    } else if (this.watchesFailure) {
+      this.watchesFailure = false
+      if (this.error !== null) this.owner!.readFailed(this.errorCode())
+    } else if (this.wantsRoom) this.reportRoom() // The sender's next call finds the failure.
+  }
+
+  /** For a socket that no longer reads: reports a later reset or timeout at once, and not at the next write. */
+  watchFailure(): void {
+    this.watchesFailure = true
+    if (this.over) this.wake()
+  }
+
+  /** The errno name of a write on the dead connection. */
+  refusalCode(): string {
+    this.error ??= this.connection.refusal
+    return this.errorCode()
   }
 
   /** The code that a system call would return: the connection's error once, from then on EPIPE. */

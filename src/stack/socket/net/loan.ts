@@ -5,7 +5,7 @@
 
 import type { Writable } from 'node:stream'
 import { callGuarded } from '../../base/rethrow.ts'
-import { closedError } from './errors.ts'
+import { closedError, hearsErrors } from './errors.ts'
 
 export interface Loan {
   /** True once the connection has accepted the memory. */
@@ -15,6 +15,8 @@ export interface Loan {
 }
 
 const loans = new WeakMap<object, Loan>()
+
+const ignore = (): void => {}
 
 export const loanOf = (chunk: Uint8Array): Loan | undefined => loans.get(chunk)
 
@@ -34,7 +36,7 @@ export function writeLoan(
   }
   const loan: Loan = { isSent: false, release }
   if (chunk.length > 0) loans.set(chunk, loan)
-  return new Promise((resolve, reject) => {
+  const sent = new Promise<void>((resolve, reject) => {
     socket.write(chunk, error => {
       // Some versions of Node report success for a write that `destroy` has cancelled.
       if (error || (!loan.isSent && chunk.length > 0)) reject(error ?? socket.errored ?? closedError())
@@ -42,4 +44,7 @@ export function writeLoan(
       if (!loan.isSent) release()
     })
   })
+  // As with `write`, a program may leave failures to its `error` listener.
+  if (hearsErrors(socket)) sent.catch(ignore)
+  return sent
 }

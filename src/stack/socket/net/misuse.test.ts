@@ -230,6 +230,6 @@ it('putnext/net exports what the guide names, and no part of its own works', () 
       'createAgent',
       'createConnection',
     ],
-    ...['createSecureAgent', 'createServer', 'createUndiciConnector', 'netOn', 'peerOf', 'serve'],
+    ...['createSecureAgent', 'createServer', 'createUndiciConnector', 'netOn', 'peerOf', 'relay', 'serve'],
   ])
 })

@@ -20,6 +20,7 @@ export type {
 export type { CodedError } from '../coded-error.ts'
 export type { SystemCallError } from '../errors.ts'
 export type { Hosts, Keepalive, SocketHost } from '../host.ts'
+export { relay } from '../relay.ts'
 export { TcpConnection } from '../tcp/connection.ts'
 export { TcpListener } from '../tcp/listener.ts'
 export { connectTrusted } from '../trusted.ts'

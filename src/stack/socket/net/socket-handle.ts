@@ -153,6 +153,11 @@ export class NetSocketHandle extends JsStream implements HandleOwner {
     return handle
   }
 
+  /** The stack whose messages the socket reads and writes as they are; undefined below TLS. */
+  get plainRuntime(): object | undefined {
+    return this.#isBelowTls ? undefined : this.#host.runtime
+  }
+
   /** Restarts the socket's idle timer. */
   #touch(): void {
     if (!this.#isBelowTls) this.socket._unrefTimer()

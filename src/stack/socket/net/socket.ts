@@ -6,7 +6,10 @@
  */
 
 import net from 'node:net'
+import { callGuarded } from '../../base/rethrow.ts'
+import { checkSent } from '../../checks/calls/sent.ts'
 import { type Converter, converterOf } from '../../checks/converter.ts'
+import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Admission } from '../../transport/gate.ts'
 import type { PeerIdentity } from '../../transport/trust.ts'
@@ -15,9 +18,10 @@ import { systemError } from '../errors.ts'
 import type { SocketHost } from '../host.ts'
 import { checkMessage, checkOwned } from '../tcp/arguments.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
+import { answerDeadSend } from '../tcp/dead-sends.ts'
 import { readCall } from './arguments.ts'
 import { Connecting, type ConnectOptions, withLookup } from './connect.ts'
-import { closedError, descriptorError } from './errors.ts'
+import { closedError, descriptorError, hearsErrors } from './errors.ts'
 import { LATER } from './handle.ts'
 import { writeLoan } from './loan.ts'
 import type { WriteChunk } from './outbox.ts'
@@ -87,6 +91,8 @@ export class Socket extends NodeSocket {
   #endsAfterWrite = false
   /** True once `writeOwned` was called. The fast path for short writes would copy lent chunks. */
   #lends = false
+  /** Zero-copy calls since the connection died. */
+  #deadSends = 0
   readonly #onWritten = (code: string | null): void => this.#written(code)
 
   /**
@@ -155,7 +161,10 @@ export class Socket extends NodeSocket {
   override _undestroy(): void {
     if (this.connecting) return
     // Node's constructor calls this before our fields exist.
-    if (#endsWithData in this) this.#endsWithData = this.#endsAfterWrite = false
+    if (#endsWithData in this) {
+      this.#endsWithData = this.#endsAfterWrite = false
+      this.#deadSends = 0
+    }
     super._undestroy()
   }
 
@@ -312,27 +321,36 @@ export class Socket extends NodeSocket {
   }
 
   /**
-   * Sends a message without copying, after the data already written.
+   * Sends a message without copying, after the data already written. On a dead connection, the socket discards the
+   * message and emits `error`, as for `write`. After 256 such calls the result is false, so that a sending loop ends.
    * @param mp - consumed if the result is true. If false, the caller keeps it and waits for `drain`
-   * @throws TypeError `ERR_INVALID_ARG_TYPE` if `mp` is not a message; Error `ERR_SOCKET_CLOSED` (the caller keeps
-   * `mp`); StackError if the connection has ended (`mp` is freed)
+   * @throws TypeError `ERR_INVALID_ARG_TYPE` if `mp` is not a message. On a dead connection, only if the socket has no
+   * `error` listener, or after 65,536 calls: Error `ERR_SOCKET_CLOSED` (the caller keeps `mp`), or StackError (`mp` is
+   * freed)
    */
   putmsg(mp: Mblk): boolean {
     checkMessage(mp)
-    return this.#pass(connection => connection.putmsg(mp))
+    checkSent(this.putmsg, mp)
+    const outlet = this.#admit()
+    if (typeof outlet !== 'boolean') return outlet.putmsg(mp) || this.#awaitRoom()
+    if (outlet) freemsg(mp)
+    return outlet
   }
 
   /**
    * Sends the caller's memory without copying, after the data already written.
    * @param bytes - must not change until `onReleased` is called
-   * @param onReleased - called when the peer has the bytes
+   * @param onReleased - called once if the result is true: when the peer has the bytes, or the connection is dead
    * @returns false if there is no room. Unlike `write`, it has then sent nothing: wait for `drain` and try again, or
    * use {@link writeOwned}
    * @throws as {@link putmsg}
    */
   sendOwned(bytes: Uint8Array, onReleased: (bytes: Uint8Array) => void): boolean {
     checkOwned(bytes, onReleased)
-    return this.#pass(connection => connection.sendOwned(bytes, onReleased))
+    const outlet = this.#admit()
+    if (typeof outlet !== 'boolean') return outlet.sendOwned(bytes, onReleased) || this.#awaitRoom()
+    if (outlet) callGuarded(onReleased.bind(undefined, bytes))
+    return outlet
   }
 
   /**
@@ -349,12 +367,18 @@ export class Socket extends NodeSocket {
     return writeLoan(this, bytes, onReleased)
   }
 
-  #pass(send: (connection: TcpConnection) => boolean): boolean {
+  /**
+   * Decides what becomes of a zero-copy call, and arranges the event that follows.
+   * @returns the connection to send on, or else the result of the call; the caller discards the data if that is true
+   */
+  #admit(): TcpConnection | boolean {
+    const handle = this._handle?.tcp
+    const isDead = this.destroyed || this.writableEnded || (!this.connecting && handle?.connection.isDead)
+    if (isDead && hearsErrors(this)) return this.#answerDead()
     if (this.connecting) {
       this.once('connect', () => this.emit('drain'))
       return false
     }
-    const handle = this._handle?.tcp
     if (!handle) throw closedError()
     if (!handle.maySend()) return false
     if (this.writableLength > 0) {
@@ -364,9 +388,28 @@ export class Socket extends NodeSocket {
       return false
     }
     this._unrefTimer()
-    const taken = send(handle.connection)
-    if (!taken) handle.awaitRoom()
-    return taken
+    return handle.connection
+  }
+
+  #awaitRoom(): false {
+    this._handle?.tcp?.awaitRoom()
+    return false
+  }
+
+  /** Fails the socket as `write` does. */
+  #answerDead(): boolean {
+    // Node has its own errors for a write after the end.
+    if (this.writableEnded) this.write('')
+    else if (!this.destroyed) this.destroy(systemError(this._handle!.tcp!.refusalCode(), 'write'))
+    const answer = answerDeadSend(++this.#deadSends)
+    if (answer === 'throw') throw closedError()
+    if (answer === 'discard') return true
+    // The socket's last event may be past. Then `await once(socket, 'drain')`, which adds a listener, would never end.
+    const listeners = this.listenerCount('error')
+    process.nextTick(() => {
+      if (this.listenerCount('error') > listeners) this.emit('error', this.errored ?? closedError())
+    })
+    return false
   }
 
   /** Chooses the congestion control of a connected socket. @throws StackError `ERR_BAD_ARGUMENT` for an unknown name */

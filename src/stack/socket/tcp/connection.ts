@@ -7,7 +7,7 @@
  */
 
 import { StackError } from '../../base/errors.ts'
-import { rethrow } from '../../base/rethrow.ts'
+import { callGuarded, rethrow } from '../../base/rethrow.ts'
 import { checkSent } from '../../checks/calls/sent.ts'
 import { drainWritten } from '../../checks/drain.ts'
 import { esballoc, freemsg } from '../../streams/mblk/alloc.ts'
@@ -43,10 +43,15 @@ import type { StateName } from '../../transport/states.ts'
 import type { TcpInfo } from '../../transport/tcp-info.ts'
 import type { TcpConnectOptions } from '../../transport/tcp-options.ts'
 import { checkMessage, checkOwned } from './arguments.ts'
+import { answerDeadSend } from './dead-sends.ts'
 import { openTcp } from './open.ts'
 
 /** Bytes that {@link TcpConnection.write} copies into one message. */
 const WRITE_BYTES = 64 * 1024
+
+function reportRefusal(connection: TcpConnection, error: StackError): void {
+  if (!connection.stream.isClosed) connection.onError?.(error)
+}
 
 /**
  * A zero-copy TCP connection, one level below `net.Socket`. Get one from {@link TcpConnection.connect} or from
@@ -79,6 +84,11 @@ export class TcpConnection implements Program {
    * `ERR_CONN_REFUSED`, `ERR_TIMED_OUT`, …). The stream must still be closed.
    */
   onClosed: ((reason: CloseReason, error: StackError | null) => void) | null = null
+  /**
+   * If set, a write on a dead connection does not throw, and answers as `Socket.putmsg` does. This callback then gets
+   * the error once, without waiting for unread data as {@link onClosed} does. Not called after {@link close}.
+   */
+  onError: ((error: StackError) => void) | null = null
   /** Called when the peer announces urgent data (RFC 6093): {@link urgentAhead} says where it ends. */
   onUrgent: (() => void) | null = null
   /**
@@ -91,6 +101,7 @@ export class TcpConnection implements Program {
   private readonly connection: ConnectionEnd
   /** {@link shutdown} was called. */
   private shut = false
+  private deadSends = 0
 
   private constructor(stream: Stream, admission: Admission | null) {
     this.admission = admission
@@ -210,16 +221,19 @@ export class TcpConnection implements Program {
    * Sends a message without copying. Its blocks stay in use until the peer has acknowledged them.
    * @param mp - an M_DATA chain; consumed if the result is true. If false, the caller keeps it and waits for
    * {@link onWritable}
-   * @throws StackError if sending was shut down or the connection has ended; `mp` is freed then. TypeError
-   * `ERR_INVALID_ARG_TYPE` if `mp` is not a message
+   * @throws StackError if sending was shut down or the connection has ended, unless {@link onError} is set; `mp` is
+   * freed then. TypeError `ERR_INVALID_ARG_TYPE` if `mp` is not a message
    */
   putmsg(mp: Mblk): boolean {
     checkMessage(mp)
     checkSent(this.putmsg, mp)
-    const refusal = this.refusal
-    if (refusal !== null) {
+    if (this.isDead) {
+      const answer = this.answerDead()
+      if (answer === 'refuse') return false
+      const refusal = answer === 'throw' ? this.refusal : null
       freemsg(mp)
-      throw refusal
+      if (refusal !== null) throw refusal
+      return true
     }
     const size = messageBytes(mp)
     if (!this.stream.putmsg(mp)) return false
@@ -233,8 +247,12 @@ export class TcpConnection implements Program {
    * @throws StackError as {@link putmsg}
    */
   write(bytes: Uint8Array): number {
-    const { stream, refusal } = this
-    if (refusal !== null) throw refusal
+    if (this.isDead) {
+      const answer = this.answerDead()
+      if (answer === 'throw') throw this.refusal
+      return answer === 'discard' ? bytes.length : 0
+    }
+    const { stream } = this
     const { arena } = stream.runtime
     let done = 0
     while (done < bytes.length && canputnext(stream.topNow.other)) {
@@ -266,7 +284,14 @@ export class TcpConnection implements Program {
   sendOwned(bytes: Uint8Array, onReleased: (bytes: Uint8Array) => void): boolean {
     checkOwned(bytes, onReleased)
     const { stream } = this
-    if (this.refusal === null && !canputnext(stream.topNow.other)) return false
+    if (this.isDead && this.onError !== null) {
+      const answer = this.answerDead()
+      if (answer === 'refuse') return false
+      callGuarded(onReleased.bind(undefined, bytes))
+      if (answer === 'throw') throw this.refusal
+      return true
+    }
+    if (!this.isDead && !canputnext(stream.topNow.other)) return false
     const mp = esballoc(stream.runtime.arena, bytes, onReleased)
     if (mp !== null) return this.putmsg(mp)
     this.connection.retryLater(stream.topNow.other)
@@ -282,19 +307,34 @@ export class TcpConnection implements Program {
   writeUrgent(bytes: Uint8Array): number {
     const { stream } = this
     const done = this.write(bytes)
-    if (done === 0) return 0
+    if (done === 0 || this.isDead) return done
     const mp = makePrimitive(stream.runtime.arena, URGENT_REQ)
     // Urgency is only a hint: if no block is left for it, the data is sent as ordinary data.
     if (mp !== null) putnext(stream.topNow.other, mp)
     return done
   }
 
-  /** The error that a write would get; null if writing is possible. */
-  private get refusal(): StackError | null {
+  /** Whether no write can succeed any more. @internal */
+  get isDead(): boolean {
+    const { stream } = this
+    if (this.shut || stream.isClosed || this.connection.reason !== null) return true
+    return stream.head.error !== null || stream.head.hangup
+  }
+
+  /** Counts a write on the dead connection, and reports the first. */
+  private answerDead(): ReturnType<typeof answerDeadSend> {
+    if (this.onError === null) return 'throw'
+    if (this.deadSends === 0) process.nextTick(reportRefusal, this, this.refusal)
+    return answerDeadSend(++this.deadSends)
+  }
+
+  /** The error of a write on the dead connection. @internal */
+  get refusal(): StackError {
     const { stream, connection } = this
     if (stream.isClosed) return new StackError('ERR_STREAM_CLOSED', 'the connection was closed')
     if (this.shut) return new StackError('ERR_STREAM_CLOSED', 'this direction was shut down')
-    if (connection.reason === null) return null
+    if (connection.reason === null)
+      return stream.head.error ?? new StackError('ERR_HANGUP', 'the stream hung up')
     return connection.error ?? new StackError('ERR_STREAM_CLOSED', 'the connection is over')
   }
 
