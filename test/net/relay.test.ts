@@ -1,16 +1,20 @@
 /** A proxy on `relay` in virtual time, between clients and servers that do random things over a lossy link. */
 import { once } from 'node:events'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
+import { ImpairSide } from '../../src/stack/module/impair/impair-side.ts'
 import { connect, createServer, relay, type Socket } from '../../src/stack/socket/net/net.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { seededBytes } from '../support/seed.ts'
 
 const [OUTSIDE, PROXY] = ['10.0.0.1', '10.0.0.2']
 const DATA = Buffer.from(seededBytes(1_500_000))
+/** Offset in an IPv4 header. */
+const LAST_OF_DESTINATION = 19
 const HALF_OPEN = { allowHalfOpen: true }
 
 async function startWorld(seed: number, impair: object) {
@@ -40,6 +44,24 @@ async function drive(world: World, story: Promise<unknown>): Promise<void> {
 const closed = (socket: Socket): Promise<unknown> => new Promise(resolve => socket.once('close', resolve))
 const copiedBy = ({ runtime }: Node): number =>
   Object.values(runtime.arena.copies).reduce((sum, { bytes }) => sum + bytes, 0)
+
+/** Counts what the wire has copied into the proxy's memory. That copy stands for the medium, and is not the proxy's. */
+function countWireCopies(): { bytes: number } {
+  const counted = { bytes: 0 }
+  const { arrive } = ImpairSide.prototype
+  // The segments of a split packet arrive again, within the call.
+  let depth = 0
+  ImpairSide.prototype.arrive = function (mp, now): void {
+    const isForProxy = mp.bytes[mp.rptr + LAST_OF_DESTINATION] === 2
+    if (depth++ === 0 && isForProxy) counted.bytes += messageBytes(mp)
+    arrive.call(this, mp, now)
+    depth--
+  }
+  onTestFinished(() => {
+    ImpairSide.prototype.arrive = arrive
+  })
+  return counted
+}
 
 interface Party {
   /** Sends this many bytes from the start of `DATA`. */
@@ -84,7 +106,8 @@ it.each(seedsOf(3))(
       pausesMs: random.below(3) === 0 ? random.below(40) : 0,
       endsLast: mayEndLast && random.below(2) === 0,
     })
-    let [relayed, delivered] = [0, 0]
+    const wire = countWireCopies()
+    let relayed = 0
     async function converse(port: number): Promise<void> {
       const client = draw(true)
       const server = draw(!client.endsLast)
@@ -109,7 +132,6 @@ it.each(seedsOf(3))(
         [atClient, server],
         [atServer, client],
       ] as const) {
-        delivered += seen?.bytes ?? 0
         expect(seen?.isRight).not.toBe(false)
         // A reset must never look like an orderly end.
         if (!hasReset || seen?.hasEnded) expect(seen).toEqual({ bytes: sends, isRight: true, hasEnded: true })
@@ -117,8 +139,7 @@ it.each(seedsOf(3))(
     }
     await drive(world, Promise.all(Array.from({ length: 12 }, (_, i) => converse(8_000 + i))))
     expect(relayed).toBeGreaterThan(DATA.length)
-    // The wire copies each byte from one node's memory to the other's.
-    expect((copiedBy(proxy) - delivered) / relayed).toBeLessThan(0.15)
+    expect((copiedBy(proxy) - wire.bytes) / relayed).toBeLessThan(0.15)
     await world.end()
   },
 )

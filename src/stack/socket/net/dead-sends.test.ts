@@ -56,7 +56,10 @@ const DEATHS: [string, () => unknown, string[]][] = [
   ['end', () => void socket.end(), ['ERR_STREAM_WRITE_AFTER_END']],
   [
     'the end of the stack',
-    () => void (host.stack.close(), host.settle()),
+    () => {
+      host.stack.close()
+      host.settle()
+    },
     [expect.stringMatching(/^E[A-Z]+$/)],
   ],
 ]
