@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
+import { serveHttpProxy } from '../../src/node/services/socks/http-proxy.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { ImpairSide } from '../../src/stack/module/impair/impair-side.ts'
 import { connect, createServer, relay, type Socket } from '../../src/stack/socket/net/net.ts'
@@ -191,6 +192,24 @@ describe('one connection', () => {
       expect([data.equals(DATA.subarray(10)), end]).toEqual([true, 'end'])
       await done
       expect(proxy.runtime.arena.copies.edge.bytes / DATA.length).toBeLessThan(0.15)
+    }))
+
+  it('our HTTP proxy relays a CONNECT tunnel without a copy', () =>
+    tell(async ({ world, proxy, client, near, served, dial }) => {
+      const far = dial()
+      near.allowHalfOpen = true
+      serveHttpProxy(near, () => world.delay(20).then(() => far))
+      const done = Promise.all([closed(near), closed(far)])
+      client.write('CONNECT origin:80 HTTP/1.1\r\n\r\n')
+      client.end(DATA)
+      const server = await served
+      const [data, end] = await outcome(server)
+      expect([data.equals(DATA), end]).toEqual([true, 'end'])
+      server.end('answer')
+      expect((await outcome(client)).join()).toMatch(/^HTTP.* 200 .*\r\n\r\nanswer,end$/)
+      await done
+      // Only what arrived before the relay began was copied.
+      expect(proxy.runtime.arena.copies.edge.bytes).toBeLessThan(300_000)
     }))
 
   it('a receiver that does not read stops the sender', () =>
