@@ -38,7 +38,8 @@ async function converse(fate) {
   return socket.readableEnded && received === Number(megabytes) * data.length
 }
 
-const fates = /** @type {const} */ (resets ? ['whole', 'resets', 'is reset'] : ['whole'])
+/** @type {Parameters<typeof converse>[0][]} */
+const fates = resets ? ['whole', 'resets', 'is reset'] : ['whole']
 const results = await Promise.all(
   Array.from({ length: Number(clients) }, (_, i) => converse(fates[i % fates.length] ?? 'whole')),
 )

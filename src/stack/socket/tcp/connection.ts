@@ -49,8 +49,10 @@ import { openTcp } from './open.ts'
 /** Bytes that {@link TcpConnection.write} copies into one message. */
 const WRITE_BYTES = 64 * 1024
 
-function reportRefusal(connection: TcpConnection, error: StackError): void {
-  if (!connection.stream.isClosed) connection.onError?.(error)
+/** Waits until the program's call has returned. The run queue cannot do that, since the stream may be down. */
+async function reportRefusal(connection: TcpConnection, error: StackError): Promise<void> {
+  await undefined
+  if (!connection.stream.isClosed) callGuarded(() => connection.onError?.(error))
 }
 
 /**
@@ -324,7 +326,7 @@ export class TcpConnection implements Program {
   /** Counts a write on the dead connection, and reports the first. */
   private answerDead(): ReturnType<typeof answerDeadSend> {
     if (this.onError === null) return 'throw'
-    if (this.deadSends === 0) process.nextTick(reportRefusal, this, this.refusal)
+    if (this.deadSends === 0) void reportRefusal(this, this.refusal)
     return answerDeadSend(++this.deadSends)
   }
 
