@@ -6,15 +6,16 @@ import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
 import { ROOT } from '../project/tree.ts'
 
-it.each(['docs/guides/sockets.md', 'docs/guides/copy-avoidance.md', 'docs/reference/testing.md'])(
-  'the first program of %s',
-  async page => {
-    const guide = readFileSync(join(ROOT, page), 'utf8')
-    const [, program, output] = /^```js\n((?:(?!^```).)*'putnext\/.*?)^```$.*?^```text\n(.*?)^```$/ms.exec(
-      guide,
-    )!
-    // In the package's folder, imports of "putnext" resolve to the package itself.
-    const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program!], { cwd: ROOT })
-    expect((await run).stdout).toBe(output)
-  },
-)
+it.each([
+  ['docs/guides/sockets.md', '# '],
+  ['docs/guides/copy-avoidance.md', "## Read the stack's counters"],
+  ['docs/reference/testing.md', '# '],
+])('the first program of %s after "%s"', async (page, heading) => {
+  const guide = readFileSync(join(ROOT, page), 'utf8')
+  const [, program, output] = /^```js\n((?:(?!^```).)*'putnext\/.*?)^```$.*?^```text\n(.*?)^```$/ms.exec(
+    guide,
+  )!
+  // In the package's folder, imports of "putnext" resolve to the package itself.
+  const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program!], { cwd: ROOT })
+  expect((await run).stdout).toBe(output)
+})
