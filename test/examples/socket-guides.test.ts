@@ -12,8 +12,8 @@ it.each([
   ['docs/reference/testing.md', '# '],
 ])('the first program of %s after "%s"', async (page, heading) => {
   const guide = readFileSync(join(ROOT, page), 'utf8')
-  const [, program, output] = /^```js\n((?:(?!^```).)*'putnext\/.*?)^```$.*?^```text\n(.*?)^```$/ms.exec(
-    guide,
+  const [, program, output] = /^```js\n(.*?)^```$.*?^```text\n(.*?)^```$/ms.exec(
+    guide.slice(guide.indexOf(heading)),
   )!
   // In the package's folder, imports of "putnext" resolve to the package itself.
   const run = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program!], { cwd: ROOT })
