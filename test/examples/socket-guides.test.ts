@@ -1,4 +1,4 @@
-/** Runs the first program of a guide that imports Putnext, and compares its output with the text that follows it there. */
+/** Runs a program of a guide, and compares its output with the text that follows it there. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -92,13 +92,15 @@ export function programsPage(comparison: ProgramComparison, cwd: string): string
     id: 'cpu',
     title: 'The CPU time of each run',
     axis: 'CPU time of a run, in seconds',
+    better: 'less',
     rows: SIDES.map(side => ({ label: `${side}: ${comparison[side].command}`, rounds: secondsOf(side) })),
   })
   const ratios = dotPlot({
     id: 'ratios',
     title: 'The ratios of each round',
     axis: 'after, divided by before',
-    isRatio: true,
+    baseline: 'before',
+    better: 'less',
     rows: ROWS.map(([figure, label]) => ({
       label,
       rounds: compare(
