@@ -39,13 +39,13 @@ describe.skipIf(whyNoProfiler() !== null)('the payload of a profile', () => {
     expect(await payloadOf(program)).toEqual({ source, ...twice, oneHopBytes: 2e7 })
   })
 
-  it('passes no limit that only holds because both hops count', async () => {
+  it('warns of a limit that only holds because both hops count', async () => {
     const words = ['--limit', '0.99', '--', NODE, 'main.mjs']
     const { code, stderr } = await startCopies(words, { 'main.mjs': ON_KERNEL }).ended
     expect(stderr).toContain('(40.0 MB sent, 40.0 MB received)')
     expect(stderr).toContain('with --bytes 20000000, each byte')
-    expect(stderr).toContain('add --bytes 20000000 if')
-    expect(code).toBe(3)
+    expect(stderr).toContain('as with a proxy, add --bytes 20000000')
+    expect(code).toBe(0)
   })
 
   it('sees both ends of datagrams', async () => {

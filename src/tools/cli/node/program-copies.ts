@@ -33,6 +33,11 @@ export async function programCopies(invocation: Invocation): Promise<number> {
 
   const excess = checkLimit(profile, args.number('limit'))
   if (excess !== null) out.error(excess)
+  else if (passesOnlyByHops(profile, args.number('limit')))
+    out.warn(
+      'the limit holds only if different bytes pass each server of the command. ' +
+        `If the same bytes do, as with a proxy, add --bytes ${profile.payload!.oneHopBytes}`,
+    )
   if (exit.status !== 0) {
     out.failed({ code: 'ERR_FAILED', message: `the program ended with ${exit.signal ?? exit.shellCode}` })
     endWith?.(() => exitLike(exit))
@@ -83,16 +88,19 @@ export function save(file: string | undefined, text: string): void {
   }
 }
 
+/** The profiler cannot tell a chain of servers from independent ones, so this is no failure. */
+const passesOnlyByHops = ({ payload, copiedBytes }: CopyProfile, limit = Number.POSITIVE_INFINITY): boolean =>
+  payload !== null && hasSeveralHops(payload) && copiedBytes / payload.oneHopBytes > limit
+
 /** A count that may be too low does not pass. */
-function checkLimit(profile: CopyProfile, limit: number | undefined): ErrorDocument | null {
-  const { payload, copiedBytes, perByte, uncounted } = profile
+function checkLimit({ perByte, uncounted }: CopyProfile, limit: number | undefined): ErrorDocument | null {
   if (limit === undefined) return null
   const failure = (message: string, hint: string): ErrorDocument => ({
     code: 'ERR_CHECK_FAILED',
     message,
     hint,
   })
-  if (payload === null || perByte === null)
+  if (perByte === null)
     return failure(
       'the limit cannot be checked: no socket carried data',
       'give the size of the payload with --bytes',
@@ -101,11 +109,6 @@ function checkLimit(profile: CopyProfile, limit: number | undefined): ErrorDocum
     return failure(
       `the limit cannot be checked: ${uncounted[0]} was not counted`,
       'start it as the same user, with env: { ...process.env }',
-    )
-  if (perByte <= limit && hasSeveralHops(payload) && copiedBytes / payload.oneHopBytes > limit)
-    return failure(
-      'the limit cannot be checked: the command calls several servers of its own, so a byte may have counted twice',
-      `add --bytes ${payload.oneHopBytes} if the same bytes pass each server, or else --bytes ${payload.bytes}`,
     )
   if (perByte <= limit) return null
   return failure(
