@@ -1,6 +1,6 @@
 /** The zero-copy calls on a dead connection, for each way to die and each kind of program. No block may leak. */
 import { once } from 'node:events'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { makeTestHost, type TestHost } from '../../../../test/support/socket/host.ts'
 import { until } from '../../../../test/support/until.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
@@ -63,6 +63,22 @@ const DEATHS: [string, () => unknown, string[]][] = [
     [expect.stringMatching(/^E[A-Z]+$/)],
   ],
 ]
+
+// It comes first, because a process gets this warning only once.
+it('a program that goes on sending after `close` gets one warning', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  const send = (): void => {
+    for (let i = 0; i < 300; i++) socket.sendOwned(BYTES, () => {})
+  }
+  listen()
+  reset()
+  send()
+  expect(warn).not.toHaveBeenCalled()
+  await turns()
+  send()
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('Stop sending at'), 'PutnextWarning']])
+})
 
 describe.each(DEATHS)('after %s', (_name, die, expected) => {
   it('a program with a listener gets no exception, and the error once', async () => {

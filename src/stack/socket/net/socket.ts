@@ -21,7 +21,7 @@ import type { TcpConnection } from '../tcp/connection.ts'
 import { answerDeadSend } from '../tcp/dead-sends.ts'
 import { readCall } from './arguments.ts'
 import { Connecting, type ConnectOptions, withLookup } from './connect.ts'
-import { closedError, descriptorError, hearsErrors } from './errors.ts'
+import { closedError, descriptorError, hearsErrors, warnOfDeadSends } from './errors.ts'
 import { LATER } from './handle.ts'
 import { writeLoan } from './loan.ts'
 import type { WriteChunk } from './outbox.ts'
@@ -398,12 +398,14 @@ export class Socket extends NodeSocket {
 
   /** Fails the socket as `write` does. */
   #answerDead(): boolean {
+    const isLate = (this as { _writableState?: { closeEmitted: boolean } })._writableState?.closeEmitted
     // Node has its own errors for a write after the end.
     if (this.writableEnded) this.write('')
     else if (!this.destroyed) this.destroy(systemError(this._handle!.tcp!.refusalCode(), 'write'))
     const answer = answerDeadSend(++this.#deadSends)
     if (answer === 'throw') throw closedError()
     if (answer === 'discard') return true
+    if (isLate) warnOfDeadSends()
     // The socket's last event may be past. Then `await once(socket, 'drain')`, which adds a listener, would never end.
     const listeners = this.listenerCount('error')
     process.nextTick(() => {
