@@ -1,5 +1,6 @@
 /** A proxy on `relay` in virtual time, between clients and servers that do random things over a lossy link. */
 import { once } from 'node:events'
+import { PassThrough } from 'node:stream'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
@@ -271,6 +272,35 @@ describe('one connection', () => {
       expect((await outcome(client)).join()).toBe('too large,ECONNRESET')
       await done
     }))
+
+  it('a `readable` listener that is left from a handshake stops nothing', () =>
+    tell(async ({ world, client, near, served, dial }) => {
+      near.on('readable', () => {})
+      client.end(DATA)
+      await world.delay(50)
+      const done = relay(near, dial())
+      expect((await outcome((await served).end()))[0].equals(DATA)).toBe(true)
+      await done
+    }))
+
+  it('a socket that took messages is piped to another kind of stream', () =>
+    tell(async ({ world, client, near }) => {
+      near.allowHalfOpen = true
+      near.takeMessages(() => {})
+      client.end('echo')
+      await world.delay(50)
+      const done = relay(near, new PassThrough())
+      expect((await outcome(client)).join()).toBe('echo,end')
+      await done
+    }))
+
+  it('refuses a stream that decodes its bytes, or is already in a relay', () => {
+    const [one, other] = [new PassThrough(), new PassThrough()]
+    expect(() => relay(one, new PassThrough().setEncoding('utf8'))).toThrow("'other' has an encoding")
+    void relay(one, other)
+    expect(() => relay(other, one)).toThrow("'one' is already in a relay")
+    one.destroy()
+  })
 
   it('refuses anything but two streams', () =>
     tell(async ({ near, client }) => {

@@ -10,6 +10,14 @@ export function sharesMessages(one: Duplex, other: Duplex): boolean {
   return runtimeOf(one) !== undefined && runtimeOf(one) === runtimeOf(other)
 }
 
+/** Undoes `takeMessages`, by which a program may have read a handshake. A pipe would get no data otherwise. */
+export function stopMessages(stream: Duplex): void {
+  const handle = (stream as Socket)._handle
+  if (!handle?.onMessages) return
+  handle.onMessages = null
+  handle.tcp?.readAgain()
+}
+
 /** Passes the data of two piped sockets as messages. The pipes only carry what the sockets had already buffered. */
 export function passMessages(one: Socket, other: Socket): void {
   const there = new Direction(one, other)

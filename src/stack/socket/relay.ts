@@ -1,15 +1,17 @@
 /** Joins two connections: data, half-close, reset and back pressure pass in both directions, without added delay. */
 import type { Duplex } from 'node:stream'
 import { resetSocket } from '../base/reset-socket.ts'
-import { argumentTypeError } from './coded-error.ts'
+import { argumentTypeError, coded } from './coded-error.ts'
 import { onOrderlyEnd, watchHalfClosed } from './missed-reset.ts'
 import type { Socket } from './net/socket.ts'
-import { passMessages, sharesMessages } from './relay-messages.ts'
+import { passMessages, sharesMessages, stopMessages } from './relay-messages.ts'
 
 interface RelayedStream extends Duplex {
   readonly connecting?: boolean
   setNoDelay?(noDelay: boolean): unknown
 }
+
+const relayed = new WeakSet<Duplex>()
 
 /**
  * Joins two connections, as a proxy does. Data, backpressure, half-close and resets pass in both directions. Between
@@ -17,22 +19,38 @@ interface RelayedStream extends Duplex {
  *
  * The relay takes over both streams, and handles their errors. They may still be connecting, or have buffered data.
  * @returns resolves when both streams are closed, and never rejects; a stream's `errored` says why it failed
- * @throws TypeError `ERR_INVALID_ARG_TYPE` unless the arguments are two different Duplex streams
+ * @throws TypeError `ERR_INVALID_ARG_TYPE` unless the arguments are two different Duplex streams;
+ * `ERR_INVALID_ARG_VALUE` if one has an encoding, or is already in a relay
  */
 export function relay(one: Duplex, other: Duplex): Promise<void> {
   if (!isDuplex(one)) throw argumentTypeError('one', 'a socket or another Duplex stream', one)
   if (!isDuplex(other) || other === one)
     throw argumentTypeError('other', 'a second socket or Duplex stream', other)
+  checkUsable('one', one)
+  checkUsable('other', other)
+  relayed.add(one).add(other)
   const isZeroCopy = sharesMessages(one, other)
   const closed = Promise.all([carry(one, other), carry(other, one)])
   if (isZeroCopy) passMessages(one as Socket, other as Socket)
+  else for (const stream of [one, other]) stopMessages(stream)
   return closed.then(() => {})
 }
 
 const isDuplex = (stream: Partial<Duplex> | null | undefined): boolean =>
   typeof stream?.read === 'function' && typeof stream.write === 'function'
 
+function checkUsable(name: string, stream: Duplex): void {
+  const refuse = (why: string): never => {
+    throw coded(TypeError, 'ERR_INVALID_ARG_VALUE', `The argument '${name}' ${why}`)
+  }
+  if (relayed.has(stream)) refuse('is already in a relay. One call carries both directions')
+  if (stream.readableEncoding)
+    refuse('has an encoding, which would change its bytes. Do not call setEncoding')
+}
+
 async function carry(from: RelayedStream, to: RelayedStream): Promise<void> {
+  // A listener that is left from a handshake would keep the stream from flowing.
+  if (from.listenerCount('readable') > 0) from.removeAllListeners('readable')
   from.allowHalfOpen = true
   // The sender has already decided whether small writes wait.
   from.setNoDelay?.(true)
