@@ -18,7 +18,7 @@ const relayed = new WeakSet<Duplex>()
  * two sockets of one node, the data is not copied, unless one of them has a `data` listener. Other streams are piped.
  *
  * The relay takes over both streams, and handles their errors. They may still be connecting, or have buffered data.
- * @returns resolves when both streams are closed, and never rejects; a stream's `errored` says why it failed
+ * @returns a Promise that resolves when both are closed, and never rejects; a stream's `errored` says why it failed
  * @throws TypeError `ERR_INVALID_ARG_TYPE` unless the arguments are two different Duplex streams;
  * `ERR_INVALID_ARG_VALUE` if one has an encoding, or is already in a relay
  */
