@@ -47,6 +47,17 @@ it('a datagram that comes back: what was copied, where, and for each byte of pay
 })
 
 it.each([
+  ['copies u8.mjs', 'putnext copies -- node u8.mjs'],
+  ['copies ./u8.ts', 'putnext copies -- node ./u8.ts'],
+  ['copies u8.mjs --limit 1', 'putnext copies -- node u8.mjs'],
+  ['copies --compare u8.mjs ./other.cjs', "--compare 'node u8.mjs' 'node ./other.cjs'"],
+  ['copies --compare true other.js', "--compare 'true' 'node other.js'"],
+])('%s suggests %s', async (line, hint) => {
+  const env = { PUTNEXT_STATE_DIR: join(tmpdir(), 'putnext-no-nodes') }
+  expect((await runLine({ commands: COMMANDS, groups: GROUPS }, line, { env })).stderr).toContain(hint)
+})
+
+it.each([
   [0, '0 B'],
   [999, '999 B'],
   [1_000, '1.0 kB'],

@@ -3,11 +3,13 @@
 import { statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CopyTotals } from '../../../node/plumbing/copy-totals.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { nodeClient } from '../remote/node-target.ts'
+import { isScript, scriptHint, withNode } from './script-hint.ts'
 
 const INTERVAL_MS = 1_000
 type Place = keyof CopyTotals['copies']
@@ -60,15 +62,29 @@ export const copies: CommandRun = async invocation => {
     if (before.trim() === '' || after.trim() === '' || args.rest.length > 0)
       throw new UsageError('--compare needs two commands, each in quotes', COMPARE_USAGE)
     checkOptions(invocation, 'comparison')
+    checkCommands([before, after], invocation.host.env['PATH'])
     return (await import('./compare-copies.ts')).compareCopies(invocation, before, after)
   }
   const node = nodeOf(invocation)
-  checkOptions(invocation, node === undefined ? 'program' : 'node')
-  if (node !== undefined) return nodeCopies(invocation, node)
+  checkOptions(invocation, node === undefined ? 'program' : 'node', node)
+  if (node !== undefined) return nodeCopies(invocation, node).catch(error => hintAtScript(error, node))
   return (await import('./program-copies.ts')).programCopies(invocation)
 }
 
-function checkOptions({ args }: Invocation, form: keyof typeof OPTIONS): void {
+function checkCommands(commands: readonly string[], searchPath: string | undefined): void {
+  const script = commands.find(command => withNode(command, searchPath) !== command)
+  if (script === undefined) return
+  const quoted = commands.map(command => `'${withNode(command, searchPath).replaceAll("'", `'\\''`)}'`)
+  throw new UsageError(`"${script}" is not a command`, `write: putnext copies --compare ${quoted.join(' ')}`)
+}
+
+/** A node may have a name like a script's, so it is looked for first. */
+function hintAtScript(error: unknown, node: string): never {
+  if (!(error instanceof StackError) || !isScript(node)) throw error
+  throw new StackError(error.code, error.message, { hint: scriptHint([node]), cause: error })
+}
+
+function checkOptions({ args }: Invocation, form: keyof typeof OPTIONS, node = ''): void {
   for (const [other, names] of Object.entries(OPTIONS)) {
     const misplaced = names.find(name => args.string(name) !== undefined && !OPTIONS[form].includes(name))
     if (misplaced === undefined) continue
@@ -76,7 +92,7 @@ function checkOptions({ args }: Invocation, form: keyof typeof OPTIONS): void {
       throw new UsageError(`--${misplaced} does not apply to --compare`, 'leave it out')
     throw new UsageError(
       `--${misplaced} applies only to a ${other}`,
-      other === 'comparison' ? COMPARE_USAGE : USAGE,
+      other === 'comparison' ? COMPARE_USAGE : isScript(node) ? scriptHint([node]) : USAGE,
     )
   }
 }

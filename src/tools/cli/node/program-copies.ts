@@ -14,6 +14,7 @@ import { CopyProfiler } from '../../copies/profiler.ts'
 import type { Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, ExitError, UsageError } from '../exit-codes.ts'
 import type { ErrorDocument } from '../output.ts'
+import { isScript, scriptHint } from './script-hint.ts'
 
 export async function programCopies(invocation: Invocation): Promise<number> {
   const { args, out, host } = invocation
@@ -66,7 +67,8 @@ async function run(
     )
   } catch (error) {
     if (!(error instanceof GuestStartError)) throw error
-    throw new ExitError(error.exitCode, error.code, error.message, error.hint ? { hint: error.hint } : {})
+    const hint = isScript(args.rest[0]!) ? scriptHint(args.rest) : error.hint
+    throw new ExitError(error.exitCode, error.code, error.message, hint ? { hint } : {})
   } finally {
     profiler.close()
   }
