@@ -27,7 +27,9 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
     expect(rows.length).toBeGreaterThan(40)
     expect(rows.filter(({ isRight }) => !isRight)).toEqual([])
     // A copy that got a line has left its former row.
-    const left = places.filter(one => /^unattributed|ValueDeserializer|SliceHelper/.test(one.name))
+    const left = places.filter(one =>
+      /^unattributed|ValueDeserializer|SliceHelper|PrototypeSet/.test(one.name),
+    )
     expect(left.filter(({ bytes }) => bytes > SIZE / 2)).toEqual([])
     // The WebAssembly within fetch is Node's.
     expect(unseen.map(({ kind }) => kind)).toEqual(['files'])

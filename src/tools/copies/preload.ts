@@ -15,6 +15,7 @@ import {
   countWrittenText,
   watchPayload,
 } from './hooks.ts'
+import { followJoinedReads } from './joined-reads.ts'
 import {
   type CountingLibrary,
   LIBRARY,
@@ -65,6 +66,7 @@ function startCounting(): void {
   followFetch(counter)
   followReadFile(counter)
   followMessages(counter)
+  followJoinedReads(counter, shortestBytes)
   noteUnseenUses(counter, shortestBytes)
   countFileText(counter)
   syncBuiltinESMExports()

@@ -2,6 +2,7 @@
 
 import { counted } from '../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../stack/base/text/size.ts'
+import { meaningLines, startLines } from './explanations.ts'
 import { hasBothEnds, hasSeveralHops, type ProfiledPayload } from './payload.ts'
 import type { CopyProfile, ProfiledPlace } from './profile.ts'
 import type { TrafficChannel } from './table.ts'
@@ -11,8 +12,6 @@ const PLACES_SHOWN = 15
 /** Share of the payload below which a place has no line of its own. */
 const SHARE_SHOWN = 0.005
 const BAR_WIDTH = 10
-/** Payload below which the copies of a program's start distort the result. */
-const SMALL_PAYLOAD_BYTES = 50_000_000
 
 /** Traffic of the kernel that shows forwarding: so many times the payload, and so many bytes more. */
 const FORWARDED_TIMES = 3
@@ -71,9 +70,7 @@ export function payloadLines(profile: CopyProfile): string[] {
     `The payload is ${bytes}, ${source}.`,
     ...endsNotes(payload, copiedBytes),
     ...forwarding,
-    ...(payload.bytes < SMALL_PAYLOAD_BYTES
-      ? ["With so little payload, the program's start adds much to these figures."]
-      : []),
+    ...startLines(profile),
   ]
 }
 
@@ -123,6 +120,7 @@ export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean
       row(bytes, `kernel: ${direction} on ${CHANNELS[channel].replace("the kernel's ", '')}`),
     ),
     '',
+    ...meaningLines(places, profile),
     ...unseenLines(profile.unseen, profile.shortestBytes, cwd),
   ].join('\n')
 }

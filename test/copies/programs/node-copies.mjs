@@ -23,6 +23,7 @@ import {
 } from 'node:fs'
 import * as files from 'node:fs/promises'
 import { createServer } from 'node:http'
+import { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { deserialize, serialize } from 'node:v8'
 import { isMainThread, MessageChannel, parentPort, receiveMessageOnPort, Worker } from 'node:worker_threads'
@@ -80,6 +81,20 @@ async function messages() {
   worker.postMessage(null)
 }
 
+async function streams() {
+  const halves = () => {
+    const stream = new Readable({ read() {} })
+    for (const chunk of [data.subarray(0, SIZE / 2), data.subarray(SIZE / 2), null]) stream.push(chunk)
+    return stream
+  }
+  halves().read(SIZE) // 1
+  halves().read(SIZE / 4) // 0
+  const eager = new Readable({ highWaterMark: 2 * SIZE, read: () => eager.push(data) })
+  eager.push(data)
+  eager.read(2 * SIZE) // 2
+  await once(halves().resume(), 'end') // 0
+}
+
 /** All requests use one connection, so a copy must not go to the line that opened it. */
 async function requests() {
   const packed = gzipSync(data)
@@ -103,6 +118,7 @@ async function requests() {
 if (isMainThread) {
   for (const one of [ascii, accents, wide]) await text(one)
   await messages()
+  await streams()
   await requests()
   createDecipheriv('aes-128-cbc', key, key).update(data) // 1
   const json = JSON.stringify({ ascii }) // >= 1

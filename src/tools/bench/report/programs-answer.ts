@@ -1,6 +1,7 @@
 /** The answer of `copies --compare`: one sentence, what would make it surer, and the limits of its figures. */
 import { counted } from '../../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
+import { meaningLines } from '../../copies/explanations.ts'
 import { payloadLines } from '../../copies/profile-text.ts'
 import { unseenLines } from '../../copies/unseen.ts'
 import { type ConfidenceInterval, median, tooFewRounds } from '../harness/statistics.ts'
@@ -98,7 +99,10 @@ function notesOf(comparison: ProgramComparison, cwd: string): string[] {
   const { changes, machine, warnings } = comparison
   const [olds = [], news = []] = SIDES.map(side => programNotes(comparison[side], cwd))
   const shortestMs = Math.min(changes.cpuMs.before, changes.cpuMs.after)
+  const changed = comparison.places.flatMap(({ before, after }) => [before ?? [], after ?? []].flat())
+  const meanings = meaningLines(changed, comparison.before.profile)
   return [
+    ...(meanings.length > 0 ? [meanings.join('\n')] : []),
     ...(payloadsDiffer(comparison)
       ? [
           'The payloads differ, so the programs may not do the same work. Times and memory are for a whole run.',
