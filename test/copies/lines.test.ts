@@ -16,12 +16,12 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
     const text = readFileSync(join(ROOT, 'test/copies/programs/node-copies.mjs'), 'utf8')
     const { places, unseen } = await profile(['--', NODE, 'main.mjs'], { 'main.mjs': text })
     const rows = text.split('\n').flatMap((code, at) => {
-      const [, isLeast, copies] = /\/\/ (>= )?(\d+)$/.exec(code) ?? []
+      const [, isLeast, copies, upTo = copies] = /\/\/ (>= )?(\d+)(?: to (\d+))?$/.exec(code) ?? []
       if (copies === undefined) return []
       const own = places.filter(one => (one.calledFrom ?? `${one.file}:${one.line}`) === `main.mjs:${at + 1}`)
       const found = own.reduce((sum, { bytes }) => sum + bytes, 0) / SIZE
       // A socket's reads may be joined or trimmed, and a garbage collection may fall into a call.
-      const most = isLeast ? Infinity : Number(copies) + (code.includes('fetch') ? 0.9 : 0.5)
+      const most = isLeast ? Infinity : Number(upTo) + (code.includes('fetch') ? 0.9 : 0.5)
       return { code, found, isRight: found > Number(copies) - 0.01 && found < most }
     })
     expect(rows.length).toBeGreaterThan(40)
@@ -33,6 +33,35 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
     expect(left.filter(({ bytes }) => bytes > SIZE / 2)).toEqual([])
     // The WebAssembly within fetch is Node's.
     expect(unseen.map(({ kind }) => kind)).toEqual(['files'])
+  })
+
+  it('keeps the callers of later work apart, and holds no memory for each call', async () => {
+    const { places } = await profile(['--', NODE, '--expose-gc', 'main.cjs'], {
+      'main.cjs': `const fs = require('fs'), small = new Response('x')
+        const server = require('http').createServer((_, answer) => answer.end(Buffer.alloc(4 * ${SIZE})))
+        server.listen(0, '127.0.0.1', async () => {
+          const { body } = await fetch('http://127.0.0.1:' + server.address().port)
+          if (parseInt(process.versions.node) > 20) small.body // Node 20 passes a body through a second stream.
+          for await (const chunk of body);
+          server.close().closeAllConnections()
+          fs.readFile(__filename, 'utf8', () =>
+            fs.readFile('/proc/self/smaps', () => loop(0)))
+        })
+        const heap = () => (gc(), process.memoryUsage().heapUsed)
+        const loop = (turn, before) => turn < 600
+          ? fs.readFile('/dev/null', 'utf8', () => loop(turn + 1, turn === 100 ? heap() : before))
+          : require('assert')(heap() - before < 500_000)`,
+    })
+    const lineOf = (name: RegExp): string =>
+      places
+        .filter(one => name.test(one.name) && one.bytes > 10_000)
+        .map(one => one.calledFrom ?? `${one.file}:${one.line}`)
+        .join()
+    expect([lineOf(/^chunk of a body/), lineOf(/^Buffer.concat in .*readFile/)]).toEqual([
+      'main.cjs:4',
+      // Node 26 reads such a file without Buffer.concat.
+      Number.parseInt(process.versions.node, 10) < 26 ? 'main.cjs:9' : '',
+    ])
   })
 
   it('names what it cannot see, and leaves the program as it is', async () => {

@@ -21,10 +21,9 @@ export interface Caller {
 
 const callerOf = (trace: string): Caller => ({ trace, rows: new Map() })
 
-function joinedCallers(here: Caller, earlier: Caller): Caller {
-  if (!WORKS_LATER.test(here.trace)) return here
+function joinedTrace(here: Caller, earlier: Caller): string {
   const lines = `${here.trace}\n${earlier.trace}`.split('\n').filter(line => !line.includes(__filename))
-  return callerOf(lines.slice(0, 2 * FRAME_COUNT).join('\n'))
+  return lines.slice(0, 2 * FRAME_COUNT).join('\n')
 }
 
 function remembered<Key, Value>(known: Map<Key, Value>, key: Key, compute: () => Value): Value {
@@ -156,7 +155,12 @@ export class CallCounter {
     if (earlier === undefined) return here
     const joined = this.joined.get(earlier) ?? new Map<Caller, Caller>()
     this.joined.set(earlier, joined)
-    return remembered(joined, here, () => joinedCallers(here, earlier))
+    return remembered(joined, here, () => {
+      if (!WORKS_LATER.test(here.trace)) return here
+      // Equal traces share a caller. Otherwise a loop of callbacks would hold one for each of its turns.
+      const trace = joinedTrace(here, earlier)
+      return remembered(this.traces, trace, () => callerOf(trace))
+    })
   }
 
   private rowOf(kind: 'script' | 'within', call: string, caller: Caller): number {

@@ -58,26 +58,43 @@ function followConnections(counter: CallCounter): void {
 /** The program may have removed a global class, or replaced it. */
 const prototypeOf = (name: string): object => Reflect.get(globalThis, name)?.prototype ?? {}
 
+function streamOf(controller: object): object | undefined {
+  const state = Object.getOwnPropertySymbols(controller).find(({ description }) => description === 'kState')
+  return state && Reflect.get(controller, state)?.stream
+}
+
 /** Node copies each chunk of a body, and the result of two methods, in calls that cannot be replaced. */
 function followBodies(counter: CallCounter): void {
+  /** The request or response of each stream that the program took, and the line that last asked for its body. */
+  const [messages, readers] = [new WeakMap<object, object>(), new WeakMap<object, Caller>()]
   replace(prototypeOf('ReadableByteStreamController'), 'enqueue', (enqueue, self, args) => {
-    if (ArrayBuffer.isView(args[0]) && counter.callers.getStore() !== undefined)
-      counter.claim(counter.caller(), 'chunk of a body', args[0].byteLength)
+    const [chunk] = args
+    const reader = readers.get(messages.get(streamOf(Object(self))!)!) ?? counter.callers.getStore()
+    if (ArrayBuffer.isView(chunk) && reader !== undefined)
+      counter.callers.run(reader, () => counter.claim(counter.caller(), 'chunk of a body', chunk.byteLength))
     return Reflect.apply(enqueue, self, args)
   })
   for (const prototype of ['Request', 'Response'].map(prototypeOf)) {
     for (const name of BODY_METHODS)
       replace(prototype, name, (method, self, args) => {
         const caller = counter.caller()
+        if (readers.has(self)) readers.set(self, caller)
         const result = counter.callers.run(caller, () => Reflect.apply(method, self, args))
         if ((name !== 'arrayBuffer' && name !== 'bytes') || !(result instanceof Promise)) return result
+        // This settles one microtask later. A handler beside the program's would hide an unhandled rejection.
         return result.then(body => {
           counter.claim(caller, `body.${name}`, body?.byteLength)
           return body
         })
       })
-    // A stream fetches its chunks in the context of the code that reads it.
-    watchGetter(prototype, 'body', () => counter.callers.enterWith(counter.caller()))
+    watchGetter(prototype, 'body', (message, stream) => {
+      if (typeof stream !== 'object' || stream === null) return
+      const caller = counter.caller()
+      messages.set(stream, message)
+      readers.set(message, caller)
+      // A cloned body, and any body in Node 20, comes from another stream. That works in the context of the code that reads.
+      counter.callers.enterWith(caller)
+    })
   }
 }
 
@@ -98,10 +115,9 @@ export function followFetch(counter: CallCounter): void {
 }
 
 export function followReadFile(counter: CallCounter): void {
-  replace(fs, 'readFile', (readFile, self, args) => {
-    const read = (): unknown => Reflect.apply(readFile, self, args)
-    return typeof args[1] === 'function' ? read() : counter.callers.run(counter.caller(), read)
-  })
+  replace(fs, 'readFile', (readFile, self, args) =>
+    counter.callers.run(counter.caller(), () => Reflect.apply(readFile, self, args)),
+  )
 }
 
 function partsOf(value: object): Iterable<unknown> {

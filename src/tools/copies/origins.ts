@@ -14,8 +14,9 @@ const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|entry)\/.*
 /** Files of Putnext that copy on behalf of their caller. */
 const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/mblk\/|checks\/calls\/|driver\/shim-memory)/
 /** Files of Node that do so. */
-const NODE_HELPERS =
-  /^node:(buffer|fs|zlib|async_hooks|internal\/(fs\/(promises|read)|crypto\/|worker|event_target|async_local_storage))/
+const NODE_HELPERS = /^node:(buffer|fs|zlib|internal\/(fs\/(promises|read)|crypto\/|worker|event_target))/
+/** Files of Node whose frames only pass on a call, partly for the profiler itself. */
+const PASSES_ON = /^node:(internal\/)?async_/
 /** The word in a path that names a module, such as `tcp`, `wire`, `socket` or `store`. */
 const MODULE = /^src\/(?:stack\/(?:inet|module|driver)|node\/services|distributed\/service|\w+)\/([a-z\d]+)/
 
@@ -114,7 +115,7 @@ export class CopyOrigins {
 
   private frameOf(text: string): Frame | null {
     const [frame] = traceFrames(` ${text}`)
-    if (!frame?.file || frame.file.endsWith(`/dist/${PRELOAD}`)) return null
+    if (!frame?.file || frame.file.endsWith(`/dist/${PRELOAD}`) || PASSES_ON.test(frame.file)) return null
     // The bundler appends a number to a name that a chunk has twice.
     const name = frame.name.replace(/^(Object|Module)\.|\$\d+| \[as .*/g, '')
     const { file, line } = this.inSource(frame.file, frame.line, frame.column)

@@ -4,6 +4,7 @@ import { fstatSync } from 'node:fs'
 import { Socket } from 'node:net'
 import type { PayloadCounts, PayloadWatcher, WatchedSocket } from '../../stack/base/payload.ts'
 import type { CountingLibrary } from './library.ts'
+import { replace } from './replace.ts'
 
 /** Number of servers that a thread tells apart. Each takes a row of the table. */
 const SERVERS_MAX = 512
@@ -90,17 +91,15 @@ export class PayloadHooks implements PayloadWatcher {
 
   /** A socket of Node is a module's own if the module's code calls one of these methods. */
   private markCallers(prototype: object, names: readonly string[]): void {
-    const hooks = this
-    for (const name of names) {
-      const original = Reflect.get(prototype, name)
-      Reflect.set(prototype, name, function (this: NodeSocket, ...args: unknown[]) {
-        if (!hooks.carriers.has(this) && hooks.isModuleRunning()) {
-          hooks.carriers.add(this)
-          hooks.carrier(this)
-          for (const event of ['listening', 'connect']) this.once(event, () => hooks.carrier(this))
+    for (const name of names)
+      replace(prototype, name, (original, socket, args) => {
+        if (!this.carriers.has(socket) && this.isModuleRunning()) {
+          this.carriers.add(socket)
+          this.carrier(socket)
+          for (const event of ['listening', 'connect'])
+            (socket as NodeSocket).once(event, () => this.carrier(socket))
         }
-        return Reflect.apply(original, this, args)
+        return Reflect.apply(original, socket, args)
       })
-    }
   }
 }

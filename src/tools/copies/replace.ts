@@ -25,12 +25,16 @@ export function replace(
 }
 
 /** Calls `watch` after each read of a property that has a getter. */
-export function watchGetter(owner: object, name: string, watch: (self: object) => void): void {
+export function watchGetter(
+  owner: object,
+  name: string,
+  watch: (self: object, value: unknown) => void,
+): void {
   const property = Object.getOwnPropertyDescriptor(owner, name)
   if (property?.get === undefined) return
   replace(property, 'get', (get, self) => {
     const value = Reflect.apply(get, self, [])
-    watch(self)
+    watch(self, value)
     return value
   })
   Reflect.defineProperty(owner, name, property)
