@@ -80,6 +80,8 @@ describe.skipIf(reason !== '')(titled('putnext copies with a program', reason), 
     ['--limit applies only to a program', 2, ['--limit', '1', 'n1']],
     ['--limit applies only to a program', 2, ['--limit', '1', '--', 'n1']],
     ['putnext copies -- node app.js', 2, ['node', 'app.js']],
+    ['"node a.js" cannot stand before --compare', 2, ['node a.js', '--compare', 'node b.js']],
+    ['--limit does not apply to --compare', 2, ['--compare', 'a', 'b', '--limit', '1']],
     ['is not a size', 2, ['--bytes', '0', ...script('')]],
   ])('refuses: %s', async (text, exitCode, words) => {
     const { code, stdout, stderr } = await startCopies(words).ended

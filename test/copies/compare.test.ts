@@ -65,6 +65,7 @@ describe.skipIf(reason !== '')(titled('putnext copies --compare', reason), () =>
       expect(code, stderr).toBe(0)
       expect(stdout).toMatch(/^(1\.0|0\.9\d) fewer copies per byte; cannot tell .*1 round decides nothing/)
       expect(stdout).toMatch(/content-type-parser\.js:\d+ {2}Buffer\.concat +1\.00 +0\.00/)
+      expect(stdout).toContain('programs other than Node.js (curl)')
       expect(stdout).toContain('node after.mjs outlived the command')
       expect(readFileSync(join(folder, 'r.html'), 'utf8')).toContain('fewer copies per byte')
     },

@@ -49,7 +49,7 @@ export interface OptionSpec extends Completable {
   readonly max?: number
   /** Description of the default, shown in help. */
   readonly fallback?: string
-  /** The hint for a word too many on a line with this option. */
+  /** Marks an option whose second value is the command's argument. The hint for a word too many, or one before it. */
   readonly extraWordHint?: string
 }
 

@@ -111,6 +111,10 @@ export function parseArguments(args: readonly string[], command: Syntax | null):
       if (surplusAt !== undefined && !Object.hasOwn(GLOBAL_OPTIONS, token.name))
         throw extraWord(command, args, surplusAt, places)
       takeOption(specs, values, token, command?.passThrough)
+      // An earlier word would be read as the option's second value, in the opposite order to the line's.
+      const hint = specs[token.name]!.extraWordHint
+      if (hint !== undefined && positionals.length > 0)
+        throw new UsageError(`"${positionals[0]}" cannot stand before ${token.rawName}`, hint)
     }
   }
   // Asking for help must work without the arguments that the command needs otherwise.

@@ -90,7 +90,7 @@ async function countCopies(command: string, settings: ComparisonSettings): Promi
   try {
     const env = profiler.environment(settings.env)
     await timedRun(command, { ...settings, env, when: 'under the profiler' })
-    return profiler.read(settings.payloadBytes)
+    return withoutShell(profiler.read(settings.payloadBytes))
   } catch (error) {
     if (!(error instanceof StackError) || error.code !== 'ERR_NOT_SUPPORTED') throw error
     throw new StackError(error.code, `"${command}": ${error.message}`, {
@@ -99,6 +99,16 @@ async function countCopies(command: string, settings: ComparisonSettings): Promi
   } finally {
     profiler.close()
   }
+}
+
+/** The comparison itself starts a shell for each command, so that is no gap of the user's program. */
+function withoutShell(profile: CopyProfile): CopyProfile {
+  const unseen = profile.unseen.flatMap(gap => {
+    if (gap.kind !== 'programs') return gap
+    const where = gap.where.filter(name => name !== 'sh')
+    return where.length > 0 ? { ...gap, where } : []
+  })
+  return { ...profile, unseen }
 }
 
 function sourceReader(): SourceLine {

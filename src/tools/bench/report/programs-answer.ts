@@ -129,14 +129,14 @@ function programNotes({ profile, runs }: ComparedProgram, cwd: string): string[]
     .filter(({ share }) => share >= SHARE_NAMED)
     .sort((one, other) => other.share - one.share)
   const sharesText = shares.map(({ name, share }) => `${name} (${percent(share)} %)`).join(', ')
-  const [never, ...gaps] = unseenLines(profile.unseen, profile.shortestBytes, cwd)
+  const [never, heading, ...gaps] = unseenLines(profile.unseen, profile.shortestBytes, cwd)
   const left = [...new Set(runs.flatMap(run => run.leftRunning))]
   const leftIn = runs.filter(run => run.leftRunning.length > 0).length
   const when = leftIn === runs.length ? 'each run' : counted(leftIn, 'run')
   return [
     ...payloadLines(profile),
     never!,
-    ...(gaps.length > 0 ? [gaps.join('\n')] : []),
+    ...(gaps.length > 0 ? [`${heading} ${gaps.map(gap => gap.trim()).join('; ')}.`] : []),
     ...profile.uncounted.map(program => `The copies of ${program} were not counted.`),
     ...(shares.length > 1 ? [`The CPU time went to ${sharesText}.`] : []),
     ...(left.length > 0
