@@ -18,7 +18,7 @@ import { systemError } from '../errors.ts'
 import type { SocketHost } from '../host.ts'
 import { checkMessage, checkOwned } from '../tcp/arguments.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
-import { answerDeadSend } from '../tcp/dead-sends.ts'
+import { answerDeadSend, deadSends } from '../tcp/dead-sends.ts'
 import { readCall } from './arguments.ts'
 import { Connecting, type ConnectOptions, withLookup } from './connect.ts'
 import { closedError, descriptorError, hearsErrors, warnOfDeadSends } from './errors.ts'
@@ -91,8 +91,6 @@ export class Socket extends NodeSocket {
   #endsAfterWrite = false
   /** True once `writeOwned` was called. The fast path for short writes would copy lent chunks. */
   #lends = false
-  /** Zero-copy calls since the connection died. */
-  #deadSends = 0
   readonly #onWritten = (code: string | null): void => this.#written(code)
 
   /**
@@ -161,10 +159,8 @@ export class Socket extends NodeSocket {
   override _undestroy(): void {
     if (this.connecting) return
     // Node's constructor calls this before our fields exist.
-    if (#endsWithData in this) {
-      this.#endsWithData = this.#endsAfterWrite = false
-      this.#deadSends = 0
-    }
+    if (#endsWithData in this) this.#endsWithData = this.#endsAfterWrite = false
+    deadSends.delete(this)
     super._undestroy()
   }
 
@@ -402,7 +398,7 @@ export class Socket extends NodeSocket {
     // Node has its own errors for a write after the end.
     if (this.writableEnded) this.write('')
     else if (!this.destroyed) this.destroy(systemError(this._handle!.tcp!.refusalCode(), 'write'))
-    const answer = answerDeadSend(++this.#deadSends)
+    const answer = answerDeadSend(this)
     if (answer === 'throw') throw closedError()
     if (answer === 'discard') return true
     if (isLate) warnOfDeadSends()

@@ -43,7 +43,7 @@ import type { StateName } from '../../transport/states.ts'
 import type { TcpInfo } from '../../transport/tcp-info.ts'
 import type { TcpConnectOptions } from '../../transport/tcp-options.ts'
 import { checkMessage, checkOwned } from './arguments.ts'
-import { answerDeadSend } from './dead-sends.ts'
+import { answerDeadSend, deadSends } from './dead-sends.ts'
 import { openTcp } from './open.ts'
 
 /** Bytes that {@link TcpConnection.write} copies into one message. */
@@ -103,7 +103,6 @@ export class TcpConnection implements Program {
   private readonly connection: ConnectionEnd
   /** {@link shutdown} was called. */
   private shut = false
-  private deadSends = 0
 
   private constructor(stream: Stream, admission: Admission | null) {
     this.admission = admission
@@ -326,8 +325,8 @@ export class TcpConnection implements Program {
   /** Counts a write on the dead connection, and reports the first. */
   private answerDead(): ReturnType<typeof answerDeadSend> {
     if (this.onError === null) return 'throw'
-    if (this.deadSends === 0) void reportRefusal(this, this.refusal)
-    return answerDeadSend(++this.deadSends)
+    if (!deadSends.has(this)) void reportRefusal(this, this.refusal)
+    return answerDeadSend(this)
   }
 
   /** The error of a write on the dead connection. @internal */
