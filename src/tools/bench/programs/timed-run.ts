@@ -11,6 +11,8 @@ import { endedChildrenMs, ProcessWatch } from './process-watch.ts'
 
 /** Time that processes get to finish their work after the command has ended. */
 const SETTLE_MS = 5_000
+/** The samples of a shorter run show a process that is still starting, and not its peak. */
+const SAMPLED_MIN_MS = 100
 const STDERR_CHARACTERS = 2_000
 const STDERR_LINES = 20
 /** Only a process that could not be ended keeps stderr open for so long. */
@@ -23,6 +25,7 @@ export interface TimedRun {
   readonly cpuMs: number
   /** Until the command itself ended. */
   readonly elapsedMs: number
+  /** NaN if the run was too short to sample. */
   readonly peakBytes: number
   /** Sampled, so it lacks the end of each process. */
   readonly cpuMsByProcess: Readonly<Record<string, number>>
@@ -134,6 +137,7 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
     const elapsedMs = performance.now() - begun
     const isSettled = exit?.status === 0 && (await watch.settles(SETTLE_MS, signal))
     watch.close()
+    const peakBytes = performance.now() - begun < SAMPLED_MIN_MS ? Number.NaN : watch.peakBytes
     await keeper.close()
     const cpuMs = endedChildrenMs() - cpuBeforeMs
     await Promise.race([finished(stderr).catch(() => {}), delay(STDERR_WAIT_MS, null, { ref: false })])
@@ -147,7 +151,7 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
       const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoted(said)}`
       throw new StackError('ERR_HOST', message, { hint: fault.hint })
     }
-    return { cpuMs, elapsedMs, peakBytes: watch.peakBytes, cpuMsByProcess: watch.cpuMsByName, leftRunning }
+    return { cpuMs, elapsedMs, peakBytes, cpuMsByProcess: watch.cpuMsByName, leftRunning }
   } finally {
     closeSync(input)
     await holder.close()
