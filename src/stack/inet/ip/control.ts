@@ -10,7 +10,6 @@ import {
   type Prefix,
   parseAddress,
   parsePrefix,
-  prefixContains,
   sameAddress,
 } from '../../base/address/address.ts'
 import { formatMac } from '../../base/address/mac.ts'
@@ -114,9 +113,12 @@ function connectSubnet(ip: Ip, owner: IpInterface, prefix: Prefix): void {
     origin: 'connected' as const,
   }
   // Two addresses of one subnet share the route.
-  const known = ip.routes.all.some(
-    each => each.origin === 'connected' && each.interface === owner && samePrefix(each.prefix, route.prefix),
-  )
+  const known = ip.routes
+    .covering(route.prefix.address)
+    .some(
+      each =>
+        each.origin === 'connected' && each.interface === owner && samePrefix(each.prefix, route.prefix),
+    )
   if (!known) ip.routes.add(route)
   ip.destinations.invalidate()
 }
@@ -154,6 +156,7 @@ function disconnectSubnet(ip: Ip, owner: IpInterface, subnet: Prefix): void {
   if (!needed)
     ip.routes.remove(
       route => route.origin === 'connected' && route.interface === owner && samePrefix(route.prefix, subnet),
+      ip.routes.covering(subnet.address),
     )
   ip.destinations.invalidate()
 }
@@ -198,6 +201,7 @@ export function removeRoute(ip: Ip, options: RouteOptions): void {
       prefixes.some(prefix => samePrefix(prefix, route.prefix)) &&
       (out === null || route.interface === out) &&
       (options.metric === undefined || route.metric === options.metric),
+    prefixes.flatMap(({ address }) => ip.routes.covering(address)),
   )
   if (removed === 0) throw new StackError('ERR_NOT_FOUND', `there is no static route to ${options.prefix}`)
   ip.destinations.invalidate()
@@ -232,9 +236,7 @@ function routeInterface(ip: Ip, options: RouteOptions, gateway: IpAddress | null
   if (gateway === null)
     throw new StackError('ERR_BAD_ARGUMENT', 'route: an interface or a gateway has to be given')
   if (gateway.words[0] === LINK_LOCAL_WORD && gateway.words[1] !== 0) return zoneInterface(ip, gateway)
-  const near = ip.routes.all.filter(
-    each => each.origin === 'connected' && prefixContains(each.prefix, gateway),
-  )
+  const near = ip.routes.covering(gateway).filter(each => each.origin === 'connected')
   // Accept a link that is down: it may come up later, like a wire whose other end has not started yet.
   const route = near.find(each => each.interface.up) ?? near[0]
   if (route === undefined)

@@ -44,7 +44,12 @@ export interface PlacedRoute extends IpRoute {
 }
 
 export class RouteTable {
-  private list: PlacedRoute[] = []
+  private readonly list: PlacedRoute[] = []
+  /** The routes by {@link hashOf} their prefix, and by next hop. Each group has the order of the list. */
+  private readonly byPrefix: Groups = new Map()
+  private readonly byHop: Groups = new Map()
+  /** The prefix lengths that routes have had, longest first. A search tries each once. */
+  private readonly lengths: Record<Family, number[]> = { 4: [], 6: [] }
   /** The {@link keyOf} of each route. */
   private readonly keys = new Set<string>()
   /** The gateways of the routes, and a balancer's backends, which are next hops too. */
@@ -77,18 +82,40 @@ export class RouteTable {
     this.fallbacks.fill(0)
     this.keys.add(key)
     this.list.splice(placeOf(added, this.list), 0, added)
+    const { family, words } = prefix.address
+    enter(this.byPrefix, hashOf(family, words, prefix.length), added)
+    enter(this.byHop, added.nextHop, added)
+    const lengths = this.lengths[family]
+    if (!lengths.includes(prefix.length))
+      this.lengths[family] = [...lengths, prefix.length].sort((a, b) => b - a)
   }
 
-  /** Removes all routes for which `matches` is true. @returns the number removed */
-  remove(matches: (route: IpRoute) => boolean): number {
-    const removed = new Set(this.list.filter(matches))
-    this.list = this.list.filter(route => !removed.has(route))
+  /**
+   * Removes all routes for which `matches` is true.
+   * @param among - the only routes that can match, each once
+   * @returns the number removed
+   */
+  remove(matches: (route: IpRoute) => boolean, among: readonly PlacedRoute[] = this.list): number {
+    const removed = among.filter(matches)
     for (const route of removed) {
+      const { address, length } = route.prefix
+      this.list.splice(this.list.indexOf(route), 1)
+      leave(this.byPrefix, hashOf(address.family, address.words, length), route)
+      leave(this.byHop, route.nextHop, route)
       this.keys.delete(keyOf(route))
       this.gateways.release(route.nextHop)
     }
     this.fallbacks.fill(0)
-    return removed.size
+    return removed.length
+  }
+
+  /** The routes whose prefix contains an address, in the order of {@link all}. */
+  covering({ family, words }: IpAddress): PlacedRoute[] {
+    return this.lengths[family].flatMap(length =>
+      (this.byPrefix.get(hashOf(family, words, length)) ?? NONE).filter(({ prefix }) =>
+        isPrefixOf(prefix, family, words, length),
+      ),
+    )
   }
 
   /** Whether another route could replace a route through this gateway. Cheap enough to call per packet. */
@@ -98,8 +125,9 @@ export class RouteTable {
   }
 
   private findsFallback(nextHop: number): boolean {
-    const { list } = this
-    return list.some(route => route.nextHop === nextHop && list.some(other => canReplace(other, route)))
+    return (this.byHop.get(nextHop) ?? NONE).some(route =>
+      this.covering(route.prefix.address).some(other => canReplace(other, route)),
+    )
   }
 
   /** Marks an unresponsive gateway as dead. @returns false if nothing changed, because its routes have no fallback */
@@ -122,7 +150,7 @@ export class RouteTable {
   }
 
   private through(link: IpInterface, nextHop: number): PlacedRoute[] {
-    return this.list.filter(route => route.interface === link && route.nextHop === nextHop)
+    return (this.byHop.get(nextHop) ?? NONE).filter(route => route.interface === link)
   }
 
   /**
@@ -131,13 +159,18 @@ export class RouteTable {
    */
   find(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
     let dead: PlacedRoute | null = null
-    for (const route of this.list) {
-      const { prefix, interface: out } = route
-      if (prefix.address.family !== family || !carries(out, family)) continue
-      if (only !== null && out !== only) continue
-      if (!covers(prefix, words) || (dead !== null && !canReplace(route, dead))) continue
-      if (route.failure === 0) return route
-      if (dead === null || route.failure < dead.failure) dead = route
+    const lengths = this.lengths[family]
+    for (let i = 0; i < lengths.length; i++) {
+      const routes = this.byPrefix.get(hashOf(family, words, lengths[i]!))
+      if (routes === undefined) continue
+      for (let k = 0; k < routes.length; k++) {
+        const route = routes[k]!
+        const { prefix, interface: out } = route
+        if (!isPrefixOf(prefix, family, words, lengths[i]!) || !carries(out, family)) continue
+        if ((only !== null && out !== only) || (dead !== null && !canReplace(route, dead))) continue
+        if (route.failure === 0) return route
+        if (dead === null || route.failure < dead.failure) dead = route
+      }
     }
     return dead
   }
@@ -146,17 +179,41 @@ export class RouteTable {
   equalTo(best: PlacedRoute): PlacedRoute[] {
     const isShared = ({ origin, failure }: PlacedRoute): boolean => origin === 'static' && failure === 0
     if (!isShared(best)) return [best]
-    const { family, words } = best.prefix.address
-    return this.list.filter(
-      route =>
-        rank(route, best) === 0 &&
-        route.prefix.address.family === family &&
-        covers(route.prefix, words) &&
-        isShared(route) &&
-        carries(route.interface, family),
+    const { address } = best.prefix
+    return this.covering(address).filter(
+      route => rank(route, best) === 0 && isShared(route) && carries(route.interface, address.family),
     )
   }
 }
+
+type Groups = Map<number, PlacedRoute[]>
+const NONE: readonly PlacedRoute[] = []
+
+function enter(groups: Groups, key: number, route: PlacedRoute): void {
+  const group = groups.get(key)
+  if (group === undefined) groups.set(key, [route])
+  else group.splice(placeOf(route, group), 0, route)
+}
+
+function leave(groups: Groups, key: number, route: PlacedRoute): void {
+  const group = groups.get(key)!
+  if (group.length === 1) groups.delete(key)
+  else group.splice(group.indexOf(route), 1)
+}
+
+/** Hashes the first `length` bits of an address into 30 bits, which V8 does not box. Prefixes can share a hash. */
+function hashOf(family: Family, words: IpAddress['words'], length: number): number {
+  let hash = length
+  for (let i = family === 4 ? 3 : 0, bits = length; bits > 0; i++, bits -= 32) {
+    hash = Math.imul(hash ^ (words[i]! & maskWord(bits)), 0x9e3779b1)
+    hash ^= hash >>> 15
+  }
+  return hash >>> 2
+}
+
+/** Whether a prefix is the first `length` bits of an address. */
+const isPrefixOf = (prefix: Prefix, family: Family, words: IpAddress['words'], length: number): boolean =>
+  prefix.length === length && prefix.address.family === family && covers(prefix, words)
 
 /** RFC 8200 §5: a link that cannot carry 1280 bytes cannot carry IPv6. */
 const carries = (out: IpInterface, family: Family): boolean =>
