@@ -1,5 +1,6 @@
 /** Notifies watches of changes as they happen. */
 import { type History, type KeyRevision, rangeEnd } from '../state/history.ts'
+import { RangeIndex } from './range-index.ts'
 
 export interface Watch {
   readonly key: string
@@ -26,7 +27,10 @@ const PUBLISHED_MAX = 4_096
 
 export class Watches {
   private readonly ofKeys = new Map<string, Set<Watch>>()
-  private readonly ofRanges = new Set<Watch>()
+  /** By number, which counts up. Watches of ranges are called in this order. */
+  private readonly ofRanges = new Map<number, Watch>()
+  private readonly index = new RangeIndex()
+  private nextNumber = 0
 
   get hasSome(): boolean {
     return this.ofRanges.size + this.ofKeys.size > 0
@@ -34,10 +38,20 @@ export class Watches {
 
   /** Starts delivering changes. @returns a function that ends the watch */
   add(watch: Watch): () => void {
-    const set = watch.end === '' ? this.setOf(watch.key) : this.ofRanges
+    if (watch.end !== '') return this.addRange(watch)
+    const set = this.setOf(watch.key)
     set.add(watch)
     return () => {
-      if (set.delete(watch) && watch.end === '' && set.size === 0) this.ofKeys.delete(watch.key)
+      if (set.delete(watch) && set.size === 0) this.ofKeys.delete(watch.key)
+    }
+  }
+
+  private addRange(watch: Watch): () => void {
+    const number = this.nextNumber++
+    this.ofRanges.set(number, watch)
+    this.index.add(number, watch.key, rangeEnd(watch.key, watch.end))
+    return () => {
+      if (this.ofRanges.delete(number)) this.index.remove(number, watch.key)
     }
   }
 
@@ -57,32 +71,62 @@ export class Watches {
   }
 
   private get all(): Watch[] {
-    return [this.ofRanges, ...this.ofKeys.values()].flatMap(set => [...set])
+    return [this.ofRanges.values(), ...this.ofKeys.values()].flatMap(set => [...set])
   }
 
   /** Reports the latest revision. */
   publish(history: History): void {
     const { revision } = history
     const places = history.placesAt(revision)
-    let changes: readonly KeyRevision[] | null = null
-    for (const watch of this.ofRanges)
-      if (places.length > PUBLISHED_MAX && watch.onBehind !== undefined) watch.onBehind(revision)
-      else {
-        changes ??= history.changesAt(revision)
-        const isInRange = rangeTest(watch)
-        const found = changes.filter(({ now }) => isInRange(now.key))
-        if (found.length > 0) watch.onChanges(revision, found)
-      }
+    if (places.length > PUBLISHED_MAX) publishTo(this.ofRanges.values(), history, revision)
+    else if (this.ofRanges.size > 0) this.publishIndexed(history, revision)
     if (this.ofKeys.size === 0) return
     for (const place of places)
       for (const watch of this.ofKeys.get(history.keyOf(place)) ?? [])
         watch.onChanges(revision, [history.changeOf(place)])
   }
 
+  /** Visits only the watches whose ranges have changed. */
+  private publishIndexed(history: History, revision: bigint): void {
+    const found = new Map<number, KeyRevision[]>()
+    for (const place of history.placesAt(revision)) {
+      let change: KeyRevision | undefined
+      for (const number of this.index.containing(history.keyOf(place))) {
+        change ??= history.changeOf(place)
+        if (found.has(number)) found.get(number)!.push(change)
+        else found.set(number, [change])
+      }
+    }
+    const { nextNumber } = this
+    for (const number of [...found.keys()].sort((a, b) => a - b))
+      this.ofRanges.get(number)?.onChanges(revision, found.get(number)!)
+    if (this.nextNumber > nextNumber) publishTo(this.rangesFrom(nextNumber), history, revision)
+  }
+
+  /** The watches of ranges from a number on. Those that a watcher adds during a revision get that revision too. */
+  private *rangesFrom(first: number): Iterable<Watch> {
+    for (let number = first; number < this.nextNumber; number++)
+      if (this.ofRanges.has(number)) yield this.ofRanges.get(number)!
+  }
+
   /** Notifies the watches that the store jumped past `revision`. */
   skip(revision: bigint): void {
     for (const watch of this.all) watch.onBehind?.(revision)
   }
+}
+
+/** Tests each of these watches of ranges against each change of a revision. */
+function publishTo(watches: Iterable<Watch>, history: History, revision: bigint): void {
+  const isLarge = history.placesAt(revision).length > PUBLISHED_MAX
+  let changes: readonly KeyRevision[] | null = null
+  for (const watch of watches)
+    if (isLarge && watch.onBehind !== undefined) watch.onBehind(revision)
+    else {
+      changes ??= history.changesAt(revision)
+      const isInRange = rangeTest(watch)
+      const found = changes.filter(({ now }) => isInRange(now.key))
+      if (found.length > 0) watch.onChanges(revision, found)
+    }
 }
 
 /** @returns a function that tests whether a key is in the range */
