@@ -13,8 +13,6 @@ export interface NodeOptions {
   readonly machine?: Machine
   /** Arena shared by nodes that are joined by wires. Default: a new arena of the configured size. */
   readonly arena?: Arena
-  /** @internal Gives the zeroed memory for a new arena. */
-  readonly takeMemory?: (bytes: number) => Uint8Array
   /** Wire registry, shared by the nodes to be joined. */
   readonly wires?: Wires
   /** Native shim for this host's devices; null to run without devices. Loaded by default. */

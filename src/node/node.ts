@@ -17,6 +17,7 @@ import type { IpcPort, IpcPortOptions } from '../stack/ipc/node/port.ts'
 import type { Disk } from '../stack/machine/disk.ts'
 import { HostMachine } from '../stack/machine/host.ts'
 import { type Machine, turnOf } from '../stack/machine/machine.ts'
+import { takeArenaMemory } from '../stack/memory/arenas.ts'
 import type { Hosts } from '../stack/socket/host.ts'
 import { Arena } from '../stack/streams/mblk/arena.ts'
 import type { AnyModule } from '../stack/streams/module.ts'
@@ -143,9 +144,8 @@ export class Node {
     this.directory = resolve(options.directory ?? '.')
     this.wires = options.wires ?? new Wires()
     this.events = options.events ?? new EventLog(() => machine.wallMs())
-    const sizeBytes = config.arena.size
-    const memory = this.ownArena ? (this.memory?.bytes ?? options.takeMemory?.(sizeBytes & ~63)) : undefined
-    const arena = options.arena ?? new Arena(memory === undefined ? { sizeBytes } : { memory })
+    const arena =
+      options.arena ?? new Arena({ memory: this.memory?.bytes ?? takeArenaMemory(config.arena.size) })
     this.loop = new NodeLoop({
       machine,
       life,

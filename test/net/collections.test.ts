@@ -1,17 +1,18 @@
-/** The tuning of a process for chunks, on the real V8. Each version of Node needs other flags. */
+/** The allocators of chunks and arenas, on the real V8. Each version of Node needs other flags. */
 import { execFileSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { WITH_TYPESCRIPT } from '../../scripts/project/test/worker-options.mjs'
 
-const MEMORY = new URL('../../src/stack/socket/net/memory.ts', import.meta.url)
+const MEMORY = new URL('../../src/stack/memory/chunks.ts', import.meta.url)
 const MEGABYTES = 2_048
 
 /** It never yields, and V8 has no threads, so the counts do not depend on the machine's load. */
 const PROGRAM = `
   import { GCProfiler } from 'node:v8'
-  import { countChunk } from '${MEMORY}'
+  import { ownChunk } from '${MEMORY}'
   const move = megabytes => {
-    for (let i = 0; i < 8 * megabytes; i++) countChunk(Buffer.allocUnsafeSlow(128 * 1024).length)
+    for (let i = 0; i < 8 * megabytes; i++) ownChunk(128 * 1024)
   }
   move(256)
   const profiler = new GCProfiler()
@@ -28,4 +29,14 @@ it('chunks are freed soon, and without a full collection for each 64 MiB', () =>
   const { full, heldMegabytes } = JSON.parse(execFileSync(process.execPath, options, { encoding: 'utf8' }))
   expect(full).toBeLessThan(MEGABYTES / 64 / 4)
   expect(heldMegabytes).toBeLessThan(256)
+})
+
+it('neither each node nor each 64 MiB through a connection module costs a full collection', () => {
+  const program = fileURLToPath(new URL('collections-program.mjs', import.meta.url))
+  // A sweeper that lags on a busy machine would leave dead chunks in the count.
+  const options = ['--no-concurrent-array-buffer-sweeping', program]
+  const { nodes, gigabyte } = JSON.parse(execFileSync(process.execPath, options, { encoding: 'utf8' }))
+  expect(nodes).toBeLessThanOrEqual(32 / 4)
+  // From Node 26 on, no flag lets young collections come first while the event loop turns.
+  if (Number.parseInt(process.versions.node, 10) < 26) expect(gigabyte).toBeLessThanOrEqual(8)
 })

@@ -25,7 +25,7 @@ const inOrder = (folders, below) =>
 
 const STACK = on(
   'stack',
-  'base streams checks host machine transport inet packet module driver socket ipc kernel',
+  'base memory streams checks host machine transport inet packet module driver socket ipc kernel',
 )
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
@@ -51,16 +51,17 @@ const FOR_SERVICES = on('stack', 'base host machine streams checks transport soc
  */
 export const ALLOWED = {
   'stack/base': [],
+  'stack/memory': [],
   'stack/streams': on('stack', 'base'),
   'stack/checks': on('stack', 'base streams'),
   'stack/host': on('stack', 'base'),
   'stack/machine': on('stack', 'base host streams checks'),
   'stack/transport': on('stack', 'base streams checks'),
   'stack/inet': on('stack', 'base streams checks transport'),
-  'stack/packet': on('stack', 'base streams checks inet'),
-  'stack/module': on('stack', 'base streams checks transport packet'),
+  'stack/packet': on('stack', 'base memory streams checks inet'),
+  'stack/module': on('stack', 'base memory streams checks transport packet'),
   'stack/driver': on('stack', 'base host streams checks module'),
-  'stack/socket': on('stack', 'base streams checks transport'),
+  'stack/socket': on('stack', 'base memory streams checks transport'),
   'stack/ipc': on('stack', 'base streams checks host machine driver transport socket'),
   'stack/kernel': on('stack', 'base streams checks machine transport socket'),
 
@@ -127,6 +128,7 @@ const OF_SERVICES =
  * @type {Readonly<Record<string, RegExp>>}
  */
 const BUILTINS = {
+  'stack/memory': /^node:(fs|v8)$/,
   'stack/host': ANY_BUILTIN,
   'stack/machine': /^node:(fs|path|util)$/,
   'stack/module': /^node:fs(\/|$)/,

@@ -43,6 +43,8 @@ const EXEMPT = [
   /\.test\.ts$/,
   /\/testing\//,
   /^src\/stack\/host\//,
+  // It tunes the garbage collector, which no simulated program sees.
+  /^src\/stack\/memory\//,
   /^src\/stack\/machine\/host(-disk)?\.ts$/,
 ]
 

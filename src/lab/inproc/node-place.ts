@@ -7,7 +7,6 @@ import { PausableHost } from '../../stack/machine/pausable-host.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
 import type { LifeListener, LoadSupervisor, Supervisor } from '../plugin.ts'
 import type { LabEvent } from '../topology/topology.ts'
-import { ArenaMemory } from './arena-memory.ts'
 import { LabWires } from './in-flight.ts'
 import type { LabVerdicts } from './lab-verdicts.ts'
 import { StartQueue } from './start-queue.ts'
@@ -43,7 +42,6 @@ export class ThisProcess implements InprocPlace {
   private readonly wires = new LabWires({ alwaysUp: true })
   private readonly running = new Map<string, Node>()
   private readonly kept = new Map<string, Supervisor>()
-  private readonly memory = new ArenaMemory()
   private readonly starts = new StartQueue()
   /** The machine of each node, and that of its supervisor. */
   private readonly machines = new Map<string, PausableHost[]>()
@@ -54,8 +52,7 @@ export class ThisProcess implements InprocPlace {
     // An in-process node needs the shim only for its IPC port.
     const machine = new PausableHost(config.ipc === undefined ? null : undefined)
     this.machines.set(config.name, [machine])
-    const takeMemory = (bytes: number): Uint8Array => this.memory.take(bytes)
-    const options = { wires: this.wires, machine, takeMemory, onCreated }
+    const options = { wires: this.wires, machine, onCreated }
     const load = supervisorOf(config)
     if (load !== undefined) return this.startKept(load, config, options, onLife)
     const node = await Node.start(config, options)

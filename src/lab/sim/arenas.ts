@@ -2,6 +2,7 @@
  * Arenas of ended nodes, reused by later nodes in any world: allocating an arena costs more than a whole short run. Old
  * content is never seen, since a node reads only what it wrote.
  */
+import { takeArenaMemory } from '../../stack/memory/arenas.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 
 /** Maximum arenas kept: enough for the nodes of two large labs. */
@@ -18,19 +19,16 @@ function takeKept(sizeBytes: number): Arena | null {
   return at === -1 ? null : kept.splice(at, 1)[0]!
 }
 
-/**
- * Allocates the arenas that a lab lacks, all at once and before its nodes fill the heap. One by one, each 64 MiB of
- * arenas would cost a full garbage collection.
- */
+/** Takes the arenas that a lab lacks before its nodes fill the heap, while a collection is still cheap. */
 export function reserveArenas(sizesBytes: readonly number[]): void {
-  const found = sizesBytes.map(sizeBytes => takeKept(sizeBytes) ?? new Uint8Array(sizeBytes & ~63))
+  const found = sizesBytes.map(sizeBytes => takeKept(sizeBytes) ?? takeArenaMemory(sizeBytes))
   kept.push(...found.map(one => (one instanceof Arena ? one : new Arena({ memory: one }))))
   kept.splice(0, kept.length - Math.max(KEPT_MAX, found.length))
 }
 
 export function takeArena(sizeBytes: number): Arena {
   const arena = takeKept(sizeBytes)
-  if (arena === null) return new Arena({ sizeBytes })
+  if (arena === null) return new Arena({ memory: takeArenaMemory(sizeBytes) })
   // The new node's metrics must not show the work of the last one.
   for (const sizeClass of arena.classes) sizeClass.peak = sizeClass.exhausted = 0
   for (const count of Object.values(arena.copies)) count.bytes = count.calls = 0

@@ -1,5 +1,5 @@
 /** Makes V8 collect a store's heap less often: see {@link collectLessOften}. */
-import { fixV8Flag } from '../../stack/socket/v8-flags.ts'
+import { fixV8Flag } from '../../stack/memory/v8-flags.ts'
 
 /**
  * Lets the heap grow to four times its live size between full collections, the most that V8 itself chooses. A store

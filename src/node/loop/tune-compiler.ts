@@ -1,5 +1,5 @@
 /** Sets when V8 compiles a node's code: see {@link tuneCompiler}. */
-import { fixV8Flag } from '../../stack/socket/v8-flags.ts'
+import { fixV8Flag } from '../../stack/memory/v8-flags.ts'
 
 /** V8 flags by major Node version. Node 20 counts executed bytecode; later versions count calls. */
 const FLAGS: Readonly<Record<number, readonly [name: string, value: number]>> = {

@@ -1,4 +1,5 @@
 /** Moves a connection module's data out of messages and back into them. The module never sees the arena's memory. */
+import { newChunk, zeroedChunk } from '../memory/chunks.ts'
 import { ADOPT_BYTES, adopt, pieceBytes } from '../streams/mblk/adopt.ts'
 import { allocb, esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES, SUPER_BLOCK_BYTES } from '../streams/mblk/arena.ts'
@@ -30,7 +31,7 @@ export function appendInput(input: UnusedBytes, mp: BorrowedMblk): void {
   } else {
     // Without room, a long record would be copied again for each of its packets.
     const grows = before >= Math.max(size, GROWING_BYTES)
-    input.unused = grows ? Buffer.alloc(2 * total).subarray(0, total) : Buffer.allocUnsafe(total)
+    input.unused = grows ? zeroedChunk(2 * total).subarray(0, total) : newChunk(total)
     input.spareBytes = grows ? total : 0
     if (before > 0) copyBytes(mp.dblk.arena, 'stack', input.unused, 0, unused, 0, before)
   }

@@ -1,8 +1,10 @@
 /** Checks the arguments of a connection module's calls, and the results of its hooks. */
+
 import { StackError } from '../base/errors.ts'
 import { isBytes, resultError } from '../base/user-code.ts'
 import { type Call, misuse, shown } from '../checks/calls/misuse.ts'
 import type { HookRunner } from '../checks/runner.ts'
+import { countChunk } from '../memory/chunks.ts'
 
 /** A `StackError` from a module refuses the peer's data. Any other error is a bug. */
 export const isRefusal = (error: unknown): error is StackError =>
@@ -15,6 +17,12 @@ export const isRefusal = (error: unknown): error is StackError =>
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
 export function copyArgument(call: Call, bytes: unknown, more: readonly unknown[]): Buffer {
+  const copy = copyOf(call, bytes, more)
+  countChunk(copy.length)
+  return copy
+}
+
+function copyOf(call: Call, bytes: unknown, more: readonly unknown[]): Buffer {
   if (typeof bytes === 'string' && typeof more[0] === 'string')
     return Buffer.from(bytes, more[0] as BufferEncoding)
   if (more[0] !== undefined && !(typeof more[0] === 'number' && Array.isArray(more[1])))

@@ -1,6 +1,8 @@
 /** Reads and replaces the payload of a packet. */
+
 import { fold } from '../base/checksum.ts'
 import * as wire from '../base/wire.ts'
+import { zeroedChunk } from '../memory/chunks.ts'
 import { type CopyContext, makeCopyCounts, portableMemory } from '../streams/mblk/copy.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
 import { adjmsg, linkb } from '../streams/mblk/message.ts'
@@ -28,7 +30,7 @@ export function copyRange(
   at: number,
   length: number,
 ): Buffer {
-  const copy = Buffer.alloc(length)
+  const copy = zeroedChunk(length)
   packet.copyOut(context ?? UNCOUNTED, at, copy, 0, length)
   return copy
 }

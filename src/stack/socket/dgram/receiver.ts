@@ -1,6 +1,7 @@
 /** The receiving half of a datagram socket: messages out of the stream, copied once, as `message` events. */
 
 import { formatV4Word, formatV6Words } from '../../base/address/address.ts'
+import { newChunk } from '../../memory/chunks.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
@@ -81,7 +82,7 @@ export class DgramReceiver {
 
   private receiveData(mp: Mblk): void {
     const size = mp.cont === null ? 0 : messageBytes(mp.cont)
-    const data = Buffer.allocUnsafe(size)
+    const data = newChunk(size)
     if (size > 0) readMessage(mp.cont!, 0, data, 0, size, 'edge')
     this.stream.runtime.watcher?.copied(this.stream, size)
     const remote: RemoteInfo = {

@@ -3,12 +3,12 @@
  * of the stack's memory, once; all waiting data goes into one chunk, since each chunk costs a Node stream about a
  * microsecond.
  */
+import { ownChunk } from '../../memory/chunks.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import type { TcpConnection } from '../tcp/connection.ts'
-import { countChunk } from './memory.ts'
 
 /** Messages gathered for the current chunk. Never shortened, or V8 would allocate it anew for each chunk. */
 const gathered: (Mblk | null)[] = []
@@ -29,8 +29,7 @@ export function takeChunk(connection: TcpConnection, most: number): Buffer | nul
   }
   if (count === 0) return null
   // As in node:net, each chunk has its own memory, which the program may transfer.
-  countChunk(size)
-  const chunk = Buffer.allocUnsafeSlow(size)
+  const chunk = ownChunk(size)
   let at = 0
   for (let i = 0; i < count; i++) {
     const mp = gathered[i]!
@@ -50,8 +49,7 @@ export function takeAtMost(connection: TcpConnection, most: number): Buffer | nu
   for (let mp = connection.stream.topNow.first; mp !== null && size <= most; mp = mp.next)
     size += messageBytes(mp)
   if (size <= most) return takeChunk(connection, most)
-  const chunk = Buffer.allocUnsafeSlow(most)
-  countChunk(most)
+  const chunk = ownChunk(most)
   return chunk.subarray(0, connection.fill(chunk, 0, most))
 }
 

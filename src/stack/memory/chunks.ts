@@ -1,14 +1,16 @@
 /**
- * Tunes a process's memory for many chunks. A program may keep a chunk, so each is new memory from the C library, and
- * soon garbage. This has two costs, each several times that of the copy. By default glibc returns freed pages to the
- * kernel, which clears them for the next chunk (250 page faults a megabyte). And V8 counts 30 MB of chunks against a
- * heap of 8 MB, so it marks the whole heap again and again. A process that moves much data is therefore tuned.
+ * Allocates chunks: the bytes that sockets and modules give to users' code, or take from it.
+ *
+ * That code may keep a chunk, so each is new memory from the C library, and soon garbage. This has two costs, each
+ * several times that of the copy. By default glibc returns freed pages to the kernel, which clears them for the next
+ * chunk (250 page faults a megabyte). And V8 counts 30 MB of chunks against a heap of 8 MB, so it marks the whole heap
+ * again and again. A process that moves much data is therefore tuned.
  * The alternatives fail. Chunks cut from slabs would cause as many collections, and a program could not transfer
  * `data.buffer`. A `FinalizationRegistry` learns of garbage only when V8 marks the whole heap, and would reuse memory
  * of which the program still holds a `subarray`.
  */
 import { getHeapStatistics } from 'node:v8'
-import { changeV8Flag } from '../v8-flags.ts'
+import { changeV8Flag } from './v8-flags.ts'
 
 /** Chunk bytes after which tuning pays off. */
 const MUCH_BYTES = 64 * 1024 * 1024
@@ -44,10 +46,31 @@ let isTuned = false
 let hasFlowed = false
 let weight: readonly number[] | null = null
 
-/** Counts the bytes of a chunk that is made for a program. */
+/** An uninitialized chunk. A short one is a part of Node's shared pool. */
+export function newChunk(bytes: number): Buffer {
+  countChunk(bytes)
+  return Buffer.allocUnsafe(bytes)
+}
+
+/** An uninitialized chunk with its own memory, which a program may transfer. */
+export function ownChunk(bytes: number): Buffer {
+  countChunk(bytes)
+  return Buffer.allocUnsafeSlow(bytes)
+}
+
+/** A chunk of zeros with its own memory. */
+export function zeroedChunk(bytes: number): Buffer {
+  countChunk(bytes)
+  return Buffer.alloc(bytes)
+}
+
+/** Counts a chunk that was made elsewhere, such as by an encoding of text. */
 export function countChunk(bytes: number): void {
   seen += bytes
-  if (seen <= MUCH_BYTES) return
+  if (seen > MUCH_BYTES) tune()
+}
+
+function tune(): void {
   seen = 0
   if (!keepsPages) keepPages()
   if (getHeapStatistics().used_heap_size >= SMALL_HEAP_BYTES) return

@@ -27,7 +27,7 @@ async function withHeap(megabytes: number, node = '22.0.0'): Promise<Process> {
     getHeapStatistics: () => ({ used_heap_size: megabytes * MEGABYTE }),
     setFlagsFromString: (flag: string) => flags.push(flag),
   }))
-  const { countChunk, heapWeight } = await import('./memory.ts')
+  const { countChunk, heapWeight } = await import('./chunks.ts')
   vi.useFakeTimers()
   const move = (count: number): void => {
     for (let i = 0; i < count; i++) countChunk(MEGABYTE)
@@ -35,7 +35,7 @@ async function withHeap(megabytes: number, node = '22.0.0'): Promise<Process> {
   return { flags, move, heapWeight }
 }
 
-describe('socket/net/memory', () => {
+describe('memory/chunks', () => {
   it('a process with a small heap that moves much is prepared once, and not before', async () => {
     const { flags, move, heapWeight } = await withHeap(20)
     const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
@@ -69,7 +69,7 @@ describe('socket/net/memory', () => {
 
   it('a growth that a store has fixed outlasts the chunks', async () => {
     const { flags, move } = await withHeap(20)
-    const { fixV8Flag } = await import('../v8-flags.ts')
+    const { fixV8Flag } = await import('./v8-flags.ts')
     fixV8Flag('heap-growing-percent', 300)
     move(65)
     vi.runAllTimers()

@@ -1,0 +1,10 @@
+import { defineConnectionModule } from 'putnext/connection'
+
+export default defineConnectionModule({
+  name: 'same',
+  open: () => ({}),
+  up(bytes, send) {
+    send(bytes)
+    return bytes.length
+  },
+})
