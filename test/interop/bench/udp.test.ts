@@ -43,13 +43,20 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
 
   it('measures ceiling, node and kernel, counts no copy in user space, and loses no ping', async () => {
     const said: string[] = []
-    const report = await run({ rounds: 1, seconds: 0.1, pings: 100, onProgress: text => said.push(text) })
+    const report = await run({
+      rounds: 1,
+      seconds: 0.1,
+      pings: 100,
+      modules: ['packet'],
+      onProgress: text => said.push(text),
+    })
     if (report.mode !== 'namespaces') throw new Error('not in namespaces')
     expect(report.candidates.map(({ name }) => name)).toEqual([
       'ceiling',
       'lingering',
       'node',
       'default',
+      'packet',
       'kernel',
       ...installedRivals,
     ])
@@ -88,6 +95,7 @@ describe.skipIf(reason !== '')(titled('bench udp in namespaces', reason), () => 
     const controller = new AbortController()
     const reason = new DOMException('interrupted', 'AbortError')
     const running = run({
+      modules: [],
       rounds: 1,
       // The node's first load lasts 3 s with this, and those of the arms before it are short.
       seconds: 0.4,

@@ -20,6 +20,7 @@ import { atEnd, FAR, LINGER_US, NEAR, outputIn, type PeerSite, runPeer, TUN } fr
 import { EndProcess, NodeProcess, PeerProcess } from '../harness/processes.ts'
 import { RIVAL_ARGUMENTS, type RivalStack } from '../harness/rivals.ts'
 import type { BenchSite } from '../harness/site.ts'
+import { type EmptyKind, emptyTitle, writeEmptyModules } from '../modules/empty-modules.ts'
 
 export const HOUR = '--seconds=3600'
 const CHUNK_BYTES = 64 * 1024
@@ -108,9 +109,13 @@ export function makeNode(
   label: string,
   offload = true,
   tcp: Partial<TcpSettings> = {},
+  modules: readonly EmptyKind[] = [],
 ): { place: PeerSite; node: NodeProcess } {
   const place = devicePlace(site, label)
+  const directory = site.directoryOf(label)
+  const keys = writeEmptyModules(directory, modules)
   const link = {
+    ...keys.link,
     name: TUN,
     driver: 'tun' as const,
     netns: place.namespace,
@@ -123,8 +128,8 @@ export function makeNode(
     discard: { port: PORT_DISCARD },
     chargen: { port: PORT_CHARGEN },
   }
-  const config = { version: 1 as const, name: label, links: [link], services, tcp }
-  return { place, node: new NodeProcess({ directory: site.directoryOf(label), config, end: 'far' }) }
+  const config = { version: 1 as const, name: label, links: [link], services, tcp, ...keys.node }
+  return { place, node: new NodeProcess({ directory, config, end: 'far' }) }
 }
 
 export const NODE = { name: 'node', title: 'Putnext node' } as const
@@ -132,6 +137,14 @@ export const NODE = { name: 'node', title: 'Putnext node' } as const
 export function nodeArm(site: BenchSite, offload: boolean): Arm {
   const { place, node } = makeNode(site, offload ? 'node' : 'plainnode', offload)
   return { ...NODE, parts: [node], run: times => bulkLoads(place, FAR, times, offload) }
+}
+
+/** A node with an empty module, or with none. */
+export function moduleArm(site: BenchSite, kind?: EmptyKind): Arm {
+  const name = kind ?? 'none'
+  const { place, node } = makeNode(site, `mod${name}`, true, {}, kind && [kind])
+  const title = kind === undefined ? NODE.title : emptyTitle(kind)
+  return { name, title, parts: [node], run: times => bulkLoads(place, FAR, times) }
 }
 
 /** One stream in each direction. A `fresh` node is started anew for each, and measured from its first byte. */

@@ -4,6 +4,7 @@ import { type Arm, asRival, warmed } from '../harness/harness.ts'
 import type { RivalStack } from '../harness/rivals.ts'
 import type { BenchScenario, Demand } from '../harness/scenario-run.ts'
 import type { BenchSite } from '../harness/site.ts'
+import { EMPTY_KINDS } from '../modules/empty-modules.ts'
 import {
   agedArm,
   ceilingArm,
@@ -11,6 +12,7 @@ import {
   iperf3Arm,
   kernelArm,
   kernelPairArm,
+  moduleArm,
   nodeArm,
   pairArm,
   rivalArm,
@@ -105,6 +107,13 @@ export const SCENARIOS: readonly TcpScenario[] = [
       warmed(nodeArm(site, false)),
       ...rivals.map(rival => rivalArm(site, rival, false)),
     ],
+  },
+  {
+    name: 'modules',
+    keep: true,
+    title: 'the loads of "bulk" through an empty module of each kind',
+    demands: EMPTY_KINDS.flatMap(kind => [RECEIVE, SEND, P50].map(figure => against(figure, kind, 'none'))),
+    arms: site => [undefined, ...EMPTY_KINDS].map(kind => warmed(moduleArm(site, kind))),
   },
   {
     name: 'first',

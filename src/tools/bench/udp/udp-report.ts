@@ -11,7 +11,17 @@ import type { OnProgress } from '../harness/progress.ts'
 import { type BenchRequirement, byMedian, once } from '../harness/requirements.ts'
 import { compareCommon, type Ratio, type Summary, summarizeSamples } from '../harness/statistics.ts'
 
-const CANDIDATES = ['ceiling', 'lingering', 'node', 'default', 'kernel', 'gvisor', 'lwip'] as const
+const CANDIDATES = [
+  'ceiling',
+  'lingering',
+  'node',
+  'default',
+  'plain',
+  'packet',
+  'kernel',
+  'gvisor',
+  'lwip',
+] as const
 type CandidateName = (typeof CANDIDATES)[number]
 
 /** The options with their defaults. */
@@ -91,12 +101,19 @@ const SIDES = {
   ceiling: 'the ceiling',
   lingering: 'C that lingers',
   node: 'the node',
+  default: 'no module',
   kernel: 'the kernel',
   gvisor: 'gVisor',
   lwip: 'lwIP',
 }
 
-const WHOSE = { node: '', default: ' with default settings', ceiling: ' of the ceiling' }
+const WHOSE = {
+  node: '',
+  default: ' with default settings',
+  ceiling: ' of the ceiling',
+  plain: ' with a plain module',
+  packet: ' with a packet module',
+}
 
 function demand(
   arm: keyof typeof WHOSE,
@@ -123,6 +140,8 @@ export const UDP_DEMANDS: readonly UdpDemand[] = [
   demand('default', 'windowPerSecond', 'gvisor'),
   demand('default', 'windowPerSecond', 'kernel'),
   demand('default', 'pingpongP50Us', 'kernel'),
+  demand('plain', 'windowPerSecond', 'default'),
+  demand('packet', 'windowPerSecond', 'default'),
 ]
 
 /** Counts that accompany the figures. */
@@ -159,7 +178,7 @@ export function reportOf(
     window: compareCommon(of('node', 'windowPerSecond'), of(name, 'windowPerSecond')),
     pingpongP50: compareCommon(of('node', 'pingpongP50Us'), of(name, 'pingpongP50Us')),
   })
-  const judged = UDP_DEMANDS.filter(one => isThere(one.against)).map(one => {
+  const judged = UDP_DEMANDS.filter(one => isThere(one.arm) && isThere(one.against)).map(one => {
     const { requirement, ratio } = judgeDemand('udp', one, figures)
     const unit = one.figure === 'windowPerSecond' ? 'times its rate' : 'times its time'
     return {

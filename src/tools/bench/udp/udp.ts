@@ -28,10 +28,14 @@ import { findRivals, RIVAL_ARGUMENTS } from '../harness/rivals.ts'
 import { type MeasureOptions, measure, type RoundOptions } from '../harness/rounds.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
 import { ROUNDS_MIN } from '../harness/statistics.ts'
+import { type EmptyKind, emptyTitle, writeEmptyModules } from '../modules/empty-modules.ts'
 import { runInproc, type UdpInprocReport } from './udp-inproc.ts'
 import { type NodeCount, reportOf, UDP_DEMANDS, type UdpNamespaceReport, type UdpPlan } from './udp-report.ts'
 
 export type UdpReport = UdpNamespaceReport | UdpInprocReport
+
+/** A connection module sees no datagrams. */
+type LinkKind = Exclude<EmptyKind, 'connection'>
 
 export interface UdpBenchOptions extends RoundOptions {
   /** Measure two stacks in this process, without a device, the kernel or the C baseline. */
@@ -44,6 +48,8 @@ export interface UdpBenchOptions extends RoundOptions {
   readonly family?: 4 | 6
   /** Number of `ping -f` requests, for both IPv4 and IPv6. Default: 10,000. */
   readonly pings?: number
+  /** The kinds of empty modules that get a node each. Default: both. */
+  readonly modules?: readonly LinkKind[]
   /** Path of a CLI entry file to run instead of this package's. */
   readonly program?: string
 }
@@ -78,7 +84,12 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
   const site = new BenchSite(shim)
   try {
     const { place, node } = makeNode(site, 'node', JOINS, options.program)
-    const usual = makeNode(site, 'default', false, options.program)
+    const usualArm = (name: string, title: string, modules: readonly LinkKind[] = []): Arm => {
+      const usual = makeNode(site, name, false, options.program, modules)
+      const inside = { node: usual.node, counted: { window: [], pingpong: [] } }
+      return echoArm(name, title, usual.place, [usual.node], plan, inside)
+    }
+    const { modules = ['plain', 'packet'] } = options
     const counted = { window: [] as NodeCount[], pingpong: [] as NodeCount[] }
     const arms = [
       ...othersOf(site, plan),
@@ -93,10 +104,8 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
           counted,
         },
       ),
-      echoArm('default', 'Putnext node, default settings', usual.place, [usual.node], plan, {
-        node: usual.node,
-        counted: { window: [], pingpong: [] },
-      }),
+      usualArm('default', 'Putnext node, default settings'),
+      ...modules.map(kind => usualArm(kind, emptyTitle(kind), [kind])),
       ...rivals.map(rival => asRival(deviceArm(site, plan, rival, `tun-${rival.name}`, RIVAL_ARGUMENTS))),
     ]
     const { rounds, seconds, signal, onProgress } = plan
@@ -154,9 +163,13 @@ function makeNode(
   name: string,
   joinDatagrams: boolean,
   program: string | undefined,
+  modules: readonly LinkKind[] = [],
 ): { place: PeerSite; node: NodeProcess } {
   const place = site.namespace(name)
+  const directory = site.directoryOf(name)
+  const keys = writeEmptyModules(directory, modules)
   const link = {
+    ...keys.link,
     name: TUN,
     driver: 'tun' as const,
     netns: place.namespace,
@@ -164,8 +177,13 @@ function makeNode(
     kernel: { addresses: [...NEAR_PREFIXES] },
     joinDatagrams,
   }
-  const config = { version: 1 as const, name: 'bench', links: [link], services: { echo: { port: PORT } } }
-  const directory = site.directoryOf(name)
+  const config = {
+    version: 1 as const,
+    name: 'bench',
+    links: [link],
+    services: { echo: { port: PORT } },
+    ...keys.node,
+  }
   return {
     place,
     node: new NodeProcess({ directory, config, end: 'far', ...(program === undefined ? {} : { program }) }),

@@ -72,6 +72,7 @@ const benchTcp: CommandSpec = {
     'The scenarios are:\n\n' +
     '- bulk: throughput and round-trip time between a node and the kernel, with offload\n' +
     '- plain: the measurements of "bulk", without offload\n' +
+    '- modules: the measurements of "bulk", through an empty module of each kind\n' +
     '- first: throughput in the first second after a node has started\n' +
     '- pair: throughput between two Putnext stacks\n' +
     '- wire: throughput between two Putnext stacks on an Ethernet link\n' +
