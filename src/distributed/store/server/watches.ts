@@ -1,6 +1,6 @@
 /** Notifies watches of changes as they happen. */
 import { type History, type KeyRevision, rangeEnd } from '../state/history.ts'
-import { RangeIndex } from './range-index.ts'
+import { RangeIndex } from '../state/range-index.ts'
 
 export interface Watch {
   readonly key: string
@@ -91,7 +91,8 @@ export class Watches {
     const found = new Map<number, KeyRevision[]>()
     for (const place of history.placesAt(revision)) {
       let change: KeyRevision | undefined
-      for (const number of this.index.containing(history.keyOf(place))) {
+      const key = history.keyOf(place)
+      for (const number of this.index.overlapping(key, rangeEnd(key, ''))) {
         change ??= history.changeOf(place)
         if (found.has(number)) found.get(number)!.push(change)
         else found.set(number, [change])

@@ -5,6 +5,7 @@
 
 import { type Operation, OperationKind, type Txn } from '../protocol/store-types.ts'
 import { rangeEnd } from './history.ts'
+import { RangeIndex } from './range-index.ts'
 
 interface Span {
   readonly start: string
@@ -42,26 +43,38 @@ export function accessOf(txn: Txn): Access {
 }
 
 export class Locks {
-  private readonly held = new Map<string, Access>()
+  /** Each transaction's spans are numbered from `first` on, once for its reads and once for its writes. */
+  private readonly held = new Map<string, { readonly access: Access; readonly first: number }>()
+  private readonly index = { reads: new RangeIndex(), writes: new RangeIndex() }
+  private nextNumber = 0
 
   add(id: string, access: Access): void {
-    this.held.set(id, access)
+    this.delete(id)
+    const first = this.nextNumber
+    this.nextNumber += Math.max(access.reads.length, access.writes.length)
+    this.held.set(id, { access, first })
+    for (const use of USES)
+      for (const [i, { start, end }] of access[use].entries()) this.index[use].add(first + i, start, end)
   }
 
   delete(id: string): void {
+    const lock = this.held.get(id)
+    if (lock === undefined) return
     this.held.delete(id)
+    for (const use of USES)
+      for (const [i, { start }] of lock.access[use].entries()) this.index[use].remove(lock.first + i, start)
   }
 
   /** Whether `txn` conflicts with a prepared transaction: both use the same key, and at least one of them writes it. */
   meets(txn: Txn): boolean {
     if (this.held.size === 0) return false
     const { reads, writes } = accessOf(txn)
-    for (const other of this.held.values())
-      if (overlap(reads, other.writes) || overlap(writes, other.writes) || overlap(writes, other.reads))
-        return true
-    return false
+    const { index } = this
+    return overlap(reads, index.writes) || overlap(writes, index.writes) || overlap(writes, index.reads)
   }
 }
 
-const overlap = (ours: readonly Span[], theirs: readonly Span[]): boolean =>
-  ours.some(a => theirs.some(b => (b.end === null || a.start < b.end) && (a.end === null || b.start < a.end)))
+const USES = ['reads', 'writes'] as const
+
+const overlap = (ours: readonly Span[], theirs: RangeIndex): boolean =>
+  ours.some(({ start, end }) => theirs.overlapping(start, end).length > 0)

@@ -1,5 +1,5 @@
 /**
- * Finds the ranges that contain a key, without visiting the others. It is an interval tree: a treap in the order of the
+ * Finds the ranges that overlap another, without visiting the others. It is an interval tree: a treap in the order of the
  * ranges' first keys, in which each node knows the last end below it.
  */
 import { Prng } from '../../../stack/base/prng.ts'
@@ -36,20 +36,20 @@ export class RangeIndex {
     this.root = join(before, split(rest, key, id + 1)[1])
   }
 
-  /** @returns the ids of the ranges that contain the key */
-  containing(key: string): number[] {
+  /** @returns the ids of the ranges that begin before `end`, and end after `key` */
+  overlapping(key: string, end: End): number[] {
     const ids: number[] = []
-    collect(this.root, key, ids)
+    collect(this.root, key, end, ids)
     return ids
   }
 }
 
 const isBefore = (key: string, end: End): boolean => end === null || key < end
 
-function collect(tree: Tree, key: string, ids: number[]): void {
+function collect(tree: Tree, key: string, end: End, ids: number[]): void {
   for (let node = tree; node !== null && isBefore(key, node.reach); node = node.right) {
-    collect(node.left, key, ids)
-    if (key < node.key) return
+    collect(node.left, key, end, ids)
+    if (!isBefore(node.key, end)) return
     if (isBefore(key, node.end)) ids.push(node.id)
   }
 }
