@@ -95,7 +95,7 @@ export class RouteTable {
    * @param among - the only routes that can match, each once
    * @returns the number removed
    */
-  remove(matches: (route: IpRoute) => boolean, among: readonly PlacedRoute[] = this.list): number {
+  remove(matches: (route: PlacedRoute) => boolean, among: readonly PlacedRoute[] = this.list): number {
     const removed = among.filter(matches)
     for (const route of removed) {
       const { address, length } = route.prefix
