@@ -33,6 +33,33 @@ describe('sim/world', () => {
     await world.end()
   })
 
+  it('finishes the ticks and promises of an instant before it rests, and rests once at each', async () => {
+    const world = new World()
+    const seen: string[] = []
+    const note = (what: string) => void seen.push(`${world.nowMs} ${what}`)
+    world.onRest = () => note('rest')
+    for (const ms of [1, 2, 3])
+      world.at(ms, () => {
+        process.nextTick(() => queueMicrotask(() => process.nextTick(note, 'tick')))
+        queueMicrotask(() => note('promise'))
+      })
+    await world.run(2.5)
+    expect(seen).toEqual(['1 promise', '1 tick', '1 rest', '2 promise', '2 tick', '2 rest', '2.5 rest'])
+  })
+
+  it('stops where the promise settles, also if a rest settles it', async () => {
+    const world = new World()
+    for (let ms = 1; ms < 10; ms++) world.at(ms, () => {})
+    await world.until(world.delay(3))
+    expect(world.nowMs).toBe(3)
+    await world.until(
+      new Promise<void>(resolve => {
+        world.onRest = () => world.nowMs === 6 && resolve()
+      }),
+    )
+    expect(world.nowMs).toBe(6)
+  })
+
   it('a processor does one thing after the other, packets and what programs ask for', async () => {
     const world = new World()
     const one = await world.start(config(1))

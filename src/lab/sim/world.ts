@@ -330,8 +330,14 @@ export class World {
   async run(ms: number): Promise<void> {
     if (this.driver !== null) return this.until(this.delay(ms))
     const end = this.in(ms)
-    await this.rest()
-    while (await this.next(end));
+    const goal = { end, settled: false }
+    beginLoop()
+    try {
+      await this.rest()
+      while (await this.next(goal));
+    } finally {
+      loops--
+    }
     this.time.moveTo(end)
     this.onRest?.()
   }
@@ -343,42 +349,63 @@ export class World {
    */
   async until<T>(promise: Promise<T>, limitMs = 3_600_000): Promise<T> {
     if (this.driver !== null) return this.driver.follow('until', promise)
-    const end = this.in(limitMs)
-    const state = watch(promise)
-    await this.rest()
-    while (!state.settled)
-      if (!(await this.next(end))) throw new Error(`after ${this.nowMs} ms the condition is still not met`)
+    const goal = watch(promise, this.in(limitMs))
+    beginLoop()
+    try {
+      await this.rest()
+      while (!goal.settled)
+        if (!(await this.next(goal))) throw new Error(`after ${this.nowMs} ms the condition is still not met`)
+    } finally {
+      loops--
+    }
     return promise
   }
 
   /** Waits for a host operation, such as loading a module, while virtual time stands still. */
   async still<T>(promise: Promise<T>): Promise<T> {
     if (this.driver !== null) return this.driver.follow('still', promise)
-    const state = watch(promise)
-    await this.rest()
-    while (!state.settled) {
-      await new Promise(resolve => setImmediate(resolve))
+    const goal = watch(promise, this.time.now())
+    beginLoop()
+    try {
       await this.rest()
+      while (!goal.settled) {
+        await new Promise(resolve => setImmediate(resolve))
+        await this.rest()
+      }
+    } finally {
+      loops--
     }
     return promise
   }
 
-  /** Advances to the next deadline, and runs the work due then. @returns false if no deadline falls by `end` */
-  private async next(end: Instant): Promise<boolean> {
-    const at = this.time.pollAt()
-    if (at === null || at > end) return false
-    this.time.moveTo(at)
-    await this.rest()
-    this.onRest?.()
+  /** Advances by one deadline or more, and runs the work due. @returns false if no deadline falls by the goal's end */
+  private async next(goal: Goal): Promise<boolean> {
+    if (!this.jump(goal.end)) return false
+    const isReported = await this.rest(goal)
+    if (!isReported) this.onRest?.()
     return true
   }
 
-  /** Runs all due work. After each step, runs the callbacks of the promises that the step settled. */
-  private async rest(): Promise<void> {
+  /**
+   * Runs all due work. After each step, runs the callbacks of the promises that the step settled.
+   * @param goal - lets it go on to later deadlines, which saves the waits of a return and a new call
+   * @returns whether it has called {@link onRest} for its last rest
+   */
+  private async rest(goal?: Goal): Promise<boolean> {
+    // The waits stay: Node's private way to run ticks at once changes their order, and reports rejections too early.
+    // Loops that overlap take turns at their waits, so each of those decides the order of events.
+    const aloneSince = loops === 1 ? loopsBegun : null
     await settled()
     for (let left = STEPS_MAX; ; ) {
       if (!this.time.step()) {
-        if (!this.time.isHeld && this.foreignIds === countForeignIds()) return
+        if (!this.time.isHeld && this.foreignIds === countForeignIds()) {
+          if (goal === undefined || aloneSince !== loopsBegun) return false
+          // The listener may settle the goal's promise.
+          if (this.onRest !== null) await Promise.resolve(void this.onRest())
+          if (aloneSince !== loopsBegun || goal.settled || !this.jump(goal.end)) return true
+          left = STEPS_MAX
+          continue
+        }
         // A turn of the event loop ends every chain of ticks, but is too slow to take before each jump.
         await new Promise(resolve => setImmediate(resolve))
         this.foreignIds = countForeignIds()
@@ -387,6 +414,14 @@ export class World {
       if (left-- === 0) throw new Error(`the world does not come to rest at ${this.nowMs} ms`)
       await (++this.steps % this.stepsPerTurn === 0 ? letRequestsPass() : settled())
     }
+  }
+
+  /** Moves the clock to the next deadline. @returns false if none falls by `end` */
+  private jump(end: Instant): boolean {
+    const at = this.time.pollAt()
+    if (at === null || at > end) return false
+    this.time.moveTo(at)
+    return true
   }
 
   /**
@@ -399,6 +434,21 @@ export class World {
     if (this.leaks.length > 0) throw new Error(`memory was not freed: ${this.leaks.join('; ')}`)
     return this.trace.text
   }
+}
+
+/** Where a loop of steps stops: at an instant, or as soon as a promise has settled. */
+interface Goal {
+  readonly end: Instant
+  settled: boolean
+}
+
+/** The calls of `run`, `until` and `still` in all worlds: those in progress, and all so far. */
+let loops = 0
+let loopsBegun = 0
+
+function beginLoop(): void {
+  loops++
+  loopsBegun++
 }
 
 /** Number of Node's async ids that this file has used. */
@@ -415,13 +465,13 @@ function settled(): Promise<void> {
   return new Promise(resolve => process.nextTick(resolve))
 }
 
-function watch(promise: Promise<unknown>): { settled: boolean } {
-  const state = { settled: false }
+function watch(promise: Promise<unknown>, end: Instant): Goal {
+  const goal = { end, settled: false }
   const settle = (): void => {
-    state.settled = true
+    goal.settled = true
   }
   promise.then(settle, settle)
-  return state
+  return goal
 }
 
 /** Wires whose ends can be attached and detached, and which add every packet to the trace. */
