@@ -7,6 +7,19 @@ import {
 } from './impair-options.ts'
 
 describe('driver/impair options', () => {
+  it('reads the same object anew after a change, at any depth, or with another base', () => {
+    const flat = { delay: '1ms' }
+    expect(parseImpairOptions(flat)).toBe(parseImpairOptions({ ...flat }))
+    flat.delay = '2ms'
+    expect(parseImpairOptions(flat).out.delay).toBe(2_000)
+    const lossy = parseImpairOptions({ loss: '1%' })
+    expect([undefined, lossy].map(base => parseImpairOptions(flat, base).out.loss)).toEqual([0, 0.01])
+    const nested = { out: flat }
+    parseImpairOptions(nested)
+    flat.delay = '3ms'
+    expect(parseImpairOptions(nested).out.delay).toBe(3_000)
+  })
+
   it('reads units, in text and as bare numbers', () => {
     const read = (options: unknown) => parseImpairOptions(options).out
     expect(read({ delay: '10ms', jitter: '250us', rate: '20mbit', loss: '0.5%' })).toMatchObject({

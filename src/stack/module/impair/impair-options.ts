@@ -298,6 +298,20 @@ function readFrom(value: unknown): MacAddress[] {
  */
 export function parseImpairOptions(value: unknown, base: ImpairOptions = IMPAIR_DEFAULTS): ImpairOptions {
   const record = value === undefined || value === null ? {} : asRecord('options', value)
+  const written = Object.entries(record).flat()
+  const isSame = (each: unknown, i: number): boolean => Object.is(each, written[i])
+  if (last?.base === base && last.written.length === written.length && last.written.every(isSame))
+    return last.options
+  const options = readOptions(record, base)
+  // A list or a record may change without becoming another one.
+  if (written.every(each => typeof each !== 'object')) last = { written, base, options }
+  return options
+}
+
+/** The latest result, with its keys and values in turn. A member of a segment has the same options on each wire. */
+let last: { written: unknown[]; base: ImpairOptions; options: ImpairOptions } | undefined
+
+function readOptions(record: Readonly<Record<string, unknown>>, base: ImpairOptions): ImpairOptions {
   const reset = record['reset'] === undefined ? false : flag(record['reset'])
   if (reset === undefined) throw bad('reset', record['reset'], 'true or false')
   const before = reset === true ? IMPAIR_DEFAULTS : base
