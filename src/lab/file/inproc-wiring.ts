@@ -35,22 +35,47 @@ export function wiresOf(topology: Topology): PlannedWire[] {
   return wires
 }
 
+const wiresByNode = new WeakMap<readonly PlannedWire[], Map<string, PlannedWire[]>>()
+
+/** The wires of one node, in their order. A search of all wires for each node would be cubic in a segment's size. */
+export function wiresAt(wires: readonly PlannedWire[], node: string): readonly PlannedWire[] {
+  let byNode = wiresByNode.get(wires)
+  if (byNode === undefined) {
+    byNode = new Map()
+    for (const wire of wires)
+      for (const name of new Set(wire.nodes)) (byNode.get(name) ?? byNode.set(name, []).get(name)!).push(wire)
+    wiresByNode.set(wires, byNode)
+  }
+  return byNode.get(node) ?? []
+}
+
+const placesByLink = new WeakMap<LabLink, Map<string, number>>()
+
+/** The index of a node among a link's ends. */
+function placeOn(link: LabLink, node: string): number {
+  let places = placesByLink.get(link)
+  if (places === undefined) {
+    places = new Map(link.ends.map((end, place) => [end.node, place] as const).reverse())
+    placesByLink.set(link, places)
+  }
+  return places.get(node) ?? -1
+}
+
 /** A node's link name for a wire: the interface name from the lab file, with a number if a segment needs several wires. */
 export function wireLinkName({ link, nodes }: PlannedWire, node: string): string {
-  const placeOf = (name: string): number => link.ends.findIndex(end => end.node === name)
-  const own = placeOf(node)
+  const own = placeOn(link, node)
   const name = link.ends[own]!.interface
   if (link.kind === 'pair') return name
   // The wires are numbered by the order of the other members.
-  const other = placeOf(nodes[0] === node ? nodes[1] : nodes[0])
+  const other = placeOn(link, nodes[0] === node ? nodes[1] : nodes[0])
   const number = `.${other < own ? other : other - 1}`
   return `${name.slice(0, LINK_NAME_MAX - number.length)}${number}`
 }
 
 export function wireFinder(wires: readonly PlannedWire[], node: string): WireFinder {
-  const own = wires.filter(wire => wire.nodes.includes(node))
+  const own = wiresAt(wires, node)
   return (link, to) => {
-    const wire = own.find(one => one.link === link && one.nodes.includes(to))
+    const wire = wiresAt(own, to).find(one => one.link === link)
     return wire === undefined ? null : wireLinkName(wire, node)
   }
 }
@@ -66,10 +91,10 @@ export function inprocConfigOf(
   wires: readonly PlannedWire[],
   sockets: NodeSockets | null,
 ): NodeConfigInput {
-  const own = wires.filter(wire => wire.nodes.includes(node.name))
+  const own = wiresAt(wires, node.name)
   const links = own.map(wire => {
     const first = own.find(one => one.link === wire.link) === wire
-    const { addresses, mac } = wire.link.ends.find(end => end.node === node.name)!
+    const { addresses, mac } = wire.link.ends[placeOn(wire.link, node.name)]!
     return {
       name: wireLinkName(wire, node.name),
       ...(hasCable(wire.link)
@@ -110,7 +135,7 @@ export function inprocConfigOf(
     forwarding: node.forward ?? true,
     ...(topology.multipath && { multipath: true }),
     links: [self, ...links, ...tunnelLinks(node)],
-    routes: wireRoutes(topology, node, wireFinder(own, node.name)),
+    routes: wireRoutes(topology, node, wireFinder(wires, node.name)),
     services: { ...node.services },
     ...inheritedConfig(topology, node),
   } as NodeConfigInput

@@ -3,7 +3,7 @@
 import { counted } from '../../stack/base/text/counted.ts'
 import type { StreamUse } from '../../stack/module/impair/use-meters.ts'
 import { isImpairedInCable } from '../file/impairments.ts'
-import { wireLinkName, wiresOf } from '../file/inproc-wiring.ts'
+import { wireLinkName, wiresAt, wiresOf } from '../file/inproc-wiring.ts'
 import { AnswerTimes, type RoundTripFigures } from '../player/round-trips.ts'
 import { FABRIC, type LabLink, type Topology } from '../topology/topology.ts'
 import type { LinkReport } from './link-reports.ts'
@@ -34,8 +34,7 @@ function streamOwners(topology: Topology): Map<string, LinkSender> {
   for (const link of topology.links) {
     const wires = wiresOf({ ...topology, links: [link] })
     for (const { node } of link.ends) {
-      const own = wires.filter(({ nodes }) => nodes.includes(node))
-      for (const wire of own) owners.set(`${node} ${wireLinkName(wire, node)}`, [link, node])
+      for (const wire of wiresAt(wires, node)) owners.set(`${node} ${wireLinkName(wire, node)}`, [link, node])
     }
   }
   return owners
