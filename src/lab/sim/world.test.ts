@@ -60,6 +60,14 @@ describe('sim/world', () => {
     expect(world.nowMs).toBe(6)
   })
 
+  it('lets loops that overlap take turns at the deadlines', async () => {
+    const world = new World()
+    await world.run(0)
+    for (let ms = 1; ms < 10; ms++) world.at(ms, () => {})
+    const stopsAt = (ms: number) => world.run(ms).then(() => world.nowMs)
+    expect(await Promise.all([stopsAt(5), stopsAt(2)])).toEqual([5, 2])
+  })
+
   it('a processor does one thing after the other, packets and what programs ask for', async () => {
     const world = new World()
     const one = await world.start(config(1))
