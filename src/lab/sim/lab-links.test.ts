@@ -145,7 +145,14 @@ describe('sim/lab-links', () => {
     const open = vi.spyOn(MeasuredPeriod.prototype, 'open').mockReturnValue(() => {})
     onTestFinished(() => open.mockRestore())
     expect(measured.links).toHaveLength(2)
-    expect(await simulate(link, ...events)).toEqual({ ...measured, links: [] })
+    // The sentence about a flow's limit quotes the link's figures, if there are any.
+    const flows = measured.flows.map(workload => ({
+      ...workload,
+      each: workload.each!.map(flow =>
+        flow.limit ? { ...flow, limit: { ...flow.limit, text: expect.any(String) } } : flow,
+      ),
+    }))
+    expect(await simulate(link, ...events)).toEqual({ ...measured, flows, links: [] })
   })
 
   it('prints the links that queued or dropped, and of many the worst', async () => {
