@@ -2,6 +2,7 @@
 
 import { formatPrefix, isLinkLocal, network, parsePrefix } from '../../stack/base/address/address.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { addBundles } from '../../stack/driver/bypass.ts'
 import { borrowDevice, type DeviceLoan } from '../../stack/host/device-loan.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
 import { LinkControl } from '../../stack/host/netlink/links.ts'
@@ -156,8 +157,10 @@ export function openEthernetLink(
   try {
     if (node.kind === 'host') pushEther(stream, config, mac, node.name)
     // Insert "bypass" below all other modules, so that they see whole frames.
-    if (config.memory !== undefined && multiQueue !== true)
+    if (config.memory !== undefined && multiQueue !== true) {
       stream.insert('bypass', config.memory, stream.bottom.next!)
+      void addBundles(stream, () => import('../../stack/driver/bundles.ts'))
+    }
     using control = new LinkControl(shim, namespace)
     const endWatch = followDevice(stream, control, config)
     watchSocketDrops(loop, stream)

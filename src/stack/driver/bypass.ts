@@ -4,6 +4,7 @@
  * they are.
  * Large frames thus stay in order with all other frames, and a cut cable stops them too. Each is copied only once,
  * because routers and switches on the path pass the same memory on.
+ * Small frames that wait together share a note too: see bundles.ts.
  * While a tool such as tcpdump captures either end of the link, all frames go through the device. So do the frames
  * for which the file system has no memory left.
  */
@@ -52,7 +53,7 @@ const NOTES_MAX = 4
 const PLACE = 0
 const NUMBER = 4
 const SIZE = 8
-const ENTRY_BYTES = 12
+export const ENTRY_BYTES = 12
 const NOTE_BYTES_MAX = ETHERNET_HEADER_SIZE + FRAMES_MAX * ENTRY_BYTES
 
 const COUNTERS = declareCounters({
@@ -60,6 +61,9 @@ const COUNTERS = declareCounters({
   'frames-passed-on': TALLY,
   'frames-in': TALLY,
   'frames-captured': TALLY,
+  'bundled-out': TALLY,
+  'bundled-in': TALLY,
+  'bundle-malformed': PROTOCOL,
   'no-slot': TALLY,
   'no-buffers': NO_MEMORY,
   'note-unknown': PROTOCOL,
@@ -118,7 +122,39 @@ class Memories {
   }
 }
 
-class Bypass {
+/** Sends and receives the bundles of one link. */
+export interface Bundler {
+  /** Whether a frame may travel in a bundle. */
+  isSmall(mp: Mblk): boolean
+  /** Sends a frame with those that wait behind it. @returns false if it must go through the device */
+  send(first: Mblk): boolean
+  /** Counts a message that goes through the device. */
+  passes(mp: Mblk): void
+  /** Consumes a note and passes its frames up. @returns false if it is not a bundle's */
+  take(note: Mblk): boolean
+  /** Tells the other end whether this one takes bundles now. */
+  announce(): void
+}
+
+/** Loads bundles.ts, which a node without shared memory does not need. */
+type LoadBundles = () => Promise<{ Bundles: new (read: Queue<Bypass>) => Bundler }>
+
+/** Lets the stream's "bypass" send and receive bundles. Call it before the stream first reads. Never rejects. */
+export async function addBundles(stream: Stream, load: LoadBundles): Promise<void> {
+  const q = stream.find('bypass') as Queue<Bypass>
+  const { state } = q
+  state.isLoading = true
+  try {
+    const { Bundles } = await load()
+    if (!q.removed) state.bundler = new Bundles(q)
+  } catch (error) {
+    q.stream.runtime.event('warn', 'bypass.no-bundles', `small frames go through the device: ${error}`)
+  }
+  state.isLoading = false
+  if (q.first !== null) qenable(q)
+}
+
+export class Bypass {
   readonly memories: Memories
   readonly incoming: Slots
   readonly outgoing: Slots
@@ -130,6 +166,9 @@ class Bypass {
   readonly checkTimer: Timer
   /** Frames passed up in this run, as `readCost` counts them. */
   passed = 0
+  bundler: Bundler | null = null
+  /** Notes wait until the code for bundles is there: an earlier run of this node may have been sent one. */
+  isLoading = false
   private readonly stream: Stream
   private reserveAt = 0
 
@@ -173,6 +212,7 @@ class Bypass {
   private checkCapture(q: Queue<Bypass>): void {
     const { clock, timers } = q.stream.runtime
     this.incoming.isCaptured = this.watch?.isCaptured() ?? false
+    this.bundler?.announce()
     if (this.watch !== null) timers.arm(this.checkTimer, after(clock.now(), CAPTURE_CHECK))
   }
 }
@@ -226,6 +266,13 @@ function writePut(q: Queue<Bypass>, mp: Mblk): void {
   }
   // Queue large frames, so that one note can announce many.
   if (q.first !== null || isLarge(mp) || !canputnext(q)) return putq(q, mp)
+  // A lone small frame goes straight on. Those that would wait behind it at the device may make a bundle.
+  if (q.next!.first !== null && q.state.bundler?.isSmall(mp)) return putq(q, mp)
+  toDevice(q, mp)
+}
+
+export function toDevice(q: Queue<Bypass>, mp: Mblk): void {
+  q.state.bundler?.passes(mp)
   putnext(q, mp)
 }
 
@@ -250,7 +297,7 @@ function writeService(q: Queue<Bypass>): void {
       note ??= noteFor(q, mp)
       if (note !== null && postNote(q, note, mp)) {
         if (note.wptr - note.rptr < NOTE_BYTES_MAX) continue
-        putnext(q, note)
+        toDevice(q, note)
         note = null
         continue
       }
@@ -258,18 +305,26 @@ function writeService(q: Queue<Bypass>): void {
     // Frames already in the note must go first.
     if (note !== null) sendNote(q, note)
     note = null
-    putnext(q, mp)
+    if (isCaptured || !q.state.bundler?.send(mp)) toDevice(q, mp)
   }
   if (note !== null) sendNote(q, note)
 }
 
+export function addEntry(note: UniqueMblk, place: number, number: number, size: number): void {
+  const { bytes } = note.dblk
+  putI32le(bytes, note.wptr + PLACE, place)
+  putI32le(bytes, note.wptr + NUMBER, number)
+  putI32le(bytes, note.wptr + SIZE, size)
+  note.wptr += ENTRY_BYTES
+}
+
 function sendNote(q: Queue<Bypass>, note: UniqueMblk): void {
-  if (note.wptr - note.rptr > ETHERNET_HEADER_SIZE) putnext(q, note)
+  if (note.wptr - note.rptr > ETHERNET_HEADER_SIZE) toDevice(q, note)
   else freemsg(note)
 }
 
 /** Allocates an empty note addressed to the frame's receiver. @returns null if no block is free */
-function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
+export function noteFor(q: Queue<Bypass>, mp: Mblk): UniqueMblk | null {
   const note = allocb(q.stream.runtime.arena, NOTE_BYTES_MAX, HEADROOM_BYTES)
   if (note === null) return null
   const { bytes } = note.dblk
@@ -304,12 +359,7 @@ function postNote(q: Queue<Bypass>, note: UniqueMblk, mp: Mblk): boolean {
     number = outgoing.send(slot, now)
   }
   freemsg(mp)
-  const { bytes } = note.dblk
-  const at = note.wptr
-  putI32le(bytes, at + PLACE, place)
-  putI32le(bytes, at + NUMBER, number)
-  putI32le(bytes, at + SIZE, size)
-  note.wptr += ENTRY_BYTES
+  addEntry(note, place, number, size)
   counters['frames-out']++
   return true
 }
@@ -383,7 +433,8 @@ function readService(q: Queue<Bypass>): void {
   for (let mp = getq(q); mp !== null; mp = getq(q)) {
     if (!canputnext(q)) return putbq(q, mp)
     if (isNote(mp)) {
-      takeFrames(q, mp)
+      if (state.isLoading) return putbq(q, mp)
+      if (!state.bundler?.take(mp)) takeFrames(q, mp)
       notes++
     } else if (admits(state, mp)) putnext(q, mp)
     else putbq(q, mp)
@@ -407,21 +458,30 @@ function takeFrames(q: Queue<Bypass>, note: Mblk): void {
   let lastWaiting: Mblk | null = null
   for (let at = note.rptr + ETHERNET_HEADER_SIZE; at + ENTRY_BYTES <= wptr; at += ENTRY_BYTES) {
     const mp = takeFrame(q, i32le(bytes, at + PLACE), i32le(bytes, at + NUMBER), i32le(bytes, at + SIZE))
-    if (mp === null) continue
-    if (admits(q.state, mp)) putnext(q, mp)
-    else {
-      mp.next = lastWaiting
-      lastWaiting = mp
-    }
+    if (mp !== null) lastWaiting = offer(q, mp, lastWaiting)
   }
+  putBack(q, lastWaiting)
+  freemsg(note)
+}
+
+/** Passes a frame up, or adds it to the frames that must wait. @returns the last of these; `next` leads back */
+export function offer(q: Queue<Bypass>, mp: Mblk, lastWaiting: Mblk | null): Mblk | null {
+  if (admits(q.state, mp) && lastWaiting === null && canputnext(q)) {
+    putnext(q, mp)
+    return null
+  }
+  mp.next = lastWaiting
+  return mp
+}
+
+export function putBack(q: Queue<Bypass>, lastWaiting: Mblk | null): void {
   for (let mp = lastWaiting; mp !== null; mp = lastWaiting) {
     lastWaiting = mp.next
     putbq(q, mp)
   }
-  freemsg(note)
 }
 
-const isNote = ({ type, bytes, rptr, wptr }: Mblk): boolean =>
+export const isNote = ({ type, bytes, rptr, wptr }: Mblk): boolean =>
   type === M_DATA &&
   wptr - rptr >= ETHERNET_HEADER_SIZE &&
   bytes[rptr + TYPE] === NOTE_TYPE_HIGH &&

@@ -12,11 +12,15 @@ export const SLOTS = 128
 export const SLOT_BYTES = 68 * 1024
 /** Words per cache line. Each slot's state gets its own cache line, because several processes write the states. */
 const WORDS_A_LINE = 16
-const READER = 0
+export const READER = 0
 /** Index of the word that is 1 while a kernel tool such as tcpdump captures the reader's end of the link. */
 const CAPTURED = 1
 /** Index of the word that counts the slots whose memory is reserved. A later run of the sender can use them too. */
 const RESERVED = 2
+/** Index of the word that holds 1 + the slot of the bundles' ring, or 0. */
+const RING = 3
+/** Index of the first of the words that bundles.ts uses. */
+export const BUNDLE_WORDS = 4
 const FIRST_STATE = WORDS_A_LINE
 /** Word offset of the frame's number within a slot's cache line. */
 const NUMBER = 1
@@ -26,6 +30,8 @@ export const SLOTS_BYTES = STATES_BYTES + SLOTS * SLOT_BYTES
 
 /** State of a free slot. A used slot's state is the frame's number, or the negated id of the process that took it. */
 const FREE = 0
+/** State of the ring's slot: as if the first process held it, which never dies. */
+const KEPT = -1
 const NUMBERS = 0x3fff_ffff
 /**
  * Time in microseconds after which a frame that no receiver took counts as lost. Also the interval between checks for
@@ -44,7 +50,7 @@ export interface Processes {
 
 export class Slots {
   readonly bytes: Uint8Array
-  private readonly words: Int32Array
+  readonly words: Int32Array
   private readonly processes: Processes
   private readonly sentAt = new Float64Array(SLOTS)
   private number = 0
@@ -70,6 +76,17 @@ export class Slots {
     return Atomics.load(this.words, READER) !== 0
   }
 
+  /** The slot of the bundles' ring; -1 if there is none yet. */
+  get ring(): number {
+    return this.words[RING]! - 1
+  }
+
+  /** Makes a free slot the ring, for good. */
+  set ring(slot: number) {
+    Atomics.store(this.words, stateOf(slot), KEPT)
+    Atomics.store(this.words, RING, slot + 1)
+  }
+
   /** Whether the reader's end of the link is being captured. */
   get isCaptured(): boolean {
     return Atomics.load(this.words, CAPTURED) !== 0
@@ -84,8 +101,8 @@ export class Slots {
    * @param reserve - gives memory to a slot before its first use, or returns false
    * @returns -1 if there is none
    */
-  free(now: number, reserve: (slot: number) => boolean): number {
-    const { words, sentAt } = this
+  unused(reserve: (slot: number) => boolean): number {
+    const { words } = this
     for (let slot = 0; slot < SLOTS; slot++) {
       if (Atomics.load(words, stateOf(slot)) !== FREE) continue
       if (slot < words[RESERVED]!) return slot
@@ -93,6 +110,14 @@ export class Slots {
       words[RESERVED] = slot + 1
       return slot
     }
+    return -1
+  }
+
+  /** As {@link unused}, but also takes back the slot of a lost frame or a dead process. */
+  free(now: number, reserve: (slot: number) => boolean): number {
+    const { words, sentAt } = this
+    const unused = this.unused(reserve)
+    if (unused >= 0) return unused
     // Old frames are given up last, since their receiver may only have stalled.
     for (let slot = 0; slot < SLOTS; slot++) {
       const state = Atomics.load(words, stateOf(slot))
@@ -111,6 +136,7 @@ export class Slots {
   private sweep(): number {
     let found = -1
     for (let slot = 0; slot < SLOTS; slot++) {
+      if (slot === this.ring) continue
       const state = Atomics.load(this.words, stateOf(slot))
       if (state < 0 && !this.processes.isAlive(-state) && this.recover(slot, state)) found = slot
     }

@@ -141,6 +141,8 @@ export class Tun {
   /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
   capabilities = 0
   gone = false
+  /** Sees each packet that the kernel refuses to write. */
+  onRefused: ((mp: Mblk) => void) | null = null
   /** Null unless the owner follows the interface. */
   seen: InterfaceState | null = null
   /** Whether the link's report could not be sent for lack of a block. */
@@ -483,6 +485,7 @@ function dropRefused(q: Queue<Tun>, tun: Tun, errno: number): void {
   const mp = tun.batch.takeFirst()
   if (mp === null) return
   tun.counters['tx-errors']++
+  tun.onRefused?.(mp)
   // Unless its owner follows the interface, this is how a packet socket learns that the interface was removed.
   if (errno === ENXIO) tun.fail(q, errno)
   if (errno === EINVAL && mp.gsoSize !== 0 && (tun.capabilities & ~LINK_FRAMES) !== 0) {
