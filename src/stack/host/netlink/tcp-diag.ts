@@ -3,6 +3,7 @@ import { addressText } from '../../base/address/address-bytes.ts'
 import type { TcpSample, TcpSamples } from '../../base/tcp-sample.ts'
 import type { Shim } from '../shim.ts'
 import * as netlink from './netlink.ts'
+import { LITTLE_ENDIAN } from './netlink.ts'
 import { listSockets } from './socket-diag.ts'
 
 /** The older request, which lists both families in one walk through the kernel's table. */
@@ -25,7 +26,6 @@ const STATES: Readonly<Record<number, string>> = {
 /** Number of connections after which a list ends. */
 const LISTED_MAX = 4_096
 
-const { LITTLE_ENDIAN } = netlink
 const bitsOf = (numbers: readonly number[]): number => numbers.reduce((bits, one) => bits | (1 << one), 0)
 const REQUEST = new netlink.NetlinkWriter(TCPDIAG_GETSOCK, netlink.NLM_F_DUMP, 1)
   .fixed(REQUEST_BYTES, (view, at) => {

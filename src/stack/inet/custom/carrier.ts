@@ -25,10 +25,10 @@ import { type ProtocolHost, protocolHosts } from '../../transport/custom.ts'
 import { nameText, type SocketName, socketNameOf } from '../../transport/names.ts'
 import { errorMeaning } from '../../transport/path-errors.ts'
 import * as unit from '../../transport/unitdata.ts'
+import { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import { freeLent } from './checks.ts'
 import type { ProtocolClaim } from './types.ts'
 
-const { FAMILY, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT } = unit
 /** Bytes of input that may wait for the protocol. */
 const INPUT_BYTES = 1024 * 1024
 export const COUNTERS = declareCounters({

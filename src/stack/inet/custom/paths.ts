@@ -4,6 +4,7 @@ import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { StackError } from '../../base/errors.ts'
 import { addressArgument, fields, flag, integer } from '../../transport/arguments.ts'
 import * as unit from '../../transport/unitdata.ts'
+import { FAMILY, HOP_LIMIT, INTERFACE, LOCAL, REMOTE, TRAFFIC_CLASS } from '../../transport/unitdata.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { findInterface, isBroadcast, isOwnAddress, withZone } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
@@ -11,7 +12,6 @@ import { DEST_INTERFACE, DEST_MTU, DEST_SOURCE } from '../ip/routing/destination
 import { WordPath } from './carrier.ts'
 import type { ProtocolPath, ProtocolPathOptions } from './types.ts'
 
-const { FAMILY, HOP_LIMIT, INTERFACE, LOCAL, REMOTE, TRAFFIC_CLASS } = unit
 /** Number of paths that are reused for later datagrams; a power of two. */
 const PATHS_MAX = 1_024
 const OPTIONS = ['port', 'link', 'source', 'hopLimit', 'trafficClass', 'dontFragment', 'loopback']

@@ -6,7 +6,15 @@ import { allocb, dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import * as errors from '../../transport/path-errors.ts'
-import * as unit from '../../transport/unitdata.ts'
+import {
+  FAMILY,
+  HOP_LIMIT,
+  LOCAL,
+  LOCAL_PORT,
+  REMOTE,
+  REMOTE_PORT,
+  TRAFFIC_CLASS,
+} from '../../transport/unitdata.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import type { Ip } from '../ip/ip.ts'
 import { emitIpv4 } from '../wire/ipv4.ts'
@@ -14,7 +22,6 @@ import { emitIpv6, putIpv6Destination, putIpv6Source } from '../wire/ipv6.ts'
 import { emitUdp } from '../wire/udp.ts'
 import type { ProtocolRejection } from './types.ts'
 
-const { FAMILY, HOP_LIMIT, LOCAL, LOCAL_PORT, REMOTE, REMOTE_PORT, TRAFFIC_CLASS } = unit
 const NEXT_HEADER_AT = 6
 
 export const REJECTIONS: Readonly<Record<ProtocolRejection, number>> = {

@@ -1,11 +1,7 @@
 /** Reads the headers of an IP packet, as far as a filter needs them. */
 import { i32, u16 } from '../../base/bytes.ts'
 import type { ReadonlyBytes } from '../../base/checksum.ts'
-import * as wire from '../../base/wire.ts'
-import { HEADERS_BYTES_MAX, HEADERS_MAX } from '../ip/input/extension-headers.ts'
-
-// V8 folds local constants into the code of the data path, but loads imported ones each time.
-const {
+import {
   FRAGMENT_HEADER_SIZE,
   FRAGMENT_IDENTIFICATION,
   FRAGMENT_MORE,
@@ -33,7 +29,10 @@ const {
   NH_HOP_BY_HOP,
   NH_ROUTING,
   TCP_HEADER_SIZE,
-} = wire
+} from '../../base/wire.ts'
+import { HEADERS_BYTES_MAX, HEADERS_MAX } from '../ip/input/extension-headers.ts'
+
+// V8 folds local constants into the code of the data path, but loads imported ones each time.
 
 export const WHOLE = 0
 export const FIRST_FRAGMENT = 1

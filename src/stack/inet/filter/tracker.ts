@@ -4,14 +4,7 @@
  * and whether a reset ends a connection, so that a blind sender can neither fill the table nor remove an entry.
  */
 import { u16 } from '../../base/bytes.ts'
-import * as wire from '../../base/wire.ts'
-import { isIcmp4Error } from '../wire/icmp.ts'
-import { ENTRY, type TrackingTable } from './connection-table.ts'
-import { CT_ESTABLISHED, CT_INVALID, CT_NEW, CT_RELATED, CT_UNTRACKED } from './fields.ts'
-import { FilteredPacket, LATER_FRAGMENT, WHOLE } from './packet.ts'
-
-// Local constants, as in `packet.ts`.
-const {
+import {
   ACK,
   FIN,
   ICMP_HEADER_SIZE,
@@ -27,7 +20,13 @@ const {
   UDP_HEADER_SIZE,
   UDP_LENGTH,
   URG,
-} = wire
+} from '../../base/wire.ts'
+import { isIcmp4Error } from '../wire/icmp.ts'
+import { ENTRY, type TrackingTable } from './connection-table.ts'
+import { CT_ESTABLISHED, CT_INVALID, CT_NEW, CT_RELATED, CT_UNTRACKED } from './fields.ts'
+import { FilteredPacket, LATER_FRAGMENT, WHOLE } from './packet.ts'
+
+// Local constants, as in `packet.ts`.
 const { ACKED, EXPIRES, IN_USE, STATE, STREAM_FROM } = ENTRY
 
 /** Phases of TCP, in the lowest bits of `STATE`. */

@@ -3,18 +3,7 @@
  * {@link VerdictCache.acceptsPlain} is the whole way of most packets through the filter. It reaches the connection
  * by a hint, whose hash is cheap because a collision does no harm: the packet then takes the general way.
  */
-import * as wire from '../../base/wire.ts'
-import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
-import type { FilterProgram } from './compile.ts'
-import { ENTRY } from './connection-table.ts'
-import type { FilterCounters } from './counters.ts'
-import { CT_ESTABLISHED, CT_NEW } from './fields.ts'
-import type { FilteredPacket } from './packet.ts'
-import type { RuleCounter } from './rules/rule-set.ts'
-import { TRACKING, type Tracker } from './tracker.ts'
-
-// Local constants, as in `packet.ts`.
-const {
+import {
   ACK,
   IPPROTO_TCP,
   IPPROTO_UDP,
@@ -32,7 +21,17 @@ const {
   TCP_HEADER_SIZE,
   UDP_HEADER_SIZE,
   UDP_LENGTH,
-} = wire
+} from '../../base/wire.ts'
+import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
+import type { FilterProgram } from './compile.ts'
+import { ENTRY } from './connection-table.ts'
+import type { FilterCounters } from './counters.ts'
+import { CT_ESTABLISHED, CT_NEW } from './fields.ts'
+import type { FilteredPacket } from './packet.ts'
+import type { RuleCounter } from './rules/rule-set.ts'
+import { TRACKING, type Tracker } from './tracker.ts'
+
+// Local constants, as in `packet.ts`.
 const { ACKED, ADDRESS, EXPIRES, IN_USE, KIND, PORTS, STATE, UPPER_WORDS, VERDICT } = ENTRY
 const { BOTH_FINS, CONTROL_FLAGS, FROM_HIGHER, OPEN, OPEN_SECONDS, PHASE, REPLIED } = TRACKING
 const { SHORT_SECONDS, TCP_ACKNOWLEDGMENT, UDP_STREAM_SECONDS } = TRACKING

@@ -12,6 +12,7 @@ import { pullupmsg } from '../../streams/mblk/pullup.ts'
 import { adaptIp } from '../../streams/mblk/segmentation.ts'
 import { ERROR_NO_BUFFERS } from '../../transport/path-errors.ts'
 import * as unit from '../../transport/unitdata.ts'
+import { LOCAL, REMOTE } from '../../transport/unitdata.ts'
 import type { Ip } from '../ip/ip.ts'
 import { DEST_INTERFACE, DEST_SOURCE } from '../ip/routing/destinations.ts'
 import type { UdpCounter } from './counters.ts'
@@ -21,8 +22,6 @@ import { refuse as refusePort, stripHeader, toMany } from './input.ts'
 import { refuse, sendDown } from './output.ts'
 import type { DatagramFormat, Udp } from './state.ts'
 import { isSuperDatagram } from './super-datagram.ts'
-
-const { LOCAL, REMOTE } = unit
 
 export const PORTS_BYTES = 4
 
