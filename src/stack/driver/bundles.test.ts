@@ -103,7 +103,7 @@ async function link(hasBundles: boolean, { slots = Infinity, socketFrames = Infi
     }
     test.settle()
     for (let mp = ends.b.getmsg(); mp !== null; test.settle(), mp = ends.b.getmsg()) {
-      const bytes = Buffer.from(mp.bytes.subarray(mp.rptr, mp.wptr)).toString('hex')
+      const bytes = Buffer.from(mp.dblk.bytes.subarray(mp.rptr, mp.wptr)).toString('hex')
       got.push(`${mp.offload} ${mp.csumStart} ${mp.csumOffset} ${messageBytes(mp)} ${bytes.slice(0, 1_200)}`)
       freemsg(mp)
     }
@@ -223,8 +223,8 @@ describe('driver/bundles', () => {
   it.each([
     ['a record that is too long', 1, ({ bytes, ring }) => putU16(bytes, slotAt(ring), 700)],
     ['an empty record', 2, ({ bytes, ring }) => putU16(bytes, slotAt(ring) + 12 + SMALL, 0)],
-    ['an end that was never written', 1, (_, note) => note.bytes[note.wptr - 3]!++],
-    ['an end inside a record', 9, (_, note) => note.bytes[note.wptr - 4]!--],
+    ['an end that was never written', 1, (_, note) => note.dblk.bytes[note.wptr - 3]!++],
+    ['an end inside a record', 9, (_, note) => note.dblk.bytes[note.wptr - 4]!--],
   ] as [string, number, (memory: Bypass['incoming'], note: Mblk) => unknown][])(
     'counts and drops a bundle with %s',
     async (_name, intact, damage) => {
