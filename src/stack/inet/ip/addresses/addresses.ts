@@ -17,7 +17,9 @@ import {
   isUnspecified,
   isUnspecifiedV6,
   LIMITED_BROADCAST,
+  MAPPED_WORD,
   maskWord,
+  network,
   type Prefix,
   parseAddress,
   sameAddress,
@@ -94,9 +96,26 @@ function checkAddress(owner: IpInterface, prefix: Prefix): void {
 
 export class AddressTable {
   private list: OwnAddress[] = []
+  /** The addresses by each of their {@link keysOf}, in the order of the list. Null until it is needed again. */
+  private index: Index | null = null
 
   get all(): readonly OwnAddress[] {
     return this.list
+  }
+
+  /** The addresses of one interface. */
+  on(link: IpInterface): readonly OwnAddress[] {
+    return this.under(link)
+  }
+
+  private under(key: Key): readonly OwnAddress[] {
+    this.index ??= this.list.reduce(enter, new Map())
+    return this.index.get(key) ?? NONE
+  }
+
+  /** Call it when a link's `lanLength` has changed. */
+  reindex(): void {
+    this.index = null
   }
 
   /**
@@ -116,6 +135,7 @@ export class AddressTable {
       throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ADDRESSES_MAX} addresses`)
     const own = { interface: owner, prefix, role }
     this.list.push(own)
+    if (this.index !== null) enter(this.index, own)
     return own
   }
 
@@ -124,6 +144,7 @@ export class AddressTable {
     const own = this.list.find(each => each.interface === owner && sameAddress(each.prefix.address, address))
     if (own === undefined) return null
     this.list = this.list.filter(each => each !== own)
+    this.reindex()
     return own
   }
 
@@ -134,11 +155,13 @@ export class AddressTable {
       each => each.interface === owner && sameAddress(each.prefix.address, prefix.address),
     )!
     this.list = this.list.map(each => (each === own ? { interface: owner, prefix, role: own.role } : each))
+    this.reindex()
     return own.prefix
   }
 
   removeAll(owner: IpInterface): void {
     this.list = this.list.filter(each => each.interface !== owner)
+    this.reindex()
   }
 
   /** Finds the interface that has an address. Null if none does, or if the text is not an address. */
@@ -174,7 +197,7 @@ export class AddressTable {
     if (isMulticastV4(word)) return word === (0xe0000001 | 0) ? KIND_JOINED_GROUP : KIND_MULTICAST
     // 240.0.0.0/4 is reserved (RFC 1112 §4), but Linux routes it, and private networks use it.
     if (isThisNetworkV4(word)) return KIND_INVALID
-    for (const { prefix } of this.list) {
+    for (const { prefix } of this.under(keyOf4(word))) {
       if (prefix.address.family === 4 && prefix.address.words[3] === word) return KIND_LOCAL
     }
     return this.subnetOf(word) === null ? KIND_UNICAST : KIND_BROADCAST
@@ -185,7 +208,7 @@ export class AddressTable {
    * zeros (RFC 1122 §3.3.6). Two-host subnets have no broadcast address (RFC 3021).
    */
   subnetOf(word: number): OwnAddress | null {
-    for (const own of this.list) {
+    for (const own of this.under(keyOf4(word))) {
       const { address } = own.prefix
       const length = own.interface.lanLength ?? own.prefix.length
       if (address.family !== 4 || length > 30 || own.interface.loopback || own.interface.isTunnel) continue
@@ -205,7 +228,7 @@ export class AddressTable {
 
   /** Finds the interface that has an IPv6 address. For a link-local address without a zone, returns the first match. */
   ownerOf(w0: number, w1: number, w2: number, w3: number): IpInterface | null {
-    for (const own of this.list) {
+    for (const own of this.under(keyOf(w0, w1, w2, w3))) {
       const { family, words } = own.prefix.address
       if (family !== 6 || words[3] !== w3 || words[2] !== w2 || words[0] !== w0) continue
       if (words[1] === w1 || (w0 === LINK_LOCAL_WORD && own.interface.zone === w1)) return own.interface
@@ -220,7 +243,7 @@ export class AddressTable {
    */
   isAnycast(w0: number, w1: number, w2: number, w3: number, link: IpInterface | null = null): boolean {
     if ((w3 & 3) !== 0) return false
-    for (const own of this.list) {
+    for (const own of this.under(keyOf(w0, w1, w2, w3))) {
       const { address, length } = own.prefix
       const { words } = address
       if (!hasAnycast(own.prefix) || (link !== null && own.interface !== link)) continue
@@ -245,6 +268,28 @@ export class AddressTable {
       ({ prefix }) => prefix.address.family === 6 && ((prefix.address.words[3] ^ w3) & 0xffffff) === 0,
     )
   }
+}
+
+type Key = number | IpInterface
+type Index = Map<Key, OwnAddress[]>
+const NONE: readonly OwnAddress[] = []
+
+/** Hashes an address without its zone. Addresses can share a key. */
+const keyOf = (w0: number, w1: number, w2: number, w3: number): number =>
+  Math.imul(Math.imul(w0 === LINK_LOCAL_WORD ? 0 : w0 ^ w1, 0x9e3779b1) ^ w2, 0x85ebca77) ^ w3
+const keyOf4 = (word: number): number => keyOf(0, 0, MAPPED_WORD, word)
+
+/** An address is found by its interface, by itself, and by its subnet's broadcast or anycast addresses. */
+function keysOf({ interface: link, prefix }: OwnAddress): Key[] {
+  const { family, words } = prefix.address
+  if (family === 6) return [link, keyOf(...words), keyOf(...network(prefix).address.words)]
+  const mask = maskWord(link.lanLength ?? prefix.length)
+  return [link, ...[words[3], words[3] & mask, words[3] | ~mask].map(keyOf4)]
+}
+
+function enter(index: Index, own: OwnAddress): Index {
+  for (const key of new Set(keysOf(own))) if (!index.get(key)?.push(own)) index.set(key, [own])
+  return index
 }
 
 /** Whether a subnet has a subnet-router anycast address. One of two addresses has none (RFC 6164). */

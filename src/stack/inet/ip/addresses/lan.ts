@@ -15,6 +15,7 @@ export function makeLan(ip: Ip, name: string, length: number): void {
   const link = ip.interfaces.find(each => each?.name === name)
   if (!link) throw new StackError('ERR_NOT_FOUND', `there is no link named ${name}`)
   link.lanLength = length
+  ip.addresses.reindex()
   ip.lan = link
 }
 

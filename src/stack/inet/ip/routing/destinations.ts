@@ -34,7 +34,7 @@ import type { IpInterface } from '../addresses/interfaces.ts'
 import type { EqualRoutes, Multipath } from './multipath.ts'
 import type { PathMtuCache } from './path-mtu.ts'
 import type { PlacedRoute, RouteTable } from './routes.ts'
-import { selectSource } from './source-selection.ts'
+import { selectAmongAll } from './source-selection.ts'
 
 const ENTRIES = 4_096
 /** Destinations of sent packets that are remembered after their entries have gone. */
@@ -393,7 +393,7 @@ export class Destinations {
       table[at + MTU_EXPIRES] = tables.pathMtu.expiresAt(known)
     }
     const home = shared === null ? out : (this.selfLink() ?? out)
-    const source = selectSource(tables.addresses.all, family, wanted, home, this.gateway)
+    const source = selectAmongAll(tables.addresses, family, wanted, home, this.gateway)
     if (source === null) return
     const { words } = source.prefix.address
     for (let i = 0; i < 4; i++) table[at + DEST_SOURCE + i] = words[i]!

@@ -13,7 +13,7 @@ import {
   isLoopbackV6,
   isMulticastV6,
 } from '../../../base/address/address.ts'
-import type { OwnAddress } from '../addresses/addresses.ts'
+import type { AddressTable, OwnAddress } from '../addresses/addresses.ts'
 import type { Advertised, IpInterface } from '../addresses/interfaces.ts'
 
 const SCOPE_HOST = 1
@@ -80,6 +80,23 @@ export function selectSource(
     if (best === null || isBetter(candidate, best, family, destination, out, gateway)) best = candidate
   }
   return best
+}
+
+/**
+ * As {@link selectSource} among all addresses. Those of other links are not looked at if one of `out` has the right
+ * scope and is not deprecated: they could win only by rule 1, whose destinations go by the loopback.
+ */
+export function selectAmongAll(
+  addresses: AddressTable,
+  family: Family,
+  destination: AddressWords,
+  out: IpInterface,
+  gateway: AddressWords | null,
+): OwnAddress | null {
+  const near = out.loopback ? null : selectSource(addresses.on(out), family, destination, out, gateway)
+  const fits = near !== null && scopeOf(family, near.prefix.address.words) === scopeOf(family, destination)
+  if (fits && advertisedOf(near)?.isDeprecated !== true) return near
+  return selectSource(addresses.all, family, destination, out, gateway)
 }
 
 function isSame(a: AddressWords, b: AddressWords): boolean {
