@@ -32,7 +32,7 @@ const FILE_BYTES = 30_000
  * Bytes that a user may load without need, beside those that it saves by having fewer files: if it is urgent, and if not.
  * `other` must grow with the code. Once a rare command has spent it, the small files of the urgent users stay apart.
  */
-const SPARE_BYTES = { urgent: 20_000, other: 2_000_000 }
+const SPARE_BYTES = { urgent: 20_000, other: 3_000_000 }
 /** The most similar chunks are tried as partners, so many of them. */
 const PARTNERS = 120
 
