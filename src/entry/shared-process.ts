@@ -1,10 +1,13 @@
-/** A process that a lab's nodes share. Its arguments are the lab, the state directory, its name, and the folder of namespaces. */
+/**
+ * A process that a lab's nodes share. Its arguments are the lab, the state directory, its name, the folder of
+ * namespaces, and the word `modules` if the nodes may load users' modules.
+ */
 import './with-plugins.ts'
 import { SharedProcess } from '../lab/netns/shared/main.ts'
 import { LabDirectory } from '../lab/state/lab-directory.ts'
 import { claimProcess } from '../stack/host/process/own-process.ts'
 
-const [lab = '', state, name = '', namespaces = ''] = process.argv.slice(2)
+const [lab = '', state, name = '', namespaces = '', shares] = process.argv.slice(2)
 
 claimProcess()
-new SharedProcess(new LabDirectory(lab, state), name, namespaces).start()
+new SharedProcess(new LabDirectory(lab, state), name, namespaces, shares === 'modules').start()

@@ -44,6 +44,7 @@ it.each([
   ['nodes: {a: {ports: ["8080:80"]}}', 'sim'],
   ['nodes: {a: {ipc: true}}', 'sim'],
   ['shareProcesses: 2\nnodes: {a: }', 'inproc sim'],
+  ['shareModules: true\nnodes: {a: }', 'netns inproc sim'],
   ['nodes: {a: {ownProcess: true}}', 'inproc sim'],
   ['nodes: {a: {machine: 2}}', 'netns inproc sim'],
   ['nodes: {a: {processors: 2}}', 'inproc sim'],

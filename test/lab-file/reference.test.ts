@@ -8,6 +8,7 @@ const SEE = {
   mode: '[Choose a mode](../guides/labs.md#choose-a-mode)',
   ethernet: '[Ethernet labs](lab-file.md#ethernet-labs)',
   shareProcesses: '[Shared processes](lab-file.md#shared-processes)',
+  shareModules: '[Share modules](lab-file.md#share-modules)',
   uplink: '[Uplink](lab-file.md#uplink)',
   routing: '[Routing](../guides/routes.md)',
   multipath: '[Equal paths](../guides/routes.md#spread-flows-over-equal-paths)',

@@ -23,6 +23,23 @@ const NAME = 'pnshared'
 const ECHO = { services: ['echo'] }
 const MODULE = `import { definePacketModule } from 'putnext/packet'
 export default definePacketModule({ name: 'pass', open: () => null, up() {} })`
+/** It fails at the first packet with data, in the way that its options say. */
+const FAULTY = `import { definePacketModule } from 'putnext/packet'
+const ways = {
+  timer: () => setTimeout(() => { throw new Error('in a timer') }),
+  promise: async () => { await null; throw new Error('in a promise') },
+  text: () => setTimeout(() => { throw 'without a trace' }),
+  loop() { for (;;); },
+}
+export default definePacketModule({
+  name: 'faulty',
+  open: options => ({ way: options.text('way') }),
+  up(packet, state) {
+    if (packet.size < 500) return
+    console.log('way', state.way)
+    ways[state.way]?.()
+  },
+})`
 const ECHO_PORT = 7
 
 let state = NO_STATE
@@ -202,7 +219,9 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
 
     it('shows the process of each node, and the reason for an own one', () => {
       writeLab(nodes, { shareProcesses: 2 })
-      expect(lab('up lab.yaml')).toContain('3 nodes in 2 shared processes, and 1 in a process each')
+      expect(lab('up lab.yaml')).toMatch(
+        /3 nodes in 2 shared processes, and 1 in a process each.*set "shareModules: true"/s,
+      )
       const { a, b, c, mine } = status().node
       expect([a, c]).toMatchObject([{ sharesProcess: true }, { sharesProcess: true, pid: a!.pid }])
       expect(new Set([a!.pid, b!.pid, mine!.pid]).size).toBe(3)
@@ -265,6 +284,28 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
     lab('up --reconfigure lab.yaml')
     expect(saturated().slice(0, 2)).toEqual(['cpu', 'a'])
     lab(`down ${NAME}`)
+  })
+
+  it('with shareModules, gives each failure of a module to the node that it ran for', async () => {
+    const ways = ['none', 'timer', 'promise', 'text', 'loop']
+    const nodes = ways.map(way => [way, { ...ECHO, modules: [{ './faulty.mjs': { way } }] }])
+    const log = (node: string): string => readFileSync(running().directory.log(node), 'utf8')
+    const provoke = async (node: string) => (await Peer.of(node)).socket.write('x'.repeat(500))
+    writeFileSync(`${state.path}/faulty.mjs`, FAULTY)
+    writeLab(Object.fromEntries(nodes), { shareProcesses: 1, shareModules: true })
+    expect(lab('up lab.yaml')).toContain('5 nodes in 1 shared process\n')
+    for (const node of ways.slice(0, -1)) await provoke(node)
+    await eventually(() => log('timer')).toMatch(/way timer.*module-fault.*in a timer.*faulty.mjs:3/s)
+    await eventually(() => log('promise')).toMatch(/way promise.*module-fault.*in a promise.*faulty.mjs:4/s)
+    await eventually(() => log('text')).toMatch(/ended the node: without a trace.*exit code 1/s)
+    await Peer.of('none')
+    expect(log('none')).toContain('way none')
+    expect(log('none') + log('loop')).not.toMatch(/error|way timer/)
+    await provoke('loop')
+    for (const node of ['loop', 'none'])
+      await eventually(() => log(node)).toMatch(/stuck at \S+faulty.mjs:6 in the node \S*loop,/)
+    lab(`down ${NAME}`)
+    expectNothingLeft()
   })
 
   it('rolls back on Ctrl-C while its shared nodes run, and leaves nothing', async () => {

@@ -60,7 +60,7 @@ export const KEY_SUPPORT = {
     [
       'version name seed mode ethernet addressing variables defaults modules verify expect routing multipath nodes links events',
     ],
-    ['uplink shareProcesses', namespaces],
+    ['uplink shareProcesses shareModules', namespaces],
     ['autopush', usedDriver],
   ),
   link: table(

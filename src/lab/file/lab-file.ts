@@ -29,6 +29,11 @@ import { queueComplaints } from './queues.ts'
 import { placeServices } from './service-places.ts'
 import { readWithVariables, type Variables } from './variables.ts'
 
+const LONE_SHARE_MODULES = {
+  path: ['shareModules'],
+  message: 'has no effect without "shareProcesses" or --share-processes',
+}
+
 /** The places of services, whose options are checked with the file of each node. */
 function servicesInLab(): v.GenericSchema {
   const node = v.object({ services: servicesSchema() })
@@ -89,6 +94,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...expanded,
     nodes,
     ...(shareProcesses ? { shareProcesses } : {}),
+    ...(shareProcesses && input.shareModules ? { shareModules: true as const } : {}),
     ...(input.portOffset > 0 && { portOffset: input.portOffset }),
     ...(input.variables && { variables }),
     ...(code && { code }),
@@ -118,6 +124,7 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
     ...advice(tinyBursts(file.value)),
     ...advice(droppedByEvents(input, placed)),
     ...ignored(bypassedStacks(placed)),
+    ...ignored(mode === 'netns' && input.shareModules && !shareProcesses ? [LONE_SHARE_MODULES] : []),
     ...idleKeys(file.value as LabInput, mode, options.onMachines),
   ]
   for (const { path, message } of notices) options.warn?.(problemText(name, file.problem(path, message)))

@@ -101,7 +101,7 @@ const namesOf = (nodes: readonly LabNode[]): string => nodes.map(({ name }) => n
  * @returns the reason, or null if there is none
  */
 function wholeReason(before: Topology, after: Topology, { summary, difference }: ChangePlan): string | null {
-  for (const key of ['seed', 'mode', 'ethernet', 'uplink', 'shareProcesses'] as const)
+  for (const key of ['seed', 'mode', 'ethernet', 'uplink', 'shareProcesses', 'shareModules'] as const)
     if (before[key] !== after[key]) return `"${key}" differs`
   if (!before.multipath !== !after.multipath) return '"multipath" differs'
   if (before.uplinkVia !== after.uplinkVia || before.uplinkSubnet !== after.uplinkSubnet)

@@ -32,7 +32,8 @@ export class StackStarter {
   ): StartedNode {
     const { place } = this
     completeLog(place.directory, this.summary, node.name)
-    const reason = place.topology.shareProcesses === undefined ? undefined : ownProcessReason(node, config)
+    const reason =
+      place.topology.shareProcesses === undefined ? undefined : ownProcessReason(place.topology, node, config)
     return reason === null
       ? this.shared.start(journal, node)
       : startNode(place, journal, node, published, reason)

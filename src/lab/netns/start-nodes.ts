@@ -20,7 +20,7 @@ import { HEALTH_TIMEOUT_MS, untilHealthy } from './health.ts'
 import { startHost } from './hosts/life.ts'
 import { untilServing } from './late-services.ts'
 import { reserveNeighbours } from './neighbours.ts'
-import { type LabPlace, nodeStart, prepareNode } from './node-process.ts'
+import { configOf, type LabPlace, nodeStart, prepareNode } from './node-process.ts'
 import { endUnused } from './shared/processes.ts'
 import { sharedProcessesMax, sharesProcess } from './shared/sharing.ts'
 import { StackStarter } from './stack-starter.ts'
@@ -51,7 +51,8 @@ interface Starting {
 }
 
 /** Says how many nodes share, since that may be fewer than the user expects. Ends the processes that have none. */
-async function settleSharing({ directory, topology }: LabPlace, say: StartOptions['say']): Promise<void> {
+async function settleSharing(place: LabPlace, say: StartOptions['say']): Promise<void> {
+  const { directory, topology } = place
   if (topology.shareProcesses === undefined) return
   const summary = summarize(readJournal(directory.journal))
   const { sharedLives, ownReasons } = summary
@@ -59,9 +60,12 @@ async function settleSharing({ directory, topology }: LabPlace, say: StartOption
   const own =
     ownReasons.size === 0 ? '' : `, and ${ownReasons.size} in a process each ("lab status" says why)`
   say(`${counted(sharedLives.size, 'node')} in ${counted(size, 'shared process')}${own}`)
-  if ((topology.code?.load?.length ?? 0) > 0)
+  const wouldShare = (node: LabNode): boolean =>
+    ownReasons.has(node.name) &&
+    sharesProcess({ ...topology, shareModules: true }, node, configOf(place, node))
+  if (!topology.shareModules && nodesHere(topology).some(wouldShare))
     say(
-      `every stack loads the lab's "modules", so none shares; give their paths only to the nodes that need them`,
+      'nodes with your modules can share too: set "shareModules: true", if they may share the top-level variables of these files',
     )
   await endUnused(summary)
 }

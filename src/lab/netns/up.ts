@@ -143,12 +143,13 @@ export async function alreadyUp(
       hint: `"lab up --reconfigure" finishes the change; "lab down ${topology.name}" removes it`,
     })
   if (isDeepStrictEqual({ ...running, ignored: [] }, { ...topology, ignored: [] })) return true
-  if (isDeepStrictEqual({ ...running, shareProcesses: 0 }, { ...topology, shareProcesses: 0 }))
+  const unshared = { shareProcesses: 0, shareModules: false }
+  if (isDeepStrictEqual({ ...running, ...unshared }, { ...topology, ...unshared }))
     throw new StackError(
       'ERR_ALREADY',
       `the lab ${topology.name} is up, but shares its processes differently`,
       {
-        hint: 'repeat the "shareProcesses" or --share-processes of its start; --reconfigure restarts its stacks',
+        hint: 'repeat the "shareProcesses", "shareModules" or --share-processes of its start; --reconfigure restarts its stacks',
       },
     )
   throw new StackError(

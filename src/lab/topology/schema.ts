@@ -355,6 +355,12 @@ const labEntries = {
       'Number of processes that the stacks share, or true for one per core (false). Only in the mode netns',
     ),
   ),
+  shareModules: v.pipe(
+    v.optional(v.boolean()),
+    v.description(
+      'With shareProcesses, nodes with your modules share too, and so share the top-level variables of these files (false)',
+    ),
+  ),
   uplink: v.pipe(
     v.optional(
       v.union(

@@ -247,6 +247,8 @@ export interface Topology {
   readonly ethernet?: boolean
   /** Number of processes that the stacks on a machine share, or true for one per core. Absent for a process each. */
   readonly shareProcesses?: true | number
+  /** Nodes with users' modules share processes too. Present only with `shareProcesses`. */
+  readonly shareModules?: true
   /** Absent for fixed routes along the shortest paths. */
   readonly routing?: LabRouting
   /** Whether flows are spread over paths of equal cost. Absent if the file does not say. */

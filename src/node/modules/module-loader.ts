@@ -24,6 +24,7 @@ import {
   signatures,
 } from '../base/code-source.ts'
 import type { ImportedFile } from '../services/declaration.ts'
+import { withoutOwner } from './code-owner.ts'
 import { type FileVersion, importCurrent, versionAt } from './file-versions.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { editedImports, useVersion } from './old-versions.ts'
@@ -67,9 +68,11 @@ export async function importFile(
   onImport?.()
   hasImported = true
   try {
-    const exported = await run(found => {
-      version = found
-    })
+    const exported = await withoutOwner(() =>
+      run(found => {
+        version = found
+      }),
+    )
     const real = realPathOf(path)
     const inits = exportsOf<AnyDiscipline>('queue', exported)
       .map(({ init }) => init)

@@ -29,6 +29,8 @@ interface Loaded {
 
 /** Files loaded by all nodes of this process: a stack trace names a file, not the node it ran for. */
 const loaded = new Set<Loaded>()
+/** The runtimes that have loaded a file, also after their end. */
+const loaders = new WeakSet<Runtime>()
 /** When each runtime last logged an error that removed no module. */
 const reportedAt = new WeakMap<Runtime, Instant>()
 
@@ -37,23 +39,28 @@ export function answersFor(runtime: Runtime, names: readonly string[], modules: 
   for (const one of loaded) if (one.runtime === runtime && one.names[0] === names[0]) return
   const file = { runtime, names, modules }
   loaded.add(file)
+  loaders.add(runtime)
   runtime.ends.add(() => loaded.delete(file))
 }
+
+export const hasLoadedModules = (runtime: Runtime): boolean => loaders.has(runtime)
 
 /**
  * Removes the modules that an error comes from.
  * @param error - the uncaught error
  * @param isRejection - it came from a promise
+ * @param only - the node for which the code ran, if that is known
  * @returns whether it came from a module
  */
-export function blameModules(error: unknown, isRejection: boolean): boolean {
+export function blameModules(error: unknown, isRejection: boolean, only?: Runtime): boolean {
+  const files = [...loaded].filter(({ runtime }) => runtime === (only ?? runtime))
   const urls = importUrlsOf(error)
   const frames = traceFrames(stackOf(error))
-  const exact = [...loaded].filter(({ names }) => urls.includes(names[0]!))
-  const named = exact.length > 0 ? exact : [...loaded].filter(file => isNamedIn(frames, file))
+  const exact = files.filter(({ names }) => urls.includes(names[0]!))
+  const named = exact.length > 0 ? exact : files.filter(file => isNamedIn(frames, file))
   // A rejected Node call that was not awaited has no caller in its stack trace. Putnext awaits its own calls, so
   // suspect all modules.
-  const suspects = named.length === 0 && isRejection && frames.every(isNodes) ? [...loaded] : named
+  const suspects = named.length === 0 && isRejection && frames.every(isNodes) ? files : named
   const isSure = new Set(suspects.map(({ names }) => names[0])).size === 1
   for (const runtime of new Set(suspects.map(suspect => suspect.runtime))) {
     const own = suspects.filter(suspect => suspect.runtime === runtime)

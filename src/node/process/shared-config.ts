@@ -10,6 +10,11 @@ import { needsOwnProcess, reasonForOwnProcess } from './sharing.ts'
 export class SharedConfigs {
   /** The last table of hosts, and its JSON. All nodes of a lab have the same, so it is checked and kept once. */
   private hosts: { readonly text: string; readonly table: NodeConfig['hosts'] } | null = null
+  private readonly sharesModules: boolean
+
+  constructor(sharesModules = false) {
+    this.sharesModules = sharesModules
+  }
 
   /**
    * @param file - written by a lab, in JSON
@@ -45,8 +50,11 @@ export class SharedConfigs {
         file ?? 'configuration',
         file === undefined ? undefined : { directory: dirname(file) },
       )
-    const reason = reasonForOwnProcess(written)
-    if (reason !== null) throw needsOwnProcess(config.name, `have this configuration: ${reason}`)
+    const reason = reasonForOwnProcess(written, this.sharesModules)
+    if (reason !== null) {
+      const isForModules = reasonForOwnProcess(written, true) === null
+      throw needsOwnProcess(config.name, `have this configuration: ${reason}`, isForModules)
+    }
     // In place, because the checks remember these objects.
     config.hosts = known ?? config.hosts
     for (const link of config.links) if (link.driver !== 'wire') Object.assign(link, { netns: namespace })

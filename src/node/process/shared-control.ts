@@ -18,20 +18,27 @@ export class SharedControl implements ControlGate {
   onRequest: (() => void) | null = null
   private readonly node: string
   private readonly machine: Machine
+  private readonly sharesModules: boolean
   private readonly sockets = new Set<Socket>()
   private server: Server | null = null
   private connectionsMax = 0
   /** The work that the pause holds back, in order. */
   private held: (() => void)[] = []
 
-  constructor(node: string, machine: Machine, checkConfig: ControlGate['checkConfig']) {
+  constructor(
+    node: string,
+    machine: Machine,
+    checkConfig: ControlGate['checkConfig'],
+    sharesModules: boolean,
+  ) {
+    this.sharesModules = sharesModules
     this.node = node
     this.machine = machine
     this.checkConfig = checkConfig
   }
 
   admit(path: string, body: unknown): void {
-    checkSharedRequest(this.node, path, body)
+    checkSharedRequest(this.node, path, body, this.sharesModules)
   }
 
   attach(server: Server): void {

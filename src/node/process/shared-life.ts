@@ -1,7 +1,9 @@
 /** One life of a node in a process that it shares. It stands for what signals do to a node's own process. */
+import { AsyncResource } from 'node:async_hooks'
 import { closeSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { traceOf } from '../../stack/checks/code-failure.ts'
 import { Tun } from '../../stack/driver/tun.ts'
 import { fileLog } from '../../stack/host/process/process-log.ts'
 import type { Shim } from '../../stack/host/shim.ts'
@@ -10,7 +12,8 @@ import { Arena } from '../../stack/streams/mblk/arena.ts'
 import { EventLog } from '../base/event-log.ts'
 import { controlSocketPath } from '../base/state-dir.ts'
 import { ControlPort } from '../control/control.ts'
-import { Node } from '../node.ts'
+import { type CodeOwner, codeOwners } from '../modules/code-owner.ts'
+import { type CreationListener, Node } from '../node.ts'
 import { earlyWatcher, leakText } from './node-life.ts'
 import type { SharedConfigs } from './shared-config.ts'
 import { SharedControl } from './shared-control.ts'
@@ -49,6 +52,8 @@ export interface LifeHome {
   readonly shim: Shim
   readonly configs: SharedConfigs
   readonly slabs: SharedSlabs
+  /** The nodes may load users' modules. */
+  readonly sharesModules: boolean
   count(): number
   /** Resolves when it is this node's turn to start. */
   turnToStart(): Promise<void>
@@ -59,27 +64,36 @@ export interface LifeHome {
 
 const KILLED = 'signal SIGKILL'
 
-export class NodeInProcess implements SharedLife {
+export class NodeInProcess implements SharedLife, CodeOwner {
   readonly ended: Promise<string>
+  identity: CodeOwner['identity'] = null
   private readonly home: LifeHome
   private readonly memory: NodeMemory
+  /** The context in which this node owns the code that runs; null without users' modules. */
+  private readonly scope: AsyncResource | null
   private readonly machine: SharedMachine
   /** Aborted by every kind of end. */
   private readonly ending = new AbortController()
   private readonly killing = new AbortController()
-  private write: ((text: string) => void) | null = null
+  private write: ((text: string | Uint8Array) => void) | null = null
   private logFd = -1
   /** Null until the node has started, and after its end. */
   private node: Node | null = null
   private control: SharedControl | null = null
   private port: ControlPort | null = null
   private isPoweredOff = false
+  private hasCrashed = false
 
   constructor(plan: SharedNodePlan, home: LifeHome) {
     this.home = home
     this.memory = new NodeMemory(home.shim, home.slabs)
-    this.machine = new SharedMachine(home.shim, this.memory, plan.namespace, () => home.count())
-    this.ended = this.live(plan)
+    this.scope = home.sharesModules ? codeOwners.run(this, () => new AsyncResource('PutnextNode')) : null
+    this.machine = new SharedMachine(home.shim, this.memory, plan.namespace, () => home.count(), this.scope)
+    this.ended = this.asOwner(() => this.live(plan))
+  }
+
+  private asOwner<Result>(act: () => Result): Result {
+    return this.scope === null ? act() : this.scope.runInAsyncScope(act)
   }
 
   /** Null unless the node runs. */
@@ -90,7 +104,20 @@ export class NodeInProcess implements SharedLife {
 
   /** Adds text to the node's log, unless the node is dead. */
   log(text: string): void {
-    if (!this.killing.signal.aborted) this.write?.(`${text}\n`)
+    this.print(`${text}\n`)
+  }
+
+  print(text: string | Uint8Array): boolean {
+    if (this.killing.signal.aborted || this.write === null) return false
+    this.write(text)
+    return true
+  }
+
+  crash(error: unknown): void {
+    if (this.hasCrashed || !this.print(`putnext: an uncaught error ended the node: ${traceOf(error)}\n`))
+      return
+    this.hasCrashed = true
+    this.ending.abort()
   }
 
   end(how: SharedEnd): void {
@@ -99,7 +126,7 @@ export class NodeInProcess implements SharedLife {
     if (this.killing.signal.aborted) return
     this.isPoweredOff = how === 'power-off'
     this.killing.abort()
-    this.die()
+    this.asOwner(() => this.die())
   }
 
   /** A stop for a node whose namespace is about to be removed. */
@@ -117,8 +144,10 @@ export class NodeInProcess implements SharedLife {
   }
 
   resume(): void {
-    this.machine.resume()
-    this.control?.follow()
+    this.asOwner(() => {
+      this.machine.resume()
+      this.control?.follow()
+    })
   }
 
   private async live(plan: SharedNodePlan): Promise<string> {
@@ -137,7 +166,7 @@ export class NodeInProcess implements SharedLife {
       this.log(text)
     }
     await this.release()
-    return this.killing.signal.aborted ? KILLED : `exit code ${isClean ? 0 : 1}`
+    return this.killing.signal.aborted ? KILLED : `exit code ${isClean && !this.hasCrashed ? 0 : 1}`
   }
 
   private async start({ file, namespace, hosts }: SharedNodePlan): Promise<void> {
@@ -153,12 +182,21 @@ export class NodeInProcess implements SharedLife {
       else this.log(line)
     })
     const arena = new Arena({ memory: this.memory.take(config.arena.size & ~63) })
-    const onCreated = await earlyWatcher(path)
+    const watchEarly = await earlyWatcher(path)
+    const onCreated: CreationListener = created => {
+      this.identity = { name: config.name, runtime: new WeakRef(created.runtime) }
+      return watchEarly(created)
+    }
     const node = await Node.start(config, { machine, arena, events, directory: dirname(file), onCreated })
     this.node = node
     home.onStarted()
     if (this.killing.signal.aborted) return this.die()
-    const gate = new SharedControl(config.name, machine, changed => home.configs.check(changed, namespace))
+    const gate = new SharedControl(
+      config.name,
+      machine,
+      changed => home.configs.check(changed, namespace),
+      home.sharesModules,
+    )
     gate.onRequest = home.onRequest
     this.control = gate
     if (path !== null)

@@ -1,6 +1,9 @@
 /** The machine of one of the nodes that share a process: this host, with the node's own namespace and pause. */
+import type { AsyncResource } from 'node:async_hooks'
 import { close } from 'node:fs'
+import type { Instant } from '../../stack/base/time.ts'
 import type { PortId, Shim } from '../../stack/host/shim.ts'
+import type { Alarm } from '../../stack/machine/machine.ts'
 import { PausableHost } from '../../stack/machine/pausable-host.ts'
 import { PreciseAlarm } from '../../stack/machine/precise-alarm.ts'
 import type { NodeMemory } from './shared-slabs.ts'
@@ -47,10 +50,17 @@ class NodePorts {
 }
 
 /** The addon for one node. The calls of the data path are inherited, so they cost nothing more. */
-function shimOfNode(shim: Shim, ports: NodePorts, memory: NodeMemory, namespace: string): Shim {
+function shimOfNode(
+  shim: Shim,
+  ports: NodePorts,
+  memory: NodeMemory,
+  namespace: string,
+  scope: AsyncResource | null,
+): Shim {
   const own: Partial<Shim> = {
     mapForNode: (fd, bytes) => memory.take(bytes, fd),
-    attach: (fd, ...rest) => ports.attached(shim.attach(fd, ...rest), fd),
+    attach: (fd, arena, desc, clock, ready) =>
+      ports.attached(shim.attach(fd, arena, desc, clock, scope?.bind(ready) ?? ready), fd),
     detach: port => ports.detach(port),
     pollStart: (port, events) => ports.poll(port, events),
     pollStop: port => ports.poll(port, 0),
@@ -68,13 +78,38 @@ function shimOfNode(shim: Shim, ports: NodePorts, memory: NodeMemory, namespace:
 export class SharedMachine extends PausableHost {
   readonly nodesInProcess: () => number
   private readonly ports: NodePorts
+  private readonly scope: AsyncResource | null
 
-  /** @param namespace - path of the node's network namespace */
-  constructor(shim: Shim, memory: NodeMemory, namespace: string, nodesInProcess: () => number) {
+  /**
+   * @param namespace - path of the node's network namespace
+   * @param scope - the context of all the node's callbacks, whoever has woken it
+   */
+  constructor(
+    shim: Shim,
+    memory: NodeMemory,
+    namespace: string,
+    nodesInProcess: () => number,
+    scope: AsyncResource | null,
+  ) {
     const ports = new NodePorts(shim)
-    super(shimOfNode(shim, ports, memory, namespace))
+    super(shimOfNode(shim, ports, memory, namespace, scope))
+    this.scope = scope
     this.ports = ports
     this.nodesInProcess = nodesInProcess
+  }
+
+  override soon<T>(callback: (of: T) => void, of: T): void {
+    if (this.scope === null) super.soon(callback, of)
+    else this.scope.runInAsyncScope(super.soon<T>, this, callback, of)
+  }
+
+  override nextTurn<T>(callback: (of: T) => void, of: T): void {
+    if (this.scope === null) super.nextTurn(callback, of)
+    else this.scope.runInAsyncScope(super.nextTurn<T>, this, callback, of)
+  }
+
+  override setAlarm(at: Instant, callback: () => void): Alarm {
+    return this.scope?.runInAsyncScope(super.setAlarm, this, at, callback) ?? super.setAlarm(at, callback)
   }
 
   override pause(): void {

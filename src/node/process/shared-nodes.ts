@@ -2,6 +2,7 @@
  * Runs many nodes in this process. Each has its own network namespace, packet memory, log and control port.
  * docs/internals/nodes-and-labs.md describes what they share.
  */
+import { writeSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
@@ -9,6 +10,7 @@ import { loadShim, type Shim, shimHint } from '../../stack/host/shim.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import { refuseCapturePipes } from '../../stack/module/capture/capture-file.ts'
 import { tuneCompiler } from '../loop/tune-compiler.ts'
+import { blameOwner, followOwners } from './shared-code.ts'
 import { SharedConfigs } from './shared-config.ts'
 import { type LifeHome, NodeInProcess, type SharedLife, type SharedNodePlan } from './shared-life.ts'
 import { LOAD_CHECK_MS, SharedLoad } from './shared-load.ts'
@@ -16,18 +18,21 @@ import { SharedSlabs } from './shared-slabs.ts'
 
 export type { SharedLife, SharedNodePlan }
 
-/** An error that nothing catches ends the process, from the constructor until {@link close}. */
+/** An error that nothing catches ends the process, from the constructor until {@link close}, unless it is a module's. */
 export class SharedNodes {
   private readonly lives = new Set<NodeInProcess>()
   private readonly home: LifeHome
   private readonly load: SharedLoad
-  private readonly faults = new Uncaught(() => false)
+  private readonly faults = new Uncaught(blameOwner)
   /** Also keeps the process alive; null without nodes. */
   private timer: NodeJS.Timeout | null = null
   private lastTurn: Promise<void> = Promise.resolve()
 
-  /** @throws StackError `ERR_SHIM_MISSING` */
-  constructor() {
+  /**
+   * @param sharesModules - the nodes may load users' modules
+   * @throws StackError `ERR_SHIM_MISSING`
+   */
+  constructor(sharesModules = false) {
     const shim = loadShim()
     // A clone's own build comes before the prebuilt addon.
     if ((shim as Partial<Shim>).memoryReplace === undefined)
@@ -35,11 +40,13 @@ export class SharedNodes {
         hint: `remove build/putnext.node, or ${shimHint()}`,
       })
     refuseCapturePipes()
+    if (sharesModules) followOwners(line => this.logToAll(line))
     this.load = new SharedLoad(new HostMachine(shim))
     this.faults.others = error => this.fail(error)
     this.home = {
       shim,
-      configs: new SharedConfigs(),
+      configs: new SharedConfigs(sharesModules),
+      sharesModules,
       slabs: new SharedSlabs(shim),
       count: () => this.lives.size,
       turnToStart: () => this.turnToStart(),
@@ -88,12 +95,16 @@ export class SharedNodes {
     this.load.check(() => [...this.lives].flatMap(({ load }) => load ?? []))
   }
 
+  private logToAll(line: string): void {
+    for (const life of this.lives) life.log(line)
+  }
+
   /** The error may have left variables of the process in any state, so no node can go on. */
   private fail(error: unknown): never {
     const cause = String((error as Error | null)?.stack ?? error)
     const text = `putnext: an uncaught error ended the shared process, and so all its nodes: ${cause}`
-    for (const life of this.lives) life.log(text)
-    process.stderr.write(`${text}\n`)
+    this.logToAll(text)
+    writeSync(process.stderr.fd, `${text}\n`)
     process.exit(1)
   }
 }

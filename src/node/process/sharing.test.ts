@@ -32,6 +32,16 @@ describe('reasonForOwnProcess', () => {
   ])('keeps %j apart', (more, reason) => expect(reasonForOwnProcess(nodeWith(more))).toBe(reason))
 })
 
+it('lets modules share if the lab says so, but no driver and no signed code', () => {
+  const reasonOf = (more: object) => reasonForOwnProcess(nodeWith(more), true)
+  const links = [{ ...TUN, modules: ['./mine.ts'] }]
+  expect(reasonOf({ modules: ['a.ts'], protocols: {}, autopush: { tcp: ['b'] }, links })).toBeNull()
+  expect(reasonOf({ links: [{ name: 'l', driver: './slip.ts' }] })).toBe('it runs a driver of yours')
+  expect(reasonOf({ modules: { trusted: ['key'] } })).toBe('it runs only signed code')
+  for (const op of ['load', 'reload']) checkSharedRequest('a', '/plumbing', { op }, true)
+  expect(() => checkSharedRequest('a', '/plumbing', { op: 'future' }, true)).toThrow('cannot future')
+})
+
 it('refuses a request that is not known to be safe', () => {
   checkSharedRequest('a', '/plumbing', { op: 'push' })
   expect(() => checkSharedRequest('a', '/future', {})).toThrow(/a shares its process .* answer \/future/)

@@ -14,6 +14,8 @@ const words = (text: string): readonly string[] => text.split(/\s+/)
 const KEYS =
   words(`version name kind seed processors arena control ipc guard links routes hosts dns forwarding
   multipath filter services verify autopush modules limits tcp`)
+/** They choose among the protocols of users' files. */
+const MODULE_KEYS = words('protocols replace')
 const DRIVERS = words('tun tap ethernet wire')
 const LINK_KEYS =
   words(`name driver addresses silent modules mtu device offload txqueuelen joinDatagrams kernel mac
@@ -24,6 +26,7 @@ const REQUESTS =
   words(`/plumbing /inject /ping /reach /capture /capture/start /capture/stop /tcp/listen /serve /iperf
   /programs /faults /filter /filter/trace /routes /config /shutdown /udp /tcp /flows /rpc /farm`)
 const PLUMBING_OPS = words('push insert remove pop configure ioctl dismiss')
+const LOADING_OPS = words('load reload')
 
 const USERS_CODE = 'it runs a module of yours'
 
@@ -32,18 +35,21 @@ type LinkInput = NonNullable<NodeConfigInput['links']>[number]
 /**
  * Why a node needs a process of its own, as words for the status; null if it may share one.
  * @param config - the content of a valid node file
+ * @param sharesModules - the nodes may share the top-level variables of users' modules
  */
-export function reasonForOwnProcess(config: NodeConfigInput): string | null {
+export function reasonForOwnProcess(config: NodeConfigInput, sharesModules = false): string | null {
   const { processors = 1, modules = [], ipc, links = [], autopush = {} } = config
-  const key = unknownKey(config, [...KEYS, ...nodePlugins().flatMap(({ sharedKeys = [] }) => sharedKeys)])
+  const ofPlugins = nodePlugins().flatMap(({ sharedKeys = [] }) => sharedKeys)
+  const key = unknownKey(config, [...KEYS, ...ofPlugins, ...(sharesModules ? MODULE_KEYS : [])])
   if (key !== undefined) return `it has the key "${key}"`
   if (processors !== 1) return 'it has several threads'
   if (!Array.isArray(modules)) return 'it runs only signed code'
-  if (modules.length > 0) return USERS_CODE
+  const pushed = [...links.map(link => link.modules), ...Object.values(autopush)]
+  if (modules.length > 0 && !sharesModules) return USERS_CODE
   if (typeof ipc === 'object' && ipc.mapped === true) return 'programs map its memory'
   const reasons = [
     ...links.map(reasonOfLink),
-    ...Object.values(autopush).map(reasonOfModules),
+    ...(sharesModules ? [] : pushed.map(reasonOfModules)),
     ...servicesOf(config).map(([name, options]) => reasonOfService(name, options)),
   ]
   return reasons.find(reason => reason !== null) ?? null
@@ -56,7 +62,7 @@ function reasonOfLink(link: LinkInput): string | null {
   if (link.driver === 'wireguard') return "its WireGuard link uses the kernel's sockets"
   if (!DRIVERS.includes(link.driver as string)) return 'it runs a driver of yours'
   const key = unknownKey(link, LINK_KEYS)
-  return key === undefined ? reasonOfModules(link.modules) : `its link ${link.name} has the key "${key}"`
+  return key === undefined ? null : `its link ${link.name} has the key "${key}"`
 }
 
 function reasonOfModules(entries: LinkInput['modules'] = []): string | null {
@@ -75,17 +81,23 @@ function reasonOfService(name: string, options: unknown): string | null {
   return kernelAddressOf(options) === null ? null : `its service ${name} uses the kernel's sockets`
 }
 
-/** The error for something that a node cannot do while it shares a process. @param what - such as "load a module" */
-export const needsOwnProcess = (node: string, what: string): StackError =>
+/**
+ * The error for something that a node cannot do while it shares a process.
+ * @param what - such as "load a module"
+ * @param isForModules - `shareModules` would allow it
+ */
+export const needsOwnProcess = (node: string, what: string, isForModules = false): StackError =>
   new StackError('ERR_NOT_SUPPORTED', `${node} shares its process with other nodes, so it cannot ${what}`, {
-    hint: `give ${node} "ownProcess: true" in the lab file, and repeat "lab up" with --reconfigure or after "lab down"`,
+    hint: `give ${node} "ownProcess: true" in the lab file${isForModules ? ', or set "shareModules: true"' : ''}, and repeat "lab up" with --reconfigure or after "lab down"`,
   })
 
 /** Checks a POST request or an upgrade on the control port. @throws StackError `ERR_NOT_SUPPORTED` */
-export function checkSharedRequest(node: string, path: string, body: unknown): void {
+export function checkSharedRequest(node: string, path: string, body: unknown, sharesModules = false): void {
   if (!REQUESTS.includes(path))
     throw needsOwnProcess(node, path === '/inspector' ? 'open an inspector' : `answer ${path}`)
   if (path !== '/plumbing') return
   const { op } = body as { op: string }
-  if (!PLUMBING_OPS.includes(op)) throw needsOwnProcess(node, `${op} a module of yours`)
+  const loads = LOADING_OPS.includes(op)
+  if (loads ? !sharesModules : !PLUMBING_OPS.includes(op))
+    throw needsOwnProcess(node, `${op} a module of yours`, loads)
 }

@@ -19,14 +19,15 @@ export class SharedProcess {
   private readonly namespaces: string
   private readonly orders: JournalTail
   private readonly answers: Journal
-  private readonly nodes = new SharedNodes()
+  private readonly nodes: SharedNodes
   /** The lives that have not ended, by id. */
   private readonly lives = new Map<string, SharedLife>()
   private isClosing = false
   private isLabEnding = false
 
   /** @param namespaces - the folder of the lab's network namespaces */
-  constructor(directory: LabDirectory, name: string, namespaces: string) {
+  constructor(directory: LabDirectory, name: string, namespaces: string, sharesModules: boolean) {
+    this.nodes = new SharedNodes(sharesModules)
     this.directory = directory
     this.name = name
     this.namespaces = namespaces

@@ -24,10 +24,11 @@ import { sharedProcessesMax, sharesProcess } from './sharing.ts'
 
 const newId = (): string => randomBytes(6).toString('hex')
 
-function startProcess({ directory, site }: LabPlace, journal: Journal): SharedProcessRecord {
+function startProcess({ directory, site, topology }: LabPlace, journal: Journal): SharedProcessRecord {
   // A name is never used again, so the record of a dead process stays for the nodes that died with it.
   const name = `${FABRIC}.shared-${newId()}`
   const args = [directory.lab, resolve(dirname(directory.path)), name, resolve(site.directory)]
+  if (topology.shareModules) args.push('modules')
   // In an empty network namespace, a socket that is opened by mistake reaches neither the host nor a node.
   const command = [...enterWords(['network']), process.execPath, compiledFile('lab/shared.js'), ...args]
   const env = { [BOARD_VARIABLE]: directory.loadBoard }

@@ -14,12 +14,19 @@ export const sharedProcessesMax = ({ shareProcesses = 0 }: Topology): number =>
  * @param config - the content of its node file
  * @returns null if it may share
  */
-export function ownProcessReason(node: LabNode, config: NodeConfigInput): string | null {
+export function ownProcessReason(
+  { shareModules }: Pick<Topology, 'shareModules'>,
+  node: LabNode,
+  config: NodeConfigInput,
+): string | null {
   if (node.ownProcess === true) return 'it has "ownProcess: true"'
   if ((node.ports ?? []).length > 0) return 'it publishes ports on the host'
   const endsApart = endingTurn(node) < LAST_TURN || graceMsOf(node) > 0
-  return reasonForOwnProcess(config) ?? (endsApart ? 'its services must end before other nodes do' : null)
+  return (
+    reasonForOwnProcess(config, shareModules) ??
+    (endsApart ? 'its services must end before other nodes do' : null)
+  )
 }
 
 export const sharesProcess = (topology: Topology, node: LabNode, config: NodeConfigInput): boolean =>
-  topology.shareProcesses !== undefined && ownProcessReason(node, config) === null
+  topology.shareProcesses !== undefined && ownProcessReason(topology, node, config) === null

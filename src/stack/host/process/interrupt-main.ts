@@ -6,6 +6,7 @@
 import { constants } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileFrames, placeOfFrame } from '../../base/stack-trace.ts'
+import { LISTENER_KEY } from './stall-slots.ts'
 
 /** Longest wait for the main thread, in ms. It cannot be interrupted in a system call. */
 const ANSWER_MS = 2_000
@@ -41,6 +42,18 @@ const evaluate = (expression: string): Promise<unknown> =>
 export async function placeInUsersCode(ownFolder: string): Promise<string | null> {
   const frames = fileFrames(String(await evaluate(STACK)))
   return placeOfFrame(frames.find(({ file }) => !file.startsWith(ownFolder)))
+}
+
+const LISTENER = `globalThis[Symbol.for('${LISTENER_KEY}')]`
+
+/** The node for which the main thread works; null unless the process has several, and knows. */
+export async function runningNode(): Promise<string | null> {
+  return ((await evaluate(`${LISTENER}?.runningNode()`)) as string | undefined) ?? null
+}
+
+/** Gives a line to the logs of the main thread's nodes. @returns false if it has no such logs, or does not answer */
+export async function logInMain(line: string): Promise<boolean> {
+  return (await evaluate(`(${LISTENER}.log(${JSON.stringify(line)}), true)`)) === true
 }
 
 /** Returns true if a debugger has paused the main thread. V8 tells a new session so before its first reply. */

@@ -2,7 +2,7 @@
  * A process of Putnext's own, such as a command, as opposed to a user's program that imports Putnext. Only there may we
  * watch the main thread and listen for signals.
  */
-import { SLOT } from './stall-slots.ts'
+import { LISTENER_KEY, SLOT } from './stall-slots.ts'
 
 /** Set to `off` for a process that cannot afford the thread of the stall monitor. */
 export const MONITOR_VARIABLE = 'PUTNEXT_STALL_MONITOR'
@@ -22,6 +22,19 @@ export function reportStalls(isJson = false): void {
   if (shared === null) return
   shared[SLOT.isJson] = Number(isJson)
   shared[SLOT.reports] = 1
+}
+
+/** For a process with several nodes. The monitor calls it on the main thread, in the middle of the stalled code. */
+interface StallListener {
+  /** The name of the node whose code runs, if that is known. */
+  runningNode(): string | undefined
+  /** Takes the monitor's lines in place of stderr. */
+  log(line: string): void
+}
+
+export function onStall(listener: StallListener): void {
+  Object.assign(globalThis, { [Symbol.for(LISTENER_KEY)]: listener })
+  if (shared !== null) shared[SLOT.hasListener] = 1
 }
 
 /** Starts the stall monitor, once. Its thread costs as much as Node's own start, so only users' modules get one. */

@@ -50,7 +50,7 @@ export function keepLog(isJson = inherited()?.isJson ?? false): Pick<typeof proc
 }
 
 /** A log in a file, for a process that has several. */
-export const fileLog = (fd: number): ((text: string) => void) =>
+export const fileLog = (fd: number): ((text: string | Uint8Array) => void) =>
   writeOf(counting(descriptorSink(fd), { isJson: false, lost: inherited()?.lost ?? sharedNumber() }, true))
 
 const writeOf =

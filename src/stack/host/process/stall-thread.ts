@@ -7,7 +7,7 @@ import { write } from 'node:fs'
 import { createRequire } from 'node:module'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
-import { endBySignal, isAtBreakpoint, placeInUsersCode } from './interrupt-main.ts'
+import { endBySignal, isAtBreakpoint, logInMain, placeInUsersCode, runningNode } from './interrupt-main.ts'
 import { type LogLevel, logLine } from './process-log.ts'
 import { BEAT_MS, type MonitorData } from './stall-monitor.ts'
 import { SLOT } from './stall-slots.ts'
@@ -42,16 +42,19 @@ function listenFor(names: readonly NodeJS.Signals[]): void {
 }
 
 /** A full pipe must not stop this thread too. */
-function log(level: LogLevel, name: string, text: string): Promise<unknown> {
+async function log(level: LogLevel, name: string, text: string): Promise<void> {
   const line = logLine(level, name, text, read(SLOT.isJson) === 1)
-  return Promise.race([new Promise(resolve => write(STDERR, line, resolve)), delay(GRACE_MS)])
+  if (read(SLOT.hasListener) === 1 && (await logInMain(line.trimEnd()))) return
+  await Promise.race([new Promise(resolve => write(STDERR, line, resolve)), delay(GRACE_MS)])
 }
 
 async function reportPlace(place: string): Promise<void> {
   reported = 'place'
+  const node = read(SLOT.hasListener) === 1 ? await runningNode() : null
+  const where = node === null ? place : `${place} in the node ${node}`
   if (await isAtBreakpoint())
-    await log('info', 'node.stalled', `a debugger has paused the process at ${place}`)
-  else await log('error', 'node.stalled', `the process is stuck at ${place}, probably in an endless loop`)
+    await log('info', 'node.stalled', `a debugger has paused the process at ${where}`)
+  else await log('error', 'node.stalled', `the process is stuck at ${where}, probably in an endless loop`)
 }
 
 async function checkStall(): Promise<void> {

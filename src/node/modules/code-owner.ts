@@ -1,0 +1,22 @@
+/**
+ * Tells for which node a user's code runs, in a process whose nodes share their modules. A stack trace names only the
+ * file, so the node is carried as the asynchronous context, which timers and promises inherit.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+
+/** A node, as the owner of the code that runs for it. */
+export interface CodeOwner {
+  /** Null until the node is created. It stays after the node's end. */
+  readonly identity: { readonly name: string; readonly runtime: WeakRef<Runtime> } | null
+  /** Adds text to the node's log. @returns false if the node is dead */
+  print(text: string | Uint8Array): boolean
+  /** Ends the node for an error that nothing has caught. Does nothing after its end. */
+  crash(error: unknown): void
+}
+
+export const codeOwners = new AsyncLocalStorage<CodeOwner | undefined>()
+
+/** For the top level of a file, which belongs to all nodes that load it, and not to the first. */
+export const withoutOwner = <Result>(act: () => Result): Result =>
+  codeOwners.getStore() === undefined ? act() : codeOwners.run(undefined, act)
