@@ -26,7 +26,7 @@ export default definePacketModule({ name: 'pass', open: () => null, up() {} })`
 /** It fails at the first packet with data, in the way that its options say. */
 const FAULTY = `import { definePacketModule } from 'putnext/packet'
 const ways = {
-  timer: () => setTimeout(() => { throw new Error('in a timer') }),
+  timer: () => setInterval(() => { throw new Error('in a timer') }, 10),
   promise: async () => { await null; throw new Error('in a promise') },
   text: () => setTimeout(() => { throw 'without a trace' }),
   loop() { for (;;); },
@@ -298,6 +298,8 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
     await eventually(() => log('timer')).toMatch(/way timer.*module-fault.*in a timer.*faulty.mjs:3/s)
     await eventually(() => log('promise')).toMatch(/way promise.*module-fault.*in a promise.*faulty.mjs:4/s)
     await eventually(() => log('text')).toMatch(/ended the node: without a trace.*exit code 1/s)
+    // The interval goes on throwing after the end of its node.
+    lab('fault restart timer')
     await Peer.of('none')
     expect(log('none')).toContain('way none')
     expect(log('none') + log('loop')).not.toMatch(/error|way timer/)

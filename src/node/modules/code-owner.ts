@@ -7,8 +7,8 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 
 /** A node, as the owner of the code that runs for it. */
 export interface CodeOwner {
-  /** Null until the node is created. It stays after the node's end. */
-  readonly identity: { readonly name: string; readonly runtime: WeakRef<Runtime> } | null
+  /** Null until the node is created. After the end of a node with modules, only its runtime becomes null. */
+  readonly identity: { readonly name: string; readonly runtime: Runtime | null } | null
   /** Adds text to the node's log. @returns false if the node is dead */
   print(text: string | Uint8Array): boolean
   /** Ends the node for an error that nothing has caught. Does nothing after its end. */

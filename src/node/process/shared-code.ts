@@ -14,9 +14,9 @@ export function followOwners(logToAll: (line: string) => void): void {
 export function blameOwner(error: unknown, isRejection: boolean): boolean {
   const owner = codeOwners.getStore()
   if (!owner?.identity) return blameModules(error, isRejection)
-  const runtime = owner.identity.runtime.deref()
+  const { runtime } = owner.identity
   // A module's own timers outlive its node.
-  if (runtime === undefined) return true
+  if (runtime === null) return true
   if (!hasLoadedModules(runtime)) return false
   if (!blameModules(error, isRejection, runtime)) owner.crash(error)
   return true

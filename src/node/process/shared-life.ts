@@ -13,6 +13,7 @@ import { EventLog } from '../base/event-log.ts'
 import { controlSocketPath } from '../base/state-dir.ts'
 import { ControlPort } from '../control/control.ts'
 import { type CodeOwner, codeOwners } from '../modules/code-owner.ts'
+import { hasLoadedModules } from '../modules/stray-faults.ts'
 import { type CreationListener, Node } from '../node.ts'
 import { earlyWatcher, leakText } from './node-life.ts'
 import type { SharedConfigs } from './shared-config.ts'
@@ -184,7 +185,7 @@ export class NodeInProcess implements SharedLife, CodeOwner {
     const arena = new Arena({ memory: this.memory.take(config.arena.size & ~63) })
     const watchEarly = await earlyWatcher(path)
     const onCreated: CreationListener = created => {
-      this.identity = { name: config.name, runtime: new WeakRef(created.runtime) }
+      this.identity = { name: config.name, runtime: created.runtime }
       return watchEarly(created)
     }
     const node = await Node.start(config, { machine, arena, events, directory: dirname(file), onCreated })
@@ -241,6 +242,8 @@ export class NodeInProcess implements SharedLife, CodeOwner {
     await setImmediate()
     this.memory.free()
     if (this.logFd >= 0) closeSync(this.logFd)
+    const { name = '', runtime } = this.identity ?? {}
+    this.identity = runtime && hasLoadedModules(runtime) ? { name, runtime: null } : null
     this.node = this.port = this.control = this.write = null
   }
 }
