@@ -4,9 +4,10 @@ import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { loadBench } from '../../project/figures/machine.mjs'
 
 /** @typedef {Record<string, number>} LabFigures by their headings */
-/** @typedef {{ kind: 'stack' | 'linux', segments?: number, shareProcesses?: true }} LabShape */
+/** @typedef {{ kind: 'stack' | 'linux', segments?: number, shareProcesses?: true, shareModules?: true }} LabShape */
 
 export const [UP, DOWN, WHOLE, MEMORY] = ['up, s', 'down, s', 'up and down, s', 'PSS per node, MiB']
 const TCP_PAIRS = 10
@@ -69,19 +70,24 @@ function memoryOf(lab, nodes) {
 
 /**
  * @param {import('../../project/build/installed.mjs').Installed} putnext
- * @param {LabShape} shape @param {number} size nodes on each segment @returns {Promise<LabFigures>}
+ * @param {LabShape} shape with `shareModules`, each node has an empty module of each kind
+ * @param {number} size nodes on each segment @returns {Promise<LabFigures>}
  */
 export async function runLab({ root, main, node, env }, { kind, segments = 1, ...keys }, size) {
   const name = `time-${process.pid}`
   const names = Array.from({ length: segments * size }, (_, i) => `n${i + 1}`)
   const pairs = kind === 'stack' ? samplePairs(names) : []
+  const { EMPTY_KINDS, writeEmptyModules } = await loadBench()
+  const empty = writeEmptyModules(join(root, '../..'), keys.shareModules ? EMPTY_KINDS : [])
+  const { modules, autopush } = empty.node
+  const each = { kind, autopush, ...empty.link }
   const nodes = Object.fromEntries([
-    ...names.map(one => [one, { kind }]),
-    ...pairs.map(([, to]) => [to, { kind, services: { echo: true } }]),
+    ...names.map(one => [one, each]),
+    ...pairs.map(([, to]) => [to, { ...each, services: { echo: true } }]),
   ])
   const links = linksOf(Array.from({ length: segments }, (_, i) => names.slice(i * size, (i + 1) * size)))
   const file = join(root, '../../lab.yaml')
-  writeFileSync(file, JSON.stringify({ version: 1, name, ...keys, nodes, links }))
+  writeFileSync(file, JSON.stringify({ version: 1, name, ...keys, modules, nodes, links }))
   /** @param {string[]} words @param {string} input */
   const run = (words, input = '') => String(execFileSync(node, [main, '--quiet', ...words], { env, input }))
   /** @param {string[]} words */

@@ -33,6 +33,8 @@ const ARMS = {
   linux: () => labOf('kernel hosts', { kind: 'linux' }),
   stack: () => labOf('stacks', { kind: 'stack' }),
   shared: () => labOf('stacks in shared processes', { kind: 'stack', shareProcesses: true }),
+  modules: () =>
+    labOf('the same with empty modules', { kind: 'stack', shareProcesses: true, shareModules: true }),
   large: () =>
     labOf(`the same on ${LARGE_SEGMENTS} segments`, {
       kind: 'stack',
@@ -49,6 +51,10 @@ const large = `${LARGE_SEGMENTS * Number(nodes)} stacks against ${nodes}`
 const ROWS = {
   shared: [[UP, 'mininet', 'shared', 'speed of coming up, stacks in shared processes against Mininet']],
   memory: [[MEMORY, 'shared', 'stack', 'PSS, a stack in a shared process against one with its own']],
+  modules: [
+    [UP, 'modules', 'shared', 'time to come up, stacks with modules against those without'],
+    [MEMORY, 'modules', 'shared', 'PSS, a stack with modules against one without'],
+  ],
   large: [
     [UP, 'large', 'shared', `time to come up, ${large}`],
     [WHOLE, 'large', 'shared', `time to come up and go down, ${large}`],
@@ -105,6 +111,7 @@ async function compare(chosen) {
   }
 }
 
-if (rows === 'json') console.log(JSON.stringify(await measure(['linux', 'stack', 'shared', 'mininet'])))
+if (rows === 'json')
+  console.log(JSON.stringify(await measure(['linux', 'stack', 'shared', 'modules', 'mininet'])))
 else if (rows === 'json-large') console.log(JSON.stringify(await measure(['shared', 'large'], 'segments')))
 else await compare(rows.split(','))
