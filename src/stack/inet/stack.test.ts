@@ -109,8 +109,9 @@ describe('inet/stack', () => {
   it.each([
     [1, {}, 256],
     [4, {}, 512],
-    [16, {}, 1_024],
-    [16, { datagrams: 8 }, 1_024],
+    [16, {}, 2_048],
+    [64, {}, 4_096],
+    [16, { datagrams: 8 }, 2_048],
     [16, { bytesHigh: 200 * 1_024 }, 200],
   ])(
     'reassembly in an arena of %i MiB, with the limits %j, has %i KiB',
