@@ -30,9 +30,10 @@
 const FILE_BYTES = 30_000
 /**
  * Bytes that a user may load without need, beside those that it saves by having fewer files: if it is urgent, and if not.
- * `other` must grow with the code. Once a rare command has spent it, the small files of the urgent users stay apart.
  */
-const SPARE_BYTES = { urgent: 20_000, other: 3_000_000 }
+const SPARE_BYTES = { urgent: 20_000, other: 1_200_000 }
+/** Further bytes of the other users, which only the files of urgent users may cost. Once they are spent, those stay apart. */
+const FOR_URGENT_BYTES = 600_000
 /** The most similar chunks are tried as partners, so many of them. */
 const PARTNERS = 120
 
@@ -250,15 +251,26 @@ export function planChunks(graph, inputs, urgent, runs = []) {
   const ofRuns = runs.map(run => new Set(run.flatMap(start => [...(loads[starts.indexOf(start)] ?? [])])))
   const chunks = exactChunks(graph, [...loads, ...ofRuns])
   const isUrgent = [...starts.map(start => urgent.includes(start)), ...runs.map(() => true)]
-  const spare = Float64Array.from(isUrgent, is => SPARE_BYTES[is ? 'urgent' : 'other'])
-  joinAlike(chunks, usersWhere(isUrgent), spare)
+  const urgentUsers = usersWhere(isUrgent)
+  const spare = Float64Array.from(isUrgent, is =>
+    is ? SPARE_BYTES.urgent : SPARE_BYTES.other + FOR_URGENT_BYTES,
+  )
+  joinAlike(chunks, urgentUsers, spare)
   // The files that an urgent user has saved so far buy no bytes: it would spend them all.
   for (const [user, is] of isUrgent.entries()) if (is) spare[user] = SPARE_BYTES.urgent
-  for (const chunk of [...chunks].sort((a, b) => a.bytes - b.bytes)) {
-    // A node's run loads nothing that it does not need, unless that very join saves it a file.
-    spare.fill(0, starts.length)
-    if (!chunk.isAlone && partnersOf(chunk, chunks).some(other => tryJoin(other, chunk, spare)))
+  /** Joins some of the chunks with each other. @param {Set<Chunk>} some */
+  const joinAmong = some => {
+    for (const chunk of [...some].sort((a, b) => a.bytes - b.bytes)) {
+      // A node's run loads nothing that it does not need, unless that very join saves it a file.
+      spare.fill(0, starts.length)
+      if (chunk.isAlone || !partnersOf(chunk, some).some(other => tryJoin(other, chunk, spare))) continue
+      some.delete(chunk)
       chunks.delete(chunk)
+    }
   }
+  joinAmong(new Set([...chunks].filter(({ users }) => countCommon(users, urgentUsers) > 0)))
+  for (const [user, is] of isUrgent.entries())
+    if (!is) spare[user] = Math.max(0, Number(spare[user]) - FOR_URGENT_BYTES)
+  joinAmong(chunks)
   return [...chunks].filter(({ isAlone }) => !isAlone).map(({ modules }) => modules)
 }
