@@ -8,9 +8,12 @@ afterEach(() => {
 })
 
 /** A new process with that limit on its addresses, in which only `room` buffers can be made. */
-async function processWith(limit: string, room = Number.POSITIVE_INFINITY) {
+async function processWith(limit: string, room = Number.POSITIVE_INFINITY, overcommit = 0) {
   vi.resetModules()
-  vi.doMock('node:fs', () => ({ readFileSync: () => `Max address space   ${limit}   unlimited   bytes\n` }))
+  vi.doMock('node:fs', () => ({
+    readFileSync: (path: string) =>
+      path.endsWith('/limits') ? `Max address space   ${limit}   unlimited   bytes\n` : `${overcommit}\n`,
+  }))
   const { takeArenaMemory } = await import('./arenas.ts')
   let made = 0
   vi.stubGlobal(
@@ -40,4 +43,9 @@ it.each([
 ])('a process gets arenas %s', async (_, limit, room, counts) => {
   const { take, made } = await processWith(limit, room)
   expect(counts.map(() => take(64 * MIB).length && made())).toEqual(counts)
+})
+
+it('makes no spares on a machine without overcommit', async () => {
+  const { take, made } = await processWith('unlimited', undefined, 2)
+  expect([1, 2, 3].map(() => take(MIB).length && made())).toEqual([1, 2, 3])
 })

@@ -15,6 +15,8 @@ const BATCH_ARENAS = 64
 const GROWTH = 3
 /** Number of sizes that can have spares at a time. */
 const SIZES_MAX = 4
+/** The value of `vm.overcommit_memory` with which Linux reserves memory for every address. */
+const NO_OVERCOMMIT = '2'
 
 interface Stock {
   taken: number
@@ -59,10 +61,16 @@ function fill({ spares }: Stock, bytes: number, count: number): void {
   }
 }
 
-/** Under `ulimit -v` or `ulimit -d`, spares could take the addresses that the heap needs. */
+/**
+ * Under `ulimit -v` or `ulimit -d`, spares could take the addresses that the heap needs. Without overcommit, they would
+ * take memory from the whole machine. A cgroup counts only the pages in use.
+ */
 function hasMemoryLimit(): boolean {
   try {
-    return /^Max (address space|data size) +\d/m.test(readFileSync('/proc/self/limits', 'latin1'))
+    return (
+      /^Max (address space|data size) +\d/m.test(readFileSync('/proc/self/limits', 'latin1')) ||
+      readFileSync('/proc/sys/vm/overcommit_memory', 'latin1').trim() === NO_OVERCOMMIT
+    )
   } catch {
     return false
   }
