@@ -30,6 +30,7 @@ const ways = {
   promise: async () => { await null; throw new Error('in a promise') },
   text: () => setTimeout(() => { throw 'without a trace' }),
   loop() { for (;;); },
+  exit: () => process.exit(3),
 }
 export default definePacketModule({
   name: 'faulty',
@@ -287,17 +288,18 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
   })
 
   it('with shareModules, gives each failure of a module to the node that it ran for', async () => {
-    const ways = ['none', 'timer', 'promise', 'text', 'loop']
+    const ways = ['none', 'timer', 'promise', 'text', 'exit', 'loop']
     const nodes = ways.map(way => [way, { ...ECHO, modules: [{ './faulty.mjs': { way } }] }])
     const log = (node: string): string => readFileSync(running().directory.log(node), 'utf8')
     const provoke = async (node: string) => (await Peer.of(node)).socket.write('x'.repeat(500))
     writeFileSync(`${state.path}/faulty.mjs`, FAULTY)
     writeLab(Object.fromEntries(nodes), { shareProcesses: 1, shareModules: true })
-    expect(lab('up lab.yaml')).toContain('5 nodes in 1 shared process\n')
+    expect(lab('up lab.yaml')).toContain('6 nodes in 1 shared process\n')
     for (const node of ways.slice(0, -1)) await provoke(node)
     await eventually(() => log('timer')).toMatch(/way timer.*module-fault.*in a timer.*faulty.mjs:3/s)
     await eventually(() => log('promise')).toMatch(/way promise.*module-fault.*in a promise.*faulty.mjs:4/s)
     await eventually(() => log('text')).toMatch(/ended the node: without a trace.*exit code 1/s)
+    await eventually(() => log('exit')).toMatch(/ended the node: .*exit\(3\).*faulty.mjs:7.*exit code 1/s)
     // The interval goes on throwing after the end of its node.
     lab('fault restart timer')
     await Peer.of('none')

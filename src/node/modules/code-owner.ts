@@ -17,6 +17,8 @@ export interface CodeOwner {
 
 export const codeOwners = new AsyncLocalStorage<CodeOwner | undefined>()
 
-/** For the top level of a file, which belongs to all nodes that load it, and not to the first. */
-export const withoutOwner = <Result>(act: () => Result): Result =>
-  codeOwners.getStore() === undefined ? act() : codeOwners.run(undefined, act)
+/** Owns the top level of a file, which belongs to all nodes that load it, and not to the first. */
+export const TOP_LEVEL: CodeOwner = { identity: null, print: () => false, crash() {} }
+
+export const atTopLevel = <Result>(act: () => Result): Result =>
+  codeOwners.getStore() === undefined ? act() : codeOwners.run(TOP_LEVEL, act)

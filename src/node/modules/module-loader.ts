@@ -24,7 +24,7 @@ import {
   signatures,
 } from '../base/code-source.ts'
 import type { ImportedFile } from '../services/declaration.ts'
-import { withoutOwner } from './code-owner.ts'
+import { atTopLevel } from './code-owner.ts'
 import { type FileVersion, importCurrent, versionAt } from './file-versions.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { editedImports, useVersion } from './old-versions.ts'
@@ -68,7 +68,7 @@ export async function importFile(
   onImport?.()
   hasImported = true
   try {
-    const exported = await withoutOwner(() =>
+    const exported = await atTopLevel(() =>
       run(found => {
         version = found
       }),

@@ -1,6 +1,7 @@
-/** In a process whose nodes share their modules, gives a module's errors, stalls and output to the node that it ran for. */
+/** In a process whose nodes share their modules, gives a module's errors, exits, stalls and output to its node. */
+import { syncBuiltinESMExports } from 'node:module'
 import { onStall, reportStalls } from '../../stack/host/process/own-process.ts'
-import { codeOwners } from '../modules/code-owner.ts'
+import { type CodeOwner, codeOwners, TOP_LEVEL } from '../modules/code-owner.ts'
 import { blameModules, hasLoadedModules } from '../modules/stray-faults.ts'
 
 /** Call it once. @param logToAll - adds a line to the log of every node */
@@ -8,6 +9,7 @@ export function followOwners(logToAll: (line: string) => void): void {
   reportStalls()
   onStall({ runningNode: () => codeOwners.getStore()?.identity?.name, log: logToAll })
   for (const stream of [process.stdout, process.stderr]) printToOwner(stream)
+  confineExits()
 }
 
 /** Lets an uncaught error fall on the node that caused it. @returns false if it cannot come from a user's code */
@@ -20,6 +22,26 @@ export function blameOwner(error: unknown, isRejection: boolean): boolean {
   if (!hasLoadedModules(runtime)) return false
   if (!blameModules(error, isRejection, runtime)) owner.crash(error)
   return true
+}
+
+function runsModules(owner: CodeOwner): boolean {
+  if (owner.identity === null) return owner === TOP_LEVEL
+  const { runtime } = owner.identity
+  return runtime === null || hasLoadedModules(runtime)
+}
+
+/** A module's `process.exit` ends only its node. It throws, because its caller must not go on. */
+function confineExits(): void {
+  const { exit } = process
+  process.exit = code => {
+    const owner = codeOwners.getStore()
+    if (owner === undefined || !runsModules(owner)) return code === undefined ? exit() : exit(code)
+    const error = new Error(`a module called process.exit(${code ?? ''}) in a shared process`)
+    Error.captureStackTrace(error, process.exit)
+    owner.crash(error)
+    throw error
+  }
+  syncBuiltinESMExports()
 }
 
 function printToOwner(stream: NodeJS.WriteStream): void {

@@ -10,6 +10,7 @@ import { loadShim, type Shim, shimHint } from '../../stack/host/shim.ts'
 import { HostMachine } from '../../stack/machine/host.ts'
 import { refuseCapturePipes } from '../../stack/module/capture/capture-file.ts'
 import { tuneCompiler } from '../loop/tune-compiler.ts'
+import { codeOwners } from '../modules/code-owner.ts'
 import { blameOwner, followOwners } from './shared-code.ts'
 import { SharedConfigs } from './shared-config.ts'
 import { type LifeHome, NodeInProcess, type SharedLife, type SharedNodePlan } from './shared-life.ts'
@@ -105,6 +106,6 @@ export class SharedNodes {
     const text = `putnext: an uncaught error ended the shared process, and so all its nodes: ${cause}`
     this.logToAll(text)
     writeSync(process.stderr.fd, `${text}\n`)
-    process.exit(1)
+    return codeOwners.run(undefined, () => process.exit(1))
   }
 }
