@@ -10,6 +10,7 @@ const TUN_LOSSES = /^(rx-full|[rt]x-no-buffers|[rt]x-errors)$/
 const LOSSES: ReadonlyMap<string, RegExp> = new Map([
   ['impair', /^(in|out)-(lost|partitioned|dropped-)/],
   ['wire', /^dropped-/],
+  ['bypass', /^no-buffers$/],
   ['ether', /^waiting-dropped$/],
   ['tun', TUN_LOSSES],
   ['tap', TUN_LOSSES],

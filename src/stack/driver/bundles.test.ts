@@ -3,6 +3,7 @@ import { putU16 } from '../base/bytes.ts'
 import { milliseconds } from '../base/time.ts'
 import { makeTestRuntime, type TestRuntime } from '../checks/testing/runtime.ts'
 import { builtIn } from '../streams/built-in.ts'
+import { Pace } from '../streams/health/pace.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
@@ -32,7 +33,7 @@ async function link(hasBundles: boolean, { slots = Infinity, socketFrames = Infi
   runtimes.push(test)
   const { runtime } = test
   const socket: Mblk[] = []
-  const kernel = { isCut: false, isCaptured: false, frames: 0, dropped: 0 }
+  const kernel = { isCut: false, capturedEnd: -1, frames: 0, dropped: 0 }
   const device: Counters = { 'tx-packets': 0, 'tx-bytes': 0, 'rx-packets': 0, 'rx-bytes': 0 }
   const count = (way: string, mp: Mblk): void => {
     device[`${way}-packets`]!++
@@ -70,7 +71,7 @@ async function link(hasBundles: boolean, { slots = Infinity, socketFrames = Infi
   let processes = 0
   const start = (end: number, knowsBundles = hasBundles): Stream => {
     const own = 7 + processes++
-    const watch = () => ({ isCaptured: () => kernel.isCaptured, close() {} })
+    const watch = () => ({ isCaptured: () => kernel.capturedEnd === end, close() {} })
     const shared = { map, reserve: () => slots-- > 0, own, isAlive: () => true }
     const stream = Stream.open(runtime, driver)
     const options = { folder: '/memory', out: end, in: 1 - end }
@@ -120,7 +121,18 @@ async function link(hasBundles: boolean, { slots = Infinity, socketFrames = Infi
     return loaded()
   }
   const bundled = (): number => stateOf(ends.b).counters['bundled-in']
-  return { test, ends, kernel, device, socket, got, send, receive, burst, restart, bundled }
+  /** Sends the bursts that use the device after a pause, and forgets them. */
+  const warmUp = (): void => {
+    const [length, frames, before] = [got.length, kernel.frames, { ...device }]
+    burst(small(4))
+    test.advance(milliseconds(1))
+    burst(small(4))
+    got.length = length
+    kernel.frames = frames
+    Object.assign(device, before)
+  }
+  warmUp()
+  return { test, ends, kernel, device, socket, got, send, receive, burst, restart, bundled, warmUp }
 }
 type Link = Awaited<ReturnType<typeof link>>
 
@@ -166,21 +178,54 @@ describe('driver/bundles', () => {
 
   it('sends none while the link is captured', async () => {
     const { kernel } = await compare(({ burst, kernel, test }) => {
-      kernel.isCaptured = true
-      test.advance(milliseconds(500))
+      kernel.capturedEnd = 1
+      for (let i = 0; i < 13; i++, test.advance(milliseconds(40))) burst(small(4))
+      kernel.frames = 0
       burst(small(20))
     })
     expect(kernel.frames).toBe(20)
   })
 
+  it.each([0, 1])(
+    'hides no frame from a capture that has just begun at end %d of a quiet link',
+    async end => {
+      const { bundled, kernel } = await compare(({ burst, kernel, test }) => {
+        test.advance(milliseconds(60))
+        kernel.capturedEnd = end
+        for (let i = 0; i < 10; i++, test.advance(milliseconds(1))) burst(small(20))
+      })
+      // Only a probe can tell the receiver to look.
+      expect([bundled(), kernel.frames]).toEqual([0, 200 + end])
+    },
+  )
+
+  it("passes frames up with their note's wait in the kernel, which the verdict counts as lateness", async () => {
+    const { send, receive, socket, ends, test, bundled } = await link(true)
+    const pace = new Pace(() => 0)
+    test.runtime.pace = pace
+    const waits: number[] = []
+    const put: typeof putnext = (q, mp) => {
+      waits.push(pace.inputWaitUs)
+      putnext(q, mp)
+    }
+    const sides = { read: { put }, write: { put: putnext } }
+    ends.b.push(builtIn({ name: 'above', hiwat: 1, lowat: 0, open: () => null, close() {}, ...sides }))
+    send([...small(10), 1_000, 9_000])
+    pace.inputWaitUs = 30_000
+    for (const mp of socket.splice(0)) putnext(ends.b.bottom, mp)
+    pace.inputWaitUs = 0
+    receive()
+    expect([waits, pace.inputWaitUs, bundled()]).toEqual([Array(12).fill(30_000), 0, 9])
+  })
+
   it('loses nothing to a receiver that stalls for seconds, and bundles again afterwards', async () => {
-    const { burst, bundled } = await compare(({ send, receive, burst, test }) => {
+    const { burst, bundled } = await compare(({ send, receive, warmUp, test }) => {
       for (let i = 0; i < 8; i++) {
         send(small(100))
-        test.advance(milliseconds(1_000))
+        test.advance(milliseconds(i < 4 ? 10 : 1_000))
       }
       receive()
-      burst(small(20), 2)
+      warmUp()
     })
     const before = bundled()
     burst(small(20))
@@ -201,28 +246,30 @@ describe('driver/bundles', () => {
       kernel.isCut = true
       burst(small(100), 8)
       kernel.isCut = false
-      test.advance(milliseconds(100))
-      burst(small(20), 3)
+      for (let i = 0; i < 5; i++, test.advance(milliseconds(40))) burst(small(12))
     }
     expect(links[1]!.got).toEqual(links[0]!.got)
     expect(links[1]!.device['tx-packets']).toBe(860)
-    expect(links[1]!.bundled()).toBeGreaterThanOrEqual(19)
+    expect(links[1]!.bundled()).toBe(11)
   })
 
   it.each(['a', 'b'] as const)('goes on after %s has restarted with a bundle under way', async end => {
-    const { kernel } = await compare(async ({ send, receive, burst, restart }) => {
+    const { kernel } = await compare(async ({ send, receive, burst, restart, warmUp }) => {
       send(small(20))
       const started = restart(end)
       receive()
       await started
+      receive()
+      warmUp()
       burst(small(20))
     })
     expect(kernel.frames).toBe(4)
   })
 
   it.each([
-    ['a record that is too long', 1, ({ bytes, ring }) => putU16(bytes, slotAt(ring), 700)],
-    ['an empty record', 2, ({ bytes, ring }) => putU16(bytes, slotAt(ring) + 12 + SMALL, 0)],
+    // The first record follows the byte that the probe has skipped.
+    ['a record that is too long', 1, ({ bytes, ring }) => putU16(bytes, slotAt(ring) + 1, 700)],
+    ['an empty record', 2, ({ bytes, ring }) => putU16(bytes, slotAt(ring) + 13 + SMALL, 0)],
     ['an end that was never written', 1, (_, note) => note.dblk.bytes[note.wptr - 3]!++],
     ['an end inside a record', 9, (_, note) => note.dblk.bytes[note.wptr - 4]!--],
   ] as [string, number, (memory: Bypass['incoming'], note: Mblk) => unknown][])(

@@ -60,6 +60,10 @@ const KERNEL_BYTES = 768
 const BACKLOG_BYTES = 320 * 1024
 /** Time in microseconds after which a receiver that has not read the last note is sent another. */
 const PROBE_US = 100_000
+/** A pause between bursts, in microseconds, in which somebody may have started a capture. */
+const QUIET_US = 50_000
+/** Time in microseconds for which bursts use the device after a pause, so that a lone one pays for no check. */
+const WARM_UP_US = 1_000
 
 /** Whether a frame is small, plain unicast IP, which a link and its drivers pass on unchanged. */
 function isSmall(mp: Mblk): boolean {
@@ -127,6 +131,12 @@ class Backlog {
     return this.bytes < BACKLOG_BYTES
   }
 
+  /** Assumes a full socket until a new probe has been read. */
+  doubt(): void {
+    this.isAwaiting = false
+    this.bytes = BACKLOG_BYTES
+  }
+
   wantsProbe(now: number): boolean {
     return !this.isAwaiting || now - this.notedAt >= PROBE_US
   }
@@ -158,6 +168,10 @@ export class Bundles implements Bundler {
   /** The driver's counters. They count a bundle's frames instead of its note, since the verdict judges load by them. */
   private readonly device: DeviceCounters
   private ringAt = 0
+  /** Times of the last burst, of the check for captures that a pause calls for, and of the last note taken. */
+  private burstAt = Number.NEGATIVE_INFINITY
+  private checkAt = Number.POSITIVE_INFINITY
+  private takenAt = Number.NEGATIVE_INFINITY
 
   constructor(up: Queue<Bypass>) {
     this.up = up
@@ -199,9 +213,11 @@ export class Bundles implements Bundler {
     const q = this.up.other
     const { counters, outgoing } = q.state
     const { words } = outgoing
-    const now = q.stream.runtime.recent[0]!
-    if (!beginsBundle(first, q.first) || !this.isUsable(now)) return false
+    if (!beginsBundle(first, q.first) || !this.isWarm()) return false
+    // Read the position first: the receiver reports a capture before it confirms a probe.
     const read = Atomics.load(words, READ)
+    if (!this.isUsable()) return false
+    const now = q.stream.runtime.recent[0]!
     const written = words[WRITTEN]!
     const fits = backlog.isShort(read) && hasRoom(written, read)
     const note = fits || backlog.wantsProbe(now) ? noteFor(q, first) : null
@@ -226,12 +242,29 @@ export class Bundles implements Bundler {
     return fits
   }
 
+  /**
+   * Notes a burst. After a pause, both ends look for a capture before the next bundle: this one here, the other one when
+   * it reads the probe. So tcpdump misses none of the traffic that begins after its start.
+   */
+  private isWarm(): boolean {
+    const now = this.up.stream.runtime.recent[0]!
+    if (now - this.burstAt > QUIET_US) this.checkAt = now + WARM_UP_US
+    this.burstAt = now
+    if (this.checkAt === Number.POSITIVE_INFINITY) return true
+    if (now < this.checkAt) return false
+    this.checkAt = Number.POSITIVE_INFINITY
+    this.up.state.checkCapture(this.up)
+    this.backlog.doubt()
+    return true
+  }
+
   /** Whether the receiver takes bundles, this end may send them, and the ring has memory. */
-  private isUsable(now: number): boolean {
-    const { outgoing } = this.up.state
+  private isUsable(): boolean {
+    const { incoming, outgoing } = this.up.state
     const reader = outgoing.words[READER]
     if (reader === 0 || reader !== outgoing.words[FORMAT_1_READER]) return false
-    if (!this.isPlain) return false
+    if (!this.isPlain || incoming.isCaptured || outgoing.isCaptured) return false
+    const now = this.up.stream.runtime.recent[0]!
     if (outgoing.ring < 0 && now >= this.ringAt) this.makeRing(now)
     return outgoing.ring >= 0
   }
@@ -262,7 +295,11 @@ export class Bundles implements Bundler {
   }
 
   take(note: Mblk): boolean {
-    if (framesOf(note) < 0) return false
+    const count = framesOf(note)
+    if (count < 0) return false
+    const now = this.up.stream.runtime.recent[0]!
+    if (count === 0 && now - this.takenAt > QUIET_US / 2) this.up.state.checkCapture(this.up)
+    this.takenAt = now
     if (!this.isPlain) this.announce()
     const { counters, incoming } = this.up.state
     const { ring, words } = incoming

@@ -166,6 +166,8 @@ export class Bypass {
   readonly checkTimer: Timer
   /** Frames passed up in this run, as `readCost` counts them. */
   passed = 0
+  /** Time for which the last queued message had waited in the kernel, in µs. */
+  waitUs = 0
   bundler: Bundler | null = null
   /** Notes wait until the code for bundles is there: an earlier run of this node may have been sent one. */
   isLoading = false
@@ -209,7 +211,7 @@ export class Bypass {
   }
 
   /** Checks whether this end's device is being captured, and stores the result in shared memory for the other end. */
-  private checkCapture(q: Queue<Bypass>): void {
+  checkCapture(q: Queue<Bypass>): void {
     const { clock, timers } = q.stream.runtime
     this.incoming.isCaptured = this.watch?.isCaptured() ?? false
     this.bundler?.announce()
@@ -417,15 +419,24 @@ function readPut(q: Queue<Bypass>, mp: Mblk): void {
     if (mp.type === M_FLUSH) flushAsAsked(q, mp)
     return putnext(q, mp)
   }
-  if (q.first !== null || isNote(mp) || !canputnext(q)) return putq(q, mp)
-  putnext(q, mp)
+  if (q.first === null && !isNote(mp) && canputnext(q)) return putnext(q, mp)
+  q.state.waitUs = q.stream.runtime.pace?.inputWaitUs ?? 0
+  putq(q, mp)
+}
+
+/** Frames have waited as long as their note, which makes them late on an impaired link. */
+function readService(q: Queue<Bypass>): void {
+  const { pace } = q.stream.runtime
+  if (pace !== null) pace.inputWaitUs = q.state.waitUs
+  passWaiting(q)
+  if (pace !== null) pace.inputWaitUs = 0
 }
 
 /**
  * Reads the frames of only a few notes at a time. The resulting output is sent before more are read, so that all nodes
  * on the path work in parallel. A node that lags thus sends fewer acknowledgements, and fewer notes to the next node.
  */
-function readService(q: Queue<Bypass>): void {
+function passWaiting(q: Queue<Bypass>): void {
   if (holdsRead(q)) return
   const { state } = q
   let notes = 0
