@@ -10,8 +10,9 @@ import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom } from '../streams/mblk/pullup.ts'
 import type { DriverInfo } from '../streams/module.ts'
 import { putnext } from '../streams/putnext.ts'
-import { getq, putq } from '../streams/queue.ts'
+import { getq, putq, type Queue } from '../streams/queue.ts'
 import { Stream } from '../streams/stream.ts'
+import { Bundles } from './bundles.ts'
 import { addBundles, type Bypass, bypassModule } from './bypass.ts'
 import { slotAt } from './slots.ts'
 import { VIRTIO_HEADER_SIZE } from './virtio.ts'
@@ -23,7 +24,6 @@ afterEach(() => {
 })
 
 type Counters = Record<string, number>
-const loadBundles = () => import('./bundles.ts')
 const SMALL = 106
 const small = (count: number): number[] => Array(count).fill(SMALL)
 
@@ -33,7 +33,18 @@ async function link(hasBundles: boolean, { slots = Infinity, socketFrames = Infi
   runtimes.push(test)
   const { runtime } = test
   const socket: Mblk[] = []
-  const kernel = { isCut: false, capturedEnd: -1, frames: 0, dropped: 0 }
+  const kernel = { isCut: false, capturedEnd: -1, frames: 0, dropped: 0, qdisc: 'noqueue', asked: 0 }
+  const readQdisc = (): string => {
+    kernel.asked++
+    if (kernel.qdisc === 'unreadable') throw new Error('too many open files')
+    return kernel.qdisc
+  }
+  class OnThisKernel extends Bundles {
+    constructor(up: Queue<Bypass>) {
+      super(up, readQdisc)
+    }
+  }
+  const loadBundles = async () => ({ Bundles: OnThisKernel })
   const device: Counters = { 'tx-packets': 0, 'tx-bytes': 0, 'rx-packets': 0, 'rx-bytes': 0 }
   const count = (way: string, mp: Mblk): void => {
     device[`${way}-packets`]!++
@@ -198,6 +209,37 @@ describe('driver/bundles', () => {
       expect([bundled(), kernel.frames]).toEqual([0, 200 + end])
     },
   )
+
+  it.each([
+    ['netem', true],
+    ['unreadable', true],
+    ['noqueue', false],
+    ['blackhole', false],
+  ])('after a pause, the qdisc %s gets each small and large frame: %s', async (qdisc, getsEach) => {
+    const { burst, bundled, kernel, test, ends, got } = await link(true)
+    test.advance(milliseconds(60))
+    kernel.qdisc = qdisc
+    for (let i = 0; i < 10; i++, test.advance(milliseconds(1))) burst([...small(20), 9_000, 9_000])
+    const { counters } = stateOf(ends.a)
+    expect(got).toHaveLength(220)
+    expect([kernel.frames === 220, bundled() === 0]).toEqual([getsEach, getsEach])
+    expect([counters['frames-captured'], counters['frames-out']]).toEqual(getsEach ? [20, 0] : [0, 20])
+  })
+
+  it('follows the qdisc twice a second while in use, and asks nothing for an idle link or lone frames', async () => {
+    const { burst, kernel, test } = await link(true)
+    const framesOfLastBurst = (qdisc: string): number => {
+      kernel.qdisc = qdisc
+      for (let i = 0; i < 15; i++, test.advance(milliseconds(40))) burst(small(4))
+      kernel.frames = 0
+      burst(small(20))
+      return kernel.frames
+    }
+    kernel.asked = 0
+    expect([framesOfLastBurst('tbf'), framesOfLastBurst('noqueue')]).toEqual([20, 2])
+    for (let i = 0; i < 5; i++, test.advance(milliseconds(1_000))) burst([SMALL, 1_500])
+    expect(kernel.asked).toBe(2)
+  })
 
   it("passes frames up with their note's wait in the kernel, which the verdict counts as lateness", async () => {
     const { send, receive, socket, ends, test, bundled } = await link(true)

@@ -28,6 +28,7 @@ import {
   toDevice,
 } from './bypass.ts'
 import { hasNestedOffload } from './nested-offload.ts'
+import { QdiscWatch, QUIET_US, type ReadQdisc } from './qdisc-watch.ts'
 import { BUNDLE_WORDS, READER, SLOTS, slotAt } from './slots.ts'
 import { Tun } from './tun.ts'
 import { readVirtioHeader, VIRTIO_HEADER_SIZE, writeVirtioHeader } from './virtio.ts'
@@ -60,8 +61,6 @@ const KERNEL_BYTES = 768
 const BACKLOG_BYTES = 320 * 1024
 /** Time in microseconds after which a receiver that has not read the last note is sent another. */
 const PROBE_US = 100_000
-/** A pause between bursts, in microseconds, in which somebody may have started a capture. */
-const QUIET_US = 50_000
 /** Time in microseconds for which bursts use the device after a pause, so that a lone one pays for no check. */
 const WARM_UP_US = 1_000
 
@@ -163,6 +162,7 @@ type DeviceCounters = Record<`${'rx' | 'tx'}-${'packets' | 'bytes'}`, number>
 
 export class Bundles implements Bundler {
   readonly isSmall = isSmall
+  readonly qdisc: QdiscWatch
   private readonly up: Queue<Bypass>
   private readonly backlog = new Backlog()
   /** The driver's counters. They count a bundle's frames instead of its note, since the verdict judges load by them. */
@@ -173,8 +173,9 @@ export class Bundles implements Bundler {
   private checkAt = Number.POSITIVE_INFINITY
   private takenAt = Number.NEGATIVE_INFINITY
 
-  constructor(up: Queue<Bypass>) {
+  constructor(up: Queue<Bypass>, readQdisc?: ReadQdisc) {
     this.up = up
+    this.qdisc = new QdiscWatch(up.stream, readQdisc)
     const { info, state } = up.stream.bottom
     const counters = info.counters?.(state) ?? {}
     const uncounted = { 'rx-packets': 0, 'rx-bytes': 0, 'tx-packets': 0, 'tx-bytes': 0 }
@@ -263,7 +264,7 @@ export class Bundles implements Bundler {
     const { incoming, outgoing } = this.up.state
     const reader = outgoing.words[READER]
     if (reader === 0 || reader !== outgoing.words[FORMAT_1_READER]) return false
-    if (!this.isPlain || incoming.isCaptured || outgoing.isCaptured) return false
+    if (!this.isPlain || incoming.isCaptured || outgoing.isCaptured || this.qdisc.isShaped()) return false
     const now = this.up.stream.runtime.recent[0]!
     if (outgoing.ring < 0 && now >= this.ringAt) this.makeRing(now)
     return outgoing.ring >= 0

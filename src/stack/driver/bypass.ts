@@ -6,7 +6,7 @@
  * because routers and switches on the path pass the same memory on.
  * Small frames that wait together share a note too: see bundles.ts.
  * While a tool such as tcpdump captures either end of the link, all frames go through the device. So do the frames
- * for which the file system has no memory left.
+ * of a sender whose device has a qdisc, and those for which the file system has no memory left.
  */
 
 import { i32le, putI32le } from '../base/bytes.ts'
@@ -124,6 +124,8 @@ class Memories {
 
 /** Sends and receives the bundles of one link. */
 export interface Bundler {
+  /** Tells whether a qdisc on the device must get the frames themselves, small or large. */
+  readonly qdisc: { isShaped(): boolean }
   /** Whether a frame may travel in a bundle. */
   isSmall(mp: Mblk): boolean
   /** Sends a frame with those that wait behind it. @returns false if it must go through the device */
@@ -293,9 +295,9 @@ function writeService(q: Queue<Bypass>): void {
       putbq(q, mp)
       break
     }
-    if (isCaptured) {
-      if (isLarge(mp)) counters['frames-captured']++
-    } else if (isLarge(mp) && outgoing.isRead) {
+    const large = isLarge(mp)
+    if (large && (isCaptured || q.state.bundler?.qdisc.isShaped())) counters['frames-captured']++
+    else if (large && outgoing.isRead) {
       note ??= noteFor(q, mp)
       if (note !== null && postNote(q, note, mp)) {
         if (note.wptr - note.rptr < NOTE_BYTES_MAX) continue
