@@ -35,6 +35,18 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
     expect(found.copiedBytes).toBeLessThan(1.05 * sum + 3_000_000)
   })
 
+  it("neither counts its own start nor loads fetch, and gives a worker's data a line", async () => {
+    const idle = await profile(['--', NODE, 'main.cjs'], {
+      'main.cjs': `if (process.moduleLoadList.some(name => name.includes('undici'))) process.exitCode = 1`,
+    })
+    expect(idle.copiedBytes).toBeLessThan(1_000_000)
+    const found = await profile(['--', NODE, 'main.cjs'], {
+      'main.cjs': `new (require('worker_threads').Worker)('./thread.cjs', { workerData: Buffer.alloc(1e7) })`,
+      'thread.cjs': '',
+    })
+    expect(ownLines(found)['main.cjs:1']! / 1e7).toBeCloseTo(1, 1)
+  })
+
   it("prints the guide's report for an upload on the kernel's sockets", async () => {
     const files = { 'upload.mjs': readFileSync(join(ROOT, 'docs/examples/programs/upload.mjs'), 'utf8') }
     const { code, stderr } = await startCopies(['--limit', '3.1', '--', NODE, 'upload.mjs'], files).ended

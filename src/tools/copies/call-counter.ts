@@ -108,7 +108,7 @@ export class CallCounter {
   }
 
   /** Leaves out the copies of the counting itself. */
-  private uncounted<Result>(action: () => Result): Result {
+  uncounted<Result>(action: () => Result): Result {
     if (this.isInCall) return action()
     this.isInCall = true
     this.native.divert()

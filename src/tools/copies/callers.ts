@@ -17,10 +17,11 @@ const ADDS_LISTENER = /\b(_addListener|addEventListener) \(node:/
 /** Number of values of one message that are looked at. */
 const VALUES_MAX = 4_096
 
-/** Runs `action` when the program first uses a global that Node loads only then. */
+/** Runs `action` when the program first uses a global that Node loads only then, if a getter does that. */
 function onFirstUse(name: string, action: () => void): void {
-  const lazy = Object.getOwnPropertyDescriptor(globalThis, name)
-  if (lazy?.get === undefined) return
+  // Later versions of Node have no getter, and load the global as soon as its descriptor is read.
+  if (Reflect.get(Object.prototype, '__lookupGetter__').call(globalThis, name) === undefined) return
+  const lazy = Object.getOwnPropertyDescriptor(globalThis, name)!
   Object.defineProperty(globalThis, name, {
     ...lazy,
     get() {

@@ -49,6 +49,13 @@ const ofParts: CopySize = (result, _, [parts]) =>
 const ofCopy: CopySize = (bytes, self, [target, to = 0, from = 0]) =>
   target === self && to === from ? 0 : bytes
 
+/** Node starts a worker with a message of its own, which is the program's copy only if it carries the program's data. */
+const ofMessage: CopySize = (_result, _self, [message]) => {
+  if (!Object.hasOwn(Object(message), 'cwdCounter')) return null
+  const { workerData, environmentData, doEval } = message
+  return workerData !== undefined || environmentData?.size > 0 || doEval ? null : 0
+}
+
 /** Node encodes text in native code: with memcpy, with SIMD or in a loop, depending on its version and on the text. */
 export const ofTextAt =
   (index: number, encodingIndex = -1): CopySize =>
@@ -82,7 +89,7 @@ export function copyingCalls(): Owner[] {
     [globalThis, '', { structuredClone: asSeen }],
     [JSON, 'JSON.', { stringify: text => text?.length ?? 0, parse: asSeen }],
     [v8, 'v8.', { serialize: asSeen, deserialize: asSeen }],
-    [threads.MessagePort.prototype, '', { postMessage: asSeen }],
+    [threads.MessagePort.prototype, '', { postMessage: ofMessage }],
     [threads, '', { receiveMessageOnPort: asSeen }],
     [crypto.Hash.prototype, 'text for hash.', { update, _transform: update }],
     [crypto.Hmac.prototype, 'text for hmac.', { update, _transform: update }],

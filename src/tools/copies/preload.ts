@@ -47,17 +47,7 @@ function checkThatCopiesAreSeen(library: CountingLibrary, bytes: number): void {
   if (library.resume() < bytes) throw new Error("it does not call the C library's memmove")
 }
 
-function startCounting(): void {
-  const library = openPreloaded()
-  if (!('takeBack' in library)) throw new Error(`${LIBRARY} is out of date; scripts/build-shim compiles it`)
-  const shortestBytes = library.start()
-  if (shortestBytes === 0) {
-    writeSync(2, `putnext: process ${process.pid} is not counted: it cannot open the table of counts\n`)
-    return
-  }
-  checkThatCopiesAreSeen(library, Math.max(shortestBytes, 4_096))
-  library.divert()
-  const counter = new CallCounter(library, shortestBytes)
+function installHooks(counter: CallCounter, library: CountingLibrary, shortestBytes: number): void {
   for (const [owner, label, methods] of copyingCalls()) counter.wrap(owner, label, methods)
   countInAddon(counter)
   countWrittenText(counter, shortestBytes)
@@ -72,8 +62,21 @@ function startCounting(): void {
   syncBuiltinESMExports()
   Object.defineProperty(globalThis, WATCH_PAYLOAD, { value: watchPayload(library), configurable: true })
   sharedValue('payloadWatcher', () => new PayloadHooks(library))
+}
+
+function startCounting(): void {
+  const library = openPreloaded()
+  if (!('takeBack' in library)) throw new Error(`${LIBRARY} is out of date; scripts/build-shim compiles it`)
+  const shortestBytes = library.start()
+  if (shortestBytes === 0) {
+    writeSync(2, `putnext: process ${process.pid} is not counted: it cannot open the table of counts\n`)
+    return
+  }
+  checkThatCopiesAreSeen(library, Math.max(shortestBytes, 4_096))
+  library.divert()
+  const counter = new CallCounter(library, shortestBytes)
+  counter.uncounted(() => installHooks(counter, library, shortestBytes))
   if (isMainThread) library.add(library.rowOf('process'), 0)
-  library.resume()
 }
 
 /** Ends the process, so that the user does not wait for a result that would be too low. */
