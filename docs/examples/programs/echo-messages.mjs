@@ -18,7 +18,7 @@ const server = createServer(node, { allowHalfOpen: true }, socket => {
     if (socket.readableEnded) socket.end()
   }
   socket.takeMessages(echo).on('drain', echo).on('end', echo)
-  socket.on('error', error => console.error(`a client failed: ${error.code}`))
+  socket.on('error', error => console.error(`a client failed: ${error.message}`))
   socket.on('close', () => {
     if (held !== null) freemsg(held)
     held = null
