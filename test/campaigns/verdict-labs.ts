@@ -71,9 +71,11 @@ export function drawLab(seed: number): DrawnLab {
   ]
   // Only the first workload waits for ARP. Each has the network for itself, so that its figures are its own.
   const start = random.below(workloads.length)
+  // The broadcasts with which nodes start would meet the flows in a switch's queue, and the verdict would say so.
+  const firstSecond = shape === 'switch' ? 1 : 0
   const events = [0, 1, 2].map(at => {
     const options = workloads[(start + at * pick(1, 1, 2)) % workloads.length]!()
-    return `at ${at * 3}s: flows ${senders.join()} ${receivers.join()} ${options} name=w${at}`
+    return `at ${firstSecond + at * 3}s: flows ${senders.join()} ${receivers.join()} ${options} name=w${at}`
   })
   const [links, way] = [stages.flat(), stages.map(([link]) => link!)]
   return { seed, shape, family: pick(4, 6), hosts: [...senders, ...receivers], hubs, links, way, events }

@@ -85,8 +85,8 @@ describe.skipIf(reason !== '')(titled('a module with wrong unfinished checksums'
       expect(
         putnext('lab', 'exec', `pnverify/${host}`, '--', 'bash', '-c', ': </dev/tcp/10.77.2.2/5201'),
       ).toMatchObject({ code: 0 })
-      const [json, warning] = putnext('lab', 'status', 'pnverify', '--json').text.split('\n')
-      expect(warning).toContain('made wrong by the module')
+      const [json, ...warnings] = putnext('lab', 'status', 'pnverify', '--json').text.split('\n')
+      expect(warnings.join('\n')).toContain('made wrong by the module')
       const [status]: LabStatus[] = JSON.parse(json!).result.labs
       return status!.wrongPackets!.map(({ node, module }) => `${node} ${module}`)
     }
