@@ -28,10 +28,10 @@ describe('lab/flows: what limited a flow', () => {
     expect(verdict.deviations).toEqual([])
   })
 
-  it('misses no reset for the segments that follow the end of a flow', async () => {
+  it('reports the resets that a low rate withholds at the end of a flow', async () => {
     const nodes = 'a: {tcp: {resetsPerSecond: 5}}, b: {tcp: {resetsPerSecond: 5}}'
     const ended = await play('rate: 10mbit, delay: 40ms', ['at 0s: flows a b for=1s'], nodes)
-    expect(ended.verdict.deviations).toEqual([])
+    expect(ended.verdict.deviations).toMatchObject(Array(2).fill({ kind: 'cap', unit: 'reset' }))
   })
 
   it.each([

@@ -102,7 +102,7 @@ export const TCP_SETTINGS: Readonly<TcpSettings> = {
   connectionsMax: 262_144,
   zeroWindowPerSource: 256,
   challengeAcksPerSecond: 10,
-  resetsPerSecond: 10_000,
+  resetsPerSecond: 1_000_000,
   reassemblySegments: 8_192,
   initialWindowSegments: 10,
   mssMin: 48,

@@ -59,12 +59,6 @@ export const TCP_SHORTAGES = declareCounters({
     'use a smaller window, or let the path reorder less',
     'D-SACK',
   ),
-  'reset-withheld': limit(
-    'cap',
-    'not sent, because too many were due in one second',
-    'raise "tcp: {resetsPerSecond}"',
-    'reset',
-  ),
   'growth-no-memory': limit(
     'cap',
     'to enlarge a buffer refused, as memory was short',
@@ -154,7 +148,12 @@ export const TCP_COUNTERS = declareCounters({
   'pure-acks-out': TALLY,
   'acks-delayed': TALLY,
   'resets-out': TALLY,
-  'resets-limited': SPLIT,
+  'resets-limited': limit(
+    'cap',
+    'not sent, because too many were due in one second',
+    'raise "tcp: {resetsPerSecond}"',
+    'reset',
+  ),
   'retransmitted-segments': TALLY,
   'retransmitted-bytes': TALLY,
   'fast-retransmits': TALLY,

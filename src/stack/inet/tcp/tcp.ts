@@ -28,7 +28,6 @@ import { OutgoingSyn } from './options.ts'
 import { IntakePool } from './receive/intake-pool.ts'
 import { Segment } from './segment.ts'
 import type { Flight, FlightController } from './send/flight.ts'
-import { AbortedConnections } from './tables/aborted.ts'
 import { ConnectionTable, ListenerTable } from './tables/demux.ts'
 import { TimerWheel } from './tables/timer-wheel.ts'
 import { F_DIRTY, type Tcb } from './tcb.ts'
@@ -109,7 +108,6 @@ export class Tcp {
   /** Resets still allowed for stray segments in the second that began at `resetsAt` (`settings.resetsPerSecond`). */
   resetsLeft = 0
   resetsAt = 0
-  readonly aborted = new AbortedConnections()
   /** Bytes of blocks queued on connections, counted against `settings.memoryBytes`. */
   memoryUsed = 0
   /**

@@ -125,9 +125,6 @@ export function emitReset(tcp: Tcp, seg: Segment, settings: ConnectionSettings):
   if ((seg.control & RST) !== 0) return
   if (!mayReset(tcp)) {
     tcp.counters['resets-limited']++
-    const peer = seg.words[seg.at + REMOTE + 3]!
-    // Segments keep coming for a round trip after an abort, whose own reset has told their sender.
-    if ((seg.control & SYN) !== 0 || !tcp.aborted.has(peer, seg.ports)) tcp.shortages['reset-withheld']++
     return
   }
   tcp.counters['resets-out']++

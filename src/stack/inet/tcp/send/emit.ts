@@ -195,7 +195,6 @@ export function emitAck(tcp: Tcp, tcb: Tcb): boolean {
  */
 export function emitTcbReset(tcp: Tcp, tcb: Tcb): void {
   tcp.counters['resets-out']++
-  tcp.aborted.add(tcb.remote3, tcb.ports)
   emitSegment(tcp, tcb, bareSeq(tcb), RST | ACK, null, 0)
 }
 
