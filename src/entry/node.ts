@@ -59,7 +59,6 @@ export {
   Node,
   type NodeOptions,
   type NodeStatus,
-  VERSION,
 } from '../node/node.ts'
 export type { InstanceView, QueueView, StreamView } from '../node/plumbing/plumbing.ts'
 export type { RunningService, ServiceContext } from '../node/services/declaration.ts'
@@ -95,4 +94,5 @@ export { SOCKET_PATH_BYTES_MAX } from '../stack/host/socket-file.ts'
 
 // @deprecated A part of a node. Use `node.plumbing()`.
 
+export { VERSION } from '../node/base/version.ts'
 export { describeStreams } from '../node/plumbing/plumbing.ts'

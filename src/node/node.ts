@@ -3,14 +3,12 @@
  * several nodes; `putnext node run` runs one node with a control port.
  */
 
-import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../stack/base/errors.ts'
 import { Prng } from '../stack/base/prng.ts'
 import { counted } from '../stack/base/text/counted.ts'
 import type { Instant } from '../stack/base/time.ts'
 import type { Verdict } from '../stack/base/verdict.ts'
-import { IS_BUNDLED, PACKAGE_ROOT } from '../stack/host/package-path.ts'
 import { makeSharedMemory, type SharedMemory } from '../stack/host/shared-memory.ts'
 import { loadShim } from '../stack/host/shim.ts'
 import type { IpcPort, IpcPortOptions } from '../stack/ipc/node/port.ts'
@@ -26,6 +24,7 @@ import { protocolNames } from '../stack/transport/custom.ts'
 import { EventLog } from './base/event-log.ts'
 import type { FailedModule, FailureChoice } from './base/failed-module.ts'
 import { type ModuleState, runningProtocol, runningStates } from './base/find-running.ts'
+import { VERSION } from './base/version.ts'
 import { checkedConfig } from './config/checked.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './config/config.ts'
 import { startFilter } from './config/filter.ts'
@@ -71,11 +70,6 @@ import type { Processors } from './tasks/tasks.ts'
 
 export type { LinkStatus } from './links/link-status.ts'
 export type { CloseReport, NodeOptions, NodeStatus }
-
-/** The version of this package. */
-export const VERSION: string = IS_BUNDLED
-  ? '%PACKAGE_VERSION%' // The build replaces this mark.
-  : JSON.parse(readFileSync(`${PACKAGE_ROOT}package.json`, 'utf8')).version
 
 /** A function that is called with each newly created node. */
 export type CreationListener = (node: Node) => void

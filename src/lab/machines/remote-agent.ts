@@ -1,7 +1,7 @@
 /** An agent as the launcher sees it. */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { VERSION } from '../../node/node.ts'
+import { VERSION } from '../../node/base/version.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { receivedStackError, sentError } from '../../stack/base/sent-error.ts'
 import { compiledFile } from '../base/compiled-file.ts'

@@ -21,7 +21,7 @@ function descriptorOf(socket: object): number {
 }
 
 export class PayloadHooks implements PayloadWatcher {
-  private readonly library: CountingLibrary
+  private readonly counting: CountingLibrary
   private readonly rows = new Map<string, number>()
   private readonly carriers = new WeakSet<object>()
   /** Each check lives as long as its stack. */
@@ -29,8 +29,8 @@ export class PayloadHooks implements PayloadWatcher {
   private readonly checks = new Set<WeakRef<() => boolean>>()
   private hasWrapped = false
 
-  constructor(library: CountingLibrary) {
-    this.library = library
+  constructor(counting: CountingLibrary) {
+    this.counting = counting
   }
 
   socket({ isHosted, options, state }: WatchedSocket, totals: PayloadCounts): PayloadCounts {
@@ -51,8 +51,8 @@ export class PayloadHooks implements PayloadWatcher {
       const name = `bytes-${direction}` as const
       const set = (next: number): void => {
         if (hop === undefined) hop = findHop()
-        this.library.add(row, next - totals[name])
-        if (hop !== null) this.library.add(hop, next - totals[name])
+        this.counting.add(row, next - totals[name])
+        if (hop !== null) this.counting.add(hop, next - totals[name])
         totals[name] = next
       }
       return { get: () => totals[name], set }
@@ -72,11 +72,11 @@ export class PayloadHooks implements PayloadWatcher {
 
   carrier(socket: object | number): void {
     const fd = typeof socket === 'number' ? socket : descriptorOf(socket)
-    if (fd >= 0) this.library.rowOf(`carrier\n${fstatSync(fd).ino}`)
+    if (fd >= 0) this.counting.rowOf(`carrier\n${fstatSync(fd).ino}`)
   }
 
   private rowOf(key: string): number {
-    if (!this.rows.has(key)) this.rows.set(key, this.library.rowOf(key))
+    if (!this.rows.has(key)) this.rows.set(key, this.counting.rowOf(key))
     return this.rows.get(key)!
   }
 

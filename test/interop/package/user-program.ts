@@ -1,7 +1,7 @@
 /** The results that user-program.mjs prints for its jobs. */
 import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
-import { VERSION } from '../../../src/node/node.ts'
+import { VERSION } from '../../../src/node/base/version.ts'
 
 export const USER_PROGRAM = fileURLToPath(new URL('user-program.mjs', import.meta.url))
 

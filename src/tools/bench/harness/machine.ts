@@ -1,7 +1,7 @@
 /** The machine that a measurement was taken on: figures mean nothing without it. */
 import { readFileSync } from 'node:fs'
 import { cpus, release } from 'node:os'
-import { VERSION } from '../../../node/node.ts'
+import { VERSION } from '../../../node/base/version.ts'
 import { cpuQuota, grantedCpus, grantedMemoryBytes } from '../../../stack/host/process/granted.ts'
 import type { BenchFigure } from './figures.ts'
 import { gapText, starvedGaps } from './gaps.ts'

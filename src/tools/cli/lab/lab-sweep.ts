@@ -11,7 +11,7 @@ import { accessFor, isInside, runInNewUserNamespace } from '../../../lab/netns/p
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import { parseSeeds } from '../../../lab/sim/seeds.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
-import { VERSION } from '../../../node/node.ts'
+import { VERSION } from '../../../node/base/version.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { grantedCpus } from '../../../stack/host/process/granted.ts'
