@@ -11,6 +11,7 @@ export { EventLog, type NodeEvent } from '../node/base/event-log.ts'
 export type { FailedModule, FailureChoice } from '../node/base/failed-module.ts'
 export { programPortPath } from '../node/base/find-node.ts'
 export { controlSocketPath, stateDirectory } from '../node/base/state-dir.ts'
+export { VERSION } from '../node/base/version.ts'
 export {
   checkNodeConfig,
   type DeviceLinkConfig,
@@ -94,5 +95,4 @@ export { SOCKET_PATH_BYTES_MAX } from '../stack/host/socket-file.ts'
 
 // @deprecated A part of a node. Use `node.plumbing()`.
 
-export { VERSION } from '../node/base/version.ts'
 export { describeStreams } from '../node/plumbing/plumbing.ts'
