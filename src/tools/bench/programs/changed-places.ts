@@ -4,7 +4,7 @@ import type { CopyProfile, ProfiledPlace } from '../../copies/profile.ts'
 /** Share of the payload below which a change is left out. */
 const CHANGE_MIN = 0.02
 /** Bytes by which two counts of one program may differ, even if it copies next to nothing. */
-export const NOISE_BYTES = 100_000
+export const NOISE_BYTES = 500_000
 /** Places with nothing in common but their call are the same if their amounts differ by less than this share. */
 const ALIKE = 0.1
 
