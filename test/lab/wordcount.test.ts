@@ -224,7 +224,23 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
     const counts = writeText(join(folder, 'text'))
     const output = join(folder, 'counts')
     const victim = JSON.parse(putnext('node', 'status', 'wordcount/n2', '--json').text).result.pid as number
-    const job = ['--map', WORDS_MODULE, '--reduce', 'sum', '--maps', '4', '--reduces', String(REDUCES)]
+    // A fast machine could finish between two lines of progress. So all tasks wait for the kill, and the last one also for
+    // a line about the skew.
+    const [waiting, killed, shown] = ['waiting.mjs', 'killed', 'shown'].map(name => join(state.path, name))
+    const end = readFileSync(join(folder, 'text'), 'latin1').slice(-64).trim()
+    writeFileSync(
+      waiting!,
+      `import { existsSync } from 'node:fs'
+      ${readFileSync(WORDS_MODULE, 'utf8').replace('export function mapBytes', 'function count')}
+      export function mapBytes(bytes, from, to, emit) {
+        const isLast = Buffer.from(bytes.subarray(Math.max(from, to - 80), to)).includes(${JSON.stringify(end)})
+        const gate = isLast ? ${JSON.stringify(shown)} : ${JSON.stringify(killed)}
+        for (let tries = 0; tries < 6_000 && !existsSync(gate); tries++)
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20)
+        count(bytes, from, to, emit)
+      }`,
+    )
+    const job = ['--map', waiting!, '--reduce', 'sum', '--maps', '4', '--reduces', String(REDUCES)]
     const child = spawn(
       process.execPath,
       [CLI, 'mapreduce', 'wordcount/n1', ...job, '--input', join(folder, 'text'), '--output', output, '-v'],
@@ -235,6 +251,7 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
       child.stderr.on('data', text => {
         told += text
         if (/, [1-9]\d* running/.test(told)) resolve()
+        if (told.includes('most frequent')) writeFileSync(shown!, '')
       })
     })
     const ended = once(child, 'close')
@@ -242,6 +259,7 @@ describe.skipIf(reason !== '')(titled('wordcount.yaml, in namespaces', reason), 
     // The command for it would come too late.
     process.kill(victim, 'SIGKILL')
     expect(existsSync(output)).toBe(false)
+    writeFileSync(killed!, '')
     expect(await ended, told).toEqual([0, null])
     expect(told).toMatch(/^map \d of 4 \(\d+ %\), reduce \d of 2, \d running/m)
     expect(told).toMatch(/; output [01] gets \d+ %, one of the most frequent keys is "q"$/m)
