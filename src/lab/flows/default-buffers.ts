@@ -62,7 +62,7 @@ export function isDefault(flow: BufferedFlow, by: HeldBy, topology: Topology): b
   return !written.includes(keyOf(topology, node, by)) && (by === 'memory' || !!flow.buffers[by]?.isDefault)
 }
 
-/** What held the flow back from one sample to the next, although its links had room. */
+/** Finds the cause that slowed the flow between two samples, although its links had room. */
 function holderAt(flow: BufferedFlow, at: number, isSimulated: boolean): HeldBy | null {
   const [one, next] = [flow.samples[at]!, flow.samples[at + 1]!]
   const uses = flow.queues.flatMap(({ samples: queue }) => {

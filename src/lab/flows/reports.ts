@@ -4,7 +4,7 @@ import type { LimitCause } from '../../node/watch/tcp-limit.ts'
 import type { LabFlow } from '../player/flow-names.ts'
 import type { RoundTripFigures } from '../player/round-trips.ts'
 
-/** What limited a flow, as `putnext connections` says it. */
+/** The cause of a flow's rate, in the words of `putnext connections`. */
 export interface FlowLimit {
   readonly cause: LimitCause
   /** One sentence, with figures. */

@@ -53,7 +53,7 @@ export const ailmentDeviation = (
   remedy: '"putnext lab status" has the details; repair the lab, and repeat the run',
 })
 
-/** Whether a verdict reports this already, in other words. */
+/** True if the verdict already has a deviation for this problem. */
 export const isTold = ({ node, place, cause }: Ailment, { deviations }: Verdict): boolean =>
   deviations.some(one =>
     cause === 'code'

@@ -9,7 +9,7 @@ const PATIENCE_MS = 5_000
 const OPEN_MAX = 65_536
 
 export class RequestTally {
-  /** Of all answers, late ones included. */
+  /** The times of all answers, including late ones. */
   readonly times = new AnswerTimes()
   readonly timeoutMs: number
   late = 0

@@ -160,7 +160,7 @@ export interface ReceivedFlow {
   } | null
 }
 
-/** A source whose connections stay open starts no flow until it is told to. */
+/** A source with persistent connections waits for an order before it starts its flows. */
 export interface SourceGate {
   /** Resolves when each connection has been opened, or has failed. */
   connected(): Promise<void>

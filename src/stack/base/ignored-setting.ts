@@ -5,7 +5,7 @@ import type { Deviation } from './verdict.ts'
 export interface IgnoredSetting {
   /** The key or option, such as `nodes.a.congestion`. */
   readonly place: string
-  /** What became of it, such as `has no effect in mode sim`. */
+  /** Says how the setting was treated, such as `has no effect in mode sim`. */
   readonly text: string
 }
 

@@ -57,6 +57,6 @@ export interface ProcessStall {
 export interface Verdict {
   readonly deviations: readonly Deviation[]
   readonly lateness: readonly LinkLateness[]
-  /** Of the latest measurement in real time; absent without one. */
+  /** Each process's longest stall in the latest real-time measurement. Absent without such a measurement. */
   readonly stalls?: readonly ProcessStall[]
 }
