@@ -8,10 +8,8 @@ import type { BenchRun } from '../../src/tools/bench/report/run.ts'
 
 const SEND = 'tcp bulk: node, send Gbit/s'
 
-const saved = (name: string): BenchRun =>
-  bench.runOf(
-    bench.reportIn(JSON.parse(readFileSync(`test/released/0.2.0/results/${name}.json`, 'utf8')), name),
-  )
+const saved = (name: string, folder = 'test/released/0.2.0/results'): BenchRun =>
+  bench.runOf(bench.reportIn(JSON.parse(readFileSync(`${folder}/${name}.json`, 'utf8')), name))
 
 /** @param factors - of one figure in each pair; the last one repeats @returns the figures that do not hold, and the pairs taken */
 async function judged(arm: string, figure: string, factors: readonly number[], file = 'tcp-bulk-churn') {
@@ -58,6 +56,17 @@ it('fails a time that grows, in each kind of report', async () => {
 it('guards figures with a limit of their own, but not those of C', async () => {
   expect(await judged('node', 'connections/s', [0.8])).toEqual(['tcp churn: node, connections/s fell', 13])
   expect(await judged('ceiling', 'send Gbit/s', [0.5])).toEqual([3])
+})
+
+it('guards the packet rate of a link, which has no limit', async () => {
+  const before = saved('link', 'docs/benchmarks')
+  const figures = before.figures.map(one =>
+    one.arm === '200k' && one.figure === 'packets/s' ? { ...one, rounds: one.rounds.map(n => n / 2) } : one,
+  )
+  const all = await judgeFigures(bench, async () => ({ before, now: { ...before, figures } }))
+  expect(all.filter(({ verdict }) => verdict !== 'holds').map(({ name }) => name)).toEqual([
+    'link packets: 200k, packets/s',
+  ])
 })
 
 it('does not fail for noise', async () => {

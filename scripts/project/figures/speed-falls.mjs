@@ -18,14 +18,19 @@ const DECIDING_PAIRS = 10
 /** Deciding pairs that must be worse. Noise alone gives so many in one case of a hundred. */
 const WORSE_PAIRS = 9
 
-/** Our own figures that have a limit or a ratio, by name. @param {Bench} bench @param {Run} run */
+/**
+ * Our own figures that have a limit or a ratio, by name. The cost of a module and the packet rate of a link have
+ * neither, and are guarded too.
+ * @param {Bench} bench @param {Run} run
+ */
 function guardedFigures(bench, { kind, figures, ratios, requirements }) {
   const ours = figures.filter(({ arm }) => arm !== 'ceiling')
   const guarded = ours.filter(
     ({ scenario, arm, figure }) =>
       ratios.some(one => one.scenario === scenario && one.arm === arm && one.figure === figure) ||
       requirements.some(({ name }) => name === `${scenario}: ${arm}, ${figure}`) ||
-      arm === 'each module',
+      arm === 'each module' ||
+      (kind === 'link' && figure === 'packets/s'),
   )
   return new Map(
     guarded.map(one => [`${kind} ${one.scenario}: ${one.arm}, ${bench.figureName(one.figure)}`, one]),
