@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { hasChangedCode, WATCHED } from '../../scripts/project/figures/changed-code.mjs'
 import { digestSource, measuredOn, type Origin, whyOutdated } from '../../scripts/project/figures/origin.mjs'
+import { dropRivals } from '../../scripts/project/figures/own-arms.mjs'
 import { PARTS, PLAN, withLongerLoads } from '../../scripts/project/figures/plan.mjs'
 import { readFiguresRequest } from '../../scripts/project/figures/request.mjs'
 import { findProgram } from '../../src/stack/host/privilege.ts'
@@ -76,6 +77,31 @@ describe('scripts/check-speed --changed', () => {
     rmSync(join(root, 'deleted/a.ts'))
     git('add', '.')
     expect(parts.filter(part => hasChangedCode(release, [part], root))).toEqual(parts.slice(1))
+  })
+})
+
+describe('the copies that scripts/check-speed measures', () => {
+  const arms = (...names: string[]) => names.map(name => ({ name }))
+  const chunkOf = (copy: string) => join(copy, 'dist', 'chunks', 'run.js')
+
+  it('run only the arms that a demand is about, or all if there is no demand', () => {
+    const chunk = chunkOf('copy')
+    write(chunk, 'async function reportScenarios(kind, scenarios, given) {\nreturn scenarios\n}')
+    dropRivals(join(folder, 'copy'))
+    const report = new Function(`return ${readFileSync(join(folder, chunk), 'utf8')}`)()
+    const demands = ['node', 'ceiling'].map(arm => ({ arm, figure: 'Gbit/s', against: 'gvisor' }))
+    const plain = { arms: arms('10k', '50k'), demands: [] }
+    return expect(
+      report('tcp', [{ arms: arms('node', 'gvisor', 'ceiling'), demands }, plain]),
+    ).resolves.toEqual([
+      { arms: arms('node'), demands: [{ arm: 'node', figure: 'Gbit/s', limit: { atLeast: 0 } }] },
+      plain,
+    ])
+  })
+
+  it('are refused if their benchmarks have another entry', () => {
+    write(chunkOf('other'), 'async function report(kind, scenarios, given) {\n}')
+    expect(() => dropRivals(join(folder, 'other'))).toThrow(/adapt ENTRY/)
   })
 })
 

@@ -10,6 +10,7 @@ import {
   runMeasurement,
   waitForQuiet,
 } from './machine.mjs'
+import { dropRivals } from './own-arms.mjs'
 import { byScenario, GUARDED } from './plan.mjs'
 import { LAST_RELEASE } from './releases.mjs'
 import { closingLine, judgeFigures } from './speed-falls.mjs'
@@ -28,7 +29,7 @@ const HELP = `usage: scripts/check-speed [--changed | BENCHMARK [SCENARIO...]]
 
 Fails if a figure has fallen by a tenth since the last release, ${version}. Builds that release from git in ${RELEASE},
 installs it and this checkout from their tarballs, and runs their benchmarks in turn on the pinned Node 24.
-Needs root and a quiet machine; all take three to four hours. The last line names the rows that it could not judge.
+Needs root and a quiet machine; all take hours. The last line names the rows that it could not judge.
 
   --changed            only the leading scenario of each part whose code differs from the release's
   BENCHMARK SCENARIO   only these, as in "scripts/check-speed tcp bulk"
@@ -115,7 +116,9 @@ function chooseNamed() {
 /** @returns {[Installed, Installed]} */
 function installBoth() {
   try {
-    return [installBench(buildCommit(commit)), installBench('.')]
+    const [before, now] = [installBench(buildCommit(commit)), installBench('.')]
+    for (const { root } of [before, now]) dropRivals(root)
+    return [before, now]
   } catch (error) {
     return stop(/** @type {Error} */ (error).message)
   }
