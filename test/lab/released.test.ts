@@ -16,6 +16,7 @@ const LABS = [
   ['0.3.0', 'trust.yaml'],
   ['0.4.0', 'transport.yaml'],
   ['0.6.0', 'tour.yaml'],
+  ['0.7.0', 'leaf-spine.yaml'],
 ] as const
 const reason = missing('shim', 'namespaces', 'tun')
 

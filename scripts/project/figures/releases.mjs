@@ -46,6 +46,12 @@ export const RELEASES = [
     date: '2027-01-03T13:39:08Z',
     mayFall: {},
   },
+  {
+    version: '0.7.0',
+    commit: 'b11146a0b75af2e74702a354c4fc105ca03d765e',
+    date: '2027-01-05T08:18:40Z',
+    mayFall: {},
+  },
 ]
 
 export const LAST_RELEASE = /** @type {Release} */ (RELEASES.at(-1))
