@@ -1,5 +1,5 @@
 // Makes an installed copy of Putnext run its benchmarks without the rivals. scripts/check-speed compares Putnext only
-// with itself, and the rivals would take most of its time. No release has an option for this, so the copy is edited.
+// with itself, so the rivals would only cost time. No release has an option for this, so the copy is edited.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
