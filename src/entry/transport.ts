@@ -31,3 +31,4 @@ export type {
 } from '../stack/inet/custom/types.ts'
 export { withTransport } from '../stack/socket/host.ts'
 export type { LinkAddresses } from '../stack/transport/link-addresses.ts'
+export type { OwnedRoute } from '../stack/transport/route-owner.ts'

@@ -54,7 +54,6 @@ import {
   linkAddresses,
   linkMtu,
   pathMtu,
-  type RouteOptions,
   removeAddress,
   removeRoute,
   resetHopLimit,
@@ -68,6 +67,8 @@ import type { Ip, IpOptions } from './ip/ip.ts'
 import { plumbIp } from './ip/plumb.ts'
 import { lowerPathMtu } from './ip/routing/lower-path-mtu.ts'
 import { Multipath } from './ip/routing/multipath.ts'
+import { OwnedRoutes } from './ip/routing/owned-routes.ts'
+import type { RouteOptions } from './ip/routing/route-options.ts'
 import type { PlacedRoute } from './ip/routing/routes.ts'
 import { StraightPath } from './ip/straight-path.ts'
 import type { MailMemory } from './share/mail.ts'
@@ -193,6 +194,7 @@ export class InetStack {
       hasChosen: options.replace !== undefined,
       ip,
       addresses: this,
+      ownRoutes: (origin, name) => new OwnedRoutes(ip, origin, name),
       installed: this.custom,
       withPorts: new Set(),
       ports: { first: EPHEMERAL_FIRST, last: EPHEMERAL_LAST },

@@ -7,6 +7,7 @@ import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { PortRange } from './ephemeral-ports.ts'
 import type { AddressHolder } from './held-addresses.ts'
+import type { RouteOwner } from './route-owner.ts'
 
 /** `shut`: those whose program has ended its data, which includes the `closed` ones. */
 export type OwingConnections = 'all' | 'shut' | 'closed'
@@ -75,6 +76,7 @@ export interface ProtocolHost {
   readonly withPorts: Set<number>
   /** The ephemeral ports of users' protocols. `setPortRange` changes them in place. */
   readonly ports: PortRange
+  ownRoutes(origin: 'protocol' | 'service', name: string): RouteOwner
   isLocal(address: IpAddress): boolean
   sourceFor(remote: IpAddress): IpAddress | null
   withZone(address: IpAddress): IpAddress

@@ -3,6 +3,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { protocolHosts } from '../../../stack/transport/custom.ts'
 import { HeldAddresses } from '../../../stack/transport/held-addresses.ts'
+import type { OwnedRoute } from '../../../stack/transport/route-owner.ts'
 import type { ImportedFile, RunningService, ServiceContext } from '../declaration.ts'
 import { waitForStart } from '../wait-for-start.ts'
 
@@ -35,6 +36,14 @@ export interface OwnServiceContext extends ServiceContext {
   holdAddress(address: string, link?: string): void
   /** Removes an address that the service holds. */
   releaseAddress(address: string): void
+  /**
+   * Adds a route, or replaces the service's own route to that prefix. It goes when the service stops, or fails to start.
+   * @returns false if the service has 4,096 other routes
+   * @throws StackError `ERR_BAD_ARGUMENT`, `ERR_BAD_ADDRESS`; `ERR_NOT_SUPPORTED` with several processors
+   */
+  addRoute(route: OwnedRoute): boolean
+  /** Removes the service's route to a prefix, if it has one. */
+  removeRoute(to: string): void
 }
 
 /** A custom service of a node, as the default export of its file. */
@@ -92,7 +101,7 @@ export async function startOwn(
   context: ServiceContext,
 ): Promise<RunningService & { readonly processors: ProcessorCount }> {
   const [name, given] = Object.entries(one)[0]!
-  const { releaseAll, ...calls } = addressCalls(name, context)
+  const { releaseAll, ...calls } = networkCalls(name, context)
   const { service, processors } = await waitForStart(
     () => startOne(name, given, Object.assign(context.forService(name), calls)),
     context,
@@ -107,7 +116,7 @@ export async function startOwn(
     } catch (error) {
       context.warn(`${name}.ended`, String(error))
     }
-    // Peers still receive what a closed service has written, which needs its addresses.
+    // Peers still receive what a closed service has written, which needs its addresses and routes.
     if (how !== 'close') releaseAll()
   }
   return {
@@ -122,20 +131,22 @@ export async function startOwn(
   }
 }
 
-function addressCalls(name: string, { host: { runtime } }: ServiceContext) {
-  const network = runtime.siblings === null ? protocolHosts.get(runtime)?.addresses : undefined
-  const held = network && new HeldAddresses(network, `the service ${name}`)
+function networkCalls(name: string, { host: { runtime } }: ServiceContext) {
+  const host = runtime.siblings === null ? protocolHosts.get(runtime) : undefined
+  const held = host && new HeldAddresses(host.addresses, `the service ${name}`)
+  const routes = host?.ownRoutes('service', name)
+  const refuse = (call: string): never => {
+    throw new StackError('ERR_NOT_SUPPORTED', `${name}: ${call} needs a node with IP, and "processors: 1"`)
+  }
   return {
-    holdAddress(address: string, link?: string): void {
-      if (held === undefined)
-        throw new StackError(
-          'ERR_NOT_SUPPORTED',
-          `${name}: holdAddress needs a node with IP, and "processors: 1"`,
-        )
-      held.hold(address, link)
-    },
+    holdAddress: (address: string, link?: string) => (held ?? refuse('holdAddress')).hold(address, link),
     releaseAddress: (address: string) => held?.release(address),
-    releaseAll: () => held?.close(),
+    addRoute: (route: OwnedRoute) => (routes ?? refuse('addRoute')).add(route),
+    removeRoute: (to: string) => routes?.remove(to),
+    releaseAll(): void {
+      held?.close()
+      routes?.close()
+    },
   }
 }
 

@@ -10,6 +10,7 @@ import { INSPECT } from '../../streams/mblk/print.ts'
 import { messageFrom } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import { HeldAddresses } from '../../transport/held-addresses.ts'
+import type { RouteOwner } from '../../transport/route-owner.ts'
 import { linkAddresses } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { ProtocolCarrier } from './carrier.ts'
@@ -58,6 +59,7 @@ export class DatagramVersion {
   readonly runner: ProtocolRunner
   readonly memberships: Memberships
   readonly addresses: HeldAddresses
+  readonly routes: RouteOwner
   readonly timers: TimerGroup
   readonly port: ProtocolPort
   private readonly carrier: ProtocolCarrier
@@ -76,8 +78,12 @@ export class DatagramVersion {
     this.timers = new TimerGroup(runtime)
     this.memberships = new Memberships(this.ip)
     this.addresses = new HeldAddresses(host.addresses, `the protocol ${definition.name}`)
-    // After an exception, the protocol may no longer tell its peers that it has an address.
-    this.runner = protocolRunner(runtime, 'protocol', definition, () => this.addresses.releaseAll())
+    this.routes = host.ownRoutes('protocol', definition.name)
+    // After an exception, the protocol may no longer tell its peers that it has an address, or keep its routes right.
+    this.runner = protocolRunner(runtime, 'protocol', definition, () => {
+      this.addresses.releaseAll()
+      this.routes.removeAll()
+    })
     this.port = this.makePort()
   }
 
@@ -86,6 +92,7 @@ export class DatagramVersion {
     this.timers.close()
     this.memberships.leaveAll()
     this.addresses.close()
+    this.routes.close()
   }
 
   private makePort(): ProtocolPort {
@@ -130,6 +137,8 @@ export class DatagramVersion {
       links: () => linkAddresses(ip),
       holdAddress: (address, link) => this.addresses.hold(address, link),
       releaseAddress: address => this.addresses.release(address),
+      addRoute: route => this.routes.add(route),
+      removeRoute: to => this.routes.remove(to),
       count: name => this.count(port.count, name),
     }
     return Object.defineProperty(port, INSPECT, { value: () => `ProtocolPort { ${runner.definition.name} }` })

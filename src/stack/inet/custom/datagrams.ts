@@ -145,6 +145,7 @@ export class DatagramProtocol implements InstalledProtocol {
       ...running?.runner.check('describe', running.handlers.describe?.()),
       ...(groups?.length ? { groups } : {}),
       ...(held?.length ? { held } : {}),
+      ...(running?.routes.size ? { ownedRoutes: running.routes.size } : {}),
     }
   }
 }

@@ -34,6 +34,7 @@ const INSTEAD = {
   'the stack answers for closed ports': ['reject'],
   'use addMembership and dropMembership of a socket': ['join', 'leave'],
   'let a service hold the address': ['holdAddress', 'releaseAddress'],
+  'let a service add the route': ['addRoute', 'removeRoute'],
 }
 const REFUSED_CALLS: object = Object.fromEntries(
   Object.entries(INSTEAD).flatMap(([instead, calls]) =>

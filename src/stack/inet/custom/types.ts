@@ -6,6 +6,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 import type { CloseReason } from '../../transport/close-reason.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
 import type { SocketName } from '../../transport/names.ts'
+import type { OwnedRoute } from '../../transport/route-owner.ts'
 import type { ConnectionSettings } from '../../transport/settings.ts'
 
 /** The result of a definition's `options`. A definition without them can be called without it. */
@@ -111,6 +112,14 @@ export interface ProtocolPort {
   holdAddress(address: string, link?: string): void
   /** Removes an address that the protocol holds. */
   releaseAddress(address: string): void
+  /**
+   * Adds a route, or replaces the protocol's own route to that prefix without a gap. It goes when the protocol stops or
+   * throws. It waits for a link that the node lacks, and after 10 s of that the node logs `protocol.no-link`.
+   * @returns false if the protocol has 4,096 other routes
+   */
+  addRoute(route: OwnedRoute): boolean
+  /** Removes the protocol's route to a prefix, if it has one. */
+  removeRoute(to: string): void
   /**
    * Adds 1 to a counter, which `putnext plumb` shows. After 64 names, or 32 in a protocol with `sockets`, new ones are
    * counted as `other`.

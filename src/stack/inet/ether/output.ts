@@ -77,8 +77,11 @@ function output4(ether: Ether, mp: Mblk): void {
   if (nextHop === NEXT_HOP_UNKNOWN) return outputByRoute(ether, mp, 4)
   const destination = ipv4Destination(mp.bytes, mp.rptr)
   if (isMulticastV4(destination)) return ether.send(mp, GROUP4_HIGH, group4Low(destination), ETHERTYPE_IPV4)
-  const hop = nextHop === 0 ? destination : ether.ip.routes.gateways.words[4 * nextHop + 3]!
-  sendTo(ether, mp, 0, 0, MAPPED_WORD, hop, ETHERTYPE_IPV4)
+  if (nextHop === 0) return sendTo(ether, mp, 0, 0, MAPPED_WORD, destination, ETHERTYPE_IPV4)
+  // The gateway may have an IPv6 address (RFC 8950).
+  const { words } = ether.ip.routes.gateways
+  const at = 4 * nextHop
+  sendTo(ether, mp, words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, ETHERTYPE_IPV4)
 }
 
 function output6(ether: Ether, mp: Mblk): void {

@@ -4,7 +4,7 @@
  * Errors for oversized packets have a further 100,000 per second, unless `limits.icmpErrorsPerSecond` is set.
  */
 
-import { MAPPED_WORD } from '../../base/address/address.ts'
+import { isMapped, MAPPED_WORD } from '../../base/address/address.ts'
 import { LINK_LOCAL_WORD } from '../../base/address/zone.ts'
 import { fold } from '../../base/checksum.ts'
 import { declareCounters, limit } from '../../base/counter-classes.ts'
@@ -68,6 +68,9 @@ import { icmpOfError } from './errors.ts'
 const ERROR4_BYTES_MAX = 576
 /** RFC 1812 §4.3.2.5: errors travel with precedence "internetwork control". */
 const ERROR4_TYPE_OF_SERVICE = 0xc0
+
+/** 192.0.0.8: the source of the errors of a router that has no IPv4 address (RFC 7600, RFC 9229 §3). */
+const DUMMY_ADDRESS = 0xc000_0008 | 0
 
 /** Linux limits the other errors more than Putnext does, and these not at all. */
 const LIMITS = declareCounters({
@@ -207,6 +210,10 @@ function findPath(ip: Ip, multicastToo: boolean): boolean {
     path.from1 = table[at + DEST_SOURCE + 1]!
     path.from2 = table[at + DEST_SOURCE + 2]!
     path.from3 = table[at + DEST_SOURCE + 3]!
+    if (path.from2 === 0 && isMapped(path.to0, path.to1, path.to2)) {
+      path.from2 = MAPPED_WORD
+      path.from3 = DUMMY_ADDRESS
+    }
   }
   return path.out !== null && (path.from0 | path.from1 | path.from2 | path.from3) !== 0
 }

@@ -15,7 +15,6 @@ import {
   clearPathMtu,
   describeIp,
   isOwnAddress,
-  type RouteOptions,
   removeAddress,
   removeRoute,
   setErrorLimit,
@@ -24,6 +23,7 @@ import {
   sourceFor,
 } from './control.ts'
 import { plumbIp } from './plumb.ts'
+import type { RouteOptions } from './routing/route-options.ts'
 
 let fixture: IpFixture
 beforeEach(() => {
@@ -198,7 +198,7 @@ describe('ip/control', () => {
       [{ prefix: '10.0.0.0/8', interface: 'tun0', metric: -1 }, 'ERR_BAD_ARGUMENT'],
       [{ prefix: '10.0.0.0/8', interface: 'tun0', metric: 1.5 }, 'ERR_BAD_ARGUMENT'],
       [{ prefix: '10.0.0.0/8', gateway: 'x' }, 'ERR_BAD_ADDRESS'],
-      [{ prefix: '10.0.0.0/8', gateway: '::1' }, 'ERR_BAD_ADDRESS'],
+      [{ prefix: 'fd09::/16', gateway: '192.0.2.9' }, 'ERR_BAD_ADDRESS'],
       [{ prefix: '10.0.0.0/8', gateway: '224.0.0.1' }, 'ERR_BAD_ADDRESS'],
       [{ prefix: '10.0.0.0/8', gateway: '203.0.113.1' }, 'ERR_NETWORK_UNREACHABLE'],
       [{ prefix: '10.0.0.0/24', interface: 'tun0' }, 'ERR_ALREADY'],

@@ -5,11 +5,9 @@ import {
   formatPrefix,
   fromWords,
   type IpAddress,
-  isMulticast,
   network,
   type Prefix,
   parseAddress,
-  parsePrefix,
   sameAddress,
 } from '../../base/address/address.ts'
 import { formerLinkHint } from '../../base/address/former-names.ts'
@@ -33,7 +31,14 @@ import {
 import { HOP_LIMIT_DEFAULT, Ip, type IpOptions } from './ip.ts'
 import { emitPiece } from './output/transmit.ts'
 import { DEST_INTERFACE, DEST_KIND, DEST_MTU, DEST_SOURCE } from './routing/destinations.ts'
-import { describeRoute, METRIC_MAX } from './routing/routes.ts'
+import {
+  type RouteOptions,
+  readPrefix,
+  readRoutes,
+  routePrefixes,
+  subnetLink,
+} from './routing/route-options.ts'
+import { describeRoute } from './routing/routes.ts'
 
 /** The datagram size that every host can reassemble (RFC 791 §3.1). */
 const IPV4_MTU_MIN = 576
@@ -164,31 +169,13 @@ function disconnectSubnet(ip: Ip, owner: IpInterface, subnet: Prefix): void {
   ip.destinations.invalidate()
 }
 
-/** A route, as `InetStack.addRoute` accepts it. */
-export interface RouteOptions {
-  /** `10.0.0.0/8`, an address, or `default` for both families (`0.0.0.0/0` or `::/0` for one). */
-  readonly prefix: string
-  /** Interface name. If omitted, it is derived from the gateway. */
-  readonly interface?: string
-  /** Gateway address. Must be on one of our subnets. */
-  readonly gateway?: string
-  /** Metric from 0 to 1,000,000; 0 by default. The lowest wins. */
-  readonly metric?: number
-}
-
 /**
  * Validates a route and adds it to the routing table.
  * @throws StackError, leaving the state unchanged
  */
 export function addRoute(ip: Ip, options: RouteOptions): void {
-  const metric = options.metric ?? 0
-  if (!Number.isInteger(metric) || metric < 0 || metric > METRIC_MAX)
-    throw new StackError('ERR_BAD_ARGUMENT', `route: metric has to be 0 to ${METRIC_MAX}`)
-  for (const prefix of routePrefixes(options)) {
-    const gateway = options.gateway === undefined ? null : readGateway(prefix, options.gateway)
-    const out = routeInterface(ip, options, gateway)
-    ip.routes.add({ prefix, interface: out, gateway, metric, origin: 'static' })
-  }
+  for (const route of readRoutes(options))
+    ip.routes.add({ ...route, interface: routeInterface(ip, options, route.gateway), origin: 'static' })
   ip.destinations.invalidate()
 }
 
@@ -202,6 +189,7 @@ export function removeRoute(ip: Ip, options: RouteOptions): void {
       route.origin === 'static' &&
       (gateway === null || (route.gateway !== null && sameAddress(route.gateway, gateway))) &&
       prefixes.some(prefix => samePrefix(prefix, route.prefix)) &&
+      (options.type === undefined || route.type === options.type) &&
       (out === null || route.interface === out) &&
       (options.metric === undefined || route.metric === options.metric),
     prefixes.flatMap(({ address }) => ip.routes.covering(address)),
@@ -210,41 +198,14 @@ export function removeRoute(ip: Ip, options: RouteOptions): void {
   ip.destinations.invalidate()
 }
 
-function routePrefixes(options: RouteOptions): Prefix[] {
-  if (options.prefix !== 'default') return [readPrefix(options.prefix)]
-  const family = options.gateway === undefined ? 0 : (parseAddress(options.gateway)?.family ?? 0)
-  const both = ['0.0.0.0/0', '::/0'].map(readPrefix)
-  return family === 0 ? both : both.filter(prefix => prefix.address.family === family)
-}
-
-function readPrefix(text: string): Prefix {
-  const prefix = typeof text === 'string' ? parsePrefix(text) : null
-  if (prefix === null)
-    throw new StackError('ERR_BAD_ADDRESS', `bad address or prefix ${JSON.stringify(text)}`)
-  return prefix
-}
-
-function readGateway(prefix: Prefix, text: string): IpAddress {
-  const gateway = parseAddress(text)
-  if (gateway === null || gateway.family !== prefix.address.family || isMulticast(gateway))
-    throw new StackError(
-      'ERR_BAD_ADDRESS',
-      `${JSON.stringify(text)} is not a gateway to ${formatPrefix(prefix)}`,
-    )
-  return gateway
-}
-
 function routeInterface(ip: Ip, options: RouteOptions, gateway: IpAddress | null): IpInterface {
   if (options.interface !== undefined) return findInterface(ip, options.interface)
-  if (gateway === null)
-    throw new StackError('ERR_BAD_ARGUMENT', 'route: an interface or a gateway has to be given')
+  if (gateway === null) return findInterface(ip, 'lo')
   if (gateway.words[0] === LINK_LOCAL_WORD && gateway.words[1] !== 0) return zoneInterface(ip, gateway)
-  const near = ip.routes.covering(gateway).filter(each => each.origin === 'connected')
-  // Accept a link that is down: it may come up later, like a wire whose other end has not started yet.
-  const route = near.find(each => each.interface.up) ?? near[0]
-  if (route === undefined)
+  const link = subnetLink(ip, gateway)
+  if (link === null)
     throw new StackError('ERR_NETWORK_UNREACHABLE', `route: ${options.gateway} is on no subnet of ours`)
-  return route.interface
+  return link
 }
 
 /** The link that a link-local address names. @throws StackError `ERR_BAD_ADDRESS` */
@@ -391,7 +352,7 @@ export function isBroadcast(ip: Ip, address: IpAddress): boolean {
 export function describeRoutes(ip: Ip, to?: string): Record<string, unknown>[] {
   if (to === undefined) return ip.routes.all.map(describeRoute)
   const { address } = readPrefix(to)
-  const route = ip.routes.find(address.family, address.words, null)
+  const route = ip.routes.match(address.family, address.words, null)
   if (route === null) return []
   if (isOwnAddress(ip, address)) return [{ ...describeRoute(route), type: 'local' }]
   return (ip.multipath === null ? [route] : ip.routes.equalTo(route)).map(describeRoute)

@@ -81,6 +81,7 @@ export const IP_COUNTERS = declareCounters({
   // Forwarding
   'forward-hop-limit': PROTOCOL,
   'forward-no-route': PROTOCOL,
+  'forward-blackhole': ASKED,
   'forward-too-big': PROTOCOL,
   'forward-not-allowed': PROTOCOL,
   // Requests from above

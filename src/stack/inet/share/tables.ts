@@ -28,6 +28,7 @@ interface RouteRow {
   readonly gateway: IpAddress | null
   readonly metric: number
   readonly origin: IpRoute['origin']
+  readonly type: IpRoute['type']
 }
 
 export interface OwnedTables {
@@ -49,12 +50,13 @@ const addressRow = ({ interface: { name }, prefix, role }: OwnAddress): AddressR
   role,
 })
 
-const routeRow = ({ interface: { name }, prefix, gateway, metric, origin }: IpRoute): RouteRow => ({
+const routeRow = ({ interface: { name }, prefix, gateway, metric, origin, type }: IpRoute): RouteRow => ({
   link: name,
   prefix,
   gateway,
   metric,
   origin,
+  type,
 })
 
 const keyOf = (row: object): string => JSON.stringify(row)

@@ -35,7 +35,7 @@ import { atFront } from '../front.ts'
 import type { Ip } from '../ip.ts'
 import { makeWritable, offloadFits } from '../output/checksum-offload.ts'
 import { largestPacket, transmitUnfiltered } from '../output/transmit.ts'
-import { DEST_INTERFACE, isLinkScoped, nextHopOf } from '../routing/destinations.ts'
+import { DEST_INTERFACE, HOP_BLACKHOLE, isLinkScoped, nextHopOf } from '../routing/destinations.ts'
 import { drop } from './deliver.ts'
 import { HEADERS_BYTES_MAX, walkHeaders } from './extension-headers.ts'
 
@@ -87,7 +87,7 @@ export function mayPass(
   from?: IpInterface,
 ): boolean {
   const hops = family === 4 ? ipv4TimeToLive(mp.bytes, mp.rptr) : ipv6HopLimit(mp.bytes, mp.rptr)
-  if (out === null) refuse(ip, mp, 'forward-no-route', ERROR_NET_UNREACHABLE, 0)
+  if (out === null) refuseUnrouted(ip, mp, family)
   else if (hops <= 1) refuse(ip, mp, 'forward-hop-limit', ERROR_HOP_LIMIT, 0)
   else if (wasCut || largestPacket(mp, headerBytes, size) <= out.mtuOf(family)) return true
   else if (mayCut(mp, family) && (mp.offload & OFFLOAD_GSO) === 0) return true
@@ -118,6 +118,12 @@ export function pass(
   mp.nextHop = nextHop
   ip.counters['packets-forwarded'] += datagramsIn(mp)
   transmitUnfiltered(ip, out, mp, family, size, out.mtuOf(family))
+}
+
+function refuseUnrouted(ip: Ip, mp: Mblk, family: number): void {
+  if (nextHopOf(ip.destinations.table, findDestination(ip, mp, family)) === HOP_BLACKHOLE)
+    drop(ip, mp, 'forward-blackhole')
+  else refuse(ip, mp, 'forward-no-route', ERROR_NET_UNREACHABLE, 0)
 }
 
 function refuse(

@@ -85,6 +85,9 @@ export interface RoutingTables {
 /** The `Mblk.nextHop` for packets to a destination. @param at - where its entry begins */
 export const nextHopOf = (table: Int32Array, at: number): number => table[at + DEST_HOP]! >> 1
 
+/** The next hop of an entry whose route is a blackhole. Such an entry has no interface. */
+export const HOP_BLACKHOLE = -3
+
 /** Notes that an IPv4 packet is sent to a destination. @returns its identification */
 export function takeId(table: Int32Array, at: number): number {
   const id = table[at + DEST_ID]! & 0xffff
@@ -292,7 +295,7 @@ export class Destinations {
     const kind = this.kindOf(w0, w0 === LINK_LOCAL_WORD ? w1 : wanted[1], w2, w3, scope)
     const out = this.way(at, kind, family, scope === 0 && link !== null ? link.index : scope)
     table[at + DEST_HOP] = this.hop << 1
-    const unrouted = w0 === LINK_LOCAL_WORD ? KIND_UNREACHABLE : this.unrouted
+    const unrouted = w0 === LINK_LOCAL_WORD || this.hop === HOP_BLACKHOLE ? KIND_UNREACHABLE : this.unrouted
     table[at + DEST_KIND] = kind === KIND_UNICAST && out === null ? unrouted : kind
     table[at + DEST_INTERFACE] = out === null ? 0 : out.index
     table[at + DEST_MTU] = out === null ? 0 : out.mtuOf(family)
@@ -324,8 +327,12 @@ export class Destinations {
       case KIND_LOOPBACK:
         return tables.loopback
       case KIND_UNICAST: {
-        const best = tables.routes.find(family, wanted, only)
+        const best = tables.routes.match(family, wanted, only)
         if (best === null) return null
+        if (best.type === 'blackhole') {
+          this.hop = HOP_BLACKHOLE
+          return null
+        }
         const route =
           tables.multipath === null || only !== null ? best : this.share(at, best, tables.multipath)
         this.hop = route.nextHop

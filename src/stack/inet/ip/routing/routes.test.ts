@@ -6,7 +6,8 @@ import { seedsOf } from '../../../../../test/support/run-size.ts'
 import { type IpAddress, parseAddress, parsePrefix, prefixContains } from '../../../base/address/address.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
-import { addRoute, type RouteOptions, removeRoute } from '../control.ts'
+import { addRoute, removeRoute } from '../control.ts'
+import type { RouteOptions } from './route-options.ts'
 import { describeRoute, type PlacedRoute, RouteTable } from './routes.ts'
 
 let fixture: IpFixture

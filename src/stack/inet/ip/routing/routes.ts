@@ -1,6 +1,7 @@
 /**
- * The routing table. Picks the longest prefix, then the lowest metric, then the oldest route. Among the
- * routes to one prefix, those with dead gateways come last, and after them those over links that a lab has cut.
+ * The routing table. Picks the longest prefix, then the lowest metric, then a route without an owner, then the oldest.
+ * Among the routes to one prefix, those with dead gateways come last, and after them those over links that a lab has
+ * cut.
  */
 
 import {
@@ -19,19 +20,23 @@ import { HOPS_MAX } from '../../../transport/next-hops.ts'
 import type { IpInterface } from '../addresses/interfaces.ts'
 import { Gateways } from './gateways.ts'
 
-/** Maximum routes per stack. */
+/** Maximum routes per stack, without those that have an owner. Each owner can have as many. */
 export const ROUTES_MAX = 4_096
 export const METRIC_MAX = 1_000_000
 
 export interface IpRoute {
   /** Destination prefix, with host bits cleared. */
   readonly prefix: Prefix
+  /** The loopback for a blackhole. */
   readonly interface: IpInterface
   /** The next hop on a link with neighbours; on a point-to-point link it is only displayed. */
   readonly gateway: IpAddress | null
   readonly metric: number
   /** `connected`: added with an address. `static`: added by hand. `advertised`: learned from the network. */
-  readonly origin: 'connected' | 'static' | 'advertised'
+  readonly origin: 'connected' | 'static' | 'advertised' | 'protocol' | 'service'
+  /** The name of the protocol or service. */
+  readonly owner?: string | undefined
+  readonly type?: 'blackhole' | undefined
 }
 
 /** A route of the table. */
@@ -52,7 +57,7 @@ export class RouteTable {
   private readonly byHop: Groups = new Map()
   /** The prefix lengths that routes have had, longest first. A search tries each once. */
   private readonly lengths: Record<Family, number[]> = { 4: [], 6: [] }
-  /** The {@link keyOf} of each route. */
+  /** The {@link keyOf} of each route without an owner. */
   private readonly keys = new Set<string>()
   /** The gateways of the routes, and a balancer's backends, which are next hops too. */
   readonly gateways = new Gateways()
@@ -60,7 +65,7 @@ export class RouteTable {
   /**
    * Cached results of {@link hasFallback} by gateway: 1 for yes, -1 for no, 0 if not computed since the routes changed.
    */
-  private readonly fallbacks = new Int8Array(ROUTES_MAX + HOPS_MAX + 1)
+  private fallbacks = new Int8Array(ROUTES_MAX + HOPS_MAX + 1)
   private failures = 0
   /** The names of the links that a lab has cut. */
   private readonly cutLinks = new Set<string>()
@@ -74,21 +79,15 @@ export class RouteTable {
   }
 
   /** @throws StackError `ERR_ALREADY` if a route with the same prefix, interface, gateway and metric exists */
-  add(route: IpRoute): void {
+  add(route: IpRoute): PlacedRoute {
     this.owner.deferred?.openAll()
     const prefix = network(route.prefix)
-    const { gateway, metric, origin } = route
-    const added = { prefix, interface: route.interface, gateway, metric, origin, nextHop: 0, failure: 0 }
-    const key = keyOf(added)
-    if (this.keys.has(key)) {
-      const text = `${formatPrefix(prefix)} by ${route.interface.name} with metric ${route.metric}`
-      throw new StackError('ERR_ALREADY', `there is a route to ${text}`)
-    }
-    if (this.list.length >= ROUTES_MAX)
-      throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ROUTES_MAX} routes`)
+    const { interface: out, gateway, metric, origin, owner, type } = route
+    const added = { prefix, interface: out, gateway, metric, origin, owner, type, nextHop: 0, failure: 0 }
+    if (owner === undefined) this.admit(added)
     added.nextHop = this.gateways.hold(route.gateway)
+    if (added.nextHop >= this.fallbacks.length) this.fallbacks = new Int8Array(2 * added.nextHop)
     this.fallbacks.fill(0)
-    this.keys.add(key)
     this.list.splice(placeOf(added, this.list), 0, added)
     const { family, words } = prefix.address
     enter(this.byPrefix, hashOf(family, words, prefix.length), added)
@@ -96,6 +95,18 @@ export class RouteTable {
     const lengths = this.lengths[family]
     if (!lengths.includes(prefix.length))
       this.lengths[family] = [...lengths, prefix.length].sort((a, b) => b - a)
+    return added
+  }
+
+  private admit(route: IpRoute): void {
+    const key = keyOf(route)
+    if (this.keys.has(key)) {
+      const text = `${formatPrefix(route.prefix)} by ${route.type ?? route.interface.name} with metric ${route.metric}`
+      throw new StackError('ERR_ALREADY', `there is a route to ${text}`)
+    }
+    if (this.keys.size >= ROUTES_MAX)
+      throw new StackError('ERR_NO_BUFFERS', `a stack has at most ${ROUTES_MAX} routes`)
+    this.keys.add(key)
   }
 
   /**
@@ -110,7 +121,7 @@ export class RouteTable {
       this.list.splice(this.list.indexOf(route), 1)
       leave(this.byPrefix, hashOf(address.family, address.words, length), route)
       leave(this.byHop, route.nextHop, route)
-      this.keys.delete(keyOf(route))
+      if (route.owner === undefined) this.keys.delete(keyOf(route))
       this.gateways.release(route.nextHop)
     }
     this.fallbacks.fill(0)
@@ -144,7 +155,7 @@ export class RouteTable {
     if (this.cutLinks.has(link) === isCut) return false
     this.cutLinks[isCut ? 'add' : 'delete'](link)
     const areRivals = (one: PlacedRoute, other: PlacedRoute): boolean =>
-      [one.origin, other.origin].includes('static') && canReplace(other, one)
+      (isChosen(one) || isChosen(other)) && (other.type === 'blackhole' || canReplace(other, one))
     return [...this.byPrefix.values()].some(routes =>
       routes.some(one => one.interface.name === link && routes.some(other => areRivals(one, other))),
     )
@@ -173,11 +184,17 @@ export class RouteTable {
     return (this.byHop.get(nextHop) ?? NONE).filter(route => route.interface === link)
   }
 
+  /** As {@link match}, but null for a blackhole. */
+  find(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
+    const route = this.match(family, words, only)
+    return route?.type === 'blackhole' ? null : route
+  }
+
   /**
    * Finds the best route whose interface is up. If all gateways are dead, picks them round-robin (RFC 4861 §6.3.6).
    * @param only - consider only routes through this interface; null for any
    */
-  find(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
+  match(family: Family, words: IpAddress['words'], only: IpInterface | null): PlacedRoute | null {
     if (only === null) this.owner.deferred?.openWayTo(family, words)
     else this.owner.deferred?.openAll()
     let dead: PlacedRoute | null = null
@@ -202,8 +219,8 @@ export class RouteTable {
 
   /** The usable static routes with the prefix and metric of one that {@link find} returned, that one included. */
   equalTo(best: PlacedRoute): PlacedRoute[] {
-    const isShared = ({ origin, failure, interface: out }: PlacedRoute): boolean =>
-      origin === 'static' && failure === 0 && !this.cutLinks.has(out.name)
+    const isShared = ({ origin, type, failure, interface: out }: PlacedRoute): boolean =>
+      origin === 'static' && type === undefined && failure === 0 && !this.cutLinks.has(out.name)
     if (!isShared(best)) return [best]
     const { address } = best.prefix
     return this.covering(address).filter(
@@ -241,6 +258,9 @@ function hashOf(family: Family, words: IpAddress['words'], length: number): numb
 const isPrefixOf = (prefix: Prefix, family: Family, words: IpAddress['words'], length: number): boolean =>
   prefix.length === length && prefix.address.family === family && covers(prefix, words)
 
+/** Whether a user or a user's code has added a route. */
+const isChosen = ({ origin }: IpRoute): boolean => origin !== 'connected' && origin !== 'advertised'
+
 /** RFC 8200 §5: a link that cannot carry 1280 bytes cannot carry IPv6. */
 const carries = (out: IpInterface, family: Family): boolean =>
   out.up && (family === 4 || out.mtu >= IPV6_MTU_MIN)
@@ -250,6 +270,7 @@ const carries = (out: IpInterface, family: Family): boolean =>
  * meant for. Only a route advertised by an IPv6 router may fall back to a shorter prefix (RFC 4191 §3.2).
  */
 function canReplace(other: PlacedRoute, route: PlacedRoute): boolean {
+  if (other.type === 'blackhole') return false
   if (other.nextHop === route.nextHop && other.interface === route.interface) return false
   const { address, length } = route.prefix
   const mayBeShorter = route.origin === 'advertised' && address.family === 6
@@ -266,9 +287,11 @@ function covers(prefix: Prefix, words: IpAddress['words']): boolean {
   return true
 }
 
-/** Longer prefixes first, then lower metrics. */
+/** Longer prefixes first, then lower metrics. Owners go by name, so that replacing a route does not change its place. */
 function rank(a: IpRoute, b: IpRoute): number {
-  return b.prefix.length - a.prefix.length || a.metric - b.metric
+  const first = a.owner ?? ''
+  const second = b.owner ?? ''
+  return b.prefix.length - a.prefix.length || a.metric - b.metric || +(first > second) - +(first < second)
 }
 
 /** The index at which a new route belongs in a sorted list: after the older routes of its rank. */
@@ -283,19 +306,20 @@ function placeOf(route: IpRoute, list: readonly IpRoute[]): number {
 }
 
 /** Two routes with the same key are duplicates. */
-function keyOf({ prefix, interface: out, gateway, metric }: IpRoute): string {
+function keyOf({ prefix, interface: out, gateway, metric, type }: IpRoute): string {
   const { family, words } = prefix.address
-  return [out.index, metric, prefix.length, family, words, gateway?.family, gateway?.words].join()
+  return [out.index, metric, prefix.length, family, words, gateway?.family, gateway?.words, type].join()
 }
 
 /** Describes a route for display. */
 export function describeRoute(route: PlacedRoute): Record<string, unknown> {
   return {
     prefix: formatPrefix(route.prefix),
-    interface: route.interface.name,
+    ...(route.type === undefined ? { interface: route.interface.name } : { type: route.type }),
     ...(route.gateway === null ? {} : { gateway: formatAddress(route.gateway) }),
     metric: route.metric,
     origin: route.origin,
+    ...(route.owner === undefined ? {} : { owner: route.owner }),
     usable: route.interface.up,
     ...(route.failure === 0 ? {} : { gatewayDead: true }),
   }
