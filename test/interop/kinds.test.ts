@@ -1,7 +1,7 @@
 /**
- * The same cases for every kind of running lab. A kind gives the same result as the others, or the refusal that
- * docs/reference/lab-file.md lists. The cases of a kind share one lab, in order. Where `startLab` has started that lab,
- * its calls are tested beside the commands.
+ * The same cases for every kind of running lab. A kind gives the same result as the others, or a refusal.
+ * The cases of a kind share one lab, in order. Where `startLab` has started that lab, its calls are tested beside
+ * the commands.
  */
 
 import { spawn } from 'node:child_process'

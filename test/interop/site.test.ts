@@ -26,7 +26,7 @@ const TERMS: Record<string, string[]> = {
   'load balancing': ['distributed/farm'],
   'service discovery': ['distributed/naming'],
   'distributed lock': ['distributed/leases'],
-  'packet capture': ['guides/exec', 'guides/kernel-hosts'],
+  'packet capture': ['guides/exec', 'guides/labs'],
   OSPF: ['guides/routes'],
   'virtual time': ['guides/simulate'],
   Prometheus: ['operation/operation'],

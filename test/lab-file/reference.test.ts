@@ -6,15 +6,15 @@ import { generatedBy, jsonSchemaOf, keysPage, undescribedKeys } from '../support
 
 const SEE = {
   mode: '[Choose a mode](../guides/labs.md#choose-a-mode)',
-  ethernet: '[Ethernet labs](lab-file.md#ethernet-labs)',
-  shareProcesses: '[Shared processes](lab-file.md#shared-processes)',
-  shareModules: '[Share modules](lab-file.md#share-modules)',
-  uplink: '[Uplink](lab-file.md#uplink)',
+  ethernet: '[Ethernet labs](../guides/labs.md#ethernet-links-and-switches)',
+  shareProcesses: '[Shared processes](../guides/labs.md#shared-processes)',
+  shareModules: '[Share modules](../guides/labs.md#share-modules)',
+  uplink: '[Internet access](../guides/labs.md#internet-access)',
   routing: '[Routing](../guides/routes.md)',
   multipath: '[Equal paths](../guides/routes.md#spread-flows-over-equal-paths)',
-  addressing: '[Address pools](lab-file.md#address-pools)',
+  addressing: '[Addresses](../guides/labs.md#addresses)',
   variables: '[Variables](../guides/labs.md#variables)',
-  defaults: '[Defaults](lab-file.md#defaults)',
+  defaults: '[Write a lab file](../guides/labs.md#write-a-lab-file)',
   modules: '[Load your own modules](../guides/labs.md#load-your-own-modules)',
   verify: '[Verify packets](modules.md#verify-packets-on-running-links)',
   expect: '[Warnings and failures](verdict.md#warnings-and-failures)',
@@ -23,28 +23,27 @@ const SEE = {
   'trust.allow':
     '[Access rules](../operation/trust.md#access-rules) and [the exceptions](../operation/trust.md#services)',
   centre: '[The centre](../operation/centre.md)',
-  audit: '[Audit logs](lab-file.md#audit-logs)',
-  events: '[Events](lab-file.md#events)',
+  audit: '[Audit logs](../operation/trust.md#audit-log)',
+  events: '[Events](lab-events.md)',
   'nodes.NAME.silent': '[Load balancers](../distributed/farm.md)',
   'nodes.NAME.joinDatagrams': '[Joined datagrams](../internals/turn.md#joined-datagrams)',
   'nodes.NAME.processors': '[Threads](../guides/processors.md)',
-  'nodes.NAME.ownProcess': '[Shared processes](lab-file.md#shared-processes)',
+  'nodes.NAME.ownProcess': '[Shared processes](../guides/labs.md#shared-processes)',
   'nodes.NAME.routes': '[Static routes](../guides/routes.md#static-routes)',
-  'nodes.NAME.services': '[Node keys](lab-file.md#node-keys)',
-  'nodes.NAME.modules[].onFault': '[Failed modules](lab-file.md#failed-modules-in-a-lab)',
+  'nodes.NAME.modules[].onFault': '[Failed modules](modules.md#when-a-module-fails)',
   'nodes.NAME.wireguard': '[WireGuard in a lab](../guides/wireguard.md#use-wireguard-in-a-lab)',
   'nodes.NAME.ipc': '[Attach to a node](../guides/sockets.md#attach-to-a-node-in-another-process)',
-  'nodes.NAME.ports': '[Published ports](lab-file.md#published-ports)',
+  'nodes.NAME.ports': '[Published ports](../guides/labs.md#publish-a-port)',
   'nodes.NAME.labels': '[Managed nodes](../operation/centre.md#add-a-managed-node)',
   'nodes.NAME.exec': '[Servers in a lab](../guides/programs.md)',
   'nodes.NAME.machine': '[Labs on several machines](../guides/machines.md)',
-  links: '[Link keys](lab-file.md#link-keys)',
+  links: '[Write a lab file](../guides/labs.md#write-a-lab-file)',
   'links[].driver': '[Drivers](drivers.md#in-a-lab-file)',
   'links[].cost': '[Routing](../guides/routes.md)',
   'links[].impair': '[Impairment keys](../guides/links.md#impairment-keys)',
   'links[].modules': '[Modules on a link](../guides/links.md#modules-on-a-link)',
-  'links[].from': '[Directions and ends](lab-file.md#directions-and-ends)',
-  'links[].at': '[Directions and ends](lab-file.md#directions-and-ends)',
+  'links[].from': '[Asymmetric links](../guides/links.md#asymmetric-links)',
+  'links[].at': '[Modules on a link](../guides/links.md#modules-on-a-link)',
 }
 
 const ELSEWHERE = {
@@ -77,7 +76,7 @@ describe('lab/schema', () => {
     const head = [
       '# Keys of lab files',
       'This page lists the keys of a lab file. Most of them are the keys of [nodes](#nodesname) and of ' +
-        '[links](#links). [The lab file reference](lab-file.md) explains the syntax, the events and the limits.',
+        '[links](#links). [Run a network lab](../guides/labs.md) is the introduction.',
       generatedBy('test/lab-file/reference.test.ts'),
     ]
     const page = keysPage(head, jsonSchemaOf(labSchema()), {

@@ -1,6 +1,6 @@
 /**
  * All that a command may do with a running lab. `openLab` picks the implementation, so commands never ask which kind of
- * lab they have. A kind refuses what it cannot do, and docs/reference/lab-file.md lists these refusals.
+ * lab they have. A kind refuses what it cannot do.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'

@@ -508,7 +508,7 @@ type WrittenNode = InputOf<typeof nodeEntries> &
 type WrittenLink = v.InferInput<typeof linkDefaults>
 type TopEntries = typeof labEntries & typeof linksAndEvents
 
-/** The content of a lab file, as a program writes it. `version` and `name` may be left out. See docs/reference/lab-file.md. */
+/** The content of a lab file, as a program writes it. `version` and `name` may be left out. See docs/guides/labs.md. */
 export type LabFileInput = Partial<InputOf<TopEntries>> &
   AddedKeys<Exclude<keyof LabInput, 'nodes' | 'defaults'>, TopEntries> & {
     /** The settings of each node, by its name. */

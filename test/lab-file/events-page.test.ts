@@ -1,0 +1,149 @@
+/** The list of lab events is generated from the rules by which the core and the plug-ins parse them. */
+
+import { expect, it } from 'vitest'
+import { labActions } from '../../src/lab/file/events/actions.ts'
+import type { ActionRules } from '../../src/lab/plugin.ts'
+import type { LabAction } from '../../src/lab/topology/topology.ts'
+
+/** An event's targets as the page writes them, and its effect. */
+type Rows = Partial<Record<LabAction, readonly [targets: string, effect: string]>>
+
+const FAULTS: Rows = {
+  cut: [
+    'LINK',
+    'Cuts the link, or with `from=NODE` one direction. It replaces the previous cut of that link.',
+  ],
+  join: ['LINK', 'Ends the cut.'],
+  impair: [
+    'LINK',
+    'Replaces the impairments of the link, or with `keep=yes` only those that you give. It also takes a preset and ' +
+      '[each impairment](lab-keys.md#linksimpair). After `for=`, the link returns to the values of the lab file.',
+  ],
+  clear: ['LINK', 'Removes all impairments, also those of the lab file.'],
+  reset: ['[LINK]', 'Returns the link, or the whole lab, to the lab file.'],
+  partition: ['A,B C…', 'Drops all packets between the groups.'],
+  heal: ['', 'Ends the partition.'],
+  'reset-connections': ['NODE[:PORT]', 'Resets the open TCP connections.'],
+  kill: ['NODE', 'Ends the node at once, like `kill -9`.'],
+  stop: ['NODE', 'Shuts the node down gracefully. A kernel host gets SIGTERM, and SIGKILL after 2 s.'],
+  start: ['NODE', 'Starts the node and its servers.'],
+  restart: ['NODE', 'Kills the node, and starts it again.'],
+  'power-off': [
+    'NODE',
+    'Ends the node without notifying its peers. A simulated disk may lose data that was not synced.',
+  ],
+  pause: ['NODE', 'Freezes the node.'],
+  continue: ['NODE', 'Ends the pause.'],
+}
+
+const SIMULATED_FAULTS: Rows = {
+  clock: [
+    'NODE',
+    '`speed=1.01` makes the clocks run 1 % fast, and `wall=-1440min` sets the wall clock back by a day. Without options, it ends the fault.',
+  ],
+  disk: [
+    'NODE',
+    '`error=5%` makes disk operations fail, and `stall=200ms` delays them by up to that time. With `full=yes`, no file can grow. Without options, it ends the fault.',
+  ],
+  rot: ['NODE', "Kills the node, and corrupts one byte in the middle of its store's log."],
+  backup: ['NODE', "Saves a copy of the node's disk."],
+  restore: ['NODE', 'Kills the node, and restores its disk from the saved copy.'],
+}
+
+const MEASUREMENTS: Rows = {
+  ping: [
+    'A B',
+    'A pings B. `every=` and `timeout=` are 1 s by default. `name=` names the series in the results.',
+  ],
+  'stop-ping': ['A B', 'Ends all pings from A to B.'],
+  iperf: [
+    'A B',
+    'Measures the throughput from A to B, for 1 s by default. Its options are [those of a flow](workloads.md#settings-of-each-flow).',
+  ],
+  flows: [
+    'A1..8 B',
+    'Plays [a workload](workloads.md): many flows, flows of a given size, or random arrivals.',
+  ],
+}
+
+const PROGRAMS: Rows = {
+  call: ['A B', 'As `ping`, with null RPCs. `at=` selects another address of B.'],
+  'stop-call': ['A B', 'Ends all calls from A to B.'],
+  hold: [
+    'A B',
+    "A repeatedly acquires and releases [a lease](../examples/labs/lease.yaml) in B's store. With `as=master`, A keeps it.",
+  ],
+  commit: [
+    'A B C…',
+    'A commits [a transaction](../examples/labs/commit.yaml) across these stores, by `two-phase` (default), `e3pc` or `three-phase`.',
+  ],
+  elect: ['A', 'A starts [a leader election](../examples/labs/election.yaml) by nomination.'],
+  found: [
+    'A B C…',
+    'Bootstraps a replicated store on these nodes. `device=D` names its [quorum device](../examples/labs/dying-device.yaml).',
+  ],
+  count: [
+    'A B C…',
+    'A increments a counter in the replicated store of the others. With `majority=no`, the stores are [separate](../examples/labs/split-brain.yaml).',
+  ],
+  work: [
+    'A B C…',
+    'These cluster members [divide pieces of work](../examples/labs/master.yaml) among themselves.',
+  ],
+  wordcount: [
+    'A B C…',
+    'A runs [a MapReduce job](../course/mapreduce/lab.yaml) on the others, and verifies the result.',
+  ],
+  configure: [
+    'A B',
+    'A sends [a configuration change](../course/management/lab.yaml) to the centre on B, as in `target=role=web set=limits.ttl=32`.',
+  ],
+  reload: [
+    'NODE',
+    'Replaces a running module with [the version in a file](../course/signed-modules/lab.yaml), or refuses the file.',
+  ],
+  believe: ['A B…', 'Demonstrates [a fallacy of distributed computing](../course/fallacies-handout.md).'],
+  attack: ['A M B', 'M [attacks a call](../course/attacks-handout.md) from A to a bank service on B.'],
+}
+
+const SECTIONS = {
+  Faults: FAULTS,
+  Measurements: MEASUREMENTS,
+  'Faults of simulated labs': SIMULATED_FAULTS,
+  'Programs of simulated labs': PROGRAMS,
+}
+
+function optionsOf({ options = {}, undo, lastsMs }: ActionRules): string {
+  const keys = new Set([
+    ...(undo !== undefined || lastsMs !== undefined ? ['for'] : []),
+    ...Object.keys(options),
+  ])
+  return [...keys].map(key => `\`${key}\``).join(', ')
+}
+
+function tableOf(rows: Rows): string {
+  const lines = Object.entries(rows).map(([action, [targets, effect]]) => {
+    const words = `${action} ${targets}`.trim()
+    return `| \`${words}\` | ${optionsOf(labActions().get(action as LabAction)!)} | ${effect} |`
+  })
+  return ['| Event | Options | Effect |', '| --- | --- | --- |', ...lines].join('\n')
+}
+
+it('each event is described once', () => {
+  const described = Object.values(SECTIONS).flatMap(rows => Object.keys(rows))
+  expect(described.sort()).toEqual([...labActions().keys()].sort())
+})
+
+it('the manual has each event with its options (-u writes it anew)', async () => {
+  const blocks = [
+    '# Lab events',
+    'This page lists what a lab file can [schedule under `events`](../guides/faults.md#schedule-events), as in ' +
+      '`at 5s: cut n1--n2 for=3s`. Write times as `200ms`, `5s` or `2min`, and options as `KEY=VALUE`. ' +
+      '`for=` undoes a fault, or ends a measurement, after that time.',
+    'In place of `LINK`, you can name [a port or two nodes](../guides/faults.md#faults-for-one-port-or-between-two-nodes). ' +
+      'A simulation reports and skips an impossible event, such as killing a node that is already dead.',
+    ...Object.entries(SECTIONS).flatMap(([title, rows]) => [`## ${title}`, tableOf(rows)]),
+    '<!-- Generated from the rules of the events: npx vitest run test/lab-file/events-page.test.ts -u -->',
+  ]
+  await expect(`${blocks.join('\n\n')}\n`).toMatchFileSnapshot('../../docs/reference/lab-events.md')
+})
