@@ -139,8 +139,12 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
       `${outside.folder}/bad.ts`,
       NAT.replace('up(packet, { port }) {', "$& throw new Error('boom');"),
     )
-    const { code, stderr } = await bash(`: </dev/tcp/${SERVER.v4}/7`, '--module', './bad.ts port=70')
-    expect(code).toBe(0)
+    const { code, stderr } = await bash(
+      `: </dev/tcp/${SERVER.v4}/7`,
+      '--module',
+      './bad.ts port=70 onFault=remove',
+    )
+    expect(code).toBe(1)
     expect(stderr).toContain('putnext: tun0 restarts, because module nat failed: boom')
     expect(stderr).toMatch(
       /warning: the module nat failed on tun0 at .*bad.ts:6, so tun0 is open without it: boom/,
@@ -148,7 +152,7 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
   })
 
   it('fails if a module has stopped the link, and reports the module', async () => {
-    const stopping = ['--json', '--module', './bad.ts port=70 onFault=stop']
+    const stopping = ['--json', '--module', './bad.ts port=70']
     writeFileSync(
       `${outside.folder}/bad.ts`,
       NAT.replace('up(packet, { port }) {', "$& throw new Error('boom');"),
@@ -161,7 +165,7 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
   })
 
   it('startNetwork lists a failed module of the link, and its first close fails', async () => {
-    const network = await startNetwork({ modules: [{ null: null, onFault: 'stop' }] })
+    const network = await startNetwork({ modules: ['null'] })
     const { stream } = network.node.links.get('tun0')!
     const warned = once(process, 'warning')
     moduleFault(stream.find('null'), new Error('boom'))

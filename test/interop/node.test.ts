@@ -242,11 +242,13 @@ describe.skipIf(reason !== '')(titled('a node on TUN devices', reason), () => {
     expect(await kernelPing('10.77.1.2')).toBe(0)
   })
 
-  it('lives on, link and all, when a module on the link throws', async () => {
+  it('lives on when a module on the link throws, and the link is stopped until that is dismissed', async () => {
     await start({ links: [link('tun0', 1)] })
     node!.runtime.registry.register(brittle)
     pushModule(node!.runtime, 'tun0', 'brittle')
     await kernelPing('10.77.1.2', 1, 2)
+    expect(await kernelPing('10.77.1.2', 1, 1)).toBe(1)
+    await node!.dismissFailures()
     expect(node!.links.get('tun0')!.stream.modules).toEqual([])
     expect(node!.events.since().map(({ name }) => name)).toContain('stream.module-fault')
     expect(await kernelPing('10.77.1.2')).toBe(0)

@@ -277,7 +277,7 @@ describe.skipIf(reason !== '')(titled('the cable process', reason), () => {
   })
 
   it('shows a module that has stopped its link in the status, until it is dismissed', async () => {
-    await change('endpoints: [a, b], at: {b: {modules: [{./wall.mjs: {}, onFault: stop}]}}')
+    await change('endpoints: [a, b], at: {b: {modules: [./wall.mjs]}}')
     await until(async () => Number.isNaN(pingMs('0.1')) && !isHealthy(await labStatus(lab())), 'the fault')
     expect(pingMs('0.2')).toBeNaN()
     const place = `${join(state.path, 'wall.mjs')}:2`

@@ -59,7 +59,7 @@ nodes:
   it('lab up names a module that has stopped its link', () => {
     const path = (name: string): string => join(state.path, name)
     const module = `import { definePacketModule } from 'putnext/packet'
-export default definePacketModule({ name: 'wall', onFault: 'stop', open: () => null, up() { throw new Error('a bug') } })`
+export default definePacketModule({ name: 'wall', open: () => null, up() { throw new Error('a bug') } })`
     writeFileSync(path('wall.mjs'), module)
     writeFileSync(path('lab.yaml'), 'version: 1\nname: pnstop\nnodes:\n  a: { modules: [./wall.mjs] }\n')
     const { code, text } = putnext('lab', 'up', path('lab.yaml'))

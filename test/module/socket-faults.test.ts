@@ -253,14 +253,13 @@ describe.each(['echo', undefined])('a datagram socket with the name %s, whose mo
     return { ...net, socket, isReached }
   }
 
-  it('lets nothing pass by default, and tells a program', () => {
-    const { runtime, socket, isReached } = failed()
+  it('lets nothing pass by default', () => {
+    const { runtime, isReached } = failed()
     expect(failedModulesOf(runtime)).toMatchObject([{ isOpen: false, isStopped: true }])
-    if (name === undefined) expect(() => socket.getmsg()).toThrow('module mine failed')
-    else expect(isReached()).toBe(false)
+    expect(isReached()).toBe(false)
   })
 
-  it('is open without it', () => {
+  it('is open without it, if it asks for that', () => {
     const { runtime, isReached } = failed('remove')
     expect([isReached(), failedModulesOf(runtime)]).toMatchObject([
       true,
@@ -271,8 +270,8 @@ describe.each(['echo', undefined])('a datagram socket with the name %s, whose mo
   it.each<[string, (runtime: s.Runtime) => unknown]>([
     ['reload', runtime => replaceInstances(runtime, [plain()])],
     ['dismissal', runtime => dismissOn(runtime, {})],
-  ])('is stopped until a %s, if it asks for that', (_, remedy) => {
-    const { runtime, isReached } = failed('stop')
+  ])('is stopped until a %s', (_, remedy) => {
+    const { runtime, isReached } = failed()
     s.Stream.open(runtime, 'udp', { name: name ?? 'udp' }).close()
     expect([isReached(), failedModulesOf(runtime)]).toMatchObject([
       false,

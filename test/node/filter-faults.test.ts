@@ -72,7 +72,7 @@ describe.each([
 
   it('keeps its rules if another module fails', async () => {
     await open()
-    link().stream.push('null')
+    link().stream.push('null', undefined, 'remove')
     moduleFault(link().stream.find('null'), new Error('a bug'))
     expect([passes(7), passes(8)]).toEqual([false, true])
   })

@@ -3,7 +3,7 @@ version: 1
 name: failing
 mode: sim
 nodes:
-  a: { modules: [./failing.mjs] }
-  b: { modules: [{ ./failing.mjs: {}, onFault: stop }] }
+  a: { modules: [{ ./failing.mjs: {}, onFault: remove }] }
+  b: { modules: [./failing.mjs] }
 links: [a -- b]
 events: [at 0s: ping a b]

@@ -85,6 +85,7 @@ export function makeTraceModule(trace: Trace): ModuleInfo<null> {
   }
   return builtIn({
     name: 'trace',
+    onFault: 'remove',
     hiwat: 65_536,
     lowat: 16_384,
     open: () => null,

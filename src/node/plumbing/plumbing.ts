@@ -328,6 +328,7 @@ interface Asker {
 function askerModule(asker: Asker, id: number): ModuleInfo<Asker> {
   return builtIn({
     name: 'asker',
+    onFault: 'remove',
     hiwat: 1,
     lowat: 0,
     open: () => asker,

@@ -75,9 +75,11 @@ it('keeps a failure in the verdict after the module is replaced, and adds a faul
 })
 
 it.each<[FaultPolicy | undefined, FaultPolicy | undefined, number]>([
-  [undefined, undefined, 2],
+  [undefined, undefined, 0],
+  ['remove', undefined, 2],
+  [undefined, 'remove', 2],
   ['stop', undefined, 0],
-  [undefined, 'stop', 0],
+  ['remove', 'stop', 0],
   ['stop', 'remove', 2],
 ])("with the module's onFault %s and its entry's %s, %i packets pass afterwards", (own, entry, count) => {
   fail(own, entry)
@@ -143,7 +145,7 @@ describe('a stopped link', () => {
   })
 
   it('stays stopped however many other modules fail', () => {
-    for (let i = 0; i < FAILURES_MAX + 1; i++) fail(undefined, undefined, `other-${i}`)
+    for (let i = 0; i < FAILURES_MAX + 1; i++) fail('remove', undefined, `other-${i}`)
     expect(passing()).toBe(0)
     expect(test.runtime.failures.list()).toHaveLength(FAILURES_MAX)
     expect(dismissFailures(test.runtime, ({ module }) => module === 'wall')).toHaveLength(1)

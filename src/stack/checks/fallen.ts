@@ -115,8 +115,8 @@ export function replaceFallen(read: AnyQueue): void {
 }
 
 /**
- * Removes a module that has failed, and remembers it until it is replaced or dismissed. If it asked for that, a stopper
- * takes its place.
+ * Removes a module that has failed, and remembers it until it is replaced or dismissed. A stopper takes its place,
+ * unless it asked for `remove`.
  * @param where - the file and line of the failure, if they are known
  */
 export function takeOff(read: AnyQueue, reason: string, where: string | null = null): void {
@@ -193,7 +193,6 @@ function makeStopper(name: string, reason: string): AnyModule {
     lowat: 0,
     packets: 'none',
     superDatagrams: true,
-    onFault: 'stop',
     open: () => null,
     close() {},
     read: { put },

@@ -8,12 +8,12 @@ import { type AnnouncingEnd, kindOfStream } from '../streams/stream-kinds.ts'
 import { recordInstanceFault, reportCloseFault } from './code-failure.ts'
 import { isByteStream, resetConnection } from './drain.ts'
 import { isOutdated, takeOff } from './fallen.ts'
-import { chosenPolicy, policyOf } from './instance.ts'
+import { policyOf } from './instance.ts'
 
 const OUTCOMES = {
-  remove:
-    ' threw and was removed, so the data that it held is lost (if it was on a TCP connection, that is reset)',
+  remove: ' threw and was removed, and data passes without it',
   stop: ' threw and was removed, and no data passes its position until it is replaced',
+  reset: ' threw and was removed, and its connection is reset',
 }
 
 /**
@@ -33,7 +33,8 @@ export function moduleFault(q: AnyQueue, error: unknown): void {
   const isListed = isModule
     ? q.removed && isUsers && !isOutdated(stream.runtime, read.info)
     : isRunning && (isUsers || isByteStream(stream))
-  const { reason, place } = recordInstanceFault(q, error, isListed, isModule ? OUTCOMES[policyOf(read)] : '')
+  const outcome = isModule ? OUTCOMES[isByteStream(stream) ? 'reset' : policyOf(read)] : ''
+  const { reason, place } = recordInstanceFault(q, error, isListed, outcome)
   // Do not notify the queue that just failed: it would fail again.
   if (!isRunning) return
   const above = read.next!
@@ -41,7 +42,7 @@ export function moduleFault(q: AnyQueue, error: unknown): void {
     stream.runtime.siblings?.onFault(read, reason, place)
     takeOff(read, reason, place)
   }
-  announceFault(above, `module ${q.info.name} failed: ${reason}`, isModule ? read : null)
+  announceFault(above, `module ${q.info.name} failed: ${reason}`, isModule)
 }
 
 export function closeFault(read: AnyQueue, error: unknown): void {
@@ -51,18 +52,16 @@ export function closeFault(read: AnyQueue, error: unknown): void {
 }
 
 /**
- * An M_ERROR ends a stream for its program, and no reload could undo that. So listeners and the sockets of services get
- * none for a module's fault. A program's datagram socket gets one, unless `onFault` says how it goes on. Lost messages
- * leave a hole in a byte stream, so a connection is reset.
+ * An M_ERROR ends a stream for its program, and no reload could undo that. So listeners and datagram sockets get
+ * none for a module's fault. Lost messages leave a hole in a byte stream, so a connection is reset.
  * @param above - the read queue above the place of the fault
- * @param module - the read queue of the module that has failed; null for a driver
+ * @param isModule - false for a driver
  */
-function announceFault(above: AnyQueue, text: string, module: AnyQueue | null): void {
+function announceFault(above: AnyQueue, text: string, isModule: boolean): void {
   const { stream } = above
   const head: unknown = stream.top.state
   const kind = kindOfStream(stream)
-  const endsSocket = module === null || (kind === 'datagram' && !stream.isNamed && !chosenPolicy(module))
-  if (!endsSocket && head instanceof Head && kind !== 'connection' && kind !== 'link') {
+  if (isModule && head instanceof Head && kind !== 'connection' && kind !== 'link') {
     // The module may have lost a request.
     failIoctls(head, new StackError('ERR_MODULE_FAULT', text))
     // A listener announces its connections only once, and the module may have lost that message too.

@@ -49,18 +49,13 @@ export function notePolicy(read: AnyQueue, policy: FaultPolicy | undefined): voi
   if (policy !== undefined) changeInstance(read, { policy })
 }
 
-/** The `onFault` of an instance's entry, or else of its module. */
-export const chosenPolicy = (read: AnyQueue): FaultPolicy | undefined =>
-  instanceOf(read).policy ?? read.info.onFault
-
 /**
- * A listener is never stopped: it carries no data, and its clients would connect and then wait for ever. A datagram
- * socket is stopped by default, so that nothing gets around a cipher that has failed.
+ * The `onFault` of an instance's entry, or else of its module, or else `stop`. A listener carries no data, so there is
+ * nothing to stop: each of its connections has instances of its own.
  */
 export function policyOf(read: AnyQueue): FaultPolicy {
-  const kind = kindOfStream(read.stream)
-  if (kind === 'listener') return 'remove'
-  return chosenPolicy(read) ?? (kind === 'datagram' ? 'stop' : 'remove')
+  if (kindOfStream(read.stream) === 'listener') return 'remove'
+  return instanceOf(read).policy ?? read.info.onFault ?? 'stop'
 }
 
 /**

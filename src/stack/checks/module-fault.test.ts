@@ -39,7 +39,7 @@ function run(module: ModuleInfo<object>): void {
   mp.wptr += 64
   stream.putmsg(mp)
   t.settle()
-  expect(stream.modules).toEqual([])
+  expect(t.runtime.failures.list()).toMatchObject([{ module: 'failing' }])
   expect(t.runtime.counters['module-faults']).toBe(1)
   t.finish()
 }

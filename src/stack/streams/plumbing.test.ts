@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { StackError } from '../base/errors.ts'
 import { microseconds } from '../base/time.ts'
+import { isStopper } from '../checks/fallen.ts'
 import { numberedPacket, packetNumber } from '../checks/testing/packets.ts'
 import { insertBetween, makeRig, type Rig } from '../checks/testing/probe.ts'
 import { makeTestRuntime } from '../checks/testing/runtime.ts'
@@ -86,13 +87,11 @@ describe('a module that breaks is popped, with M_ERROR to the head, and the rest
     one.top.send(numberedPacket(one.test.arena, 1))
     one.test.settle()
     expect(one.top.got.filter(mp => mp.type === M_ERROR).length).toBe(1)
-    expect(one.stream.modules).toEqual(['probe'])
+    expect(isStopper(one.stream.find('part'))).toBe(true)
     expect(closed).toEqual(['closed'])
     expect(one.test.runtime.counters['module-faults']).toBe(1)
     expect(one.test.events.map(({ name }) => name)).toEqual(['stream.module-fault'])
-    expect(one.test.events[0]!.text).toMatch(
-      /was removed, .* TCP connection, that is reset\): RangeError: boom/,
-    )
+    expect(one.test.events[0]!.text).toMatch(/was removed, and no data passes .*: RangeError: boom/)
     expect(info.name).toBe('part')
     one.top.discard()
     one.bottom.discard()
@@ -108,7 +107,7 @@ describe('a module that breaks is popped, with M_ERROR to the head, and the rest
     }
     insertBetween(one, module({ open }), undefined)
     one.test.advance(microseconds(10))
-    expect(one.stream.modules).toEqual(['probe'])
+    expect(isStopper(one.stream.find('part'))).toBe(true)
     expect(one.top.discard()).toBe(1)
   })
 

@@ -19,6 +19,7 @@ const PAUSE_MS = 50
 /** A module that keeps a copy of each packet that comes in. Its option is the list for them. */
 const wiretap: ModuleInfo<Buffer[]> = builtIn({
   name: 'wiretap',
+  onFault: 'remove',
   hiwat: 65_536,
   lowat: 16_384,
   open: (_, packets) => packets as Buffer[],

@@ -182,7 +182,6 @@ function secretOf(options: unknown): string {
 
 export const integrityModule: ModuleInfo<Integrity> = builtIn({
   name: 'integrity',
-  onFault: 'stop',
   hiwat: 65_536,
   lowat: 16_384,
   open({ stream }, options) {

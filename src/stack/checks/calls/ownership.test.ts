@@ -2,6 +2,7 @@
 import { inspect } from 'node:util'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { RETIRED_MAX } from '../../streams/mblk/arena.ts'
+import { isStopper } from '../fallen.ts'
 import { moduleFault } from '../faults.ts'
 import * as s from '../index.ts'
 import { chainOf, flat } from '../testing/messages.ts'
@@ -146,7 +147,7 @@ describe('a message that is', () => {
     expect(others).toEqual([])
     expect(failure).toMatchObject({ module: 'mine', reason: expect.stringMatching(reason) })
     expect(failure!.place).toMatch(/ownership\.test\.ts:\d+$/)
-    expect(rig.stream.modules).toEqual(['probe'])
+    expect(isStopper(rig.stream.find('mine'))).toBe(true)
     for (const mp of rig.bottom.got) expect(mp.live).toBe(true)
     expect(test.events.filter(({ level }) => level === 'error')).toHaveLength(1)
   })

@@ -69,7 +69,6 @@ function readOptions(options: unknown, keys: readonly string[]): { rules?: strin
 
 export const filterModule: ModuleInfo<LinkFilter> = builtIn({
   name: 'filter',
-  onFault: 'stop',
   hiwat: 65_536,
   lowat: 16_384,
   open: (q, options) => {

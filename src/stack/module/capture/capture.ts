@@ -39,6 +39,7 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
   const start = (q: Queue<Capture>, options: CaptureOptions): void => begin(q, options, openFile)
   return builtIn({
     name: 'capture',
+    onFault: 'remove',
     hiwat: 65_536,
     lowat: 16_384,
     open: (q, options) => {

@@ -59,12 +59,12 @@ export const exec: CommandRun = async invocation => {
       ...withFailures(failures),
       verdict,
     })
-    const stopping = failures.find(({ isStopped }) => isStopped)
-    if (exit.status === 0 && (stopping !== undefined || drain?.lost)) {
+    const [failure] = failures
+    if (exit.status === 0 && (failure !== undefined || drain?.lost)) {
       out.failed(
-        stopping === undefined
+        failure === undefined
           ? { code: 'ERR_FAILED', message: 'data that the program sent is lost' }
-          : { code: 'ERR_MODULE_FAULT', message: failureText(stopping) },
+          : { code: 'ERR_MODULE_FAULT', message: failureText(failure) },
       )
       endWith?.(() => process.exit(EXIT_FAILED))
       return EXIT_FAILED

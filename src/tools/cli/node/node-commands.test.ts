@@ -254,7 +254,9 @@ describe('cli/plumb', () => {
     const said = await run(`plumb n1 push w0 ${path}`)
     expect(said.code).toBe(1)
     expect(said.stderr).toContain('boom threw on its first message')
-    expect((await run('plumb n1 dismiss')).stdout).toBe('dismissed the failure of boom on w0\n')
+    expect((await run('plumb n1 dismiss')).stdout).toMatch(
+      /^dismissed the failure of boom on w0: w0 is open now/,
+    )
     expect((await run('plumb n1')).stdout).toBe('w0 (up, 10.0.0.1/24)\n├─ ip\n└─ wire\n')
   })
 

@@ -36,7 +36,7 @@ export const nodeStatus: CommandRun = async invocation => {
   for (const { time, level, name, text } of events ?? []) lines.push(`  ${time} ${level} ${name}: ${text}`)
   out.report(events === undefined ? status : { ...status, events }, lines.join('\n'))
   const { verdict = CLEAN_VERDICT, failedModules } = status
-  return showVerdict(out, verdict, verdictRules(invocation), isAmong(failedModules))
+  return showVerdict(out, verdict, verdictRules(invocation), isAmong(failedModules)) && !failedModules?.length
     ? undefined
     : EXIT_CHECK_FAILED
 }
@@ -131,7 +131,7 @@ async function allNodes(invocation: Invocation): Promise<number | undefined> {
     ({ name: node, status }) => status?.failedModules?.map(one => ({ ...one, node })) ?? [],
   )
   const isShown = (one: Deviation): boolean => one.place === UNREAD_PLACE || isAmong(failures)(one)
-  return showVerdict(out, uniteVerdicts(verdicts), verdictRules(invocation), isShown)
+  return showVerdict(out, uniteVerdicts(verdicts), verdictRules(invocation), isShown) && failures.length === 0
     ? undefined
     : EXIT_CHECK_FAILED
 }

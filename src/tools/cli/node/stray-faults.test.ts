@@ -84,7 +84,7 @@ describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', 
     await node.told('w0/stray.read threw and was removed')
     expect(putnext('plumb', 'n1')).toMatchObject({
       code: 0,
-      text: expect.stringContaining('├─ ip\n├─ (stray)  failed: data passes without it\n└─ wire'),
+      text: expect.stringContaining('├─ ip\n├─ stray  failed: no data passes\n└─ wire'),
     })
     expect(await node.end()).toBe(0)
   })
@@ -99,6 +99,7 @@ describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', 
     expect(putnext('node', 'status', 'two/b', '--events').text).toContain(
       'eth0/stray.read threw and was removed',
     )
+    putnext('plumb', 'two/b', 'dismiss')
     expect(putnext('ping', 'two/a', 'b', '--count', '1', '-W', `${HANG_S}s`).code).toBe(0)
     expect(await lab.end()).toBe(0)
   })

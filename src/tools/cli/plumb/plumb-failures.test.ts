@@ -36,8 +36,13 @@ beforeEach(async () => {
   file = join(directory, 'wall.mjs')
   writeFileSync(file, WALL)
   const links = [
-    { name: 'w0', driver: 'wire', wire: 'w0', modules: ['null', file, 'null'] },
-    { name: 'w1', driver: 'wire', wire: 'w1', modules: ['null', { [file]: null, onFault: 'stop' }] },
+    {
+      name: 'w0',
+      driver: 'wire',
+      wire: 'w0',
+      modules: ['null', { [file]: null, onFault: 'remove' }, 'null'],
+    },
+    { name: 'w1', driver: 'wire', wire: 'w1', modules: ['null', file] },
   ]
   const config = checkNodeConfig({ version: 1, name: 'n1', arena: { size: '4MiB' }, links })
   node = await Node.start(config, { shim: null })
@@ -69,7 +74,7 @@ it('plumb and node status show the place, the state of the link and the remedy',
   )
   for (const line of ['plumb n1', 'node status n1']) {
     const { code, stdout } = await run(line)
-    expect(code).toBe(0)
+    expect(code).toBe(line === 'plumb n1' ? 0 : 3)
     for (const text of [...texts, '"putnext plumb n1 dismiss w1 wall" opens w1'])
       expect(stdout).toContain(text)
     const common = { module: 'wall', reason: 'a bug', place: `${file}:3`, count: 1, below: 'null' }
@@ -78,7 +83,7 @@ it('plumb and node status show the place, the state of the link and the remedy',
       { ...common, stream: 'w1', isOpen: false, isStopped: true },
     ])
   }
-  expect((await run('node status')).stdout).toContain(texts[1])
+  expect(await run('node status')).toMatchObject({ code: 3, stdout: expect.stringContaining(texts[1]!) })
   expect((await run('plumb n1 show w0')).stdout).not.toMatch(/\bw1\b/)
 })
 

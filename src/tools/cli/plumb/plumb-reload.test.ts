@@ -144,7 +144,7 @@ it('--watch: a module that throws is told of with its line, and a corrected vers
   write(2, '', 'if (q.state.far) throw new RangeError("too far")')
   await until(() => (marks()[0] as { version: number }).version === 2, 'it is new')
   send('w1')
-  expect(modules()).toEqual(['capture', 'capture#2'])
+  expect(node.failedModules()).toMatchObject([{ module: 'mark', isStopped: true }])
   expect((await run(`plumb n1 reload ${file}`)).stdout).toBe('mark: this version runs already\n')
   await run('plumb n1 pop w0')
   expect((await run(`plumb n1 reload ${file}`)).stdout).toContain(
