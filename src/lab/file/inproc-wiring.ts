@@ -5,11 +5,14 @@
 
 import type { NodeConfigInput } from '../../node/config/schema.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
-import { asHostRoute } from '../topology/addressing.ts'
+import { parseMac } from '../../stack/base/address/mac.ts'
+import { linkLocalOf } from '../../stack/inet/ether/interface-identifier.ts'
+import { asHostRoute, familyOf } from '../topology/addressing.ts'
 import { hasCable } from '../topology/stacked-links.ts'
-import type { LabLink, LabNode, Topology } from '../topology/topology.ts'
+import type { LabLink, LabNode, LinkEnd, Topology } from '../topology/topology.ts'
 import { arenaBytes } from './arena-sizes.ts'
-import { isLargeSegment } from './deferring.ts'
+import { isLargeSegment, mayDeferWires } from './deferring.ts'
+import { macOfEnd } from './end-mac.ts'
 import { endModules } from './end-modules.ts'
 import { ownAddresses } from './expand/own-addresses.ts'
 import { inheritedConfig, type NodeSockets, nodeSeed, tunnelLinks } from './node-file.ts'
@@ -96,6 +99,12 @@ export function wireFinder(wires: readonly PlannedWire[], node: string): WireFin
   }
 }
 
+/** The link-local address that an end has in namespaces, where it comes from the MAC address (RFC 4291 §2.1). */
+function linkLocalAt(end: LinkEnd): string[] {
+  if (!end.addresses.some(address => familyOf(address) === 6)) return []
+  return [`${linkLocalOf(parseMac(macOfEnd(end)!)!)}/64`]
+}
+
 /**
  * Builds the node file for a lab node in inproc mode.
  * @param wires - all wires of the lab
@@ -110,9 +119,13 @@ export function inprocConfigOf(
   defers = false,
 ): NodeConfigInput {
   const own = wiresAt(wires, node.name).filter(wire => !(defers && isDeferred(wire, node.name)))
+  // Only a user's protocol needs link-local addresses on plain wires. Other labs start sooner without them.
+  const needsLinkLocal = node.load !== undefined && !mayDeferWires(topology, node)
   const links = own.map(wire => {
     const first = own.find(one => one.link === wire.link) === wire
-    const { addresses, mac } = wire.link.ends[placeOn(wire.link, node.name)]!
+    const end = wire.link.ends[placeOn(wire.link, node.name)]!
+    const { addresses, mac } = end
+    const linkLocal = needsLinkLocal && !carriesFrames(topology, wire.link) ? linkLocalAt(end) : []
     return {
       name: wireLinkName(wire, node.name),
       ...(hasCable(wire.link)
@@ -122,7 +135,10 @@ export function inprocConfigOf(
       ...(mac === undefined ? {} : { mac }),
       eager: wire.link.upper === undefined,
       // A segment member has one address for all its wires, but it can be assigned to only one of them.
-      addresses: wire.link.kind === 'pair' ? [...addresses] : first ? addresses.map(asHostRoute) : [],
+      addresses: [
+        ...(wire.link.kind === 'pair' ? addresses : first ? addresses.map(asHostRoute) : []),
+        ...linkLocal,
+      ],
       ...sourceKey(topology, node, wire.link),
       modules: endModules(
         topology,

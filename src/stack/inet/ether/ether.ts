@@ -7,7 +7,6 @@ import {
   type Family,
   formatAddress,
   formatPrefix,
-  formatV6Words,
   type IpAddress,
   isMapped,
   sameAddress,
@@ -33,7 +32,7 @@ import { type ClaimHost, type ClaimManner, Claims } from './claims.ts'
 import { DeadGateways } from './dead-gateways.ts'
 import { FrameLink } from './frame-link.ts'
 import { LinkGroups } from './groups.ts'
-import { interfaceIdentifier } from './interface-identifier.ts'
+import { linkLocalOf } from './interface-identifier.ts'
 import type { AddressGiver, Learned, NameServers } from './link-configurer.ts'
 import { LostAddresses } from './lost-addresses.ts'
 import { markReleased } from './marks.ts'
@@ -379,7 +378,3 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
 const isV4Neighbour = (neighbours: Neighbours, entry: number): boolean =>
   isMapped(neighbours.word(entry, 0), neighbours.word(entry, 1), neighbours.word(entry, 2))
-
-export function linkLocalOf(mac: MacAddress): string {
-  return formatV6Words(LINK_LOCAL_WORD, 0, ...interfaceIdentifier(mac))
-}
