@@ -29,7 +29,7 @@ export class KernelFrames {
   constructor(recording: PcapngRecording, keepsFrames: boolean, filter = '') {
     this.recording = recording
     this.keepsFrames = keepsFrames
-    this.filter = parseCaptureFilter(filter)
+    this.filter = parseCaptureFilter(filter, { frames: keepsFrames })
   }
 
   link({ name, mtu }: Pick<KernelLink, 'name' | 'mtu'>): TappedLink {
@@ -47,8 +47,9 @@ export class KernelFrames {
   add(link: TappedLink, frame: TappedFrame, isSent: boolean): void {
     const { networkAt, length, timeUs } = frame
     const bytes = this.bytesOf(frame)
-    const view = { bytes: frame.bytes, rptr: networkAt, wptr: frame.bytes.length, cont: null }
-    if (bytes === null || !this.filter(view as unknown as BorrowedMblk)) return
+    if (bytes === null) return
+    const view = { bytes, rptr: 0, wptr: bytes.length, cont: null }
+    if (!this.filter(view as unknown as BorrowedMblk)) return
     let comment = ''
     if (frame.needsChecksum && finishChecksum(frame.bytes.subarray(networkAt)))
       comment = length - networkAt > link.mtu ? OFFLOAD_COMMENTS.super : OFFLOAD_COMMENTS.checksum

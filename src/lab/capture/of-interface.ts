@@ -27,12 +27,12 @@ function listLinks(shim: Shim): KernelLink[] {
 }
 
 /**
- * libpcap takes every filter if it is there, because its `host` and `len` differ from ours on frames.
+ * libpcap takes every filter if it is there, because its `host` differs from ours on frames.
  * @throws StackError for a filter that is not of our subset, unless libpcap is there to try it
  */
 function needsLibpcap(filter = ''): boolean {
   try {
-    parseCaptureFilter(filter)
+    parseCaptureFilter(filter, { frames: true })
     return filter.trim() !== '' && loadOptionalPackage('cap').kind === 'loaded'
   } catch (error) {
     if (loadOptionalPackage('cap').kind === 'missing') throw error

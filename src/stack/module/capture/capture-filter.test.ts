@@ -142,6 +142,10 @@ describe('driver/capture filter, after pcap-filter(7)', () => {
     ['ip port 80', '"ip port" is not a test'],
     ['ip6 host 10.0.0.1', 'not an address of "ip6"'],
     ['net 10.0.0.0 mask 255.0.255.0', 'a prefix'],
+    ['vlan 10 and icmp', '"vlan" needs Ethernet frames'],
+    ['vlan 4096', 'a number up to 4095'],
+    ['port 80 and vlan 10 or 20', 'a test, as'],
+    ['src proto 6', '"proto" has no direction'],
     ['ether host 1:2:3:4:5:6', '"ether" is not supported'],
     ['tcp[tcpflags] & tcp-syn != 0', 'comparisons of bytes, as tcp[tcpflags], are not supported'],
     ['x'.repeat(1_001), 'longer than 1000 characters'],
@@ -167,7 +171,8 @@ describe('driver/capture filter, after pcap-filter(7)', () => {
 
 describe('capture-filter on ARP', () => {
   // Who has 10.0.0.2? Tell 10.0.0.1.
-  const bytes = Buffer.from('00010800060400010200000000010a0000010000000000000a000002', 'hex')
+  const header = 'ffffffffffff0200000000010806'
+  const bytes = Buffer.from(`${header}00010800060400010200000000010a0000010000000000000a000002`, 'hex')
 
   it.each([
     ['arp', true],
@@ -177,9 +182,14 @@ describe('capture-filter on ARP', () => {
     ['arp dst host 10.0.0.1', false],
     ['arp dst net 10.0.0.2/31', true],
   ])('%s', (filter, isMatch) => {
-    expect(parseCaptureFilter(filter)({ bytes, rptr: 0, wptr: bytes.length, cont: null } as never)).toBe(
-      isMatch,
-    )
+    expect(
+      parseCaptureFilter(filter, { frames: true })({
+        bytes,
+        rptr: 0,
+        wptr: bytes.length,
+        cont: null,
+      } as never),
+    ).toBe(isMatch)
   })
 })
 

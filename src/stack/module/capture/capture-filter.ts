@@ -3,7 +3,7 @@
  * common subset of pcap-filter(7); docs/reference/capture-filter.md describes the language and its limits.
  */
 import { StackError } from '../../base/errors.ts'
-import { PacketCursor } from '../../packet/reader.ts'
+import { PacketCursor, VLAN_MASK } from '../../packet/reader.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
 import {
   all,
@@ -14,12 +14,14 @@ import {
   hasLength,
   hasPort,
   hasProtocol,
+  hasTag,
   hasVersion,
   isArp,
   opposite,
   PROTOCOLS,
   readFilterPrefix,
   readNet,
+  readNumber,
   readPort,
   readPortRange,
   readProtocol,
@@ -40,6 +42,8 @@ const KINDS: readonly Kind[] = ['host', 'net', 'port', 'portrange', 'proto']
 /** Protocol qualifiers for an address or port. On its own, each matches that protocol. */
 const FAMILIES: readonly string[] = ['ip', 'ip6', 'arp', 'rarp', ...Object.keys(PROTOCOLS)]
 const WITH_PORTS = ['tcp', 'udp', 'sctp']
+/** Protocols that exist in only one IP version. */
+const VERSIONS: Readonly<Record<string, 4 | 6>> = { icmp: 4, igmp: 4, icmp6: 6 }
 const NETWORKS = ['ip', 'ip6', 'arp', 'rarp']
 const OPERATORS = ['and', 'or', 'not', '&&', '||', '!', '(', ')']
 /** Words that are never an address or a port. */
@@ -53,16 +57,19 @@ const KEYWORDS = new Set([
   'greater',
   'multicast',
   'mask',
+  'vlan',
 ])
 const EXAMPLES = 'as "tcp port 80", "host 10.0.0.1 and not port 22", "src net 10.0.0.0/8"'
 
+const PIPE =
+  'record more, and let tcpdump or Wireshark choose: putnext capture NODE -w - | tcpdump -r - FILTER'
+
 /** Unsupported pcap-filter(7) keywords, each with an explanation. */
 const REFUSED: Readonly<Record<string, string>> = {
-  ether: 'the links of a node carry IP packets without an Ethernet header',
-  vlan: 'the links of a node carry IP packets without an Ethernet header',
-  mpls: 'the links of a node carry IP packets without an Ethernet header',
+  ether: PIPE,
+  mpls: PIPE,
   broadcast: 'write "dst host" with the address that the subnet has for it',
-  gateway: 'the links of a node carry IP packets without an Ethernet header',
+  gateway: PIPE,
   protochain: 'extension headers of IPv6 are passed over anyway: write "proto"',
   inbound: 'push the module capture with direction=in',
   outbound: 'push the module capture with direction=out',
@@ -85,15 +92,22 @@ const bad = (message: string, hint: string = EXAMPLES): StackError =>
 
 /**
  * Parses a capture filter, which is written in a subset of tcpdump's syntax.
+ * @param options - with `frames: true`, the filter gets Ethernet frames instead of IP packets
  * @throws StackError `ERR_BAD_CONFIG` that names the offending word
  */
-export function parseCaptureFilter(text: string): PacketFilter {
+export function parseCaptureFilter(text: string, options: { readonly frames?: boolean } = {}): PacketFilter {
+  const { frames = false } = options
   const words = wordsOf(text)
   if (words.length === 0) return () => true
   const test = new FilterParser(words).whole()
+  if (!frames && words.includes('vlan'))
+    throw bad(
+      '"vlan" needs Ethernet frames, and IP packets pass here',
+      'capture on the trunk, as with "--at eth0", or below the module ether, as with "--at eth0/ether"',
+    )
   const fields = new PacketCursor()
   return mp => {
-    fields.read(mp)
+    fields.read(mp, frames)
     return test(mp, fields)
   }
 }
@@ -125,11 +139,7 @@ const split = (text: string): string[] => text.toLowerCase().match(/[()!]|&&|\|\
 const isTooLong = (text: string): boolean => text.length > TEXT_MAX || split(text).length > WORDS_MAX
 
 function wordsOf(text: string): string[] {
-  if (ARITHMETIC.test(text))
-    throw bad(
-      'comparisons of bytes, as tcp[tcpflags], are not supported',
-      'record more, and let tcpdump or Wireshark choose: putnext capture NODE -w - | tcpdump -r - FILTER',
-    )
+  if (ARITHMETIC.test(text)) throw bad('comparisons of bytes, as tcp[tcpflags], are not supported', PIPE)
   if (isTooLong(text)) throw bad(TOO_LONG)
   return split(text)
 }
@@ -141,6 +151,8 @@ class FilterParser {
   private readonly lookUp: HostLookup | undefined
   private at = 0
   private last: Qualifiers | null = null
+  /** Number of VLAN tags that the terms before an "and" have matched. The next `vlan` tests the tag behind them. */
+  private tags = 0
 
   constructor(words: readonly string[], lookUp?: HostLookup) {
     this.words = words
@@ -160,17 +172,30 @@ class FilterParser {
     return this.fail('"and", "or" or the end')
   }
 
+  /** Unlike in tcpdump, both sides of "or" start at the same tag, so that `vlan 10 or vlan 20` selects both VLANs. */
   private joined(operand: () => Test): Test {
+    const before = this.tags
     let left = operand()
     for (;;) {
       if (this.accept('and', '&&')) left = all(left, operand())
-      else if (this.accept('or', '||')) left = any(left, operand())
-      else return left
+      else if (this.accept('or', '||')) {
+        const afterLeft = this.tags
+        this.tags = before
+        left = any(left, operand())
+        this.tags = Math.min(afterLeft, this.tags)
+      } else return left
     }
   }
 
+  private negated(): Test {
+    const { tags } = this
+    const test = opposite(this.term())
+    this.tags = tags
+    return test
+  }
+
   private term(): Test {
-    if (this.accept('not', '!')) return opposite(this.term())
+    if (this.accept('not', '!')) return this.negated()
     if (!this.accept('(')) return this.primitive()
     const test = this.expression()
     if (!this.accept(')')) this.fail('")"')
@@ -185,6 +210,7 @@ class FilterParser {
     if (this.accept('less')) return hasLength(0, this.number(LENGTH_MAX))
     if (this.accept('greater')) return hasLength(this.number(LENGTH_MAX), Number.POSITIVE_INFINITY)
     if (this.accept('multicast')) return toMulticast(null)
+    if (this.accept('vlan')) return this.vlan()
     const family = this.one(FAMILIES)
     if ((family === 'ip' || family === 'ip6') && this.accept('multicast')) return toMulticast(family)
     const side = this.side()
@@ -207,6 +233,12 @@ class FilterParser {
     return this.values(this.last)
   }
 
+  private vlan(): Test {
+    const next = this.words[this.at]
+    this.last = null
+    return hasTag(this.tags++, next === undefined || KEYWORDS.has(next) ? null : this.number(VLAN_MASK))
+  }
+
   /** Parses a direction: `src`, `dst`, `src or dst`, or `src and dst`. */
   private side(): FilterDirection | null {
     const first = this.one(['src', 'dst'])
@@ -217,7 +249,8 @@ class FilterParser {
     return operator === 'or' ? 'either' : 'both'
   }
 
-  private check({ family, kind }: Qualifiers): void {
+  private check({ family, side, kind }: Qualifiers): void {
+    if (kind === 'proto' && side !== 'either') throw bad('"proto" has no direction', 'remove "src" or "dst"')
     if (family === null) return
     const isPort = kind === 'port' || kind === 'portrange'
     if ((isPort ? WITH_PORTS : NETWORKS).includes(family)) return
@@ -270,9 +303,7 @@ class FilterParser {
   }
 
   private number(most: number): number {
-    const word = this.words[this.at] ?? ''
-    const value = /^\d{1,5}$/.test(word) ? Number(word) : -1
-    if (value < 0 || value > most) this.fail(`a number up to ${most}`)
+    const value = readNumber(this.words[this.at] ?? '', most) ?? this.fail(`a number up to ${most}`)
     this.at++
     return value
   }
@@ -309,5 +340,7 @@ function ofFamily(family: string): Test {
   if (family === 'ip') return hasVersion(4)
   if (family === 'ip6') return hasVersion(6)
   const number = PROTOCOLS[family]
-  return number === undefined ? isArp(family === 'rarp') : hasProtocol(number)
+  if (number === undefined) return isArp(family === 'rarp')
+  const version = VERSIONS[family]
+  return version === undefined ? hasProtocol(number) : all(hasVersion(version), hasProtocol(number))
 }

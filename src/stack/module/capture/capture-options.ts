@@ -25,8 +25,10 @@ export interface CaptureOptions {
   readonly filter: PacketFilter | null
   /** Comment stored in the file. */
   readonly comment: string
-  /** Whether Ethernet frames pass instead of IP packets. A filter then applies to the packet in each frame. */
+  /** Whether Ethernet frames pass instead of IP packets. */
   readonly frames: boolean
+  /** True if `frames` was not given. The link then decides it, and `filter` is provisional. @internal */
+  readonly followsLink: boolean
   /** Whether packets carry a comment that describes their offload fields. */
   readonly comments: boolean
 }
@@ -83,6 +85,7 @@ export function parseCaptureOptions(value: unknown): CaptureOptions {
   const sink = record['sink'] ?? null
   if (sink !== null && !isSink(sink)) throw bad('sink', typeof sink, 'an object with write and startedAtUs')
   const filterText = text(record, 'filter')
+  const followsLink = record['frames'] === undefined
   return {
     file: text(record, 'file') || null,
     sink,
@@ -93,12 +96,21 @@ export function parseCaptureOptions(value: unknown): CaptureOptions {
     bufferBytes: number(record, 'bufferBytes'),
     direction,
     filterText,
-    filter: filterText.trim() === '' ? null : parseCaptureFilter(filterText),
+    filter: filterOf(filterText, followsLink || flag('frames')),
     comment: text(record, 'comment'),
     frames: flag('frames'),
+    followsLink,
     comments: flag('comments'),
   }
 }
+
+/** Settles options that follow their link. @throws StackError `ERR_BAD_CONFIG` for `vlan` without frames */
+export function withFraming(options: CaptureOptions, frames: boolean): CaptureOptions {
+  return { ...options, frames, followsLink: false, filter: filterOf(options.filterText, frames) }
+}
+
+const filterOf = (text: string, frames: boolean): PacketFilter | null =>
+  text.trim() === '' ? null : parseCaptureFilter(text, { frames })
 
 /** A running capture, as a sink that merges it with others sees it. @sealed */
 export interface MergedCapture {

@@ -9,9 +9,8 @@ import { messageBytes } from '../../streams/mblk/message.ts'
 import { readMessage } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import type { Runtime } from '../../streams/runtime.ts'
-import type { CaptureOptions, CaptureSink } from './capture-options.ts'
+import { type CaptureOptions, type CaptureSink, withFraming } from './capture-options.ts'
 import { CaptureRing } from './capture-ring.ts'
-import { FramedPacket } from './framed-packet.ts'
 import {
   FLAG_INBOUND,
   FLAG_OUTBOUND,
@@ -57,13 +56,13 @@ const onWallClock = new WeakMap<Runtime, Set<CaptureRecording>>()
 
 /** One running packet capture. It copies packets to memory on the data path, and writes them to its sink later. */
 export class CaptureRecording {
-  readonly options: CaptureOptions
+  options: CaptureOptions
   readonly totals: CaptureTotals = { seen: 0, recorded: 0, bytes: 0, notRecorded: 0 }
   private readonly sink: CaptureSink
   private readonly runtime: Runtime
   private readonly ring: CaptureRing
   private readonly timer: Timer
-  private readonly framed = new FramedPacket()
+  private readonly name: string
   /** Wall clock minus runtime clock. The runtime clock pauses during suspend. */
   private offsetUs: number
   private readonly fields = {
@@ -77,6 +76,7 @@ export class CaptureRecording {
   /** The limit of packets or bytes is reached, or the sink failed. */
   private full = false
   private stopped = false
+  private hasInterface = false
 
   /**
    * @param name - interface name written to the file
@@ -87,13 +87,33 @@ export class CaptureRecording {
     this.options = options
     this.sink = sink
     this.timer = timer
+    this.name = name
     this.offsetUs = sink.merges === undefined ? sink.startedAtUs - runtime.clock.now() : 0
     if (sink.merges === undefined && sink.wallClockUs !== undefined) this.shareOffset()
     this.ring = new CaptureRing(options.bufferBytes, options.ring)
     sink.merges?.(this)
     this.write(sectionBlock(options.comment))
-    const linkType = options.frames ? LINKTYPE_ETHERNET : LINKTYPE_RAW
-    this.write(interfaceBlock(name, options.snaplen, 'a joint of the plumbing of putnext', linkType))
+    this.writeInterface()
+  }
+
+  /** Begins a capture that waits for its link's report. A file has one link type, so only the first call counts. @internal */
+  setFraming(hasFrames: boolean): void {
+    if (!this.options.followsLink) return
+    try {
+      this.options = withFraming(this.options, hasFrames)
+    } catch (error) {
+      this.options = { ...this.options, followsLink: false }
+      this.failed(error)
+    }
+  }
+
+  /** Writes the link type once, as soon as it is known. */
+  private writeInterface(): void {
+    const { frames, followsLink, snaplen } = this.options
+    if (followsLink || this.hasInterface) return
+    this.hasInterface = true
+    const linkType = frames ? LINKTYPE_ETHERNET : LINKTYPE_RAW
+    this.write(interfaceBlock(this.name, snaplen, 'a joint of the plumbing of putnext', linkType))
   }
 
   /** Captures that run together use one offset, so that they agree on the order of their packets. */
@@ -106,9 +126,10 @@ export class CaptureRecording {
 
   /** Records a passing packet. @param mp - borrowed */
   record(mp: BorrowedMblk, out: boolean): void {
+    if (this.options.followsLink) this.setFraming(false)
     const { options, totals, ring, fields } = this
     if (this.full || (options.direction !== 'both' && (options.direction === 'out') !== out)) return
-    if (options.filter !== null && !options.filter(options.frames ? this.framed.of(mp) : mp)) return
+    if (options.filter !== null && !options.filter(mp)) return
     totals.seen++
     const original = messageBytes(mp)
     const captured = Math.min(original, options.snaplen)
@@ -160,12 +181,17 @@ export class CaptureRecording {
 
   /** Writes the buffered packets. @returns false if the capture has reached its limit or failed */
   expire(): boolean {
-    if (!this.full) this.ring.drain(bytes => this.write(bytes))
+    if (!this.full) this.drain()
     return !this.full
   }
 
   flush(): void {
-    if (this.options.ring === 0) this.ring.drain(bytes => this.write(bytes))
+    if (this.options.ring === 0) this.drain()
+  }
+
+  private drain(): void {
+    this.writeInterface()
+    this.ring.drain(bytes => this.write(bytes))
   }
 
   /** Writes what is left and the totals, and closes the sink. Stopping twice is harmless. */
@@ -173,11 +199,12 @@ export class CaptureRecording {
     const { totals, ring } = this
     if (this.stopped) return totals
     this.stopped = true
+    this.setFraming(false)
     onWallClock.get(this.runtime)?.delete(this)
     this.full = true
     this.runtime.timers.cancel(this.timer)
     totals.recorded -= ring.evicted
-    ring.drain(bytes => this.write(bytes))
+    this.drain()
     const timeUs = this.timeUs()
     this.write(statisticsBlock(0, timeUs, totals.seen, totals.notRecorded))
     try {

@@ -1,9 +1,9 @@
 /** The packet tests behind the words of a capture filter, and the parsing of their values. */
 import { type IpPrefix, prefixBytes } from '../../base/address/address-bytes.ts'
-import { IPV4_DESTINATION, IPV4_SOURCE, IPV6_DESTINATION, IPV6_SOURCE } from '../../base/wire.ts'
-import type { PacketCursor } from '../../packet/reader.ts'
+import { isTagType, TAG_AT, TAG_BYTES } from '../../base/vlan.ts'
+import { ETHERTYPE_ARP, IPV6_NEXT_HEADER } from '../../base/wire.ts'
+import { type PacketCursor, VLAN_MASK } from '../../packet/reader.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
-import { messageBytes } from '../../streams/mblk/message.ts'
 import { hasPrefix } from '../impair-packet.ts'
 
 export type Test = (mp: BorrowedMblk, fields: PacketCursor) => boolean
@@ -59,8 +59,10 @@ const PORT_MAX = 65_535
 const named = (table: Readonly<Record<string, number>>, word: string): number | null =>
   Object.hasOwn(table, word) ? table[word]! : null
 
-function readNumber(word: string, most: number): number | null {
-  const value = /^\d{1,5}$/.test(word) ? Number(word) : Number.NaN
+/** Parses a number as in C, like tcpdump: `80`, `0x50` or `0120`. */
+export function readNumber(word: string, most: number): number | null {
+  const isNumber = /^(?:0x[\da-f]+|0[0-7]*|[1-9]\d*)$/.test(word)
+  const value = isNumber ? Number(word.replace(/^0(?=\d)/, '0o')) : Number.NaN
   return value <= most ? value : null
 }
 
@@ -71,7 +73,9 @@ export function readPort(word: string): Range | null {
 
 export function readPortRange(word: string): Range | null {
   const [from = '', to = from, ...rest] = word.split('-')
-  const [first, last] = [readNumber(from, PORT_MAX), readNumber(to, PORT_MAX)]
+  // In a range, tcpdump reads leading zeros as decimal.
+  const read = (end: string): number | null => readNumber(end.replace(/^0+(?=\d)/, ''), PORT_MAX)
+  const [first, last] = [read(from), read(to)]
   if (first === null || last === null || rest.length > 0) return null
   return first <= last ? [first, last] : [last, first]
 }
@@ -126,17 +130,27 @@ export const hasVersion =
   (_mp, { family }) =>
     family === wanted
 
+/** Matches the transport protocol, and each IPv6 extension header before it. */
 export const hasProtocol =
   (wanted: number): Test =>
-  (_mp, { protocol }) =>
-    protocol === wanted
+  (_mp, fields) =>
+    fields.protocol === wanted ||
+    (fields.family === 6 &&
+      (fields.u8(fields.networkAt + IPV6_NEXT_HEADER) === wanted || fields.extensionAt(wanted) >= 0))
 
-/** Tests the length of the whole packet; both bounds are inclusive. */
+/** Tests the length of the whole packet or frame; both bounds are inclusive. */
 export const hasLength =
   (least: number, most: number): Test =>
-  mp => {
-    const bytes = messageBytes(mp)
-    return bytes >= least && bytes <= most
+  (_mp, { size }) =>
+    size >= least && size <= most
+
+/** @param depth - 0 for a frame's outermost tag @param id - null for any VLAN */
+export const hasTag =
+  (depth: number, id: number | null): Test =>
+  (_mp, fields) => {
+    const last = TAG_AT + depth * TAG_BYTES
+    for (let at = TAG_AT; at <= last; at += TAG_BYTES) if (!isTagType(fields.u16(at))) return false
+    return id === null || (last + TAG_BYTES <= fields.size && (fields.u16(last + 2) & VLAN_MASK) === id)
   }
 
 /** Combines the source and destination tests according to `side`. */
@@ -155,35 +169,31 @@ export const hasPort = ([first, last]: Range, side: FilterDirection): Test =>
 
 export function fromTo(prefix: IpPrefix, side: FilterDirection): Test {
   const version = prefix.address.length === 4 ? 4 : 6
-  const [source, destination] =
-    version === 4 ? [IPV4_SOURCE, IPV4_DESTINATION] : [IPV6_SOURCE, IPV6_DESTINATION]
-  const has =
-    (offset: number): Test =>
-    (mp, fields) =>
-      fields.family === version && hasPrefix(mp, offset, prefix)
-  return sided(side, has(source), has(destination))
-}
-
-/** The fixed start of ARP and RARP for IPv4 on Ethernet (RFC 826, RFC 903). No IP packet begins like it. */
-const ARP_START = [0, 1, 8, 0, 6, 4, 0]
-const [ARP_SENDER, ARP_TARGET, ARP_BYTES] = [14, 24, 28]
-
-/** @param isReverse - true for RARP, whose operations are 3 and 4 */
-export const isArp =
-  (isReverse: boolean): Test =>
-  ({ bytes, rptr, wptr }) =>
-    wptr - rptr >= ARP_BYTES &&
-    ARP_START.every((byte, at) => bytes[rptr + at] === byte) &&
-    (isReverse ? [3, 4] : [1, 2]).includes(bytes[rptr + ARP_START.length]!)
-
-/** Tests the addresses of a packet that has passed {@link isArp}. */
-export function arpFromTo(prefix: IpPrefix, side: FilterDirection): Test {
-  if (prefix.address.length !== 4) return never
   return sided(
     side,
-    mp => hasPrefix(mp, ARP_SENDER, prefix),
-    mp => hasPrefix(mp, ARP_TARGET, prefix),
+    (mp, { family, sourceAt }) => family === version && hasPrefix(mp, sourceAt, prefix),
+    (mp, { family, destinationAt }) => family === version && hasPrefix(mp, destinationAt, prefix),
   )
+}
+
+const ETHERTYPE_RARP = 0x8035
+/** Offsets of the IPv4 addresses in ARP and RARP on Ethernet (RFC 826, RFC 903). */
+const [ARP_SENDER, ARP_TARGET] = [14, 24]
+
+export const isArp =
+  (isReverse: boolean): Test =>
+  (_mp, { etherType }) =>
+    etherType === (isReverse ? ETHERTYPE_RARP : ETHERTYPE_ARP)
+
+/** Tests the addresses of a frame that has passed {@link isArp}. */
+export function arpFromTo(prefix: IpPrefix, side: FilterDirection): Test {
+  if (prefix.address.length !== 4) return never
+  // To the cursor, RARP is an unknown payload.
+  const has =
+    (offset: number): Test =>
+    (mp, { networkAt, payloadAt }) =>
+      hasPrefix(mp, (networkAt < 0 ? payloadAt : networkAt) + offset, prefix)
+  return sided(side, has(ARP_SENDER), has(ARP_TARGET))
 }
 
 const MULTICAST = {

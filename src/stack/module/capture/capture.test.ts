@@ -10,8 +10,10 @@ import { numberedPacket } from '../../checks/testing/packets.ts'
 import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.ts'
 import { makeWire } from '../../driver/wire.ts'
 import { missingProgram, titled } from '../../host/testing/requirements.ts'
+import { LINK_FRAMES, makeLinkInfo } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
+import { putnext } from '../../streams/putnext.ts'
 import { Stream } from '../../streams/stream.ts'
 import { makeCaptureModule } from './capture.ts'
 import { captureModule } from './capture-file.ts'
@@ -101,9 +103,31 @@ describe('driver/capture', () => {
     expect(sink.closed).toBe(true)
   })
 
+  it.each([
+    [LINK_FRAMES, 'icmp', 1],
+    [LINK_FRAMES, 'vlan 10 and icmp', 1],
+    [0, 'vlan', 0],
+  ])('learns from its link whether frames pass (%i, %s)', (capabilities, filter, recorded) => {
+    const sink = memorySink()
+    const { test, near } = rig({ sink, filter })
+    const { totals } = near.find('capture').state
+    putnext(near.bottom, makeLinkInfo(test.arena, { mtu: 1_500, capabilities, up: true })!)
+    const ping = `${'02'.repeat(12)}8100000a08004500001c00000000400100000a0000010a000002${'00'.repeat(8)}`
+    near.putmsg(chainOf(test.arena, Uint8Array.fromHex(ping)))
+    test.settle()
+    near.pop()
+    expect(totals.recorded).toBe(recorded)
+    if (recorded === 0) expect(totals.failure).toContain('"vlan" needs Ethernet frames')
+    else expect(sink.file().interfaces).toMatchObject([{ linkType: LINKTYPE_ETHERNET }])
+  })
+
   it('frames are told as such, and filtered by the packets in them, wherever their blocks end', () => {
     const sink = memorySink()
-    const { test, near } = rig({ sink, frames: true, filter: 'udp and dst host 10.0.0.2 and less 28' })
+    const { test, near } = rig({
+      sink,
+      frames: true,
+      filter: 'udp and dst host 10.0.0.2 and less 42 and greater 42',
+    })
     const frame = (to: number): number[] => [
       ...Array(12).fill(2),
       ...[8, 0, 0x45, 0, 0, 28, 0, 0, 0, 0, 64, 17, 0, 0, 10, 0, 0, 1, 10, 0, 0, to, ...Array(8).fill(0)],

@@ -8,13 +8,14 @@ import { StackError } from '../../base/errors.ts'
 import { hasNoPackets } from '../../checks/hosted-driver.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import { answerIoctl, readIoctl } from '../../streams/ioctl.ts'
+import { CTL_LINK_INFO, controlCode, LINK_FRAMES, readLinkInfo } from '../../streams/link-info.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, M_IOCTL } from '../../streams/mblk/types.ts'
 import type { ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { type Queue, RD } from '../../streams/queue.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { type CaptureOptions, type CaptureSink, parseCaptureOptions } from './capture-options.ts'
+import { type CaptureOptions, type CaptureSink, parseCaptureOptions, withFraming } from './capture-options.ts'
 import { CaptureRecording, type CaptureTotals } from './capture-recording.ts'
 
 /** Ioctl commands. Start takes options and first ends a running capture. Both start and stop reply with the totals. */
@@ -26,6 +27,8 @@ export interface Capture {
   recording: CaptureRecording | null
   /** Totals of the running capture, or of the last one. */
   totals: CaptureTotals
+  /** Whether frames pass, by the link's last report; null before the first. @internal */
+  hasFrames: boolean | null
 }
 
 /** Opens a file for a capture. @throws StackError when it cannot be written */
@@ -45,7 +48,7 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
     open: (q, options) => {
       mustCarryPackets(q.stream)
       const parsed = parseCaptureOptions(options)
-      const capture: Capture = { recording: null, totals: noTotals() }
+      const capture: Capture = { recording: null, totals: noTotals(), hasFrames: null }
       // Set `q.state` now: `start` needs it, and it would otherwise be set only after this function returns.
       q.state = capture
       start(q, parsed)
@@ -60,7 +63,12 @@ export function makeCaptureModule(openFile: OpenCaptureFile | null = null): Modu
       recording: recording !== null,
       ...(recording === null
         ? {}
-        : { ...recording.options, sink: undefined, filter: recording.options.filterText }),
+        : {
+            ...recording.options,
+            sink: undefined,
+            followsLink: undefined,
+            filter: recording.options.filterText,
+          }),
       ...totals,
     }),
   })
@@ -94,7 +102,15 @@ const asCounters = ({ seen, recorded, bytes, notRecorded, failure }: CaptureTota
 function readPut(q: Queue<Capture>, mp: Mblk): void {
   const { recording } = q.state
   if (recording !== null && mp.type === M_DATA) recording.record(mp, false)
+  else if (controlCode(mp) === CTL_LINK_INFO) learnFraming(q.state, mp)
   putnext(q, mp)
+}
+
+function learnFraming(capture: Capture, report: Mblk): void {
+  const info = readLinkInfo(report)
+  if (info === null) return
+  capture.hasFrames = (info.capabilities & LINK_FRAMES) !== 0
+  capture.recording?.setFraming(capture.hasFrames)
 }
 
 function writePut(
@@ -109,8 +125,10 @@ function writePut(
 }
 
 /** Starts a capture, replacing the running one. If the new capture fails to start, the old one continues. */
-function begin(q: Queue<Capture>, options: CaptureOptions, openFile: OpenCaptureFile | null): void {
+function begin(q: Queue<Capture>, given: CaptureOptions, openFile: OpenCaptureFile | null): void {
   const capture = q.state
+  const options =
+    given.followsLink && capture.hasFrames !== null ? withFraming(given, capture.hasFrames) : given
   const { file } = options
   if (file !== null && openFile === null && options.sink === null)
     throw new StackError('ERR_BAD_CONFIG', 'capture: this instance was made without files: give a sink')
