@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path'
 import { signatures } from '../../node/base/code-source.ts'
-import { pushSpecOf } from '../../node/config/module-entry.ts'
+import { autopushSpecOf } from '../../node/config/module-entry.ts'
 import { type DriverEntry, driverOf } from '../../node/config/own-link.ts'
 import { fromPlugins } from '../../node/given-plugins.ts'
 import { LAZY_MODULES, registerBuiltinModules } from '../../node/modules/builtin-modules.ts'
@@ -10,6 +10,7 @@ import { noModuleFile } from '../../node/modules/module-loader.ts'
 import { findModuleFile, isModulePath } from '../../node/modules/module-path.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
+import { portDriverMistake } from '../../stack/streams/autopush-port.ts'
 import { Registry } from '../../stack/streams/registry.ts'
 import type { Complaint } from '../topology/complaints.ts'
 import type { LabInput } from '../topology/schema.ts'
@@ -109,7 +110,16 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
     pushes.map(push => attempt(path, () => placed(push, directory, load.length > 0), push))
   const placeAll = (path: Complaint['path'], drivers: NonNullable<LabNode['autopush']>) =>
     Object.fromEntries(
-      Object.entries(drivers).map(([driver, pushes]) => [driver, place([...path, driver], pushes)]),
+      Object.entries(drivers).map(([driver, pushes]) => {
+        const at = [...path, driver]
+        return [
+          driver,
+          place(
+            at,
+            withUsablePorts(driver, pushes, message => complaints.push({ path: at, message })),
+          ),
+        ]
+      }),
     )
   const ofAll = placeAll(['autopush'], input.autopush ?? {})
   const verify = input.verify ? { verify: input.verify } : null
@@ -150,6 +160,19 @@ export function placeModules(input: LabInput, topology: Topology, directory: str
   return { nodes, code, complaints }
 }
 
+/** Reports the entries with a port that selects nothing, and leaves them out, so that no node reports them again. */
+function withUsablePorts(
+  driver: string,
+  pushes: readonly LabModule[],
+  report: (message: string) => void,
+): readonly LabModule[] {
+  const mistake = portDriverMistake(driver)
+  if (mistake === null) return pushes
+  const usable = pushes.filter(push => autopushSpecOf(push).port === undefined)
+  if (usable.length < pushes.length) report(mistake)
+  return usable
+}
+
 const filesOf = ({ modules = [] }: LabInput): readonly string[] =>
   Array.isArray(modules) ? modules : modules.files
 
@@ -170,10 +193,10 @@ function placedDriver(entry: DriverEntry, directory: string, loads: boolean): Dr
 
 /** @param loads - whether the node loads files that could define a module of any name */
 function placed(push: LabModule, directory: string, loads: boolean): LabModule {
-  const { module: name, options = null, onFault } = pushSpecOf(push)
+  const { module: name, options = null, ...beside } = autopushSpecOf(push)
   if (name === ETHER || builtin().has(name)) return push
   const file = isModulePath(name) ? fileOf(name, directory) : findModuleFile(name, directory)
-  if (file !== null) return typeof push === 'string' ? file : { [file]: options, ...(onFault && { onFault }) }
+  if (file !== null) return typeof push === 'string' ? file : { [file]: options, ...beside }
   if (loads || LAZY_MODULES.includes(name)) return push
   throw new StackError('ERR_NOT_FOUND', `no module named "${name}"`, {
     hint: didYouMean(name, builtin().names()),

@@ -3,6 +3,7 @@
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { filterSchema } from '../../node/config/filter.ts'
+import { autopushEntrySchema } from '../../node/config/module-entry.ts'
 import { MODULES_FORMS, signedEntries } from '../../node/config/modules.ts'
 import { driverEntrySchema, lowerSchema } from '../../node/config/own-link.ts'
 import { protocolsSchema, replaceSchema } from '../../node/config/replace.ts'
@@ -51,8 +52,16 @@ const cidr = v.pipe(
 /** Drivers that have streams of their own in a node. */
 const DRIVERS = ['tcp', 'udp', 'icmp', 'tun', 'tap', 'ethernet', 'wire'] as const
 
+const autopushEntry = v.pipe(
+  autopushEntrySchema,
+  v.description(
+    'A module to push, given by its name, file or package. To pass options, write {name: {options}}. ' +
+      'With {name: {options}, port: 80}, it is only for connections to that port',
+  ),
+)
+
 const autopush = v.optional(
-  byName(v.picklist(DRIVERS, `must be one of ${DRIVERS.join(', ')}`), v.array(moduleSchema)),
+  byName(v.picklist(DRIVERS, `must be one of ${DRIVERS.join(', ')}`), v.array(autopushEntry)),
 )
 
 /**

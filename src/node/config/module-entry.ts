@@ -1,6 +1,10 @@
-/** An entry in a list of modules to push, in node and lab files: `NAME`, `{NAME: OPTIONS}` or `{NAME: OPTIONS, onFault}`. */
+/**
+ * An entry in a list of modules to push, in node and lab files: `NAME`, `{NAME: OPTIONS}` or `{NAME: OPTIONS, onFault}`.
+ * An entry of `autopush` may also have `port`.
+ */
 import * as v from 'valibot'
-import type { PushSpec } from '../../stack/streams/registry.ts'
+import { portMistake } from '../../stack/streams/autopush-port.ts'
+import type { AutopushSpec, PushSpec } from '../../stack/streams/registry.ts'
 import { FAULT_POLICIES, hasMisplacedPolicy, isFaultPolicy } from '../base/fault-policy.ts'
 import { byName } from '../services/options.ts'
 
@@ -20,34 +24,64 @@ function mistakeIn(entry: ModuleEntry): string | null {
   return name === 'ether' ? '"ether" only marks a position in the list, so it takes no onFault' : null
 }
 
-export const moduleEntrySchema = v.pipe(
-  v.union(
-    [
-      v.string(),
-      v.pipe(
-        byName(v.string(), v.unknown()),
-        v.metadata({
-          properties: {
-            onFault: {
-              enum: FAULT_POLICIES,
-              description: 'If the module fails: "remove" opens its link, "stop" lets no data pass',
+const entrySchema = (properties: object, check: (entry: ModuleEntry) => string | null) =>
+  v.pipe(
+    v.union(
+      [
+        v.string(),
+        v.pipe(
+          byName(v.string(), v.unknown()),
+          v.metadata({
+            properties: {
+              ...properties,
+              onFault: {
+                enum: FAULT_POLICIES,
+                description: 'If the module fails: "remove" opens its link, "stop" lets no data pass',
+              },
             },
-          },
-        }),
-      ),
-    ],
-    'must be a module: its name, or {name: {options}}',
-  ),
-  v.rawCheck(({ dataset, addIssue }) => {
-    const message = dataset.typed ? mistakeIn(dataset.value) : null
-    if (message !== null) addIssue({ message })
-  }),
+          }),
+        ),
+      ],
+      'must be a module: its name, or {name: {options}}',
+    ),
+    v.rawCheck(({ dataset, addIssue }) => {
+      const message = dataset.typed ? check(dataset.value) : null
+      if (message !== null) addIssue({ message })
+    }),
+  )
+
+export const moduleEntrySchema = entrySchema({}, entry =>
+  splitPort(entry).port === undefined
+    ? mistakeIn(entry)
+    : '"port" beside a module is only for autopush; an option of the module is written {name: {port: 80}}',
 )
+
+export const autopushEntrySchema = entrySchema(
+  { port: { description: 'Only for connections whose server has this port, or a port of this list' } },
+  entry => {
+    const { port, rest } = splitPort(entry)
+    return mistakeIn(rest) ?? (port === undefined ? null : portMistake(port))
+  },
+)
+
+/** Without another name beside it, "port" is the name of a module. */
+function splitPort(entry: ModuleEntry): { readonly port?: unknown; readonly rest: ModuleEntry } {
+  if (typeof entry === 'string') return { rest: entry }
+  const { port, ...rest } = entry
+  return Object.keys(rest).some(key => key !== 'onFault') ? { port, rest } : { rest: entry }
+}
+
+/** @param entry - checked */
+export function autopushSpecOf(entry: ModuleEntry): AutopushSpec {
+  const { port } = splitPort(entry) as Pick<AutopushSpec, 'port'>
+  return { ...pushSpecOf(entry), ...(port !== undefined && { port }) }
+}
 
 /** @param entry - checked */
 export function pushSpecOf(entry: ModuleEntry): PushSpec {
-  if (typeof entry === 'string') return { module: entry }
-  const { onFault, ...modules } = entry
+  const { rest } = splitPort(entry)
+  if (typeof rest === 'string') return { module: rest }
+  const { onFault, ...modules } = rest
   const [module = '', options] = Object.entries(modules)[0] ?? []
   if (!isFaultPolicy(onFault)) return { module, options }
   // YAML has null for a name without options.

@@ -1,4 +1,5 @@
 /** Finds links, addresses and routes of a node that the stack or the kernel would refuse, before anything is opened. */
+
 import {
   formatAddress,
   formatPrefix,
@@ -16,6 +17,7 @@ import { IPV6_MTU_MIN } from '../../stack/base/wire.ts'
 import { ADDRESSES_MAX, addressFault } from '../../stack/inet/ip/addresses/addresses.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
+import { portDriverMistake } from '../../stack/streams/autopush-port.ts'
 import { MODULES_MAX } from '../../stack/streams/plumbing.ts'
 import { upperOf } from './own-link.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './schema.ts'
@@ -91,8 +93,12 @@ function checkLinks({ autopush, kind, links }: NodeConfig, reportError: ReportEr
       reportError(at('modules'), `the link needs ${modules} modules, but the limit is ${MODULES_MAX}`)
     checkImpair(link.modules, at('modules'), reportError)
   }
-  for (const [driver, modules] of Object.entries(autopush))
+  for (const [driver, modules] of Object.entries(autopush)) {
     checkImpair(modules, ['autopush', driver], reportError)
+    const at = modules.findIndex(({ port }) => port !== undefined)
+    const mistake = at < 0 ? null : portDriverMistake(driver)
+    if (mistake !== null) reportError(['autopush', driver, at], mistake)
+  }
 }
 
 function checkImpair(modules: LinkConfig['modules'], path: ConfigPath, reportError: ReportError): void {

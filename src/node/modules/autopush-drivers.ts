@@ -1,7 +1,9 @@
 /** Finds keys of `autopush` that name no driver. Their modules, which may be filters, would never be pushed. */
 import { StackError } from '../../stack/base/errors.ts'
 import { nearest } from '../../stack/base/text/did-you-mean.ts'
+import { noConnections } from '../../stack/streams/autopush-port.ts'
 import { isDriver } from '../../stack/streams/module.ts'
+import type { AutopushSpec } from '../../stack/streams/registry.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { isProtocol } from '../../stack/transport/custom.ts'
 
@@ -17,12 +19,20 @@ function hasStreams({ registry }: Runtime, name: string): boolean {
   return headerBytes !== undefined || sockets !== undefined
 }
 
+function lacksConnections({ registry }: Runtime, name: string): boolean {
+  if (name === 'tcp' || !registry.has(name)) return false
+  const info = registry.find(name)
+  return !isProtocol(info) || (info.definition as { headerBytes?: number }).headerBytes === undefined
+}
+
 /**
  * Call it after the node's files are loaded. A program may still bring a driver of its own later, so only a misspelling
  * is refused.
  * @throws StackError `ERR_BAD_CONFIG`
  */
-export function checkAutopushDriver(runtime: Runtime, driver: string): void {
+export function checkAutopushDriver(runtime: Runtime, driver: string, specs: readonly AutopushSpec[]): void {
+  if (specs.some(({ port }) => port !== undefined) && lacksConnections(runtime, driver))
+    throw new StackError('ERR_BAD_CONFIG', `autopush.${driver}: ${noConnections(driver)}`)
   if (BUILT_IN.includes(driver) || hasStreams(runtime, driver)) return
   const text = `autopush: no driver is named "${driver}"`
   const near = nearest(driver, BUILT_IN)

@@ -175,7 +175,7 @@ export class OwnModules {
     this.config = config
     for (const file of config.modules) if (!before.modules.includes(file)) await load(file)
     const { links, autopush } = await nameModules(config, { registry, directory, load })
-    for (const driver of Object.keys(autopush)) checkAutopushDriver(this.runtime, driver)
+    for (const [driver, specs] of Object.entries(autopush)) checkAutopushDriver(this.runtime, driver, specs)
     for (const [driver, specs] of Object.entries(autopush))
       for (const info of specs.map(({ module }) => registry.find(module)))
         checkResult(this.runtime, info, 'checkDriver', info.checkDriver?.(driver), driver)

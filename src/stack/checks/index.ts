@@ -95,7 +95,7 @@ export type {
 export { MODULES_MAX } from '../streams/plumbing.ts'
 export { DEPTH_MAX } from '../streams/putnext.ts'
 export { BAND_MAX, FLUSHALL, FLUSHDATA, QUEUE_MESSAGES_MAX, Queue } from '../streams/queue.ts'
-export { type PushSpec, Registry } from '../streams/registry.ts'
+export { type AutopushSpec, type PushSpec, Registry } from '../streams/registry.ts'
 export type {
   Keepalive,
   ProcessorUsage,

@@ -83,6 +83,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
   readonly q: AnyQueue
   readonly id: number
   readonly port: ClientPort
+  readonly isClient: boolean
   stateName: StateName
   local: SocketName
   remote: SocketName
@@ -126,6 +127,7 @@ export class RemoteConnection implements ConnectionEnd, RemoteStream {
     this.local = names.local
     this.remote = names.remote
     this.settings = names.settings
+    this.isClient = state === 'SYN-SENT'
     this.stateName = state
     this.requests = new RemoteRequests(port, id, q.other)
     this.giver = new CreditGiver(port.credits)

@@ -55,6 +55,7 @@ export interface ConnectionNames {
 
 export class KernelConnection implements ConnectionEnd, Gatherer {
   readonly q: AnyQueue
+  readonly isClient: boolean
   stateName: StateName
   local: SocketName
   remote: SocketName
@@ -100,6 +101,7 @@ export class KernelConnection implements ConnectionEnd, Gatherer {
     this.local = names.local
     this.remote = names.remote
     this.settings = settings
+    this.isClient = state === 'SYN-SENT'
     this.stateName = state
     this.outbox = new KernelConnectionOutbox(sockets, socket, () => this.drained())
     q.stream.setReadLimits(settings.receiveBytes || HEAD_HIWAT, settings.receiveBytes || HEAD_HIWAT)

@@ -3,8 +3,10 @@
 import type { PacketModuleOptions } from '../base/module-options.ts'
 import type { SocketName } from '../transport/names.ts'
 
-/** The connection on which a connection module runs. */
+/** The connection on which a connection module runs. @sealed */
 export interface ModuleConnection {
+  /** True if this end made the connection, and false if it accepted it. */
+  readonly isClient: boolean
   /** This end. On kernel sockets and in attached programs, both ends are complete only once it is established. */
   readonly local: SocketName
   readonly remote: SocketName
@@ -57,7 +59,7 @@ export interface ConnectionModuleDefinition<S> {
    * It is called again after each `up`. Once 64 KiB are held back, the program's writes wait. A pop or a close while
    * data is held back resets the connection.
    */
-  readonly isReady?: (state: S) => boolean
+  readonly isReady?: (state: S, connection: ModuleConnection) => boolean
   /** Converts the data that the program sends to the peer. */
   readonly down?: ByteConverter<S>
   /** Converts the data that the peer sends to the program. */

@@ -135,6 +135,7 @@ export class ConnectionInstance<S> {
       this.reply(this.copy(this.write, reply, bytes, more))
     // Some transports learn the addresses only when the connection is established.
     const connection = {
+      isClient: transport.isClient ?? true,
       get local() {
         return transport.local ?? NO_NAME
       },
@@ -303,7 +304,8 @@ export class ConnectionInstance<S> {
     if (progress.hasFailed) return true
     if (!progress.hasStarted || !definition.isReady) return progress.hasStarted
     try {
-      if (readReadiness(this.runner, definition.isReady(this.state), progress.hasWaited)) return true
+      const answer = definition.isReady(this.state, this.connection)
+      if (readReadiness(this.runner, answer, progress.hasWaited)) return true
       progress.hasWaited = true
       return false
     } catch (error) {

@@ -3,6 +3,7 @@
  * autopush(8).
  */
 import { StackError } from '../base/errors.ts'
+import { portDriverMistake, portMistake } from './autopush-port.ts'
 import type { AnyModule, FaultPolicy } from './module.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
@@ -25,7 +26,16 @@ export interface PushSpec {
   readonly onFault?: FaultPolicy | undefined
 }
 
-const NO_PUSHES: readonly PushSpec[] = []
+/** A module to push on the new streams of a driver. */
+export interface AutopushSpec extends PushSpec {
+  /**
+   * Limits the module to the connections whose server has this port, or one of these ports. That is the local port of
+   * an accepted connection, and the remote port of a client.
+   */
+  readonly port?: number | readonly number[] | undefined
+}
+
+const NO_PUSHES: readonly AutopushSpec[] = []
 
 /**
  * The modules and drivers that a stack knows by name, available as `runtime.registry`. It also lists the modules that
@@ -33,7 +43,7 @@ const NO_PUSHES: readonly PushSpec[] = []
  */
 export class Registry {
   private readonly modules = new Map<string, AnyModule>()
-  private readonly autopushes = new Map<string, readonly PushSpec[]>()
+  private readonly autopushes = new Map<string, readonly AutopushSpec[]>()
 
   /**
    * Adds a module or driver under its name.
@@ -81,14 +91,21 @@ export class Registry {
     return [...this.modules.keys()].sort()
   }
 
-  /** Sets the modules that are pushed, in order, whenever this driver opens. An empty list clears the setting. */
-  setAutopush(driver: string, specs: readonly PushSpec[]): void {
+  /**
+   * Sets the modules that are pushed, in order, whenever this driver opens. An empty list clears the setting.
+   * @throws StackError `ERR_BAD_CONFIG` for a `port` that is invalid, or on a driver without connections
+   */
+  setAutopush(driver: string, specs: readonly AutopushSpec[]): void {
+    for (const { module, port } of specs) {
+      const mistake = port === undefined ? null : (portMistake(port) ?? portDriverMistake(driver))
+      if (mistake !== null) throw new StackError('ERR_BAD_CONFIG', `autopush of ${module}: ${mistake}`)
+    }
     if (specs.length === 0) this.autopushes.delete(driver)
     else this.autopushes.set(driver, specs)
   }
 
   /** Returns the modules that are pushed whenever this driver opens. */
-  autopush(driver: string): readonly PushSpec[] {
+  autopush(driver: string): readonly AutopushSpec[] {
     return this.autopushes.get(driver) ?? NO_PUSHES
   }
 }

@@ -30,7 +30,7 @@ export interface AnnouncingEnd {
   notifyAgain(): void
 }
 
-interface DrivenStream {
+export interface DrivenStream {
   readonly driver: { readonly name: string; streamKind?(state: unknown): StreamKind }
   readonly driverState: unknown
 }

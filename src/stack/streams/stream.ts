@@ -8,6 +8,7 @@ import { StackError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { PayloadCounts } from '../base/payload.ts'
 import { callGuarded } from '../base/rethrow.ts'
+import { hasServerPort } from './autopush-port.ts'
 import { closeModule, openInstance, retire } from './instance.ts'
 import { makeIoctl } from './ioctl.ts'
 import { freemsg } from './mblk/alloc.ts'
@@ -132,7 +133,8 @@ export class Stream {
     runtime.streams.add(stream)
     try {
       for (const spec of runtime.registry.autopush(info.name))
-        stream.push(spec.module, spec.options, spec.onFault)
+        if (spec.port === undefined || hasServerPort(stream, spec.port))
+          stream.push(spec.module, spec.options, spec.onFault)
     } catch (error) {
       stream.close()
       throw error

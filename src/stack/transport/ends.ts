@@ -14,6 +14,8 @@ import type { TcpInfo } from './tcp-info.ts'
 
 /** The state of a connection's driver end. */
 export interface ConnectionEnd extends AbortableEnd {
+  /** True if this end made the connection, and false if it accepted it. */
+  readonly isClient: boolean
   readonly stateName: StateName
   readonly local: SocketName
   readonly remote: SocketName

@@ -23,6 +23,8 @@ export interface ComplianceOptions {
    * undo `down`.
    */
   readonly peer?: unknown
+  /** False to check a connection module as the server. Its peer has the other role. Default: true. */
+  readonly isClient?: boolean
   /** How far to advance the clock for messages that the module delays. Default: 0. */
   readonly patience?: Duration
   /** Addresses on which the module acts, in addition to those found in its options, its state and `source`. */

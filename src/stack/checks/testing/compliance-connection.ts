@@ -60,8 +60,10 @@ function feed({ test }: Bench, probe: Probe, bytes: Buffer, size: number, end: n
 
 function openEnd(bench: Bench, at: number): Rig {
   const { open, peer } = bench.options
-  const rig = makeRig(bench.test)
-  Object.assign(rig.bottom, { local: NAMES[at], remote: NAMES[1 - at] })
+  const isClient = (at === 0) === (bench.options.isClient ?? true)
+  const rig = makeRig(bench.test, { isClient })
+  const [local, remote] = isClient ? NAMES : NAMES.toReversed()
+  Object.assign(rig.bottom, { local, remote })
   insertBetween(rig, bench.info, at === 0 || peer === true ? open : (peer ?? open))
   return rig
 }

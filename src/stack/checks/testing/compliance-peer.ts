@@ -82,10 +82,13 @@ interface Conversion {
   readonly hasThrown: boolean
 }
 
-/** Passes data and its end through a new instance. It has its own runtime, since a fault here breaks no rule. */
+/**
+ * Passes data and its end through a new instance: down at this end, or up at its peer. The instance has its own runtime,
+ * since a fault here breaks no rule.
+ */
 function convert({ info, options }: Bench, way: Direction, input: Buffer, size = input.length): Conversion {
   const test = makeTestRuntime({ arenaOptions: { sizeBytes: ARENA_BYTES, poison: false } })
-  const rig = makeRig(test)
+  const rig = makeRig(test, { isClient: (way === 'down') === (options.isClient ?? true) })
   insertBetween(rig, info, options.open)
   const [from, to] = way === 'down' ? [rig.top, rig.bottom] : [rig.bottom, rig.top]
   const parts: Uint8Array[] = []

@@ -67,7 +67,7 @@ function runAttempt(
 }
 
 function openBench(test: TestRuntime, info: AnyModule, options: ComplianceOptions): Bench {
-  const rig = makeRig(test)
+  const rig = makeRig(test, options)
   const message = options.message ?? numberedPacket
   try {
     return {

@@ -132,10 +132,14 @@ export interface Rig {
   readonly bottom: Probe
 }
 
-/** Opens a stream of two probes without anything between them. */
-export function makeRig(test: TestRuntime): Rig {
+/**
+ * Opens a stream of two probes without anything between them.
+ * @param options - with `isClient: false`, a connection module runs as the server
+ */
+export function makeRig(test: TestRuntime, options: { readonly isClient?: boolean } = {}): Rig {
   const top = new Probe()
-  const bottom = new Probe()
+  // The lower probe is the driver's state, from which a connection module reads its role.
+  const bottom = Object.assign(new Probe(), { isClient: options.isClient ?? true })
   const stream = Stream.open(test.runtime, bottomDriver(bottom))
   stream.push(topModule(top))
   return { test, stream, top, bottom }

@@ -56,6 +56,7 @@ const SEND_BUFFER_LARGE = 256 * 1024
 export class ConnectionStream implements ConnectionUser, ConnectionEnd {
   readonly stream: Stream
   readonly transport: TcpTransport
+  isClient = false
   /** The control block. Kept after the connection closes, for its addresses and unread data. */
   tcb: Tcb | null = null
   /** Why the connection closed. Null while it is open. */

@@ -147,6 +147,7 @@ function openStream(
     c.begin(tcb, options.accept.listener.endOf(tcb))
   } else {
     transport.touch()
+    c.isClient = true
     c.begin(connect(transport.tcp, connectRequest(transport, options?.connect, c)))
   }
   return c
