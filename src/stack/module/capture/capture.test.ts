@@ -168,7 +168,8 @@ describe('driver/capture', () => {
     expect(link.test.arena.copies.edge.bytes - before).toBe(100 * 30)
     expect(link.test.arena.copies.stack.bytes).toBe(0)
     link.test.advance(milliseconds(20))
-    expect(sink.writes.length).toBe(headers + 1)
+    // The interface block has waited for the framing, and all packets follow in one write.
+    expect(sink.writes.length).toBe(headers + 2)
     const { packets } = sink.file()
     expect(packets.length).toBe(100)
     expect(packets[0]).toMatchObject({ original: 92 })
