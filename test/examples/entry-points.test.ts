@@ -16,7 +16,7 @@ describe(API_PAGES, () => {
     const code = Object.entries(exports).filter(([, target]) => target !== null && typeof target === 'object')
     const names = code.map(([path]) => path.replace('.', 'putnext'))
     expect([...new Set(sections.map(({ name }) => name))].sort()).toEqual(names.sort())
-    const index = readFileSync(`${ROOT}/docs/reference/entry-points.md`, 'utf8')
+    const index = readFileSync(`${ROOT}/docs/reference/guarantees.md`, 'utf8')
     expect(names.filter(name => !index.includes(`](api/${apiPageOf(name)})`))).toEqual([])
   })
 

@@ -9,7 +9,7 @@ import { declarationOf, isFunction, membersOf, type Signature, signatureOf } fro
 import { API_PAGES, apiPageOf } from './entry-points.ts'
 
 const GENERATED =
-  'This page is generated from the doc comments. [Entry points](../entry-points.md) lists all import paths.'
+  'This page is generated from the doc comments. [Entry points](../guarantees.md#entry-points) lists all import paths.'
 
 const asCode = (code: string): string => (code.includes('`') ? `\`\` ${code} \`\`` : `\`${code}\``)
 const asNames = (named: readonly { name: string }[]): string =>

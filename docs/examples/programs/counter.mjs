@@ -1,4 +1,4 @@
-// A service, written once: it runs on a node, on the kernel's sockets, and in a simulation. See docs/distributed/services.md.
+// A service, written once: it runs on a node, on the kernel's sockets, and in a simulation. See docs/distributed/naming.md.
 import { rpcHandler } from 'putnext/rpc'
 import { xdrInt } from 'putnext/xdr'
 

@@ -4,6 +4,8 @@ import { posix } from 'node:path'
 import { BOOTS, TOOLING } from './files.mjs'
 
 const GUARANTEES = 'docs/reference/guarantees.md'
+/** The head of a table of guarantees on any other page. */
+const GUARANTEES_HEAD = /^\| *guarantee *\|/i
 const TEST_FILE = /^(src|test)\/.*\.test\.ts$/
 const CLAIM =
   /\btests?\]?(?:\([^)]*\))? (?:runs?|types?|executes?) (?:all|each|every|its?|the|this|these|those|them|both)\b|\b(?:run|typed|executed) by \[?(?:a|the) test/i
@@ -18,7 +20,8 @@ function claimsIn(document, text) {
   return blocks.flatMap(block => {
     const lines = block.trim().split('\n')
     if (!lines[0]?.startsWith('|')) return CLAIM.test(block) ? [block.trim()] : []
-    return document === GUARANTEES ? lines.slice(2) : lines.filter(line => CLAIM.test(line))
+    const isOfGuarantees = document === GUARANTEES || GUARANTEES_HEAD.test(lines[0])
+    return isOfGuarantees ? lines.slice(2) : lines.filter(line => CLAIM.test(line))
   })
 }
 

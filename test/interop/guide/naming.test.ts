@@ -4,8 +4,8 @@ import { testPage } from './shell.ts'
 
 testPage({
   path: 'docs/distributed/naming.md',
-  sections: ['Find a service by name'],
-  lacks: () => missing('shim', 'namespaces', 'tun', 'ip'),
-  lab: 'names',
-  data: ['docs/examples/labs/names-data'],
+  sections: ['Find a service by name', 'Move a service'],
+  lacks: section => missing('shim', section === 'Move a service' ? 'packet' : 'tun', 'namespaces', 'ip'),
+  lab: ['names', 'counter'],
+  data: ['docs/examples/labs/names-data', 'docs/examples/labs/counter-data'],
 })

@@ -1,7 +1,6 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/naming` registers and finds services by name. See docs/distributed/naming.md and
- * docs/reference/guarantees.md#names.
+ * `putnext/naming` registers and finds services by name. See docs/distributed/naming.md.
  */
 
 export type { Instance, InstanceHealth } from './instance.ts'

@@ -1,7 +1,6 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/files` is a client for any NFSv3 server. See docs/distributed/files.md. For what happens while the server is
- * down, see docs/reference/guarantees.md#files.
+ * `putnext/files` is a client for any NFSv3 server. See docs/distributed/files.md.
  */
 
 export { CachedFiles, type CachedFilesOptions, type Conflict } from './cached-files.ts'
