@@ -43,7 +43,7 @@ const arm =
     ? null
     : await (await import('../tools/bench/copies/arm-file.ts')).loadArm(options.arm)
 const workloads = new Map<string, WorkProgram>()
-/** A stack goes on without a module that throws. Its figures would be wrong, so every answer then fails. */
+/** A stack goes on after a module has thrown. Its figures would be wrong, so every answer then fails. */
 const { promise: failure, reject: fail } = Promise.withResolvers<never>()
 failure.catch(() => {})
 const stack = await openOwn(options)

@@ -304,7 +304,7 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
     for (const node of ways.slice(0, -1)) await provoke(node)
     await eventually(() => log('timer')).toMatch(/way timer.*module-fault.*in a timer.*faulty.mjs:3/s)
     await eventually(() => log('promise')).toMatch(/way promise.*module-fault.*in a promise.*faulty.mjs:4/s)
-    await eventually(() => log('text')).toMatch(/ended the node: without a trace.*exit code 1/s)
+    await eventually(() => log('text')).toMatch(/module-fault.*without a trace/s)
     await eventually(() => log('exit')).toMatch(/ended the node: .*exit\(3\).*faulty.mjs:7.*exit code 1/s)
     const problem = (node: string) => status().nodes.find(({ name }) => name === node)!.problem
     await eventually(() => problem('exit')).toMatch(

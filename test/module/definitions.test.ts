@@ -3,8 +3,8 @@ import { EventEmitter } from 'node:events'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { TEMPLATES } from '../../scripts/project/build/templates.mjs'
 import { checkDriverFits } from '../../src/node/modules/own-driver.ts'
-import { findingsOf, kindOf } from '../../src/stack/checks/declaration.ts'
-import { reportHandlers } from '../../src/stack/checks/definition.ts'
+import { kindOf } from '../../src/stack/checks/declaration.ts'
+import { refuseUnusedHandlers } from '../../src/stack/checks/definition.ts'
 import { putnext } from '../../src/stack/checks/index.ts'
 import { KINDS, type KindName } from '../../src/stack/checks/kinds.ts'
 import { type DefinitionMembers, memberAt } from '../../src/stack/checks/members.ts'
@@ -68,11 +68,11 @@ const correct = (kind: KindName): object =>
     .filter(([, { required }]) => required)
     .reduce((all, [path]) => withMember(all, path, work), { name: 'mine', ...USES[kind][2] } as object)
 
-/** `CODE message` if the definition is refused; otherwise the members that are named. */
+/** `CODE message` if the definition is refused; otherwise `accepted`. */
 function answer(kind: KindName, definition: unknown): string {
   try {
-    const paths = findingsOf(USES[kind][0](definition as never)).map(({ path }) => path)
-    return paths.length === 0 ? 'accepted' : `names ${paths}`
+    USES[kind][0](definition as never)
+    return 'accepted'
   } catch (error) {
     return `${(error as { code: string }).code} ${(error as Error).message}`
   }
@@ -85,7 +85,8 @@ describe.each(Object.keys(KINDS) as KindName[])('%s', name => {
   const first = hooks[0]![0]
   const given = (path: string, value: unknown): string => answer(name, withMember(correct(name), path, value))
   const refused = (text: string): unknown => expect.stringMatching(new RegExp(`^${code} .*${text}`))
-  const unused = (key: string): unknown => (kind.isOpen ? `names ${key}` : refused(`unknown key "${key}"`))
+  const unused = (key: string): unknown =>
+    refused(`${kind.isOpen ? '(never \\w+|no setting)' : 'unknown key'} "${key}"`)
 
   it('is accepted, and recognised', () => {
     expect(answer(name, correct(name))).toBe('accepted')
@@ -111,7 +112,7 @@ describe.each(Object.keys(KINDS) as KindName[])('%s', name => {
       )
   })
 
-  it('refuses or names a misspelt hook, a guessed one, and each of another kind', () => {
+  it('refuses a misspelt hook, a guessed one, and each of another kind', () => {
     const foreign = Object.values(KINDS).flatMap(other => Object.keys(other.hooks))
     const known = [...hooks.map(([path]) => path.split('.')[0]), ...kind.settings]
     for (const key of [`${first}s`, 'outbound', ...foreign])
@@ -119,11 +120,13 @@ describe.each(Object.keys(KINDS) as KindName[])('%s', name => {
     if (name !== 'plain') expect(given('read', { put: work })).toEqual(unused('read'))
   })
 
-  it('names an inherited method that is never called', () => {
-    expect(answer(name, Object.assign(Object.create({ dwon: work }), correct(name)))).toBe('names dwon')
+  it('refuses an inherited method that looks like a hook', () => {
+    expect(answer(name, Object.assign(Object.create({ outbound: work }), correct(name)))).toEqual(
+      refused('never calls "outbound"'),
+    )
   })
 
-  it('refuses or names a misspelt onFault', () => {
+  it('refuses a misspelt onFault', () => {
     const hasPolicy = kind.settings.includes('onFault')
     expect(given('onfault', 'stop')).toEqual(hasPolicy ? refused('write onFault') : unused('onfault'))
     expect(given('onFault', 'halt')).toEqual(hasPolicy ? refused('"remove" or "stop"') : unused('onFault'))
@@ -163,14 +166,19 @@ describe('a module', () => {
   const lower = { hiwat: 2, lowat: 1, read: side, write: side, link: work, unlink: work }
 
   it.each<[KindName, object, string]>([
-    ['plain', { read: { ...side, servce: work } }, 'names read.servce'],
-    ['plain', { read: { putt: work } }, 'lacks the function "read.put"'],
-    ['plain', { lower }, 'names lower'],
-    ['plain', { superDatagram: true }, 'names superDatagram'],
-    ['packet', { dwon: work, open: () => [].values(), values: 1, table: new Map() }, 'names dwon'],
-    ['packet', { spilt: true }, 'names spilt'],
-    ['packet', { close: work, up: (_: unknown, file: { close(): void }) => file.close() }, 'names close'],
+    ['plain', { read: { ...side, servce: work } }, '"read.servce"; did you mean "service"?'],
+    ['plain', { read: { putt: work } }, '"read.putt"; did you mean "put"?'],
+    ['plain', { lower }, 'never reads "lower"'],
+    ['plain', { superDatagram: true }, 'did you mean "superDatagrams"?'],
+    ['packet', { dwon: work, open: () => [].values(), values: 1, table: new Map() }, 'did you mean "down"?'],
+    ['packet', { spilt: true }, 'did you mean "split"?'],
+    [
+      'packet',
+      { close: work, up: (_: unknown, file: { close(): void }) => file.close() },
+      'never calls "close"',
+    ],
     ['packet', { _block: work, down: false, hiwat: 100, lowat: 1 }, 'accepted'],
+    ['connection', { onFault: 'remove' }, 'has no setting "onFault"'],
     ['connection', { onFault: 'stop', version: 2 }, 'accepted'],
   ])('%s with %o: %s', (kind, members, text) => {
     expect(answer(kind, { ...correct(kind), ...members })).toContain(text)
@@ -183,29 +191,27 @@ describe('a module', () => {
   const mine = { filter: work }
 
   it.each<[object, string]>([
-    [{ up: filters, filter: work }, 'fails'],
+    [{ up: filters, filter: work }, 'refused'],
     ...['dwon', 'receive', 'outbound', 'onPacket', 'handleIncoming', 'tx'].map((key): [object, string] => [
       { [key]: work },
-      'fails',
+      'refused',
     ]),
-    [{ up: undefined, inspect: work }, 'fails'],
-    [{ up: filters, stop: work }, 'warns'],
-    [{ block: work }, 'warns'],
-    [{ onChange: work }, 'warns'],
-    [{ up: false, helper: work }, 'warns'],
-    [{ up: () => mine.filter(), filter: work }, 'passes'],
-    [{ _down: work }, 'passes'],
-  ])('with the functions %o %s under --strict', (members, outcome) => {
-    const test = testRuntime()
-    insertBetween(makeRig(test), definePacketModule({ ...correct('packet'), ...members } as never))
-    const counts = [test.events.length, test.runtime.deviations.read().deviations.length]
-    expect(counts).toEqual({ fails: [1, 1], warns: [1, 0], passes: [0, 0] }[outcome])
+    [{ up: undefined, inspect: work }, 'refused'],
+    [{ up: filters, stop: work }, 'refused'],
+    [{ block: work }, 'refused'],
+    [{ onChange: work }, 'refused'],
+    [{ up: false, helper: work }, 'refused'],
+    [{ up: () => mine.filter(), filter: work }, 'accepted'],
+    [{ _down: work }, 'accepted'],
+  ])('with the functions %o is %s', (members, outcome) => {
+    const text = answer('packet', { ...correct('packet'), ...members })
+    expect(text.includes('never calls') ? 'refused' : text).toBe(outcome)
   })
 
   it('is judged by what a spread adds', () => {
     const made = definePacketModule({ ...correct('packet'), _block: work, version: 2 } as never)
     expect(answer('plain', { ...made, name: 'copy' })).toBe('accepted')
-    expect(answer('plain', { ...made, down: work })).toBe('names down')
+    expect(answer('plain', { ...made, down: work })).toContain('never calls "down"')
   })
 
   it('may be an instance of a class, which is the this of its hooks', () => {
@@ -230,15 +236,12 @@ describe('a module', () => {
     expect([counter.count(), info.onFault, test.events]).toEqual([2, 'stop', []])
   })
 
-  it("has the lower side's hooks checked, and reported once to the verdict", () => {
+  it("has the lower side's hooks checked", () => {
     const { runtime } = testRuntime()
     const open = (side: object): void =>
       Stream.open(runtime, { ...plain, driver: true, lower: side } as never).close()
     expect(() => open({ ...lower, link: undefined })).toThrow('lacks the function "lower.link"')
-    for (const _ of [1, 2]) open({ ...lower, chagned: work })
-    expect(runtime.deviations.read().deviations).toMatchObject([
-      { kind: 'skipped', place: 'mine.lower.chagned', count: 1, remedy: 'did you mean "changed"?' },
-    ])
+    expect(() => open({ ...lower, chagned: work })).toThrow('"lower.chagned"; did you mean "changed"?')
   })
 })
 
@@ -295,8 +298,11 @@ describe("a Promise from a plain driver's", () => {
   })
 })
 
-it('names a misspelt handler', () => {
-  const { runtime, events } = testRuntime()
-  reportHandlers(runtime, KINDS.protocol, correct('protocol') as never, { input: work, stpo: work, count: 0 })
-  expect(events).toMatchObject([{ text: 'mine: Putnext never calls "stpo"; did you mean "stop"?' }])
+it.each<[KindName, string, string]>([
+  ['protocol', 'stpo', 'stop'],
+  ['transport', 'pathEror', 'pathError'],
+])('refuses a misspelt handler of a %s', (kind, key, meant) => {
+  expect(() =>
+    refuseUnusedHandlers(KINDS[kind], correct(kind), { input: work, [key]: work, count: 0 }),
+  ).toThrow(`Putnext never calls "${key}"; did you mean "${meant}"?`)
 })

@@ -203,7 +203,8 @@ describe('an error after the last instance has closed is listed', () => {
     const { runtime, failures } = network()
     const module = plain()
     const error = Object.assign(new Error('late'), { stack: 'Error: late\n    at /mine.mjs:3:1' })
-    answersFor(runtime, ['file:///mine.mjs', '/mine.mjs'], [module])
+    const version = { url: 'file:///mine.mjs', real: '/mine.mjs', changedMs: 0, imports: [] }
+    answersFor(runtime, { version, modules: [module], controls: [], queues: [] })
     blameModules(error, false)
     expect(failures()).toEqual(['mine on no-stream: late'])
     dismissOn(runtime, {})

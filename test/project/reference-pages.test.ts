@@ -36,7 +36,7 @@ it('errors.md has every code with its errno, its meaning and a remedy (-u writes
 
 it('modules.md has the table of kinds (-u writes it anew)', async () => {
   const failures: Record<FailureRule, string> = {
-    'follows-on-fault': 'It is removed, and [`onFault`](#when-a-module-fails) decides whether data passes.',
+    'follows-on-fault': 'Its stream [stops](#when-a-module-fails).',
     'resets-connection': 'The connection is reset.',
     'takes-link-down': 'Its link goes down.',
     'drops-packets': 'Its link drops every packet.',

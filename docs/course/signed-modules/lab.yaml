@@ -12,7 +12,7 @@ modules: { files: [original/guard.mjs], trusted: [author.pub] }
 
 nodes:
   anna:
-  bank: { modules: [{ guard: {}, onFault: stop }] }
+  bank: { modules: [guard] }
 
 links: [anna -- bank]
 

@@ -58,8 +58,6 @@ const outer = new Packet()
 /** @type {import('putnext/streams').ModuleInfo<State>} */
 export const cipher = {
   name: 'cipher',
-  // Without this, a bug would remove the module, and the link would carry plain text.
-  onFault: 'stop',
   hiwat: 65_536,
   lowat: 16_384,
   open: (q, options) => ({

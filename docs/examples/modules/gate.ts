@@ -10,8 +10,6 @@ async function decide(packet: Packet, file: string): Promise<void> {
 
 export const gate = definePacketModule({
   name: 'gate',
-  // If the module fails, for example because the file is gone, the link stops. It would otherwise be open.
-  onFault: 'stop',
   open: options => ({ file: options.text('file') }),
   up(packet, { file }) {
     // A tiny first fragment can hide its TCP flags.

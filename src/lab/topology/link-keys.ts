@@ -41,7 +41,7 @@ export const moduleSchema = v.pipe(
   moduleEntrySchema,
   v.description(
     'A module to push, given by its name, file or package. To pass options, write {name: {options}}. ' +
-      'With {name: {options}, onFault: stop}, its link stops if it fails',
+      'With {name: {options}, onFault: remove}, its link goes on without it if it fails',
   ),
 )
 

@@ -36,7 +36,7 @@ const entrySchema = (properties: object, check: (entry: ModuleEntry) => string |
               ...properties,
               onFault: {
                 enum: FAULT_POLICIES,
-                description: 'If the module fails: "remove" opens its link, "stop" lets no data pass',
+                description: 'If the module fails: "stop", the default, lets no data pass; "remove" opens its link',
               },
             },
           }),

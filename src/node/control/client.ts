@@ -268,7 +268,6 @@ export class ControlClient {
     loaded?: string[]
     reloaded?: Reloaded[]
     dismissed?: FailedModule[]
-    warnings?: string[]
   }> {
     return this.alter('/plumbing', change, this.answerMs + (DRAINING.includes(change.op) ? DRAINING_MS : 0))
   }

@@ -10,7 +10,6 @@ import type { Node } from '../node.ts'
 import { changeStream } from '../plumbing/joints.ts'
 import { requestOf } from '../plumbing/plumbing.ts'
 import type { FaultRequest, PlumbingRequest } from '../plumbing/requests.ts'
-import { moduleWarnings } from './change-warnings.ts'
 
 export async function changePlumbing(node: Node, request: PlumbingRequest): Promise<unknown> {
   if (request.op === 'load')
@@ -24,9 +23,7 @@ export async function changePlumbing(node: Node, request: PlumbingRequest): Prom
     const answers = await node.whole.ioctl(request)
     return { answer: answers[0], answers }
   }
-  const stream = await changeStream(node, request)
-  const warnings = await moduleWarnings(node.runtime, request)
-  return { stream, ...(warnings.length > 0 && { warnings }) }
+  return { stream: await changeStream(node, request) }
 }
 
 /** @throws StackError `ERR_NOT_FOUND` if the request names a failure that the node does not have */

@@ -4,9 +4,8 @@ import { realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { StackError } from '../../stack/base/errors.ts'
 import { fileFrames, lineInFile, placeOfFrame, stackOf } from '../../stack/base/stack-trace.ts'
-import { exportsOf, isModuleInfo } from '../../stack/checks/declaration.ts'
+import { admit, exportsOf, isModuleInfo } from '../../stack/checks/declaration.ts'
 import { errorLocators } from '../../stack/checks/open-error.ts'
-import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
 import { monitorStalls } from '../../stack/host/process/own-process.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { checkedQueue } from '../../stack/module/impair/disciplines.ts'
@@ -25,29 +24,33 @@ import {
 } from '../base/code-source.ts'
 import type { ImportedFile } from '../services/declaration.ts'
 import { atTopLevel } from './code-owner.ts'
+import { type FileRun, fileRuns, filesOf, importedFiles } from './error-origin.ts'
 import { type FileVersion, importCurrent, versionAt } from './file-versions.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
 import { editedImports, useVersion } from './old-versions.ts'
 import { providePutnext } from './own-package.ts'
+import { followWork } from './stray-faults.ts'
+
+/** By the URL of the import. */
+const firstRuns = new Map<string, FileRun>()
 
 let hasImported = false
 /** True once this thread has run a user's file, whose variables then last as long as the thread. */
 export const hasImportedFiles = (): boolean => hasImported
 
 /** The result of loading a module file. */
-interface ModuleFile {
+export interface ModuleFile {
   /** Modules that the file exports; at least one, unless it has a congestion control or a queue. */
   readonly modules: readonly AnyModule[]
   readonly controls: readonly CongestionControl[]
   readonly queues: readonly AnyDiscipline[]
-  /** The URL of its import, which differs after an edit, and its real path. */
-  readonly names: readonly string[]
   readonly version: FileVersion
+  readonly run: FileRun
   /** All exports of the file. */
   readonly exported: Readonly<Record<string, unknown>>
 }
 
-type LoadedFile = ImportedFile & Pick<ModuleFile, 'names' | 'version'>
+type LoadedFile = ImportedFile & Pick<ModuleFile, 'version'>
 
 /**
  * Loads a user's file, or reloads it if it was edited since the last load.
@@ -67,6 +70,8 @@ export async function importFile(
   let version: FileVersion | undefined
   onImport?.()
   hasImported = true
+  importedFiles.add(realPathOf(path))
+  followWork()
   try {
     const exported = await atTopLevel(() =>
       run(found => {
@@ -79,10 +84,12 @@ export async function importFile(
       .filter(init => typeof init === 'function')
     for (const code of [...modulesOf(exported), ...inits])
       errorLocators.set(code, error => placeOf(error, path, real))
-    for (const info of modulesOf(exported)) moduleFiles.set(info, real)
+    for (const info of modulesOf(exported)) {
+      admit(info)
+      moduleFiles.set(info, real)
+    }
     return {
       path,
-      names: [version!.url, real],
       version: version!,
       exported,
       whereThrown: error => whereThrown(error, path),
@@ -170,7 +177,11 @@ export async function loadModuleFile(
   code: CodeSource | null = null,
 ): Promise<ModuleFile> {
   await monitorStalls()
-  const { path, names, version, exported } = await importFile(file, directory, code)
+  const run: FileRun = { url: null, failure: null }
+  const { path, version, exported } = await fileRuns.run(run, () => importFile(file, directory, code))
+  run.url = version.url
+  // Node runs a version only once.
+  const firstRun = firstRuns.getOrInsert(version.url, run)
   const modules = modulesOf(exported)
   const controls = controlsOf(exported)
   const queues = queuesOf(exported)
@@ -179,7 +190,7 @@ export async function loadModuleFile(
       throw new StackError('ERR_BAD_CONFIG', `${path}: ${name} is built in; give your control another name`)
   if (modules.length + controls.length + queues.length === 0)
     throw (await import('./load-errors.ts')).noModuleExported(path, exported)
-  return { modules, controls, queues, names, version, exported }
+  return { modules, controls, queues, version, exported, run: firstRun }
 }
 
 export function noModuleFile(name: string, directory: string): StackError {
@@ -213,7 +224,6 @@ export function whereThrown(error: unknown, path: string): string {
 function placeOf(error: unknown, path: string, real: string): string {
   const line = lineInFile(stackOf(error), real)
   if (line !== null) return `${path}:${line}`
-  const isOwn = (file: string): boolean =>
-    ['dist/', 'src/'].some(folder => file.startsWith(PACKAGE_ROOT + folder))
-  return placeOfFrame(fileFrames(stackOf(error)).find(({ file }) => !isOwn(file))) ?? path
+  const [inner] = filesOf(error).users
+  return placeOfFrame(fileFrames(stackOf(error)).find(({ file }) => file === inner)) ?? path
 }

@@ -79,38 +79,28 @@ export class OwnModules {
     const { runtime } = this
     // A node without modules from files never loads this code, nor the files below.
     const { loadModuleFile } = await import('./module-loader.ts')
-    const { modules, controls, queues, names, version } = await loadModuleFile(
-      file,
-      directory,
-      this.source(allowsOlder),
-    ).catch(error => {
+    const loaded = await loadModuleFile(file, directory, this.source(allowsOlder)).catch(error => {
       const reason = error.message.replaceAll(file, basename(file))
       if (this.signed !== null) runtime.watcher?.mark({ kind: 'trust', text: `refuses a module: ${reason}` })
       throw error
     })
+    const { modules, controls, queues, version } = loaded
     if (this.signed === null)
       runtime.watcher?.mark({ kind: 'service', text: `loads ${basename(file)}, and checks no signature` })
-    const [
-      versions,
-      { keepsData, whenDrained },
-      { useVersion },
-      { unusedMemberWarnings },
-      { refuseNamesakes },
-    ] = await Promise.all([
+    const [versions, { keepsData, whenDrained }, { useVersion }, { refuseNamesakes }] = await Promise.all([
       import('./reload.ts'),
       import('./drain-wait.ts'),
       import('./old-versions.ts'),
-      import('./unused-members.ts'),
       import('../../stack/transport/namesakes.ts'),
     ])
     const load = (): string[] => {
       refuseNamesakes(modules, name => this.listedElsewhere(name, file))
-      answersFor(runtime, names, modules)
+      answersFor(runtime, loaded)
       this.register(modules, controls, queues, file)
       useVersion(runtime, 'module', version)
-      const loaded = [...modules, ...controls, ...queues].map(({ name }) => name)
-      this.note({ action: 'code.loaded', detail: { file, modules: loaded } })
-      return loaded
+      const names = [...modules, ...controls, ...queues].map(({ name }) => name)
+      this.note({ action: 'code.loaded', detail: { file, modules: names } })
+      return names
     }
     const admit = (): void => {
       refuseNamesakes(modules)
@@ -119,7 +109,7 @@ export class OwnModules {
           throw new StackError('ERR_ADDR_IN_USE', `${name} is a built-in module: give yours another name`)
       for (const info of modules)
         if (isProtocol(info)) info.checkOptions?.(this.config.protocols?.[info.name])
-      answersFor(runtime, names, modules)
+      answersFor(runtime, loaded)
     }
     const reload = (): Reloaded[] => {
       admit()
@@ -130,14 +120,12 @@ export class OwnModules {
       ]
       this.register(modules, controls, queues, file)
       for (const info of modules) endReplaced(runtime, 'plain', info, isProtocol(info))
+      for (const code of [...controls, ...queues]) endReplaced(runtime, 'plain', code)
       this.note({
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },
       })
-      const warnings = [
-        ...[...modules, ...controls, ...queues].flatMap(unusedMemberWarnings),
-        ...useVersion(runtime, 'module', version),
-      ]
+      const warnings = useVersion(runtime, 'module', version)
       const results = reloaded.map(one => versions.unlessIdle(runtime, one))
       return warnings.length === 0 ? results : results.map(one => ({ ...one, warnings }))
     }

@@ -15,12 +15,12 @@ export interface Reloaded {
   readonly instances: number
   /** Number of instances that already ran this version. */
   readonly current: number
-  /** Number of instances restored after a fault in an earlier version had removed them. */
+  /** Number of instances restored after a fault had removed them. */
   readonly restored: number
-  /** Number of instances of this version that a fault has removed. */
+  /** Number of new instances that have failed at once. */
   readonly fallen: number
   readonly kind?: 'congestion' | 'protocol' | 'queue'
-  /** Members without effect, and what keeps an old version of the file or of its imports. Absent if there are none. */
+  /** What keeps an old version of the file or of its imports. Absent if there are none. */
   readonly warnings?: readonly string[]
 }
 
@@ -77,7 +77,7 @@ function restartDrivers(runtime: Runtime, modules: readonly AnyModule[]) {
   return drivers
 }
 
-/** Opens a new instance for each one of another version. @returns also the instances that have this version */
+/** Opens a new instance for each one that has failed or is outdated. @returns also the others */
 function openSuccessors(
   runtime: Runtime,
   modules: readonly AnyModule[],
@@ -95,7 +95,7 @@ function openSuccessors(
   try {
     for (const old of olds) {
       const info = byName.get(old.info.name)
-      if (info === old.info) current.push(old)
+      if (info === old.info && !old.removed) current.push(old)
       else if (info !== undefined) changes.push({ old, fresh: open(old, info) })
     }
   } catch (error) {
@@ -143,9 +143,9 @@ export function replaceInstances(runtime: Runtime, modules: readonly AnyModule[]
       module: name,
       ...(host !== undefined && isProtocol(module) ? { kind: 'protocol' } : {}),
       instances: protocols + links('instances') + running.filter(({ old }) => own(old)).length,
-      current: links('current') + current.filter(one => own(one) && !one.removed).length,
+      current: links('current') + current.filter(own).length,
       restored: links('restored') + fallen.filter(({ old }) => own(old)).length,
-      fallen: current.filter(one => own(one) && one.removed).length,
+      fallen: changes.filter(({ fresh }) => own(fresh) && fresh.removed).length,
     }
   })
 }

@@ -1,17 +1,22 @@
 /**
  * Errors from a user's modules that were thrown outside their procedures, in timers and promises, and so reach only the
- * process. The module is removed, like one that throws in its `put`, and every node keeps running.
+ * process. The module fails, like one that throws in its `put`, and every node keeps running.
  */
 
-import { stackOf, type TraceFrame, traceFrames } from '../../stack/base/stack-trace.ts'
+import { StackError } from '../../stack/base/errors.ts'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
 import { listFailure, recordFailure, traceOf } from '../../stack/checks/code-failure.ts'
 import { isOutdated } from '../../stack/checks/fallen.ts'
 import { moduleFault } from '../../stack/checks/faults.ts'
+import type { ModuleKeeper } from '../../stack/checks/keeper.ts'
 import { placeOfError } from '../../stack/checks/open-error.ts'
+import { MAIN_FILE } from '../../stack/host/package-path.ts'
+import { claimUncaught, isListening } from '../../stack/host/process/uncaught.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { fileRuns, filesOf, hasFile, importedFiles, importUrlsOf, WorkStarters } from './error-origin.ts'
+import type { ModuleFile } from './module-loader.ts'
 
 /** Minimum interval between events for errors that remove no module, in µs. */
 const QUIET_US = 60_000_000
@@ -19,13 +24,11 @@ const QUIET_US = 60_000_000
 /** The stream under which a failure is listed if the module has no instance left. */
 const NO_STREAM = 'no-stream'
 
+type Code = Pick<ModuleFile, 'version' | 'modules' | 'controls' | 'queues'>
+
 /** A module file of a node. */
-interface Loaded {
+interface Loaded extends Code {
   readonly runtime: Runtime
-  /** The URL of its import, which differs after an edit, and its real path. */
-  readonly names: readonly string[]
-  /** The modules that the file exports. */
-  readonly modules: readonly AnyModule[]
 }
 
 /** Files loaded by all nodes of this process: a stack trace names a file, not the node it ran for. */
@@ -35,71 +38,123 @@ const loaders = new WeakSet<Runtime>()
 /** When each runtime last logged an error that removed no module. */
 const reportedAt = new WeakMap<Runtime, Instant>()
 
+let starters: WorkStarters<Loaded> | undefined
+let isClaiming = false
+
 /** Attributes a file's stray errors to its modules, until their node closes. */
-export function answersFor(runtime: Runtime, names: readonly string[], modules: readonly AnyModule[]): void {
-  for (const one of loaded) if (one.runtime === runtime && one.names[0] === names[0]) return
-  const file = { runtime, names, modules }
+export function answersFor(runtime: Runtime, code: Code & Partial<Pick<ModuleFile, 'run'>>): void {
+  const { version, modules, controls, queues, run } = code
+  if (run?.failure) {
+    const { error } = run.failure
+    const text = `the module file ${version.real} does not load: ${textOf(error)}`
+    throw new StackError('ERR_BAD_CONFIG', text, { cause: error })
+  }
+  for (const one of loaded) if (one.runtime === runtime && one.version.url === version.url) return
+  const file = { runtime, version, modules, controls, queues }
   loaded.add(file)
   loaders.add(runtime)
   runtime.ends.add(() => loaded.delete(file))
+  if (!isClaiming) claimUncaught(blameInProgram)
+  isClaiming = true
+  followWork()
 }
 
 export const hasLoadedModules = (runtime: Runtime): boolean => loaders.has(runtime)
 
+/** Begins to follow the work of modules, once the thread has modules and more than one version or file of users. */
+export function followWork(): void {
+  if (starters !== undefined || loaded.size === 0 || !isListening()) return
+  const versions = new Set(loaded.values().map(({ version }) => version.url))
+  if (importedFiles.size > 1 || versions.size > 1) starters = new WorkStarters(runningFile)
+}
+
+/** Work without a known starter began before any reload, so it is that of a file's first version. */
+const firstVersions = (files: readonly Loaded[]): Loaded[] =>
+  files.filter(
+    file =>
+      file === files.find(one => one.runtime === file.runtime && one.version.real === file.version.real),
+  )
+
+function runningFile(): Loaded | undefined {
+  for (const file of loaded) {
+    const info = (file.runtime.arena.running as ModuleKeeper | null)?.queue?.info
+    if (info !== undefined && file.modules.includes(info as AnyModule)) return file
+  }
+  return undefined
+}
+
+/** The files that an error may come from. Each step is less certain than the one before. */
+function suspectsOf(error: unknown, isRejection: boolean, files: readonly Loaded[]): readonly Loaded[] {
+  const urls = importUrlsOf(error)
+  const { users, hasPutnexts } = filesOf(error)
+  const starter = starters?.current
+  const runUrl = fileRuns.getStore()?.url
+  const hasStarted = (file: Loaded): boolean => (starter ? file === starter : file.version.url === runUrl)
+  const narrowed = (named: readonly Loaded[]): Loaded[] =>
+    named.some(hasStarted) ? named.filter(hasStarted) : firstVersions(named)
+  const exact = files.filter(({ version }) => urls.includes(version.url))
+  const own = exact.length > 0 ? exact : files.filter(({ version }) => users.includes(version.real))
+  if (own.length > 0) return own.some(hasStarted) ? own.filter(hasStarted) : own
+  const importers = files.filter(({ version }) => users.some(file => hasFile(version, file)))
+  if (importers.length > 0) return narrowed(importers)
+  // A bug of Putnext's, or of a service, is none of a module's.
+  if (users.length === 0 ? hasPutnexts : users.some(file => importedFiles.has(file))) return []
+  if (files.some(hasStarted)) return files.filter(hasStarted)
+  const isAlone = importedFiles.values().every(real => loaded.values().some(one => one.version.real === real))
+  // Putnext awaits its own calls, so a rejection without any caller is a module's more likely than not.
+  return isAlone || (isRejection && users.length === 0) ? firstVersions(files) : []
+}
+
 /**
- * Removes the modules that an error comes from.
+ * Makes the modules fail that an error comes from, in a process that runs nothing but nodes.
  * @param error - the uncaught error
  * @param isRejection - it came from a promise
  * @param only - the node for which the code ran, if that is known
  * @returns whether it came from a module
  */
 export function blameModules(error: unknown, isRejection: boolean, only?: Runtime): boolean {
+  const run = fileRuns.getStore()
+  if (run !== undefined && !loaded.values().some(({ version }) => version.url === run.url)) {
+    run.failure ??= { error }
+    return true
+  }
   const files = [...loaded].filter(({ runtime }) => runtime === (only ?? runtime))
+  return blame(suspectsOf(error, isRejection, files), error)
+}
+
+/** A user's program keeps its own errors. A module gets only those whose whole stack trace lies in its files. */
+function blameInProgram(error: unknown): boolean {
   const urls = importUrlsOf(error)
-  const frames = traceFrames(stackOf(error))
-  const exact = files.filter(({ names }) => urls.includes(names[0]!))
-  const named = exact.length > 0 ? exact : files.filter(file => isNamedIn(frames, file))
-  // A rejected Node call that was not awaited has no caller in its stack trace. Putnext awaits its own calls, so
-  // suspect all modules.
-  const suspects = named.length === 0 && isRejection && frames.every(isNodes) ? files : named
-  const isSure = new Set(suspects.map(({ names }) => names[0])).size === 1
+  const { users } = filesOf(error)
+  if (users.length === 0 || users.includes(MAIN_FILE ?? '')) return false
+  const files = [...loaded].filter(({ version }) => users.every(file => hasFile(version, file)))
+  const exact = files.filter(({ version }) => urls.includes(version.url))
+  return blame(exact.length > 0 ? exact : firstVersions(files), error)
+}
+
+function blame(suspects: readonly Loaded[], error: unknown): boolean {
+  const { users } = filesOf(error)
+  // Code that several modules share is the code of each. Without a stack trace, only one of them is at fault.
+  const isSure =
+    new Set(suspects.map(({ version }) => version.real)).size === 1 ||
+    suspects.every(({ version }) => users.some(file => hasFile(version, file)))
   for (const runtime of new Set(suspects.map(suspect => suspect.runtime))) {
     const own = suspects.filter(suspect => suspect.runtime === runtime)
     const running = isSure ? own.flatMap(instancesOf) : []
     runtime.refresh()
     for (const q of running) moduleFault(q, error)
-    if (running.length === 0 && isSure) listFailures(own, error)
+    if (running.length === 0) listFailures(own, error)
     if (running.length === 0) reportFault(runtime, own, error)
     else reportedAt.set(runtime, runtime.clock.now())
   }
   return suspects.length > 0
 }
 
-/**
- * A stack trace names all versions of a file alike, but a timer of a replaced version must not remove the new one. V8's
- * call sites have the URL of the import. They are offered only once, when `stack` is first read.
- * @returns nothing if the stack was read before
- */
-function importUrlsOf(error: unknown): (string | null | undefined)[] {
-  const format = Error.prepareStackTrace
-  let urls: (string | null | undefined)[] = []
-  if (!(error instanceof Error) || format === undefined) return urls
-  Error.prepareStackTrace = (thrown, sites) => {
-    urls = sites.map(site => site.getFileName())
-    return format(thrown, sites)
-  }
-  try {
-    void error.stack
-  } finally {
-    Error.prepareStackTrace = format
-  }
-  return urls
-}
-
-const isNamedIn = (frames: readonly TraceFrame[], { names }: Loaded): boolean =>
-  frames.some(({ file }) => names.includes(file))
-
-const isNodes = ({ file }: TraceFrame): boolean => /^(?:node:|<anonymous>|$)/.test(file)
+const codeOf = ({ modules, controls, queues }: Loaded): { name: string }[] => [
+  ...modules,
+  ...controls,
+  ...queues,
+]
 
 function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
   const queues = [...runtime.streams].flatMap(stream => [
@@ -109,14 +164,15 @@ function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
   return queues.filter(({ info }) => modules.includes(info as AnyModule))
 }
 
-/** Lists modules whose instances are all closed. The error may have cost the last of them some data. */
+/** Lists code that has no instance to stop. The error may have cost a closed one some data. */
 function listFailures(files: readonly Loaded[], error: unknown): void {
-  for (const { runtime, modules } of files)
-    for (const info of modules) {
+  for (const file of files)
+    for (const info of codeOf(file)) {
+      const { runtime } = file
       const { failures } = runtime
       // Further errors usually follow from the fault that has removed the module.
       const isListed = failures.list().some(one => one.module === info.name && one.stream !== NO_STREAM)
-      if (isListed || isOutdated(runtime, info)) continue
+      if (isListed || isOutdated(runtime, info as AnyModule)) continue
       const cause = { reason: textOf(error), place: placeOfError(info, error) }
       listFailure(runtime, { kind: 'plain', module: info.name, stream: NO_STREAM, ...cause, source: info })
     }
@@ -128,7 +184,7 @@ function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown)
   const last = reportedAt.get(runtime)
   if (last !== undefined && now - last < QUIET_US) return
   reportedAt.set(runtime, now)
-  const names = [...new Set(files.flatMap(({ modules }) => modules.map(({ name }) => name)))]
+  const names = [...new Set(files.flatMap(codeOf).map(({ name }) => name))]
   const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
   const place = placeOfError(files[0]?.modules[0] ?? {}, error)
   const failure = { module: names.join(' or '), stream: NO_STREAM, reason: textOf(error), place }

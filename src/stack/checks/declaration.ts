@@ -1,18 +1,7 @@
 /** Recognises the kind of a user's value, and checks a `ModuleInfo` before its first instance opens. */
 import { isBuiltIn } from '../streams/built-in.ts'
 import type { AnyModule } from '../streams/module.ts'
-import type { Runtime } from '../streams/runtime.ts'
-import {
-  checkDefinition,
-  type DefinitionFinding,
-  findingsIn,
-  type Lack,
-  lacksText,
-  missingHooks,
-  policyProblem,
-  refusal,
-  reportFindings,
-} from './definition.ts'
+import { checkDefinition, type Lack, lacksText, missingHooks, policyProblem, refusal } from './definition.ts'
 import { KINDS, type KindName } from './kinds.ts'
 import { type DefinitionMembers, isObject } from './members.ts'
 
@@ -75,31 +64,17 @@ export function kindOf(value: unknown): KindName | null {
 export const exportsOf = <Value>(kind: KindName, exported: DefinitionMembers): Value[] =>
   [...new Set(Object.values(exported))].filter(value => kindOf(value) === kind) as Value[]
 
-/** The members of an export, and of its definition, that have no effect. */
-export function findingsOf(value: object): DefinitionFinding[] {
-  const kind = kindOf(value)
-  if (kind !== null && !isModuleInfo(value)) return findingsIn(KINDS[kind], value)
-  const added = findingsIn(KINDS.plain, value)
-  const origin = originOf(value)
-  if (origin === undefined) return added
-  const isNew = ({ path }: DefinitionFinding): boolean => !origin.keys.includes(path)
-  return [...findingsIn(KINDS[origin.kind], origin.definition), ...added.filter(isNew)]
-}
-
 export function mustBePolicy(policy: unknown, module: string): void {
   const problem = policyProblem(policy)
   if (problem !== null) throw refusal(KINDS.plain, module, problem)
 }
 
 /** A module may be pushed on every connection, so each is checked only once. */
-const admitted = new WeakMap<AnyModule, readonly DefinitionFinding[]>()
+const admitted = new WeakSet<AnyModule>()
 
-/** Refuses a user's module or driver that cannot work, and reports its members that have no effect. */
-export function admit(runtime: Runtime, info: AnyModule): void {
-  if (isBuiltIn(info) && originOf(info) === undefined) return
-  if (!admitted.has(info)) {
-    checkDefinition(KINDS.plain, info)
-    admitted.set(info, findingsOf(info))
-  }
-  reportFindings(runtime, info.name, admitted.get(info)!)
+/** Refuses a user's module or driver that cannot work, or that has a hook which would never be called. */
+export function admit(info: AnyModule): void {
+  if ((isBuiltIn(info) && originOf(info) === undefined) || admitted.has(info)) return
+  checkDefinition(KINDS.plain, info, originOf(info)?.keys)
+  admitted.add(info)
 }

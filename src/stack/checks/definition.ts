@@ -1,10 +1,8 @@
-/** The one checker of users' definitions. It refuses what cannot work, and reports what Putnext would never use. */
+/** The one checker of users' definitions. It refuses what cannot work, and what Putnext would never use. */
 import { StackError } from '../base/errors.ts'
-import { copySite } from '../base/user-code.ts'
+import { copySite, resultError } from '../base/user-code.ts'
 import { mustBeName } from '../streams/registry.ts'
-import type { Runtime } from '../streams/runtime.ts'
 import { shown } from './calls/misuse.ts'
-import { isFirstWarning } from './first-warning.ts'
 import type { DefinitionRules, Hooks, Kind } from './kinds.ts'
 import {
   codeOf,
@@ -15,12 +13,6 @@ import {
   type UnusedMember,
   unusedMembers,
 } from './members.ts'
-
-/** Describes a member that has no effect. */
-export interface DefinitionFinding extends Pick<UnusedMember, 'path' | 'isMistake'> {
-  readonly text: string
-  readonly remedy: string
-}
 
 const tagOf = (value: unknown): string => Object.prototype.toString.call(value)
 const knownKeys = (kind: DefinitionRules): string[] => ['name', ...kind.settings]
@@ -66,9 +58,8 @@ export function policyProblem(policy: unknown): string | null {
   return `onFault must be "remove" or "stop", not ${String(policy)}`
 }
 
-/** If this were ignored, a filter would open its link when it fails. */
 const isMeantAsPolicy = (key: string, value: unknown): boolean =>
-  /^on[-_]?faults?$/i.test(key) || (/fault|fail|error/i.test(key) && value === 'stop')
+  /^on[-_]?faults?$/i.test(key) || (/fault|fail|error/i.test(key) && (value === 'stop' || value === 'remove'))
 
 function policyKeyProblem(definition: DefinitionMembers): string | null {
   const key = Object.keys(definition).find(one => one !== 'onFault' && isMeantAsPolicy(one, definition[one]))
@@ -77,39 +68,45 @@ function policyKeyProblem(definition: DefinitionMembers): string | null {
     : `there is no setting "${key}"; write onFault`
 }
 
-function finding(hooks: Hooks, member: UnusedMember): DefinitionFinding {
-  const { path, value, near, isMistake } = member
+function unusedText(hooks: Hooks, { path, value, near }: UnusedMember): string {
   const text = `Putnext never ${typeof value === 'function' ? 'calls' : 'reads'} "${path}"`
-  const known = `the hooks are ${Object.keys(hooks).join(', ')}`
-  const other = `${known}; if your own code calls it, begin its name with _`
-  return { path, isMistake, text, remedy: near === null ? other : `did you mean "${near}"?` }
+  if (near !== null) return `${text}; did you mean "${near}"?`
+  return `${text}; the hooks are ${Object.keys(hooks).join(', ')}; if your own code uses it, begin its name with _`
 }
 
-/** The members of a valid definition that have no effect. */
-export function findingsIn(kind: Kind, definition: object): DefinitionFinding[] {
-  const hooks = hooksOf(kind, definition)
-  return unusedMembers(definition, hooks, knownKeys(kind)).flatMap(one => {
-    // Where there is no such setting, a failure always stops the data.
-    if (isMeantAsPolicy(one.key, one.value) && !(one.key === 'onFault' && one.value === 'stop'))
-      return { ...finding(hooks, one), isMistake: true, remedy: `a ${kind.noun} has no such setting` }
-    return one.isMistake || typeof one.value === 'function' ? finding(hooks, one) : []
-  })
-}
-
-function strangerProblem(kind: DefinitionRules, hooks: Hooks, definition: object): string | null {
-  for (const { path, key, near, value } of unusedMembers(definition, hooks, knownKeys(kind), !!kind.isOpen)) {
+/** @param ignored - the members that a `define…` function has made, and that the user has only copied */
+function strangerProblem(
+  kind: DefinitionRules,
+  hooks: Hooks,
+  definition: object,
+  ignored: readonly string[],
+): string | null {
+  for (const member of unusedMembers(definition, hooks, knownKeys(kind), !!kind.isOpen)) {
+    const { path, key, near, value, isMistake } = member
+    if (ignored.includes(path)) continue
     const meant = path.slice(0, -key.length) + near
     if (meant in hooks && typeof value === 'function' && key.toLowerCase() === near!.toLowerCase())
       if (!memberAt(definition, meant)) return `there is no hook "${path}"; write ${meant}`
-    if (kind.isOpen || !Object.hasOwn(definition, key)) continue
-    const known = [...Object.keys(hooks), ...kind.settings].filter(one => one !== 'kind')
-    return `unknown key "${key}"; ${near === null ? `known: ${known.join(', ')}` : `did you mean "${near}"?`}`
+    const isOwn = Object.hasOwn(definition, path.split('.')[0]!)
+    if (!kind.isOpen && isOwn) {
+      const known = [...Object.keys(hooks), ...kind.settings].filter(one => one !== 'kind')
+      return `unknown key "${key}"; ${near === null ? `known: ${known.join(', ')}` : `did you mean "${near}"?`}`
+    }
+    // A kind without this setting always stops the data.
+    if (isMeantAsPolicy(key, value) && !(key === 'onFault' && value === 'stop'))
+      return `a ${kind.noun} has no setting "${key}", because it passes nothing after a failure`
+    // A class may have methods for other callers, but none that looks like a hook.
+    if (isMistake || (isOwn && typeof value === 'function')) return unusedText(hooks, member)
   }
   return null
 }
 
 /** @throws StackError with the kind's code, or `ERR_BAD_ARGUMENT` for the spelling of its name */
-export function checkDefinition(kind: DefinitionRules, definition: unknown): void {
+export function checkDefinition(
+  kind: DefinitionRules,
+  definition: unknown,
+  ignored: readonly string[] = [],
+): void {
   if (!isObject(definition) || typeof definition['name'] !== 'string')
     throw new StackError(
       kind.code,
@@ -122,7 +119,7 @@ export function checkDefinition(kind: DefinitionRules, definition: unknown): voi
   const problem =
     hookProblem(kind, hooks, definition) ??
     (kind.settings.includes('onFault') ? policyKeyProblem(definition) : null) ??
-    strangerProblem(kind, hooks, definition) ??
+    strangerProblem(kind, hooks, definition, ignored) ??
     (lacks.length > 0 ? `it ${lacksText(lacks)}` : null)
   if (problem !== null) throw refusal(kind, name, problem)
 }
@@ -151,46 +148,20 @@ export function frozenCopy<Definition extends object>(
   return copySite(definition, Object.freeze(copy))
 }
 
-/** Puts findings into the log, and the mistakes among them into the verdict, once for each stack. */
-export function reportFindings(runtime: Runtime, name: string, findings: readonly DefinitionFinding[]): void {
-  for (const { path, text, remedy, isMistake } of findings) {
-    if (!isFirstWarning(runtime, name, `unused ${path}`)) continue
-    runtime.event('warn', 'module.unused-hook', `${name}: ${text}; ${remedy}`)
-    if (!isMistake) continue
-    runtime.deviations.note({
-      kind: 'skipped',
-      place: `${name}.${path}`,
-      count: 1,
-      unit: 'member',
-      text: `without effect: ${text}`,
-      remedy,
-    })
-  }
-}
+/** The definitions whose handlers have passed. A transport returns new ones for every connection. */
+const soundHandlers = new WeakSet<object>()
 
-/** The findings in each definition's first handlers. A transport returns new ones for every connection. */
-const handlerFindings = new WeakMap<object, readonly DefinitionFinding[]>()
-
-/** Reports the unused members of a protocol or transport, and of the handlers that it has returned. */
-export function reportHandlers(
-  runtime: Runtime,
-  kind: Kind,
-  definition: { name: string },
-  handlers: object,
-): void {
-  if (!handlerFindings.has(definition)) {
-    const callers = Object.keys(kind.hooks).map(hook => codeOf(memberAt(definition, hook)))
-    // Handlers are often the object that holds a connection's state, with methods that other code calls.
-    const unused = unusedMembers(handlers, kind.handlers!, [], true, callers.join('\n')).filter(
-      ({ value, isMistake, near }) =>
-        typeof value === 'function' &&
-        // Services call a protocol's other functions, which may well be named `send`.
-        (kind.hooks['start'] ? near !== null : isMistake || handlers.constructor === Object),
-    )
-    handlerFindings.set(definition, [
-      ...findingsIn(kind, definition),
-      ...unused.map(one => finding(kind.handlers!, one)),
-    ])
-  }
-  reportFindings(runtime, definition.name, handlerFindings.get(definition)!)
+/** @throws TypeError if a protocol or transport has returned a handler that Putnext would never call */
+export function refuseUnusedHandlers(kind: Kind, definition: object, handlers: object): void {
+  if (soundHandlers.has(definition)) return
+  const callers = Object.keys(kind.hooks).map(hook => codeOf(memberAt(definition, hook)))
+  // Handlers are often the object that holds a connection's state, with methods that other code calls.
+  const unused = unusedMembers(handlers, kind.handlers!, [], true, callers.join('\n')).find(
+    ({ value, isMistake, near }) =>
+      typeof value === 'function' &&
+      // Services call a protocol's other functions, which may well be named `send`.
+      (kind.hooks['start'] ? near !== null : isMistake || handlers.constructor === Object),
+  )
+  if (unused !== undefined) throw resultError(definition, unusedText(kind.handlers!, unused))
+  soundHandlers.add(definition)
 }

@@ -44,7 +44,7 @@ export interface Kind {
   readonly socketHandlers?: Hooks
   /** The members that are no hooks, besides `name`. */
   readonly settings: readonly string[]
-  /** True if members that nothing uses are allowed. Those that look like a mistake are named in the verdict. */
+  /** True if it may have data that nothing uses, unless that looks like a misspelt setting. */
   readonly isOpen?: true
   /** True if a program can use it without a registry. Only a registry then checks the spelling of its name. */
   readonly runsUnregistered?: true

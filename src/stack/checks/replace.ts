@@ -25,7 +25,7 @@ export function openSuccessor(old: AnyQueue, info: AnyModule): AnyQueue {
   read.next = standingAbove(old)
   read.other.next = old.removed ? read.next.other.next : old.other.next
   try {
-    admit(stream.runtime, info)
+    admit(info)
     callModule(read, 'checkDriver', () => info.checkDriver?.(stream.driver.name))
     const { options, policy } = instanceOf(old)
     const former = old.removed ? undefined : callModule(old, 'handOver', () => old.info.handOver?.(old))

@@ -42,7 +42,7 @@ export class Checks implements StreamSupervisor {
   }
 
   attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void {
-    if (isDriver(info)) admit(this.runtime, info)
+    if (isDriver(info)) admit(info)
     const keeper = new ModuleKeeper(read, info)
     keeper.onFault = upper?.keeper?.onFault ?? null
     read.keeper = read.other.keeper = keeper
@@ -63,7 +63,7 @@ export class Checks implements StreamSupervisor {
   admit(read: AnyQueue, options: unknown, onFault: FaultPolicy | undefined, open: () => void): void {
     const { info, stream } = read
     try {
-      admit(this.runtime, info)
+      admit(info)
       mustBePolicy(onFault, info.name)
       open()
     } catch (error) {

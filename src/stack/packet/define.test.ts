@@ -62,13 +62,14 @@ it.each([false, true])('leaks nothing if a function throws after a change (split
 it.each<[object, string]>([
   [{ Up() {} }, 'wall: there is no hook "Up"; write up'],
   [{ *down() {} }, 'wall: "down" is a generator'],
+  [{ upp() {} }, 'never calls "upp"; did you mean "up"?'],
+  [{ filter() {} }, 'never calls "filter"'],
+  [{ down() {}, inbound() {}, _helper() {} }, 'never calls "inbound"'],
 ])('refuses a hook that would never run: %o', (hooks, text) => {
   expect(() => definePacketModule({ name: 'wall', ...hooks })).toThrow(text)
 })
 
 it.each<[object, string]>([
-  [{ filter() {} }, 'never calls "filter"'],
-  [{ down() {}, inbound() {}, _helper() {} }, 'never calls "inbound"'],
   [{ down: (packet: Packet) => packet.take() }, 'has called packet.take() and kept the message'],
 ])('warns once of %o', (hooks, text) => {
   const { arena, top, test } = rigOf(definePacketModule({ name: 'wall', ...hooks }))

@@ -40,8 +40,8 @@ import { PacketTally } from './tally.ts'
 /**
  * The argument of {@link definePacketModule}. `S` is the state of each instance of the module.
  *
- * If `up` or `down` returns a Promise and has not held its packet, the packet passes. With `onFault: 'stop'`, it is
- * dropped as `async-hook`.
+ * If `up` or `down` returns a Promise and has not held its packet, the packet is dropped as `async-hook`. With
+ * `onFault: 'remove'`, it passes.
  */
 // biome-ignore lint/suspicious/noExplicitAny: another version made the former state
 export interface PacketModule<S, Former = any>

@@ -102,7 +102,7 @@ export class PacketSide implements PacketOwner {
   private reviewPromise(access: PacketAccess, promise: PromiseLike<unknown>): void {
     const { queue } = this
     const isStrict = policyOf(RD(queue)) === 'stop'
-    const outcome = isStrict ? 'the packet is dropped, because onFault is "stop"' : 'the packet has passed'
+    const outcome = isStrict ? 'the packet is dropped' : 'the packet has passed'
     const hook = queue.isRead ? 'up' : 'down'
     runnerOf('packet', queue).review(hook, promise, access.isHeld, `${ADVICE}. As it is, ${outcome}`)
     if (isStrict && !access.isHeld && !access.isOver) access.drop(definePacketModule, 'async-hook')

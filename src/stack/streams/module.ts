@@ -41,8 +41,8 @@ export interface ModuleInfo<S = unknown, Former = unknown> {
    */
   readonly packets?: 'ip' | 'spoils' | 'none'
   /**
-   * What happens to the stream if the module fails. By default it is `remove`: messages then pass without the module.
-   * With `stop`, no data passes until the module is replaced or removed. Use that for a filter or a cipher.
+   * What happens to the stream if the module fails. With `stop`, the default, no data passes until the module is
+   * replaced or removed. With `remove`, messages pass without it, which suits a counter or a tracer.
    */
   readonly onFault?: FaultPolicy
   /**

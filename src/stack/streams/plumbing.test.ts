@@ -95,6 +95,8 @@ describe('a module that breaks is popped, with M_ERROR to the head, and the rest
     expect(info.name).toBe('part')
     one.top.discard()
     one.bottom.discard()
+    expect(probe(one, 5)).toEqual({ down: [], up: [] })
+    one.stream.remove(one.stream.find('part'))
     expect(probe(one, 5)).toEqual({ down: [5], up: [6] })
   })
 

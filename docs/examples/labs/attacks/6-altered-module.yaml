@@ -14,7 +14,7 @@ nodes:
   bank:
 
 links:
-  - { endpoints: [alice, bank], modules: [{ size-guard: {}, onFault: stop }] }
+  - { endpoints: [alice, bank], modules: [size-guard] }
 
 events:
   - at 0s: ping alice bank

@@ -205,7 +205,7 @@ export class GuestNetwork {
     const isFirst = !this.isClosing
     this.isClosing = true
     await this.network.close(options.timeout)
-    // A flow's module that fails ends its flow, which the program sees. A link works on without its module.
+    // A flow's module that fails ends its flow, which the program sees.
     const failure = this.failedModules.find(isOnLink)
     if (isFirst && failure !== undefined)
       throw new StackError('ERR_MODULE_FAULT', failureText(failure), {

@@ -23,6 +23,21 @@ function programHandles(error: unknown, isRejection: boolean): boolean {
   return true
 }
 
+/** Number of listeners of {@link Uncaught} that are at work. */
+let listening = 0
+
+/** True if Putnext, and not a user's program, decides on the uncaught errors of this thread. */
+export const isListening = (): boolean => listening > 0
+
+/**
+ * Takes some uncaught errors away from a process that belongs to a user's program. All others go their usual way.
+ * It cannot be undone, and it yields to an {@link Uncaught}.
+ * @param isKnown - whether the error has been handled
+ */
+export function claimUncaught(isKnown: (error: unknown) => boolean): void {
+  process.addUncaughtExceptionCaptureCallback(error => listening === 0 && isKnown(error))
+}
+
 /** Listens for uncaught errors and rejections in this process, until {@link forget}. */
 export class Uncaught {
   /**
@@ -36,11 +51,13 @@ export class Uncaught {
   /** @param isKnown - whether the error has been handled */
   constructor(isKnown: (error: unknown, isRejection: boolean) => boolean) {
     this.isKnown = isKnown
+    listening++
     process.on('uncaughtException', this.onError)
     process.on('unhandledRejection', this.onRejection)
   }
 
   forget(): void {
+    if (process.listeners('uncaughtException').includes(this.onError)) listening--
     process.off('uncaughtException', this.onError)
     process.off('unhandledRejection', this.onRejection)
   }

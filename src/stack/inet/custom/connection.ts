@@ -2,7 +2,7 @@
 
 import { plainCounters } from '../../base/counter-classes.ts'
 import type { StackError } from '../../base/errors.ts'
-import { reportHandlers } from '../../checks/definition.ts'
+import { refuseUnusedHandlers } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
@@ -119,7 +119,7 @@ export class CustomConnection implements ConnectionEnd {
       const { definition } = this.owner
       const handlers = definition.connection(new CheckedConnection(this), this.owner.options as undefined)
       checkHandlers(this.runner, 'connection', handlers, '{ input, ready, probe, reset }')
-      reportHandlers(this.runtime, KINDS.transport, definition, handlers)
+      refuseUnusedHandlers(KINDS.transport, definition, handlers)
       this.handlers = handlers
     })
     if (q !== null) this.attach(q)

@@ -1,5 +1,5 @@
 /** A running protocol without connections. It keeps its number or port while one version follows another. */
-import { reportHandlers } from '../../checks/definition.ts'
+import { refuseUnusedHandlers } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -61,7 +61,7 @@ export class DatagramProtocol implements InstalledProtocol {
     try {
       const handlers = definition.start(version.port, options.value as undefined)
       checkHandlers(version.runner, 'start', handlers, '{ input }')
-      reportHandlers(runtime, KINDS.protocol, definition, handlers)
+      refuseUnusedHandlers(KINDS.protocol, definition, handlers)
       version.handlers = handlers
     } catch (error) {
       version.addresses.giveBack()

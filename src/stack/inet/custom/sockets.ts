@@ -2,7 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { resultError } from '../../base/user-code.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
-import { reportHandlers } from '../../checks/definition.ts'
+import { refuseUnusedHandlers } from '../../checks/definition.ts'
 import { KINDS, type Kind } from '../../checks/kinds.ts'
 import { refusePromise } from '../../checks/runner.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
@@ -112,7 +112,7 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
       checkHandlers(runner, 'start', handlers, '{ write, read }')
       if (typeof handlers.write !== 'function' || typeof handlers.read !== 'function')
         throw resultError(definition, 'with "sockets", start must return the functions { write, read }')
-      reportHandlers(runtime, KIND, definition, handlers)
+      refuseUnusedHandlers(KIND, definition, handlers)
       this.stopVersion()
       this.definition = definition
       this.running = { handlers, timers, runner }

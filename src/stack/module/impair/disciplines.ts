@@ -2,7 +2,7 @@
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
 import { hasSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
-import { findingsIn, frozenCopy, refusal, reportFindings } from '../../checks/definition.ts'
+import { frozenCopy, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { errorLocators } from '../../checks/open-error.ts'
 import { refusePromise } from '../../checks/runner.ts'
@@ -34,7 +34,6 @@ export function checkedQueue(discipline: AnyDiscipline): AnyDiscipline {
 /** Adds or replaces a queue of a stack. A link keeps the earlier version until its impairment changes. */
 export function registerQueue(runtime: Runtime, discipline: AnyDiscipline): void {
   ownQueuesOf(runtime).set(discipline.name, checkedQueue(discipline))
-  reportFindings(runtime, discipline.name, findingsIn(KINDS.queue, discipline))
 }
 
 export interface ChosenQueue {

@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts'
 import { defaultsProblem } from '../../base/named-options.ts'
 import { noteSite } from '../../base/user-code.ts'
 import { endReplaced } from '../../checks/code-failure.ts'
-import { findingsIn, frozenCopy, refusal, reportFindings } from '../../checks/definition.ts'
+import { frozenCopy, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { CongestionControl } from './control.ts'
@@ -63,5 +63,4 @@ export function registerCongestionControl(runtime: Runtime, given: CongestionCon
     throw new StackError('ERR_ADDR_IN_USE', `"${control.name}" is built in: give the control another name`)
   congestionControlsOf(runtime).set(control.name, control)
   endReplaced(runtime, 'congestion', control)
-  reportFindings(runtime, control.name, findingsIn(KINDS.congestion, control))
 }

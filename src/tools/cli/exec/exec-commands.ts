@@ -60,8 +60,8 @@ export const EXEC_COMMAND: CommandSpec = {
       "pass the program's packets through this protocol module. Give the module's name or file, " +
         "followed by its options, as in './nat.ts KEY=VALUE'. If you use several modules, give the " +
         "modules in order from the node's IP layer to the program. Traffic on the program's own " +
-        'localhost bypasses the modules, unless you name its port with --impair to=localhost:PORT. With ' +
-        'onFault=stop among its options, a failure of the module stops all traffic, and the command fails',
+        'localhost bypasses the modules, unless you name its port with --impair to=localhost:PORT. If ' +
+        'the module fails, so does the command, and all traffic stops unless its options have onFault=remove',
     ),
     write: { ...one('FILE', "capture the program's packets to this pcapng file"), short: 'w' },
     node: one(

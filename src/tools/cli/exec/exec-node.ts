@@ -81,7 +81,7 @@ export async function startNode(network: OpenNetwork, out: Output): Promise<Gues
   })
   // Each failure is an event too, so it needs no warning of the process.
   const running = await network.startNode({ events, onError: () => {} })
-  // As in any node, a module that throws from its own callback is removed, and the others go on.
+  // As in any node, a module that throws from its own callback fails, and the others go on.
   new Uncaught(blameModules)
   for (const { address, port, protocol, to } of running.gateway.published)
     out.note(`putnext: port ${port}/${protocol} of ${address} is forwarded to the program's port ${to}`)

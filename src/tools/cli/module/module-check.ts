@@ -22,7 +22,7 @@ import { withOptions } from '../../../stack/base/named-options.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import { jsonProblem, parseJson } from '../../../stack/base/text/json.ts'
 import { seconds } from '../../../stack/base/time.ts'
-import { exportsOf, findingsOf, kindOf } from '../../../stack/checks/declaration.ts'
+import { exportsOf, kindOf } from '../../../stack/checks/declaration.ts'
 import type { KindName } from '../../../stack/checks/kinds.ts'
 import { type ComplianceCase, moduleCompliance } from '../../../stack/checks/testing/compliance.ts'
 import type { ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
@@ -178,21 +178,7 @@ export function checkExports(
   return checkedExports(exported).flatMap(one => {
     for (const text of hostClockWarnings(one)) out.warn(text)
     const suite = SUITES[kindOf(one)!]!(one as never, options, optionsFor)
-    return checkRules(invocation, one.name, {
-      ...suite,
-      rules: [...memberRules(invocation, one), ...suite.rules],
-    })
-  })
-}
-
-/** A broken rule for each member that is a mistake. A function that other files may call gets only a warning. */
-function memberRules({ out }: Invocation, one: { name: string }): ComplianceCase[] {
-  return findingsOf(one).flatMap(({ path, text, remedy, isMistake }) => {
-    if (!isMistake) out.warn(`${one.name}: ${text}; ${remedy}`)
-    const run = (): never => {
-      throw new ModuleMistake(`${text}; ${remedy}`)
-    }
-    return isMistake ? { name: `${path} has an effect`, run } : []
+    return checkRules(invocation, one.name, suite)
   })
 }
 
@@ -213,8 +199,8 @@ async function checkFile(invocation: Invocation, file: string): Promise<CaseResu
   const results: CaseResult[] = []
   if (seeded.length > 0 && !hasRules(exported)) refuseAny(['options', 'address', 'port'], 'modules')
   else {
-    const { exported, names } = await loadModuleFile(file)
-    results.push(...checkExports(invocation, exported, readFileSync(names.at(-1)!, 'utf8')))
+    const { exported, version } = await loadModuleFile(file)
+    results.push(...checkExports(invocation, exported, readFileSync(version.real, 'utf8')))
   }
   for (const check of seeded) results.push(...(await check(invocation, file)))
   return results

@@ -19,7 +19,7 @@ const nodeStatus: CommandSpec = {
   name: 'node status',
   summary: 'show the status of one running node, or list all nodes',
   description:
-    'Each module that has failed gets a warning, until it is replaced or dismissed. ' +
+    'Each module that has failed gets a warning, and the exit code is 3, until it is replaced or dismissed. ' +
     'Further warnings give the verdict: what the node has dropped, delayed or skipped since it started, ' +
     'although no setting asked for it.',
   arguments: [{ ...NODE, optional: true }],
@@ -122,7 +122,7 @@ const plumb: CommandSpec = {
       choices: FAULT_POLICIES,
       summary:
         'with push or insert: if the module fails, remove it and leave the link open, or stop the link ' +
-        "(default: the module's own onFault, or else remove)",
+        "(default: the module's own onFault, or else stop)",
     },
     force: {
       type: 'flag',

@@ -2,11 +2,11 @@
 /** Modules whose timers and promises fail, in processes of their own: there the error would end everything. Needs the compiled command. */
 
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { HANG_S } from '../../../../test/support/until.ts'
 import { titled } from '../../../stack/host/testing/requirements.ts'
 
@@ -19,6 +19,34 @@ const OPEN = {
   'a timer that throws': 'open() { setTimeout(() => { throw new Error("stray") }, 1); return {} }',
   'a promise of Node that nobody awaits': 'open() { appendFile("/no/such/folder/stray", ""); return {} }',
   'an async open': 'async open() { throw new Error("stray") }',
+}
+
+const IMPORTING = "import { definePacketModule } from 'putnext/packet'\n"
+const FILES = {
+  'mine.mjs': `${IMPORTING}import * as ways from './second.mjs'
+export default definePacketModule({ name: 'mine', open(options) { ways[options.text('way')]() }, up() {} })`,
+  'innocent.mjs': `${IMPORTING}export default definePacketModule({ name: 'innocent', up() {} })`,
+  'early.mjs': `${IMPORTING}import { createWriteStream } from 'node:fs'
+createWriteStream('/no/such/early')
+export default definePacketModule({ name: 'early', up() {} })`,
+  'second.mjs': `import { createReadStream } from 'node:fs'
+import { appendFile } from 'node:fs/promises'
+export { default as dependency } from 'outer'
+export const timer = () => setTimeout(() => { throw new Error('in a timer') })
+export const text = () => setTimeout(() => { throw 'only a text' })
+export const emitter = () => createReadStream('/no/such/emitter')
+export const promise = () => appendFile('/no/such/promise', '')`,
+  'node_modules/outer/index.js': "module.exports = require('inner')",
+  'node_modules/inner/index.js':
+    "module.exports = () => setTimeout(() => { throw new Error('in a package') })",
+}
+/** The exports of `second.mjs`, with the reason of each one's failure. */
+const WAYS = {
+  timer: 'in a timer',
+  text: 'only a text',
+  emitter: '/no/such/emitter',
+  promise: '/no/such/promise',
+  dependency: 'in a package',
 }
 
 let directory: string
@@ -72,7 +100,7 @@ function start(...words: string[]): {
 }
 
 describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', why), () => {
-  it.each(Object.entries(OPEN))('%s: the module is taken off, and the node goes on', async (_what, open) => {
+  it.each(Object.entries(OPEN))('%s: the link is stopped, and the node goes on', async (_what, open) => {
     writeModule(open)
     const file = join(directory, 'n1.yaml')
     writeFileSync(
@@ -87,6 +115,38 @@ describe.skipIf(!compiled)(titled('cli: a module fails outside its procedures', 
       text: expect.stringContaining('├─ ip\n├─ stray  failed: no data passes\n└─ wire'),
     })
     expect(await node.end()).toBe(0)
+  })
+
+  it.each([
+    ['only its own file', []],
+    ['an innocent module', ['./innocent.mjs']],
+  ])('an error of an imported file belongs to its module, on a node that has %s', async (_what, others) => {
+    for (const [name, text] of Object.entries(FILES)) {
+      mkdirSync(dirname(join(directory, name)), { recursive: true })
+      writeFileSync(join(directory, name), text)
+    }
+    const links = [
+      { name: 'w0', driver: 'wire', wire: 'w0', addresses: ['10.0.0.1/24'] },
+      { name: 'w1', driver: 'wire', wire: 'w1', modules: others },
+    ]
+    writeFileSync(join(directory, 'n1.yaml'), JSON.stringify({ version: 1, name: 'n1', links }))
+    const node = start('node', 'run', join(directory, 'n1.yaml'))
+    onTestFinished(async () => void (await node.end()))
+    await node.told('ready: n1')
+    // Each push takes the place of the instance that has failed.
+    for (const [way, reason] of Object.entries(WAYS)) {
+      putnext('plumb', 'n1', 'push', 'w0', join(directory, 'mine.mjs'), `way=${way}`)
+      await node.told(reason)
+      const { code, text } = putnext('node', 'status', 'n1', '--json')
+      expect([way, code, JSON.parse(text).result.failedModules]).toMatchObject([
+        way,
+        3,
+        [{ module: 'mine', stream: 'w0', isStopped: true, reason: expect.stringContaining(reason) }],
+      ])
+    }
+    // The top level of this file fails before, or after, its module opens.
+    putnext('plumb', 'n1', 'push', 'w1', join(directory, 'early.mjs'))
+    expect(putnext('node', 'status', 'n1').text).toMatch(/mine failed on w0 at \S+inner\/index\.js:1,/)
   })
 
   it('a lab in one process goes on, too', async () => {

@@ -21,7 +21,7 @@ import { type DryRun, toolPlugins } from '../plugin.ts'
 const ARENA_BYTES = 2 * 1024 * 1024
 
 /** Warnings that come from the node's files, and not from its links leading nowhere. */
-const MISTAKES = ['tunnel.loop', 'module.unused', 'module.unused-hook']
+const MISTAKES = ['tunnel.loop', 'module.unused']
 
 const dryCapture = makeCaptureModule(path => {
   accessSync(existsSync(path) ? path : dirname(resolve(path)), constants.W_OK)

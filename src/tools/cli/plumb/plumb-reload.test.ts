@@ -145,13 +145,10 @@ it('--watch: a module that throws is told of with its line, and a corrected vers
   await until(() => (marks()[0] as { version: number }).version === 2, 'it is new')
   send('w1')
   expect(node.failedModules()).toMatchObject([{ module: 'mark', isStopped: true }])
-  expect((await run(`plumb n1 reload ${file}`)).stdout).toBe('mark: this version runs already\n')
   await run('plumb n1 pop w0')
-  expect((await run(`plumb n1 reload ${file}`)).stdout).toContain(
-    'this version threw, and the node removed it',
-  )
+  expect((await run(`plumb n1 reload ${file}`)).stdout).toMatch(/1 instance restored.*1 failed at once/)
   write(3)
-  await until(() => modules().length === 3, 'it is back')
+  await until(() => node.failedModules().length === 0, 'it is back')
   stop.abort()
   const { stdout, stderr } = await watching
   expect(stderr).toMatch(/w1\/mark\.write threw .*too far\n {2}at .*mark\.mjs:10\n/)
@@ -160,15 +157,18 @@ it('--watch: a module that throws is told of with its line, and a corrected vers
   expect(marks()).toEqual([{ version: 3, replaced: 0, far: true }])
 })
 
-it('warns at each reload and push of a hook that is never called, and of a counter that is no number', async () => {
-  writeFileSync(
-    file,
-    readFileSync(file, 'utf8').replace('handOver:', 'counters: () => ({ fresh: NaN }), handOvr:'),
-  )
-  for (const line of [`reload ${file}`, `reload ${file}`, 'push w0 mark'])
-    expect((await run(`plumb n1 ${line}`)).stderr).toContain(
-      'never calls "handOvr"; did you mean "handOver"?',
-    )
+it('refuses a reload with a hook that is never called', async () => {
+  writeFileSync(file, readFileSync(file, 'utf8').replace('handOver:', 'handOvr:'))
+  expect(await run(`plumb n1 reload ${file}`)).toMatchObject({
+    code: 78,
+    stderr: expect.stringContaining('never calls "handOvr"; did you mean "handOver"?'),
+  })
+  expect(marks()).toMatchObject([{ version: 1 }, { version: 1 }])
+})
+
+it('warns of a counter that is no number', async () => {
+  writeFileSync(file, readFileSync(file, 'utf8').replace('handOver:', 'counters: () => ({ fresh: NaN }), $&'))
+  await run(`plumb n1 reload ${file}`)
   const { stdout, stderr } = await run('plumb n1')
   expect(stdout).toContain('fresh is not a number')
   expect(stderr).toContain('the counter "fresh" is not a number; start it at 0')

@@ -77,11 +77,10 @@ function reloadedText({ module, instances, current, restored, fallen, kind }: Re
   const done = [
     instances > 0 ? `${counted(instances, 'instance')} replaced` : '',
     restored > 0 ? `${counted(restored, 'instance')} restored, with the previous options` : '',
+    fallen > 0 ? `${fallen} failed at once` : '',
   ].filter(Boolean)
   if (done.length > 0) return `${module}: ${done.join(', ')}`
   if (current > 0) return `${module}: this version runs already`
-  if (fallen > 0)
-    return `${module}: this version threw, and the node removed it; reload a corrected version to restore it`
   return `${module}: loaded; no instance is running`
 }
 

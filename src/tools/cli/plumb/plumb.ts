@@ -76,9 +76,9 @@ export const plumb: CommandRun = async invocation => {
     ...(removes && args.flag('force') && { force: true }),
   }
   const before = removes ? await client.failedModules() : []
-  const { stream, answer, answers, warnings = [] } = await client.change(request)
+  const { stream, answer, answers } = await client.change(request)
   if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))
-  for (const text of [...warnings, ...(await valueWarnings(stream, request))]) out.warn(text)
+  for (const text of await valueWarnings(stream, request)) out.warn(text)
   const changed = driverLine(stream, request)
   const isHere = (one: FailedModule): boolean => one.stream === stream.name && isOnLink(one)
   const failures = (await client.failedModules()).filter(isHere)

@@ -64,19 +64,16 @@ function describe(text: string, hint: string | undefined, place: Place | undefin
 export const failureMistake = (text: string, files: readonly string[]): CodeMistake =>
   describe(text, undefined, firstPlace(text, sourcesOf(files)))
 
-/** For a member of a definition that nothing calls. The text quotes its name. */
-function hookMistake(text: string, files: readonly string[]): CodeMistake {
-  const name = /"(?:\w+\.)*(\w+)"/.exec(text)?.[1]
+/** The line of a member of a definition that nothing uses. The text quotes its name. */
+function hookPlace(text: string, files: readonly string[]) {
+  const name = /Putnext never \w+ "(?:\w+\.)*(\w+)"/.exec(text)?.[1]
+  if (name === undefined) return undefined
   const definition = new RegExp(`(?:^|[{,])\\s*${name}\\s*[(:,]`)
   const places = sourcesOf(files).map(one => ({
     ...one,
     line: one.lines.findIndex(row => definition.test(row)) + 1,
   }))
-  return describe(
-    text,
-    undefined,
-    places.find(({ line }) => line > 0),
-  )
+  return places.find(({ line }) => line > 0)
 }
 
 /** For a line of a node's log. @returns null unless it warns of a user's module */
@@ -84,7 +81,6 @@ export function warningMistake(node: string, logged: string, files: readonly str
   const [, event, text] = WARNING.exec(logged) ?? []
   // A lab may run a transport on only some of its nodes. The others log that, and the timeline has no levels.
   if (text === undefined || text.includes('the key "replace" does not name it')) return null
-  if (event === 'module.unused-hook') return hookMistake(text, files)
   // A running node does not record where a module last used a message.
   const hint =
     event === 'module.leak' ? 'to find the line, run "putnext module check" on its file' : undefined
@@ -103,7 +99,11 @@ export function startMistake(error: unknown, files: readonly string[]): CodeMist
   if (chain[0] instanceof SyntaxError)
     for (const { real } of sources)
       if (/\.[cm]?js$/.test(real)) place ??= firstPlace(syntaxReport(real), sources)
-  return describe(text, (error as { hint?: string } | null)?.hint, place ?? exportPlace(text, sources))
+  return describe(
+    text,
+    (error as { hint?: string } | null)?.hint,
+    hookPlace(text, files) ?? place ?? exportPlace(text, sources),
+  )
 }
 
 /** For a terminal. */

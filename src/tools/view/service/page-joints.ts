@@ -1,6 +1,6 @@
 /** The page's changes and captures on a node of this process. */
 import { Readable } from 'node:stream'
-import { moduleWarnings, valueWarnings } from '../../../node/control/change-warnings.ts'
+import { valueWarnings } from '../../../node/control/change-warnings.ts'
 import { changeStream, type PlumbedNode, startCapture } from '../../../node/plumbing/joints.ts'
 import type { StreamChange } from '../../../node/plumbing/stream-change.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -37,7 +37,7 @@ export function streamChangeOf(change: PlumbingChange): Exclude<StreamChange, { 
 export async function plumbOn(node: PlumbedNode, change: PlumbingChange): Promise<string[]> {
   const request = streamChangeOf(change)
   const stream = await changeStream(node, request)
-  return [...(await moduleWarnings(node.runtime, request)), ...(await valueWarnings(stream, request))]
+  return valueWarnings(stream, request)
 }
 
 export async function* captureOn(
