@@ -57,7 +57,12 @@ export const moduleEntrySchema = entrySchema({}, entry =>
 )
 
 export const autopushEntrySchema = entrySchema(
-  { port: { description: 'Only for connections whose server has this port, or a port of this list' } },
+  {
+    port: {
+      anyOf: [{ type: 'integer' }, { type: 'array', items: { type: 'integer' } }],
+      description: 'Only for connections whose server has this port, or a port of this list',
+    },
+  },
   entry => {
     const { port, rest } = splitPort(entry)
     return mistakeIn(rest) ?? (port === undefined ? null : portMistake(port))
