@@ -30,7 +30,7 @@ const TERMS: Record<string, string[]> = {
   OSPF: ['guides/routes'],
   'virtual time': ['guides/simulate'],
   Prometheus: ['operation/operation'],
-  PXE: ['operation/network-boot'],
+  PXE: ['operation/centre'],
   troubleshooting: ['troubleshooting'],
   'How fast is it compared with the kernel?': ['benchmarks'],
   'How do I write a TCP server with the library?': ['guides/sockets'],

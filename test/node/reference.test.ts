@@ -32,7 +32,7 @@ const SEE = {
   routes: '[Routes](node-config.md#routes)',
   dns: '[DNS](../guides/sockets.md#dns)',
   filter: '[Packet filter](../guides/filter.md)',
-  power: '[Power control](../operation/consoles.md#power-control)',
+  power: '[Power control](../operation/centre.md#power-control)',
   centre: '[Managed nodes](../operation/centre.md#add-a-managed-node)',
   transport: '[Transports](transports.md#run-the-distributed-layer-over-a-transport)',
   trust: '[Mutual TLS](../operation/trust.md)',

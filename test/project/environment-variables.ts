@@ -56,9 +56,9 @@ export const VARIABLE_GROUPS: readonly VariableGroup[] = [
       PUTNEXT_LEASE:
         'Under `putnext lease run`: the [fencing token](../distributed/leases.md#fencing-tokens).',
       PUTNEXT_NODE: "In a job, a console or a script for power control: the node's name.",
-      PUTNEXT_CONSOLE: "In [a console](../operation/consoles.md): the console's name.",
+      PUTNEXT_CONSOLE: "In [a console](../operation/centre.md#remote-consoles): the console's name.",
       PUTNEXT_LABEL_KEY:
-        "In a script for [power control](../operation/consoles.md#power-control): the node's label `key`.",
+        "In a script for [power control](../operation/centre.md#power-control): the node's label `key`.",
       PUTNEXT_JOB: "In [a job](../distributed/jobs.md#the-environment-of-a-job): the job's number.",
       PUTNEXT_TASK: 'In a job: the number of this task.',
       PUTNEXT_NUMBER: 'In a job: a fencing token that grows with each attempt.',

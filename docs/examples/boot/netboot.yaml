@@ -1,4 +1,4 @@
-# An Ethernet on which bare machines and empty processes become nodes: see docs/operation/network-boot.md.
+# An Ethernet on which bare machines and empty processes become nodes: see docs/operation/centre.md#network-boot-pxe.
 version: 1
 name: netboot
 ethernet: true

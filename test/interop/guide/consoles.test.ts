@@ -1,9 +1,9 @@
-/** The commands of docs/operation/consoles.md. */
+/** The commands of docs/operation/centre.md#remote-consoles. */
+import { fleetPart } from './fleet-page.ts'
 import { testPage } from './shell.ts'
 
 testPage({
-  path: 'docs/operation/consoles.md',
-  sections: ['Open a remote shell', 'Power control'],
+  ...fleetPart('consoles'),
   lacks: () => '',
   lab: [],
   data: [],

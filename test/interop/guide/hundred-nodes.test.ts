@@ -1,9 +1,9 @@
 /** The commands of docs/operation/centre.md. */
+import { fleetPart } from './fleet-page.ts'
 import { testPage } from './shell.ts'
 
 testPage({
-  path: 'docs/operation/centre.md',
-  sections: ['A tour of a hundred nodes'],
+  ...fleetPart('tour'),
   lacks: () => '',
   lab: [],
   data: [],

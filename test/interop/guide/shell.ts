@@ -90,6 +90,8 @@ export interface Page {
   readonly path: string
   /** Those with commands, in order. */
   readonly sections: readonly string[]
+  /** Those of them to run, if other test files run the rest. */
+  readonly only?: readonly string[]
   /** Why the commands of a section cannot run on this machine; empty if they can. */
   readonly lacks: (section: string) => string
   /** What its commands leave if one of them fails: labs, and folders. */
@@ -118,7 +120,7 @@ function inOwnTmp(directory: string, files: readonly string[]): (command: string
 
 /** Runs the commands of a page in one shell, one after the other, and compares what they print, in shape. */
 export function testPage(page: Page): void {
-  const { path, sections, lacks, lab, data, namingTmp = [], commandMs = COMMAND_MS } = page
+  const { path, sections, only = sections, lacks, lab, data, namingTmp = [], commandMs = COMMAND_MS } = page
   const steps = stepsOf(readFileSync(join(ROOT, path), 'utf8'))
   const removeData = (): void => {
     for (const folder of data) rmSync(join(ROOT, folder), { recursive: true, force: true })
@@ -150,7 +152,7 @@ export function testPage(page: Page): void {
       expect([...new Set(steps.map(({ section }) => section))]).toEqual(sections)
     })
 
-    for (const { section, command, expected } of steps) {
+    for (const { section, command, expected } of steps.filter(step => only.includes(step.section))) {
       const reason = lacks(section) || (existsSync(MAIN) ? '' : 'dist is not built')
       it.skipIf(reason !== '')(
         titled(`${section}: ${command}`, reason),

@@ -168,7 +168,7 @@ describe.skipIf(reason !== '')(titled('the boot service and other programs', rea
   })
 
   it("with the guide's lines, dnsmasq leads firmware to our TFTP, and iPXE to our HTTP", async () => {
-    const guide = readFileSync('docs/operation/network-boot.md', 'utf8')
+    const guide = readFileSync('docs/operation/centre.md', 'utf8')
     writeFileSync(
       join(folder, 'lines'),
       guide

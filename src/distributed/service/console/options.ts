@@ -82,7 +82,7 @@ export function shellAdvice(
   const step = is.managed
     ? `run: putnext config set ${name} 'services.console=${options}'`
     : `add services: {console: ${options}} to its file`
-  return `${step}; see docs/operation/consoles.md`
+  return `${step}; see docs/operation/centre.md#remote-consoles`
 }
 
 /** The answer of a centre that is asked for a node's console. */

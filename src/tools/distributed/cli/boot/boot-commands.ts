@@ -16,7 +16,7 @@ const nodeBoot: CommandSpec = {
     'DNS, and uses a one-time code to get a certificate from the CA. It then writes node.yaml and ' +
     'runs the node, as "node run" does.\n\n' +
     'If the directory already contains node.yaml, the command only runs that file. In that case it ' +
-    'ignores the other options and needs no server. See docs/operation/network-boot.md.',
+    'ignores the other options and needs no server. See docs/operation/centre.md#network-boot-pxe.',
   options: {
     device: text('INTERFACE', 'Ethernet interface on which the node requests its own address; needs root', {
       fallback: "use this machine's kernel sockets",

@@ -17,7 +17,7 @@ const remoteConsole: CommandSpec = {
     "- the name of a terminal, such as a serial port, in the node's configuration.\n\n" +
     'If you give a COMMAND, or if stdin is not a terminal, you get a private shell that uses pipes ' +
     "instead of a terminal. The command then exits with the remote program's exit code. See " +
-    'docs/operation/consoles.md.',
+    'docs/operation/centre.md#remote-consoles.',
   arguments: [
     {
       ...NODE,
@@ -91,7 +91,7 @@ const nodePower: CommandSpec = {
   description:
     'Runs the power commands that are configured under "power" in a node\'s configuration file or in ' +
     "a lab file. If a centre (a fleet's controller) manages the node, the centre runs the power " +
-    'commands from its own settings for that node. See docs/operation/consoles.md.',
+    'commands from its own settings for that node. See docs/operation/centre.md#power-control.',
   arguments: [
     {
       ...NODE,
