@@ -18,6 +18,7 @@ const arena = new blocks.Arena({ sizeBytes: 4 * 1024 * 1024 })
 const reader = new kit.PacketReader()
 const packet = new kit.Packet()
 const ENDS = ['10.0.0.1', 'fd00::1']
+const BOTH = kit.packetAddress(...ENDS)
 
 function seeds(link: Partial<kit.PacketSpec>): Uint8Array[] {
   const random = new Prng(1)
@@ -69,7 +70,10 @@ function change(random: Random): void {
     () => packet.set32(random.below(packet.size + 8) - 4, random.int32()),
     () => packet.finishChecksum(),
     () => (packet.quoted ?? packet).getPayload(),
-    () => packet.setPayload(new Uint8Array(pick(random, [packet.payloadBytes, random.below(300)]))),
+    () => packet.setPayload(new Uint8Array(pick(random, [packet.payloadBytes, random.below(300)])), { ownSequence: true }),
+    () => kit.translateIp(packet, BOTH, BOTH),
+    () => packet.computeChecksum(),
+    () => (packet.quoted ?? packet).verifyChecksum(),
     () => kit.popHeaders(packet, pick(random, [packet.payloadAt, random.below(100)])),
     () => kit.pushHeader(packet, random.below(140)),
     () => kit.pushVlan(packet, 7),
@@ -97,7 +101,8 @@ function run(input: Uint8Array, random: Random, framed: boolean): string {
   deepStrictEqual(fieldsOf(packet), fieldsOf(reader))
   change(random)
   fieldsOf(packet)
-  kit.splitPacket(packet, blocks.freemsg)
+  if (random.below(2) === 0) kit.splitPacket(packet, blocks.freemsg)
+  else kit.fragmentPacket(packet, 68 + random.below(100), blocks.freemsg)
   if (shared !== null) {
     deepStrictEqual(flat(shared), bytes)
     blocks.freemsg(shared)

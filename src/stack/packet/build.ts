@@ -122,8 +122,18 @@ function transportHeader({ tcp, udp, icmp }: PacketSpec, payloadBytes: number): 
   )
 }
 
+/** The last address of IPv4's loose or strict source route, if any hop remains (RFC 791 §3.1). */
+function lastHopOf(options: readonly number[]): readonly number[] | null {
+  const [kind = 0, size = 0, pointer = 0] = options
+  if (kind === 1) return lastHopOf(options.slice(1))
+  if (kind === 0 || size < 2 || size > options.length) return null
+  if (kind !== 131 && kind !== 137) return lastHopOf(options.slice(size))
+  return size >= 7 && pointer <= size ? options.slice(size - 4, size) : null
+}
+
 /** The destination in the pseudo-header: a routing header's last stop, if any remains (RFC 8200 §8.1, RFC 8754). */
 function finalDestination(spec: PacketSpec): ArrayLike<number> {
+  if (!isIpv6(spec)) return lastHopOf([...optionSpace(spec.ipOptions ?? [])]) ?? addressBytes(spec.destination)
   const route = Array.from(spec.extensions?.find(({ type }) => type === wire.NH_ROUTING)?.data ?? [])
   const [kind, segmentsLeft] = route
   if (!segmentsLeft) return addressBytes(spec.destination)

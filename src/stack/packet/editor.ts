@@ -8,18 +8,22 @@ import {
   IPPROTO_UDP,
   IPV4_CHECKSUM,
   UDP_CSUM_OFFSET,
-  UDP_LENGTH,
 } from '../base/wire.ts'
 import { ICMP4_ECHO_REPLY } from '../inet/wire/icmp.ts'
 import { allocb, copyHead, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
 import { type CopyContext, copyBytes } from '../streams/mblk/copy.ts'
-import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO } from '../streams/mblk/mblk.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6 } from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
+import { coveredBytes, headerDamageOf, pseudoHeaderSumOf, transportDamageOf } from './damage.ts'
 import type { PacketFault } from './layout.ts'
+import { etherTypeOf, type LinkHeader } from './link-header.ts'
 import { PacketCursor } from './reader.ts'
+
+export const NOT_NOTED = -1
+const GSO_TCP = OFFLOAD_GSO_TCP4 | OFFLOAD_GSO_TCP6
 
 /** A `delta` is the ones-complement amount by which a change raised the sum of the packet's words. */
 export class PacketEditor extends PacketCursor {
@@ -27,13 +31,35 @@ export class PacketEditor extends PacketCursor {
   message: Mblk | null = null
   /** Why the message was dropped, until the next one is opened. */
   dropped: string | null = null
+  /** The damage of the transport's checksum and of IPv4's, as {@link noteDamage} found it. See damage.ts. */
+  damage = NOT_NOTED
+  headerDamage = 0
+  /** True if the open message was a frame, whose header `popHeaders` has moved to `poppedLink`. */
+  isUnframed = false
+  poppedLink: LinkHeader | null = null
 
   /** @param mp - consumed, until {@link take} returns it. @param framed - it begins with an Ethernet header */
   open(mp: Mblk, framed = false): PacketFault | null {
-    if (this.message !== null && this.message !== mp) freemsg(this.message)
+    if (this.message !== mp) {
+      if (this.message !== null) freemsg(this.message)
+      this.damage = NOT_NOTED
+      this.isUnframed = false
+    }
     this.message = mp
     this.dropped = null
     return this.read(mp, framed)
+  }
+
+  /** Opens a message that was made from the one that was taken, and keeps what is known about that one. */
+  reopen(mp: Mblk, framed = false): void {
+    this.message = mp
+    this.read(mp, framed)
+  }
+
+  /** As {@link reopen}, for a message that begins with neither IP nor Ethernet. */
+  reopenRaw(mp: Mblk): void {
+    this.reopen(mp)
+    this.reset(0, this.size)
   }
 
   /** As {@link open}, for a message that begins with neither IP nor Ethernet: no field is known. */
@@ -100,39 +126,82 @@ export class PacketEditor extends PacketCursor {
   }
 
   /**
-   * Parses the headers again, and computes the checksums of TCP, UDP or ICMP and of IPv4's header from the bytes.
-   * A sum that was left to the device stays so.
+   * Remembers how wrong the checksums are, for {@link computeChecksum}. Call it before a change that does not mend them,
+   * because the change cannot be told from damage afterwards.
+   */
+  noteDamage(): void {
+    if (this.damage !== NOT_NOTED || this.message === null) return
+    this.damage = transportDamageOf(this, this.message)
+    this.headerDamage = headerDamageOf(this, this.message)
+  }
+
+  /** Calls {@link noteDamage} if `size` bytes at an offset include a length, a protocol or a checksum. */
+  noteDamageBefore(at: number, size: number): void {
+    const { checksumAt } = this
+    const isInIpHeader = at + size > this.networkAt && at < (this.transportAt < 0 ? this.payloadAt : this.transportAt)
+    // UDP's length precedes its checksum.
+    if (isInIpHeader || (at + size > checksumAt - 2 && at < checksumAt + 2)) this.noteDamage()
+  }
+
+  /** For headers that were just made, and have no checksums yet. */
+  assumeIntact(): void {
+    this.damage = this.headerDamage = 0
+  }
+
+  /** Sums the bytes. Of a fragment or a truncated quote, only IPv4's header can be verified. */
+  verifyChecksum(): boolean {
+    const mp = (this.outer ?? this).message
+    if (mp === null || headerDamageOf(this, mp) !== 0) return false
+    if (this.fault !== null) return this.outer !== null
+    return this.isFragment || transportDamageOf(this, mp) === 0
+  }
+
+  /**
+   * Parses the headers again, and computes the checksums of TCP, UDP or ICMP and of IPv4's header from the bytes. Each
+   * keeps the damage that it had. A sum that was left to the device stays so.
    * @returns false for a fragment, a quote, a malformed packet or another protocol, or if it was dropped
    */
   computeChecksum(): boolean {
+    this.noteDamage()
+    this.matchEtherTypeToVersion()
     if (this.message === null || this.read(this.message, this.etherType >= 0) !== null) return false
     if (this.isFragment || this.checksumAt < 0 || this.finalDestinationAt < 0) return false
     const { networkAt, transportAt, checksumAt } = this
+    const damage = this.family === 4 ? this.damage : this.damage || this.headerDamage
     // A tunnel's sum covers that of the packet inside, so the inner one must be finished first.
     const isOwn = this.message.csumStart === transportAt && !this.isIcmp
     if (!(isOwn || this.finishChecksum()) || !this.writable()) return false
     const mp = this.message
-    const isUdp = this.protocol === IPPROTO_UDP
-    const length = isUdp ? this.u16(transportAt + UDP_LENGTH) : this.end - transportAt
-    this.store(checksumAt, this.pseudoHeaderSum(mp, length))
-    if ((mp.offload & OFFLOAD_CSUM_NEEDED) !== 0) mp.csumOffset = checksumAt - transportAt
-    else {
-      const sum = sumMessage(mp, transportAt, length) ^ 0xffff
-      this.store(checksumAt, sum === 0 && isUdp ? 0xffff : sum)
+    const length = coveredBytes(this)
+    this.store(checksumAt, pseudoHeaderSumOf(this, mp, length))
+    if ((mp.offload & OFFLOAD_CSUM_NEEDED) !== 0) {
+      if (damage !== 0) return this.drop('bad-checksum')
+      mp.csumOffset = checksumAt - transportAt
+      this.matchGsoToFamily()
+    } else {
+      const sum = fold((sumMessage(mp, transportAt, length) ^ 0xffff) + damage)
+      this.store(checksumAt, sum === 0 && this.protocol === IPPROTO_UDP ? 0xffff : sum)
     }
     mp.offload &= ~OFFLOAD_CSUM_VALID
     if (this.family === 4) {
       this.store(networkAt + IPV4_CHECKSUM, 0)
-      this.store(networkAt + IPV4_CHECKSUM, sumMessage(mp, networkAt, transportAt - networkAt) ^ 0xffff)
+      const sum = sumMessage(mp, networkAt, transportAt - networkAt) ^ 0xffff
+      this.store(networkAt + IPV4_CHECKSUM, fold(sum + this.headerDamage))
     }
     return true
   }
 
-  private pseudoHeaderSum(mp: Mblk, length: number): number {
-    if (this.protocol === IPPROTO_ICMP) return 0
-    const size = this.destinationAt - this.sourceAt
-    const addresses = sumMessage(mp, this.sourceAt, size) + sumMessage(mp, this.finalDestinationAt, size)
-    return fold(addresses + this.protocol + length)
+  /** Devices have a kind of TCP segmentation for each IP version. */
+  matchGsoToFamily(): void {
+    const mp = this.message!
+    if ((mp.offload & GSO_TCP) !== 0)
+      mp.offload = (mp.offload & ~GSO_TCP) | (this.family === 4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6)
+  }
+
+  private matchEtherTypeToVersion(): void {
+    const version = this.u8(this.networkAt) >> 4
+    if (this.etherType < 0 || this.family === 0 || version === this.family) return
+    if (version === 4 || version === 6) this.set16(this.networkAt - 2, etherTypeOf(version))
   }
 
   /** Writes any byte, and mends the checksums that cover it. The headers are not parsed again. */

@@ -27,6 +27,7 @@ export type { PacketSpec, PortsSpec, TcpOptionSpec, TcpSpec } from './build-spec
 export { type AnyPacketAddress, formatAddress } from './checked/arguments.ts'
 export { buildFragments, buildMessage, buildPacket } from './checked/build.ts'
 export {
+  fragmentPacket,
   popHeaders,
   popVlan,
   pushHeader,
@@ -35,6 +36,7 @@ export {
   pushVlan,
   setTcpOption,
   splitPacket,
+  translateIp,
 } from './checked/headers.ts'
 export { Packet } from './checked/packet.ts'
 export { PacketReader } from './checked/reader.ts'

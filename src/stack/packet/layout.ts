@@ -35,7 +35,7 @@ const STRICT_SOURCE_ROUTE = 137
 const ROUTING_SEGMENTS = 4
 const NO_BYTES = new Uint8Array(0)
 
-const isExtension = (type: number): boolean =>
+export const isExtension = (type: number): boolean =>
   type === wire.NH_HOP_BY_HOP ||
   type === wire.NH_ROUTING ||
   type === wire.NH_FRAGMENT ||

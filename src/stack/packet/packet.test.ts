@@ -31,6 +31,7 @@ const packet = new Packet()
 const V4 = { source: '10.0.0.1', destination: '10.0.0.2' }
 const V6 = { source: 'fd00::1', destination: 'fd00::2' }
 const OTHER = packetAddress('192.0.2.77', '2001:db8::77')
+const OWN = { ownSequence: true }
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
 afterEach(() => arena.assertWhole())
@@ -151,7 +152,7 @@ describe.each([
     for (const payload of ['', 'x', 'vwxyz', 'much longer'])
       expectChange(
         { ...frame, payload: 'abcde' },
-        () => expect([String(packet.getPayload()), packet.setPayload(payload)]).toEqual(['abcde', true]),
+        () => expect([String(packet.getPayload()), packet.setPayload(payload, OWN)]).toEqual(['abcde', true]),
         { ...frame, payload },
         true,
       )
@@ -159,7 +160,7 @@ describe.each([
     const padded = Buffer.concat([buildPacket({ ...frame, payload: 'a' }), Buffer.alloc(3, 7)])
     expectChange(
       padded,
-      () => packet.setPayload(`${packet.getPayload()}b`),
+      () => packet.setPayload(`${packet.getPayload()}b`, OWN),
       { ...frame, payload: 'ab' },
       true,
     )
@@ -170,8 +171,8 @@ describe.each([
     packet.setPayload('other bytes')
     expect(taken()).not.toBe(hex(buildPacket({ ...ends, udp: {}, payload: 'other bytes' })))
     packet.open(buildMessage(arena, { ...ends, tcp: {}, payload: 9, gsoSize: 4 }))
-    expect(packet.setPayload('12345') && packet.message!.gsoSize).toBe(4)
-    expect(packet.setPayload('1234') && [packet.message!.gsoSize, packet.message!.offload]).toEqual([
+    expect(packet.setPayload('12345', OWN) && packet.message!.gsoSize).toBe(4)
+    expect(packet.setPayload('1234', OWN) && [packet.message!.gsoSize, packet.message!.offload]).toEqual([
       0,
       OFFLOAD_CSUM_NEEDED,
     ])
@@ -407,7 +408,7 @@ describe('computeChecksum', () => {
       [V6, V4],
     ] as const)
       for (const kind of kinds)
-        for (const checksum of 'icmp' in kind ? (['wrong'] as const) : (['finished', 'unfinished'] as const))
+        for (const checksum of 'icmp' in kind ? (['finished'] as const) : (['finished', 'unfinished'] as const))
           for (const cut of [1, 27, 47]) {
             packet.open(
               buildMessage(arena, { ...from, ...kind, payload: 'an odd number of bytes.', checksum }, [cut]),
@@ -422,16 +423,16 @@ describe('computeChecksum', () => {
           }
   })
 
-  it('mends wrong, absent and zero sums, with the last hop of a route, and spares shared bytes', () => {
+  it('makes absent and zero sums, with the last hop of a route, and spares shared bytes', () => {
     const routed = { ...V4, ipOptions: [131, 7, 4, 10, 9, 9, 9], ethernet: {}, udp: {}, payload: 3 }
-    const direct = buildPacket({ ...routed, destination: '10.9.9.9' })
+    const direct = buildPacket({ ...routed, ipOptions: [], destination: '10.9.9.9' })
     const wanted = Buffer.concat([buildPacket(routed).subarray(0, -11), direct.subarray(-11)])
-    for (const checksum of ['wrong', 'none'] as const)
-      expectChange({ ...routed, checksum }, () => packet.computeChecksum(), wanted, true)
+    expect(hex(buildPacket(routed))).toBe(hex(wanted))
+    expectChange({ ...routed, checksum: 'none' }, () => packet.computeChecksum(), wanted, true)
     const sum = buildPacket({ ...V6, udp: {}, payload: new Uint8Array(2) }).subarray(46, 48)
     const zero = { ...V6, udp: {}, payload: sum }
     expect(hex(buildPacket(zero).subarray(46, 48))).toBe('ffff')
-    expectChange({ ...zero, checksum: 'wrong' }, () => packet.computeChecksum(), zero)
+    expectChange(zero, () => packet.set16(46, 1) && packet.computeChecksum(), zero)
   })
 
   it('leaves an unfinished sum to the device, and refuses a fragment', () => {

@@ -13,6 +13,9 @@ import type { PacketWriter } from './writer.ts'
 /** For copies of bytes that belong to no stack. */
 const UNCOUNTED: CopyContext = { copies: makeCopyCounts(), memory: portableMemory }
 
+/** The reason for dropping a TCP segment whose payload was to change its length. */
+export const TCP_LENGTH = 'tcp-length'
+
 const isWholeUdp = (packet: PacketWriter): boolean =>
   packet.protocol === wire.IPPROTO_UDP && packet.fault === null && !packet.isFragment
 
@@ -92,13 +95,15 @@ function mendHeaders(packet: PacketWriter, tail: Mblk | null, after: number): vo
  * payload never passes unnoticed.
  * @returns false for a quoted packet, or if the packet was dropped
  */
-export function replacePayload(packet: PacketWriter, bytes: Uint8Array): boolean {
+export function replacePayload(packet: PacketWriter, bytes: Uint8Array, mayResizeTcp: boolean): boolean {
   if (packet.message === null) return false
   // The user may have changed a length or a protocol with `set16`.
   if (packet.family !== 0) packet.read(packet.message, packet.etherType >= 0)
   const { length } = bytes
   const obstacle = obstacleOf(packet, length - presentPayloadBytes(packet))
   if (obstacle !== null) return packet.drop(obstacle)
+  if (packet.protocol === wire.IPPROTO_TCP && length !== presentPayloadBytes(packet) && !mayResizeTcp)
+    return packet.drop(TCP_LENGTH)
   if (!finishInnerChecksum(packet)) return packet.drop('super-packet')
   if (!packet.writable()) return false
   const mp = packet.message

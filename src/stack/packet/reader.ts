@@ -58,6 +58,10 @@ export class PacketCursor extends PacketLayout {
     return at < 0 ? -1 : this.i32(at + wire.FRAGMENT_IDENTIFICATION)
   }
 
+  get dontFragment(): boolean {
+    return this.family === 4 && (this.u16(this.networkAt + wire.IPV4_FRAGMENT) & wire.IPV4_DF) !== 0
+  }
+
   get isFragment(): boolean {
     return this.fragment !== 0
   }

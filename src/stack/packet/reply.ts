@@ -12,13 +12,14 @@ import { allocb } from '../streams/mblk/alloc.ts'
 import { type Arena, HEADROOM_BYTES } from '../streams/mblk/arena.ts'
 import { copyBytes } from '../streams/mblk/copy.ts'
 import { type Mblk, NEXT_HOP_ALL } from '../streams/mblk/mblk.ts'
+import { etherTypeOf } from './link-header.ts'
 import { finishInnerChecksum, presentPayloadBytes } from './payload.ts'
 import { PacketWriter } from './writer.ts'
 
 const HOP_LIMIT = 64
 const MAC_BYTES = 6
 /** Largest ICMP error over IPv4, in bytes (RFC 1812 §4.3.2.3). */
-const ICMP4_ERROR_BYTES_MAX = 576
+export const ICMP4_ERROR_BYTES_MAX = 576
 const [PORT_UNREACHABLE4, PORT_UNREACHABLE6] = [3, 4]
 
 /** The cursor on an answer while it is made. */
@@ -40,7 +41,10 @@ function isAnswerable(packet: PacketWriter): boolean {
     return false
   if (packet.etherType >= 0 && isGroupMac(packet.u16(ethernet.DESTINATION))) return false
   const to = packet.finalDestinationAt
-  return to >= 0 && isHost(packet, to) && isHost(packet, packet.sourceAt)
+  if (to < 0 || !isHost(packet, to) || !isHost(packet, packet.sourceAt)) return false
+  // An answer has new checksums, and may repeat damaged bytes or go to a damaged address.
+  packet.noteDamage()
+  return packet.damage === 0 && packet.headerDamage === 0
 }
 
 /** Allocates a block for `size` bytes, behind a link header that leads back to the packet's sender. */
@@ -92,6 +96,7 @@ function nextHopOfAnswer(): number {
 function finish(packet: PacketWriter, mp: Mblk, length: number): Mblk | null {
   mp.wptr += length
   answer.open(mp, packet.etherType >= 0)
+  answer.assumeIntact()
   answer.computeChecksum()
   if (packet.etherType < 0) mp.nextHop = nextHopOfAnswer()
   return answer.take()
@@ -175,8 +180,7 @@ export function makeReturning(
   const mp = allocate(arena, packet, needsFrame ? packet.networkAt : 0, bytes.length)
   if (mp === null) return null
   answer.readBytes(bytes)
-  if (needsFrame)
-    putU16(mp.dblk.bytes, mp.wptr - 2, answer.family === 4 ? wire.ETHERTYPE_IPV4 : wire.ETHERTYPE_IPV6)
+  if (needsFrame) putU16(mp.dblk.bytes, mp.wptr - 2, etherTypeOf(answer.family))
   else if (packet.etherType < 0) mp.nextHop = nextHopOfAnswer()
   copyBytes(arena, 'stack', mp.dblk.bytes, mp.wptr, bytes, 0, bytes.length)
   mp.wptr += bytes.length

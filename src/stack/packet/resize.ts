@@ -82,7 +82,7 @@ function insertZeros(packet: PacketWriter, at: number, size: number): boolean {
   const { csumStart, offload } = packet.message
   const longer = prepend(packet.take()!, size)
   if (longer === null) return packet.drop('no-memory')
-  packet.openRaw(longer)
+  packet.reopenRaw(longer)
   if (!packet.writable(payloadAt + size)) return false
   const mp = packet.message
   const gap = mp.rptr + at

@@ -11,6 +11,8 @@ import type { AnyQueue } from '../streams/module.ts'
 import { canputnext, RD } from '../streams/queue.ts'
 import type { PacketAccess, PacketOwner } from './checked/access.ts'
 import { Packet } from './checked/packet.ts'
+import { fragmentPacket } from './fragments.ts'
+import { restoreFrame } from './headers.ts'
 import type { HeldPackets } from './held.ts'
 import type { PacketTally } from './tally.ts'
 
@@ -71,6 +73,7 @@ export class PacketSide implements PacketOwner {
     if (access.isHeld === true || access.isOver === true) return
     access.isOver = true
     access.mustOwn(definePacketModule)
+    if (access.cursor.isUnframed === true) restoreFrame(access.cursor)
     const mp = access.cursor.take()
     if (mp === null) this.countLoss(access)
     else putnext(this.queue, mp)
@@ -124,12 +127,24 @@ export class PacketSide implements PacketOwner {
   }
 
   accept(access: PacketAccess): boolean {
+    if (access.cursor.isUnframed) restoreFrame(access.cursor)
     this.held.remove(access)
     const mp = access.cursor.take()
     if (mp === null) return false
     access.isOver = access.isAccepted = true
     this.send(this.queue, mp)
     return true
+  }
+
+  acceptFragments(access: PacketAccess, mtu: number): boolean {
+    if (access.cursor.isUnframed) restoreFrame(access.cursor)
+    // An answer may reach the module while one is sent, so all are made first.
+    const fragments: Mblk[] = []
+    const isMade = fragmentPacket(access.cursor, mtu, mp => fragments.push(mp))
+    this.held.remove(access)
+    if (isMade) access.isOver = access.isAccepted = true
+    for (const mp of fragments) this.send(this.queue, mp)
+    return isMade
   }
 
   sendBack(mp: Mblk | null): boolean {

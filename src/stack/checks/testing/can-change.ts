@@ -4,6 +4,7 @@ const COMMENTS = /\/\*[\s\S]*?\*\/|(?<!:)\/\/.*/g
 const SIGNS = [
   // Methods of a packet
   /\.((set|remove|replace|insert)[A-Z\d]\w*|push[A-Z]\w*|popHeaders|reply|computeChecksum|writable|take)\(/,
+  /\b(translateIp|fragmentPacket)\(/,
   // Calls and assignments on messages
   /\b(unshare|(un)?prepend|adjmsg|linkb|allocb|allocHeader|esballoc|messageFrom|copy(b|msg|Bytes)|bytes|buildMessage)\(/,
   /\.dblk\b|(bytes\[.*\]|\.[rw]ptr)\s*([-+^|&]?=[^=]|--)/,

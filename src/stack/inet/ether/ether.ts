@@ -279,12 +279,14 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   resolved(entry: number): void {
     const { neighbours, waiting } = this
-    const type = isV4Neighbour(neighbours, entry) ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6
     markReleased(this, entry, 'resolved')
     this.counters['waiting-overflow'] += this.overflows.get(entry) ?? 0
     this.overflows.delete(entry)
-    for (let mp = waiting.shift(entry); mp !== null; mp = waiting.shift(entry))
+    for (let mp = waiting.shift(entry); mp !== null; mp = waiting.shift(entry)) {
+      // A gateway's address need not be of the packet's version.
+      const type = mp.bytes[mp.rptr]! >> 4 === 4 ? ETHERTYPE_IPV4 : ETHERTYPE_IPV6
       this.send(mp, neighbours.macHigh(entry), neighbours.macLow(entry), type)
+    }
   }
 
   answered(entry: number): void {

@@ -16,6 +16,7 @@ export interface PacketOwner {
   readonly framed: boolean
   hold(access: PacketAccess): void
   accept(access: PacketAccess): boolean
+  acceptFragments(access: PacketAccess, mtu: number): boolean
   /** Called when the module has dropped a packet that it held. */
   release(access: PacketAccess): void
   /** @param mp - consumed; null if it could not be made */
@@ -152,6 +153,12 @@ export class PacketAccess {
     throw misuse(call, null, `the Packet has no open message to change; ${advice}`)
   }
 
+  /** Call it before the user gets at the bytes, and may change them without a setter. */
+  noteDamage(): void {
+    const mp = this.cursor.message
+    if (mp !== null && !this.isElsewhere && this.owns(mp)) this.cursor.noteDamage()
+  }
+
   /** Checks a call that only a packet module's packets have. */
   ownerFor(call: Call): PacketOwner {
     if (this.owner === null) {
@@ -184,6 +191,15 @@ export class PacketAccess {
         : 'Leave packet.message to Putnext, and use packet.drop(reason) or packet.hold()'
     const text = `the message that the Packet has open was passed on, queued or freed. ${advice}`
     return misuse(call, mp.dblk.arena, text, 'ERR_MODULE_FAULT')
+  }
+
+  /** Makes the error for a call that has dropped the packet. The module fails even if it catches the error. */
+  fail(call: Call, arena: Arena, text: string): Error {
+    const { owner } = this
+    if (this.isHeld) owner!.release(this)
+    const error = misuse(call, arena, text, 'ERR_MODULE_FAULT')
+    if (arena.running === null && owner !== null && !owner.queue.removed) owner.fail(error)
+    return error
   }
 
   /** Makes the error for a use of a packet that has gone on. The module fails even if it catches the error. */

@@ -37,7 +37,7 @@ class ConvertedAddress {
   }
 }
 
-const converted = [new ConvertedAddress(), new ConvertedAddress()] as const
+const converted = [new ConvertedAddress(), new ConvertedAddress(), new ConvertedAddress()] as const
 
 function remember<Value>(cache: Map<string, Value>, text: string, value: Value): Value {
   if (cache.size >= TEXTS_MAX) cache.clear()
@@ -59,21 +59,21 @@ function notAnAddress(call: Call, value: unknown): Error {
 
 /**
  * @param packet - the packet of the call
- * @param place - 1 for the second address of a call
+ * @param place - 1 for the second address of a call, and 2 for the third
  * @returns an address that is valid until the next call
  */
 export function addressOf(
   call: Call,
   given: AnyPacketAddress,
   packet: PacketCursor,
-  place: 0 | 1 = 0,
+  place: 0 | 1 | 2 = 0,
 ): PacketAddress {
   return (given as PacketAddress | null)?.v4 === undefined
     ? convertAddress(call, given, packet, place)
     : (given as PacketAddress)
 }
 
-function convertAddress(call: Call, given: unknown, packet: PacketCursor, place: 0 | 1): PacketAddress {
+function convertAddress(call: Call, given: unknown, packet: PacketCursor, place: 0 | 1 | 2): PacketAddress {
   if (typeof given === 'string') {
     const known = addresses.get(given)
     if (known !== undefined) return known

@@ -216,7 +216,7 @@ describe('a Packet in a plain module', () => {
     packet.open(kept.pop()!)
     kit.splitPacket(packet, part => {
       packet.open(part)
-      packet.setPayload('other')
+      packet.setPayload('new')
       kit.pushIp(packet, '::1', '::2', 4)
       ready.push(packet.take()!)
     })

@@ -1,8 +1,12 @@
 /** The calls that add and remove headers, as users get them: each checks its arguments, and then calls its namesake. */
+import { MTU_MIN } from '../../base/wire.ts'
+import { mustBeWhole } from '../../checks/calls/arguments.ts'
 import { type Call, misuse, shown } from '../../checks/calls/misuse.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
+import * as fragments from '../fragments.ts'
 import * as headers from '../headers.ts'
 import * as resize from '../resize.ts'
+import * as translate from '../translate.ts'
 import type { PacketWriter } from '../writer.ts'
 import type { PacketAccess } from './access.ts'
 import { type AnyPacketAddress, addressOf, framedOf, numberOf, wholeNumber } from './arguments.ts'
@@ -63,7 +67,11 @@ export function pushUdp(
 }
 
 /**
- * Decapsulates a packet: removes the first `size` bytes and any padding, and parses the rest as the new packet.
+ * Decapsulates a packet: removes the first `size` bytes and any padding, and parses the rest as the new packet. It
+ * drops the packet if those bytes hold a wrong checksum.
+ *
+ * If a packet module turns a frame into an IP packet in this way, the packet gets the frame's header back when it is
+ * passed on, with the EtherType of its new version.
  * @param framed - true if the rest is an Ethernet frame
  * @returns false if the packet was dropped
  */
@@ -73,7 +81,37 @@ export function popHeaders(packet: Packet, size: number, framed = false): boolea
   return changed(packet, headers.popHeaders(cursor, size, framedOf(popHeaders, framed)))
 }
 
-/** The arguments of the running {@link splitPacket}. A closure would be an allocation for each packet. */
+/**
+ * Translates an IPv4 packet to IPv6, or an IPv6 packet to IPv4, as RFC 7915 describes. It handles fragments, GSO packets,
+ * frames, ICMP messages and the packet that an ICMP error quotes. A wrong checksum stays wrong.
+ *
+ * The hop limit and the traffic class are kept. IPv4 options, IPv6 extension headers and ICMP extensions are removed.
+ * It drops fragments of ICMP, the first fragment of a UDP datagram without a checksum, packets with a source route or
+ * an authentication header, and ICMP messages that the other version lacks, such as those of neighbour discovery.
+ * @param quotedDestination - for an ICMP error, the new destination of the quoted packet, if that is not `source`. The
+ * quoted packet's new source is `destination`
+ * @returns false if the packet was dropped
+ */
+export function translateIp(
+  packet: Packet,
+  source: AnyPacketAddress,
+  destination: AnyPacketAddress,
+  quotedDestination: AnyPacketAddress = source,
+): boolean {
+  const cursor = editWhole(translateIp, packet)
+  const from = addressOf(translateIp, source, cursor)
+  const to = addressOf(translateIp, destination, cursor, 1)
+  const quotedTo = addressOf(translateIp, quotedDestination, cursor, 2)
+  return changed(packet, translate.translateIp(cursor, from, to, quotedTo))
+}
+
+function editWhole(call: Call, packet: Packet): PacketWriter {
+  const cursor = edit(call, packet)
+  if (cursor === packet['access'].cursor) return cursor
+  throw misuse(call, null, 'pass the ICMP error itself, not the packet that it quotes')
+}
+
+/** The arguments of the running {@link splitPacket} or {@link fragmentPacket}. A closure would be an allocation for each packet. */
 let splitting: PacketAccess | null = null
 let emitting: ((mp: Mblk) => void) | null = null
 
@@ -88,15 +126,35 @@ function emitPart(mp: Mblk): void {
  * @param emit - owns each message, and may open it with the same cursor
  */
 export function splitPacket(packet: Packet, emit: (mp: Mblk) => void): boolean {
-  const cursor = edit(splitPacket, packet)
+  return emitParts(splitPacket, packet, emit, 0)
+}
+
+/**
+ * Splits a packet into IP fragments of at most `mtu` bytes, not counting a link header. A packet that fits stays whole,
+ * and a fragment can be split again. "Don't fragment" is ignored, so a router must test `packet.dontFragment` first. A
+ * GSO packet whose segments do not fit must already have been split.
+ * @param emit - owns each message. A packet module omits it, and the fragments are then passed on as by `accept()`
+ * @returns false if the packet was dropped
+ */
+export function fragmentPacket(packet: Packet, mtu: number, emit?: (mp: Mblk) => void): boolean {
+  editWhole(fragmentPacket, packet)
+  mustBeWhole(fragmentPacket, 'mtu', mtu, MTU_MIN, Infinity)
+  const access = packet['access']
+  if (emit === undefined && access.owner !== null) return access.owner.acceptFragments(access, mtu)
+  return emitParts(fragmentPacket, packet, emit, mtu)
+}
+
+/** @param mtu - 0 to split a GSO packet */
+function emitParts(call: Call, packet: Packet, emit: ((mp: Mblk) => void) | undefined, mtu: number): boolean {
+  const cursor = edit(call, packet)
   if (typeof emit !== 'function')
-    throw misuse(splitPacket, null, `the second argument must be a function, not ${shown(emit)}`)
+    throw misuse(call, null, `the ${mtu === 0 ? 'second' : 'third'} argument must be a function, not ${shown(emit)}`)
   const outerAccess = splitting
   const outerEmit = emitting
   splitting = packet['access']
   emitting = emit
   try {
-    return headers.splitPacket(cursor, emitPart)
+    return mtu === 0 ? headers.splitPacket(cursor, emitPart) : fragments.fragmentPacket(cursor, mtu, emitPart)
   } finally {
     splitting = outerAccess
     emitting = outerEmit

@@ -3,7 +3,7 @@ import type { MacAddress } from '../../base/address/mac.ts'
 import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { type Mblk, markBitsOf } from '../../streams/mblk/mblk.ts'
 import type { PacketFault } from '../layout.ts'
-import { replacePayload } from '../payload.ts'
+import { replacePayload, TCP_LENGTH } from '../payload.ts'
 import { makeRejection, makeReply, makeReturning } from '../reply.ts'
 import type { PacketWriter } from '../writer.ts'
 import {
@@ -32,12 +32,20 @@ import { PacketReader } from './reader.ts'
 export class Packet extends PacketReader {
   /** The open message. Its first block may be replaced by any change. */
   get message(): Mblk | null {
-    return this.use('message').message
+    const { message } = this.use('message')
+    this.access.noteDamage()
+    return message
   }
 
   set message(mp: Mblk | null) {
-    this.use('message').take()
-    if (mp !== null) this.open(mp, this.etherType >= 0)
+    const cursor = this.use('message')
+    const { damage, headerDamage, isUnframed } = cursor
+    cursor.take()
+    if (mp === null) return
+    this.open(mp, this.etherType >= 0)
+    cursor.damage = damage
+    cursor.headerDamage = headerDamage
+    cursor.isUnframed = isUnframed
   }
 
   /** A number from 0 to 2³² - 1 that stays with the packet within this node, as Linux's `skb->mark`. Assign to set it. */
@@ -58,7 +66,10 @@ export class Packet extends PacketReader {
    * - `header-size`, `too-big`: a size argument is out of range, or the IP length would exceed 65,535 bytes.
    * - `checksum-offset`: the partial checksum lies beyond the end of the packet.
    * - `address-family`: the addresses of a new header have no family in common.
-   * - `fragment`, `not-ip` or a `PacketFault`: `setPayload` cannot replace the payload.
+   * - `fragment`, `not-ip` or a `PacketFault`: `setPayload` or `translateIp` cannot change such a packet.
+   * - `bad-checksum`: the packet is damaged, and the call would have removed the checksum that shows it.
+   * - `untranslatable`: the other IP version has no such header or ICMP message.
+   * - `tcp-length`: `setPayload` refused to change the length of a TCP segment.
    * - `tcp-truncated`: an address was set in a first fragment that ends before the TCP checksum.
    */
   get dropped(): string | null {
@@ -123,7 +134,7 @@ export class Packet extends PacketReader {
    * Answers a UDP datagram or an ICMP echo request in place of its destination, and drops it as `replied`. A packet
    * that cannot be answered is dropped as `no-reply`.
    *
-   * Like `reject`, it answers no fragment, no malformed packet, and no packet to or from a multicast address,
+   * Like `reject`, it answers no fragment, no damaged or malformed packet, and no packet to or from a multicast address,
    * `0.0.0.0`, `::` or `255.255.255.255`. The counter `replies` counts all answers, and `replies-lost` those that could
    * not be sent, for example because the queue was full.
    * @param payload - by default that of the packet
@@ -168,17 +179,26 @@ export class Packet extends PacketReader {
   }
 
   /**
-   * Replaces the payload by one of any length, and updates all lengths and checksums. Text is encoded as UTF-8. A new
-   * length breaks a TCP connection, unless you also translate its sequence numbers.
+   * Replaces the payload, and updates all lengths and checksums. Text is encoded as UTF-8.
+   *
+   * Another length would corrupt a TCP connection, so the module fails. Pass `{ ownSequence: true }` only if you
+   * translate the sequence numbers, acknowledgments and SACK blocks of all later segments yourself.
    *
    * It drops malformed and non-IP packets and later fragments. It also drops a first fragment or a UDP GSO packet whose
    * length would change. A TCP GSO packet keeps its segment size. Link padding is removed. The copy is counted under
    * `stack`.
    * @returns false for a quoted packet, or if the packet was dropped
    */
-  setPayload(payload: Uint8Array | string): boolean {
+  setPayload(payload: Uint8Array | string, options?: { readonly ownSequence?: boolean }): boolean {
     const cursor = this.edit(this.setPayload)
-    return this.access.markNewBlocks(replacePayload(cursor, payloadOf(this.setPayload, payload)))
+    const bytes = payloadOf(this.setPayload, payload)
+    const { message, payloadBytes } = cursor
+    const isSet = replacePayload(cursor, bytes, options?.ownSequence === true)
+    if (isSet || message === null || cursor.dropped !== TCP_LENGTH) return this.access.markNewBlocks(isSet)
+    const text =
+      `a TCP payload of ${payloadBytes} bytes cannot become ${bytes.length} bytes, because the peer would get wrong ` +
+      'data. Keep the length, or change the stream in a connection module (defineConnectionModule of putnext/connection)'
+    throw this.access.fail(this.setPayload, message.dblk.arena, text)
   }
 
   /**
@@ -186,7 +206,9 @@ export class Packet extends PacketReader {
    * @returns false if the packet is shorter, or was dropped (as `no-memory`, if no block is left)
    */
   writable(size = 0): boolean {
-    return this.edit(this.writable).writable(wholeNumber(this.writable, 'size', size))
+    const cursor = this.edit(this.writable)
+    this.access.noteDamage()
+    return cursor.writable(wholeNumber(this.writable, 'size', size))
   }
 
   /** Finishes a checksum that was left to the device. @returns false for a GSO packet, or if it was dropped */
@@ -195,9 +217,20 @@ export class Packet extends PacketReader {
   }
 
   /**
-   * Parses the headers again, and computes the checksums of TCP, UDP or ICMP and of IPv4's header from the bytes. A sum
-   * that was left to the device stays so. The old checksum is not verified, `OFFLOAD_CSUM_VALID` is cleared, and a UDP
-   * packet without a checksum gets one.
+   * Verifies the checksums of IPv4's header and of TCP, UDP or ICMP, by summing the bytes. Of a fragment or a truncated
+   * quote, only IPv4's header is verified. A partial checksum counts as right, and so does a UDP checksum of 0 over IPv4.
+   * @returns false if a checksum is wrong, or if the packet is malformed or was dropped
+   */
+  verifyChecksum(): boolean {
+    return this.edit(this.verifyChecksum).verifyChecksum()
+  }
+
+  /**
+   * Parses the headers again, and computes the checksums of TCP, UDP or ICMP and of IPv4's header from the bytes. A
+   * checksum that was wrong when the packet was opened stays wrong. A sum that was left to the device stays so.
+   * `OFFLOAD_CSUM_VALID` is cleared, and a UDP packet without a checksum gets one.
+   *
+   * To give bytes of your own their first checksums, open them with {@link openRaw}.
    * @returns false for a fragment, a quote, a malformed packet or another protocol, or if it was dropped
    */
   computeChecksum(): boolean {
@@ -300,25 +333,31 @@ export class Packet extends PacketReader {
    */
   set8(at: number, value: number): boolean {
     const call = this.set8
-    return this.edit(call).set8(wholeNumber(call, 'the offset', at), numberOf(call, value))
+    return this.editAt(call, at, 1).set8(at, numberOf(call, value))
   }
 
   /** As {@link set8}, for two bytes in network order. */
   set16(at: number, value: number): boolean {
     const call = this.set16
-    return this.edit(call).set16(wholeNumber(call, 'the offset', at), numberOf(call, value))
+    return this.editAt(call, at, 2).set16(at, numberOf(call, value))
   }
 
   /** As {@link set8}, for four bytes in network order. */
   set32(at: number, value: number): boolean {
     const call = this.set32
-    return this.edit(call).set32(wholeNumber(call, 'the offset', at), numberOf(call, value))
+    return this.editAt(call, at, 4).set32(at, numberOf(call, value))
   }
 
   /** Returns the cursor for a call that changes the packet. */
   protected edit(call: Call): PacketWriter {
     this.access.mustBeOpen(call)
     return this.cursor
+  }
+
+  private editAt(call: Call, at: number, size: number): PacketWriter {
+    const cursor = this.edit(call)
+    cursor.noteDamageBefore(wholeNumber(call, 'the offset', at), size)
+    return cursor
   }
 
   static {

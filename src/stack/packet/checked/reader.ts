@@ -165,6 +165,11 @@ export class PacketReader {
     return this.use('identification').identification
   }
 
+  /** True if IPv4's "don't fragment" flag is set. */
+  get dontFragment(): boolean {
+    return this.use('dontFragment').dontFragment
+  }
+
   /** True for any fragment of a datagram, also the first. */
   get isFragment(): boolean {
     return this.use('isFragment').isFragment

@@ -49,6 +49,9 @@ class Plan {
   headerBytes = 0
   /** IPv6: offset of the Next Header byte that identifies the header after the fragment header. */
   nextHeaderAt = 0
+  /** IPv6: the header after the fragment header, and the size of a fragment header that the packet already has. */
+  nextHeader = 0
+  oldFragmentBytes = 0
   /** Payload size in bytes, and its offset in the original datagram. */
   payloadBytes = 0
   firstOffset = 0
@@ -65,7 +68,7 @@ const plan = new Plan()
  * Splits a packet into fragments that fit a link, and emits them in order. A packet that fits is emitted unchanged,
  * never as an atomic fragment (RFC 8021).
  * @param mp - consumed; one IP packet with its headers contiguous in the first block and checksums finished, not a
- * super-packet. An IPv4 packet may already be a fragment
+ * super-packet. It may already be a fragment
  * @param mtu - link MTU in bytes, at least 68 (IPv4) or 1280 (IPv6)
  * @param id - identification, 16 bits (IPv4) or 32; a fragment that is split again must keep its own
  * @param emit - receives each fragment, owned
@@ -80,9 +83,10 @@ export function fragment(mp: Mblk, family: 4 | 6, mtu: number, id: number, emit:
   }
   plan.family = family
   plan.identification = id
+  plan.oldFragmentBytes = 0
   if (family === 4) planFragments4(mp)
   else planFragments6(mp)
-  plan.payloadBytes = total - plan.headerBytes
+  plan.payloadBytes = total - plan.headerBytes - plan.oldFragmentBytes
   const first = cut(mp, mtu)
   freemsg(mp)
   return first === null ? 0 : emitAll(first, emit)
@@ -104,19 +108,33 @@ function planFragments6(mp: BorrowedMblk): void {
   const { bytes, rptr, wptr } = mp
   plan.headerBytes = IPV6_HEADER_SIZE
   plan.nextHeaderAt = IPV6_NEXT_HEADER
+  plan.nextHeader = bytes[rptr + IPV6_NEXT_HEADER]!
   plan.firstOffset = 0
   plan.moreBehind = false
   let nextHeaderAt = IPV6_NEXT_HEADER
   let at = IPV6_HEADER_SIZE
   while (rptr + at + 8 <= wptr) {
     const header = bytes[rptr + nextHeaderAt]!
+    if (header === NH_FRAGMENT) return planRefragmenting6(mp, at, nextHeaderAt)
     if (header !== NH_HOP_BY_HOP && header !== NH_ROUTING && header !== NH_DESTINATION) return
     nextHeaderAt = at
     at += (bytes[rptr + at + 1]! + 1) << 3
     if (header === NH_DESTINATION || rptr + at > wptr) continue
     plan.headerBytes = at
     plan.nextHeaderAt = nextHeaderAt
+    plan.nextHeader = bytes[rptr + nextHeaderAt]!
   }
+}
+
+/** A translator splits fragments that have grown (RFC 7915 §4.1). @param at - offset of the fragment header */
+function planRefragmenting6({ bytes, rptr }: BorrowedMblk, at: number, nextHeaderAt: number): void {
+  const field = u16(bytes, rptr + at + FRAGMENT_OFFSET)
+  plan.headerBytes = at
+  plan.nextHeaderAt = nextHeaderAt
+  plan.nextHeader = bytes[rptr + at]!
+  plan.oldFragmentBytes = FRAGMENT_HEADER_SIZE
+  plan.firstOffset = field & ~7
+  plan.moreBehind = (field & 1) !== 0
 }
 
 /** Builds all fragments before any is sent. @returns the fragments, linked by `next`, or null on failure */
@@ -168,7 +186,7 @@ function emitAll(first: Mblk, emit: (mp: Mblk) => void): number {
 /** Moves the plan's cursor to the first payload byte. */
 function rewind(mp: BorrowedMblk): void {
   plan.block = mp
-  plan.place = plan.headerBytes
+  plan.place = plan.headerBytes + plan.oldFragmentBytes
 }
 
 /** Appends views of the next `length` bytes of payload. @returns false if no view can be allocated */
@@ -250,7 +268,7 @@ function finishHeader(header: UniqueMblk, done: number, part: number): void {
   }
   const fragmentAt = at + plan.headerBytes
   putU16(bytes, at + IPV6_PAYLOAD_LENGTH, size - IPV6_HEADER_SIZE + part)
-  bytes[fragmentAt] = bytes[at + plan.nextHeaderAt]!
+  bytes[fragmentAt] = plan.nextHeader
   bytes[fragmentAt + 1] = 0
   bytes[at + plan.nextHeaderAt] = NH_FRAGMENT
   putU16(bytes, fragmentAt + FRAGMENT_OFFSET, offset | (more ? 1 : 0))

@@ -1,0 +1,86 @@
+/** Each example that edits packets carries TCP over a link that flips bits, and no wrong byte may arrive. */
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { checkNodeConfig } from '../../src/entry/node.ts'
+import { World } from '../../src/entry/sim.ts'
+import { connect } from '../../src/stack/socket/net/net.ts'
+import { seededBytes } from '../support/seed.ts'
+
+const folder = mkdtempDisposableSync(join(tmpdir(), 'putnext-damage-'))
+afterAll(() => folder.remove())
+
+const BLOCKS = readFileSync('docs/reference/packet.md', 'utf8').split(/```(?:js)?\n/)
+const block = (text: string): string => BLOCKS.find((each, i) => i % 2 === 1 && each.includes(text))!
+const example = (path: string): string => resolve('docs/examples', path)
+
+function written(name: string, source: string): string {
+  const file = join(folder.path, `${name}.mjs`)
+  writeFileSync(file, source)
+  return file
+}
+
+/** Makes a module of a snippet that turns the first node's IPv4 into IPv6, and back. */
+const translator = (name: string, snippet: string): string =>
+  written(
+    name,
+    `import { definePacketModule, fragmentPacket, popHeaders, pushIp, translateIp } from 'putnext/packet'
+    function convert(packet, source, destination) { ${snippet} }
+    export default definePacketModule({ name: '${name}', split: true, overhead: () => 28,
+      down: p => p.family === 4 && p.protocol === 6 && convert(p, 'fd00::1', 'fd00::2'),
+      up: p => p.family === 6 && p.protocol === 6 && convert(p, '10.0.0.2', '10.0.0.1') })`,
+  )
+
+interface Trial {
+  readonly file: string
+  readonly name: string
+  /** The module's options on the client, and on the server if it runs there too. */
+  readonly options?: readonly object[]
+  readonly port?: number
+}
+
+const TRIALS: Trial[] = [
+  { name: 'nat', file: example('modules/nat.ts'), options: [{ inside: '10.0.0.1', outside: '10.0.0.9', mss: 1200 }] },
+  {
+    name: 'tunnel',
+    file: example('modules/tunnel.ts'),
+    options: [
+      { local: 'fd00::1', remote: 'fd00::2' },
+      { local: 'fd00::2', remote: 'fd00::1' },
+    ],
+  },
+  { name: 'cipher', file: example('modules/cipher.mjs'), options: [{ secret: 'only a test' }, { secret: 'only a test' }] },
+  { name: 'hop', file: example('modules/templates/packet.ts') },
+  { name: 'shout', file: example('labs/nginx/shout.ts') },
+  { name: 'redirect', file: written('redirect', block("name: 'redirect'")), options: [{}, { port: 7 }], port: 80 },
+  { name: 'clat', file: written('clat', block("name: 'clat'")), options: [{ near: '10.0.0.1,fd00::1', far: '10.0.0.2,fd00::2' }] },
+  { name: 'nat64', file: translator('nat64', block('packet.computeChecksum()')) },
+  { name: 'siit', file: translator('siit', block('mayFragment')) },
+]
+
+describe.each(['first', 'last'])('with the impairment %s among the modules', place => {
+  it.each(TRIALS)('$name delivers no wrong byte', async ({ name, file, options = [{}], port = 7 }) => {
+    const world = new World({ seed: 1 })
+    onTestFinished(async () => void (await world.end()))
+    const start = (host: number, keys: object) => {
+      const impair = { impair: { delay: '1ms', corrupt: '2%', direction: 'out' } }
+      const own = options[host - 1] === undefined ? [] : [{ [name]: options[host - 1] }]
+      const modules = place === 'first' ? [impair, ...own] : [...own, impair]
+      const addresses = [`10.0.0.${host}/24`, `fd00::${host}/64`]
+      const links = [{ name: 'w0', driver: 'wire', wire: 'w', addresses, modules }]
+      return world.start(checkNodeConfig({ version: 1, name: `n${host}`, modules: [file], links, ...keys }))
+    }
+    const client = await start(1, {})
+    const server = await start(2, { services: { echo: true } })
+    const data = Buffer.from(seededBytes(400_000))
+    for (let at = 0; at < data.length; at += 100) data.write('hello', at)
+    const socket = connect(client, { host: '10.0.0.2', port }).end(data)
+    const echo = await world.until(buffer(socket))
+    const isShouted = (at: number): boolean => name === 'shout' && at % 100 < 5 && echo[at] === data[at]! - 32
+    expect([echo.length, data.filter((byte, at) => byte !== echo[at] && !isShouted(at)).length]).toEqual([data.length, 0])
+    expect([client, server].flatMap(node => node.failedModules())).toEqual([])
+    expect(JSON.stringify([client.counters(), server.counters()])).toMatch(/"corrupted":[1-9]/)
+  })
+})
