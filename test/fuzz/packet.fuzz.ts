@@ -70,7 +70,10 @@ function change(random: Random): void {
     () => packet.set32(random.below(packet.size + 8) - 4, random.int32()),
     () => packet.finishChecksum(),
     () => (packet.quoted ?? packet).getPayload(),
-    () => packet.setPayload(new Uint8Array(pick(random, [packet.payloadBytes, random.below(300)])), { ownSequence: true }),
+    () =>
+      packet.setPayload(new Uint8Array(pick(random, [packet.payloadBytes, random.below(300)])), {
+        ownSequence: true,
+      }),
     () => kit.translateIp(packet, BOTH, BOTH),
     () => packet.computeChecksum(),
     () => (packet.quoted ?? packet).verifyChecksum(),

@@ -199,7 +199,9 @@ function resized(family: 4 | 6): void {
   const payload = Uint8Array.from({ length: random.below(300) }, () => random.below(256))
   const after = { ...before, payload }
   used.add('setPayload')
-  const parts = edited(before, after, buildPacket(after), cursor => cursor.setPayload(payload, { ownSequence: true }))
+  const parts = edited(before, after, buildPacket(after), cursor =>
+    cursor.setPayload(payload, { ownSequence: true }),
+  )
   for (const [i, part] of parts.entries()) submit(part, after, transportFields(after, i))
 }
 

@@ -133,7 +133,8 @@ function lastHopOf(options: readonly number[]): readonly number[] | null {
 
 /** The destination in the pseudo-header: a routing header's last stop, if any remains (RFC 8200 §8.1, RFC 8754). */
 function finalDestination(spec: PacketSpec): ArrayLike<number> {
-  if (!isIpv6(spec)) return lastHopOf([...optionSpace(spec.ipOptions ?? [])]) ?? addressBytes(spec.destination)
+  if (!isIpv6(spec))
+    return lastHopOf([...optionSpace(spec.ipOptions ?? [])]) ?? addressBytes(spec.destination)
   const route = Array.from(spec.extensions?.find(({ type }) => type === wire.NH_ROUTING)?.data ?? [])
   const [kind, segmentsLeft] = route
   if (!segmentsLeft) return addressBytes(spec.destination)

@@ -45,7 +45,7 @@ function inPlace(p: Packet): boolean {
 }
 
 function directly(p: Packet): boolean {
-  if (!p.writable(p.size)) return false
+  if (p.transportAt < 0 || !p.writable(p.size)) return false
   const mp = p.message!
   mp.dblk.bytes[mp.rptr + p.transportAt + 1]! ^= 1
   return p.computeChecksum()
@@ -145,7 +145,9 @@ describe.each([V4, V6])('from $source', ends => {
     const rig = packetRig({ up: byHand }, true)
     const frame = { ethernet: { vlans: [5, 6] }, udp: {}, payload: 9 }
     rig.bring({ ...ends, ...frame }, [16])
-    expect(rig.passed()).toEqual([hex(buildPacket({ ...(ends === V4 ? V6 : V4), ...frame, dontFragment: true }))])
+    expect(rig.passed()).toEqual([
+      hex(buildPacket({ ...(ends === V4 ? V6 : V4), ...frame, dontFragment: true })),
+    ])
   })
 
   it('fails a module that changes the length of a TCP payload, even if it catches the error', () => {

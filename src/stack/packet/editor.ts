@@ -2,18 +2,19 @@
 
 import type { PacketAddress } from '../base/address/packet-address.ts'
 import { fold, swapSum } from '../base/checksum.ts'
-import {
-  IPPROTO_ICMP,
-  IPPROTO_TCP,
-  IPPROTO_UDP,
-  IPV4_CHECKSUM,
-  UDP_CSUM_OFFSET,
-} from '../base/wire.ts'
+import { IPPROTO_ICMP, IPPROTO_TCP, IPPROTO_UDP, IPV4_CHECKSUM, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { ICMP4_ECHO_REPLY } from '../inet/wire/icmp.ts'
 import { allocb, copyHead, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
 import { type CopyContext, copyBytes } from '../streams/mblk/copy.ts'
-import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_CSUM_VALID, OFFLOAD_GSO, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6 } from '../streams/mblk/mblk.ts'
+import {
+  type Mblk,
+  OFFLOAD_CSUM_NEEDED,
+  OFFLOAD_CSUM_VALID,
+  OFFLOAD_GSO,
+  OFFLOAD_GSO_TCP4,
+  OFFLOAD_GSO_TCP6,
+} from '../streams/mblk/mblk.ts'
 import { adjmsg, dropEmptyHead } from '../streams/mblk/message.ts'
 import { readMessage } from '../streams/mblk/pullup.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
@@ -138,7 +139,8 @@ export class PacketEditor extends PacketCursor {
   /** Calls {@link noteDamage} if `size` bytes at an offset include a length, a protocol or a checksum. */
   noteDamageBefore(at: number, size: number): void {
     const { checksumAt } = this
-    const isInIpHeader = at + size > this.networkAt && at < (this.transportAt < 0 ? this.payloadAt : this.transportAt)
+    const isInIpHeader =
+      at + size > this.networkAt && at < (this.transportAt < 0 ? this.payloadAt : this.transportAt)
     // UDP's length precedes its checksum.
     if (isInIpHeader || (at + size > checksumAt - 2 && at < checksumAt + 2)) this.noteDamage()
   }

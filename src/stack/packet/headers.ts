@@ -137,7 +137,8 @@ export function popHeaders(packet: PacketWriter, size: number, framed = false): 
     return packet.drop('header-size')
   const losesIpHeader = packet.family !== 0 && size > packet.networkAt
   // The transport header stays, and waits for a new IP header.
-  const isTranslated = losesIpHeader && size <= packet.transportAt && (packet.checksumAt >= 0 || isAnyIcmp(packet))
+  const isTranslated =
+    losesIpHeader && size <= packet.transportAt && (packet.checksumAt >= 0 || isAnyIcmp(packet))
   if (size > 0 && hidesDamage(packet, size, isTranslated))
     return packet.drop(packet.fault ?? (packet.isFragment ? 'fragment' : 'bad-checksum'))
   if (losesIpHeader && packet.etherType >= 0) {

@@ -408,7 +408,9 @@ describe('computeChecksum', () => {
       [V6, V4],
     ] as const)
       for (const kind of kinds)
-        for (const checksum of 'icmp' in kind ? (['finished'] as const) : (['finished', 'unfinished'] as const))
+        for (const checksum of 'icmp' in kind
+          ? (['finished'] as const)
+          : (['finished', 'unfinished'] as const))
           for (const cut of [1, 27, 47]) {
             packet.open(
               buildMessage(arena, { ...from, ...kind, payload: 'an odd number of bytes.', checksum }, [cut]),

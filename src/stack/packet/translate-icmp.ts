@@ -34,7 +34,11 @@ function emitError6(p: PacketCursor, out: Uint8Array, at: number, word: number):
   if (type === icmp.ICMP4_TIME_EXCEEDED) return emit(out, at, icmp.ICMP6_TIME_EXCEEDED, code, 0)
   if (type === icmp.ICMP4_PARAMETER_PROBLEM) {
     const pointer = POINTER_TO_6[word >>> 24] ?? NONE
-    return (code === 0 || code === 2) && pointer !== NONE && emit(out, at, icmp.ICMP6_PARAMETER_PROBLEM, 0, pointer)
+    return (
+      (code === 0 || code === 2) &&
+      pointer !== NONE &&
+      emit(out, at, icmp.ICMP6_PARAMETER_PROBLEM, 0, pointer)
+    )
   }
   if (type !== icmp.ICMP4_UNREACHABLE) return false
   if (code === FRAGMENTATION_NEEDED) return emit(out, at, icmp.ICMP6_TOO_BIG, 0, mtuFor6(p, word))
@@ -74,7 +78,8 @@ export function emitTranslatedIcmp(p: PacketCursor, out: Uint8Array, at: number)
 
 /** Offset of the end of an error's quote. Extensions (RFC 4884) may follow it. */
 export function quoteEnd(p: PacketCursor): number {
-  const hasLength = p.family === 4 || p.icmpType === icmp.ICMP6_UNREACHABLE || p.icmpType === icmp.ICMP6_TIME_EXCEEDED
+  const hasLength =
+    p.family === 4 || p.icmpType === icmp.ICMP6_UNREACHABLE || p.icmpType === icmp.ICMP6_TIME_EXCEEDED
   const stated = !hasLength ? 0 : p.family === 4 ? 4 * p.u8(p.transportAt + 5) : 8 * p.u8(p.transportAt + 4)
   // An original datagram that extensions follow has at least 128 bytes.
   return stated < 128 ? p.end : Math.min(p.end, p.payloadAt + stated)

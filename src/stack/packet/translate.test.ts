@@ -54,12 +54,23 @@ function expectTranslation(before: PacketSpec, after: PacketSpec): void {
   for (let cut = 0; cut < 130; cut += 13) {
     const [bytes] = translated(before, cut, framed)
     reader.readBytes(bytes!, 0, bytes!.length, framed)
-    expect(hex(bytes!)).toBe(hex(buildPacket({ ...after, identification: Math.max(0, reader.identification) })))
+    expect(hex(bytes!)).toBe(
+      hex(buildPacket({ ...after, identification: Math.max(0, reader.identification) })),
+    )
   }
 }
 
-const errorOf = (ends: typeof V4, icmp: PacketSpec['icmp'] & {}, inner: object, size = Infinity): PacketSpec => {
-  const quote = buildPacket({ source: ends.destination, destination: ends === V4 ? '10.9.9.9' : 'fd09::9', ...inner })
+const errorOf = (
+  ends: typeof V4,
+  icmp: PacketSpec['icmp'] & {},
+  inner: object,
+  size = Infinity,
+): PacketSpec => {
+  const quote = buildPacket({
+    source: ends.destination,
+    destination: ends === V4 ? '10.9.9.9' : 'fd09::9',
+    ...inner,
+  })
   return { ...ends, icmp, payload: quote.subarray(0, (ends === V4 ? 20 : 40) + size) }
 }
 
@@ -67,7 +78,10 @@ describe('translateIp', () => {
   it.each([{ tcp: {} }, { udp: {} }, { protocol: 47 }, { udp: {}, payload: 0 }, { tcp: {}, ...TAGGED }])(
     'translates %j both ways, and removes options',
     kind => {
-      const [v4, v6] = [{ ...V4, payload: 9, ...kind }, { ...V6, payload: 9, ...kind }]
+      const [v4, v6] = [
+        { ...V4, payload: 9, ...kind },
+        { ...V6, payload: 9, ...kind },
+      ]
       expectTranslation({ ...v4, ipOptions: [1, 1, 1] }, v6)
       expectTranslation({ ...v6, extensions: [{ type: 60 }] }, v4)
       if ('protocol' in kind) return
@@ -78,28 +92,56 @@ describe('translateIp', () => {
 
   it('gives UDP a checksum, and sets "don\'t fragment" above 1,260 bytes', () => {
     expectTranslation({ ...V4, udp: {}, payload: 9, checksum: 'none' }, { ...V6, udp: {}, payload: 9 })
-    expectTranslation({ ...V6, udp: {}, payload: 1_233 }, { ...V4, udp: {}, payload: 1_233, dontFragment: true })
+    expectTranslation(
+      { ...V6, udp: {}, payload: 1_233 },
+      { ...V4, udp: {}, payload: 1_233, dontFragment: true },
+    )
   })
 
   it.each([
     [8, 128],
     [0, 129],
   ])('translates the ICMP type %i to %i, and back', (old, type) => {
-    const [v4, v6] = [{ ...V4, icmp: { type: old, word: 77 }, payload: 9 }, { ...V6, icmp: { type, word: 77 }, payload: 9 }]
+    const [v4, v6] = [
+      { ...V4, icmp: { type: old, word: 77 }, payload: 9 },
+      { ...V6, icmp: { type, word: 77 }, payload: 9 },
+    ]
     expectTranslation(v4, v6)
     expectTranslation(v6, v4)
   })
 
   it.each([
-    [{ type: 3, code: 3 }, { type: 1, code: 4 }],
-    [{ type: 3, code: 10 }, { type: 1, code: 1 }],
-    [{ type: 3, code: 4, word: 1_400 }, { type: 2, word: 1_420 }],
-    [{ type: 3, code: 2 }, { type: 4, code: 1, word: 6 }],
-    [{ type: 11, code: 1 }, { type: 3, code: 1 }],
-    [{ type: 12, word: 8 << 24 }, { type: 4, word: 7 }],
+    [
+      { type: 3, code: 3 },
+      { type: 1, code: 4 },
+    ],
+    [
+      { type: 3, code: 10 },
+      { type: 1, code: 1 },
+    ],
+    [
+      { type: 3, code: 4, word: 1_400 },
+      { type: 2, word: 1_420 },
+    ],
+    [
+      { type: 3, code: 2 },
+      { type: 4, code: 1, word: 6 },
+    ],
+    [
+      { type: 11, code: 1 },
+      { type: 3, code: 1 },
+    ],
+    [
+      { type: 12, word: 8 << 24 },
+      { type: 4, word: 7 },
+    ],
   ])('translates the error %j to %j with its quote, and back', (icmp4, icmp6) => {
     for (const size of [8, 18, Infinity])
-      for (const [inner4, inner6 = inner4] of [[{ tcp: {} }], [{ udp: {} }], [{ icmp: { type: 8 } }, { icmp: { type: 128 } }]]) {
+      for (const [inner4, inner6 = inner4] of [
+        [{ tcp: {} }],
+        [{ udp: {} }],
+        [{ icmp: { type: 8 } }, { icmp: { type: 128 } }],
+      ]) {
         const v4 = errorOf(V4, icmp4, { ...inner4, payload: 31 }, size)
         const v6 = errorOf(V6, icmp6, { ...inner6, payload: 31 }, size)
         expectTranslation(v4, v6)
@@ -114,7 +156,10 @@ describe('translateIp', () => {
 
   it('translates fragments', () => {
     const datagram = { udp: {}, payload: 200, identification: 77 }
-    const [v4, v6] = [buildFragments({ ...V4, ...datagram }, 100), buildFragments({ ...V6, ...datagram }, 128)]
+    const [v4, v6] = [
+      buildFragments({ ...V4, ...datagram }, 100),
+      buildFragments({ ...V6, ...datagram }, 128),
+    ]
     expect(v4.flatMap(one => translated(one))).toEqual(v6)
     expect(v6.flatMap(one => translated(one))).toEqual(v4)
   })
@@ -125,7 +170,12 @@ describe('translateIp', () => {
     packet.open(buildMessage(arena, { ...V4, ...gso }))
     translateIp(packet, FROM, TO)
     const mp = packet.take()!
-    expect([hex(flat(mp)), mp.offload, mp.csumStart, mp.gsoSize]).toEqual([hex(flat(wanted)), wanted.offload, 40, 1_000])
+    expect([hex(flat(mp)), mp.offload, mp.csumStart, mp.gsoSize]).toEqual([
+      hex(flat(wanted)),
+      wanted.offload,
+      40,
+      1_000,
+    ])
     for (const each of [mp, wanted]) freemsg(each)
   })
 
@@ -188,7 +238,9 @@ it.skipIf(reason !== '')(titled('makes packets whose checksums tshark accepts', 
   onTestFinished(folder.remove)
   const file = join(folder.path, 'all.pcap')
   writeFileSync(file, pcap(packets, false))
-  const text = execFileSync('tshark', ['-nr', file, '-Tfields', '-Eseparator=|', ...options], { stdio: 'pipe' })
+  const text = execFileSync('tshark', ['-nr', file, '-Tfields', '-Eseparator=|', ...options], {
+    stdio: 'pipe',
+  })
   // The status is 1 for a right checksum, and 0 for a wrong one.
   expect(String(text).trim().split('\n')).toEqual([
     ...['|1|||', '|1|||', '|0|||', '||||1', '||||1', '||||', '||1||'],

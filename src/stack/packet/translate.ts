@@ -33,7 +33,9 @@ const transportBytes = (p: PacketCursor): number =>
   p.checksumAt < 0 ? 0 : p.isIcmp ? wire.ICMP_HEADER_SIZE : p.checksumAt + 2 - p.transportAt
 
 const newIpBytes = (p: PacketCursor): number =>
-  p.family === 6 ? wire.IPV4_HEADER_SIZE : wire.IPV6_HEADER_SIZE + (p.isFragment ? wire.FRAGMENT_HEADER_SIZE : 0)
+  p.family === 6
+    ? wire.IPV4_HEADER_SIZE
+    : wire.IPV6_HEADER_SIZE + (p.isFragment ? wire.FRAGMENT_HEADER_SIZE : 0)
 
 /** False for headers that have no equivalent, or that would get another meaning. */
 function isTranslatable(p: PacketCursor): boolean {
@@ -42,11 +44,22 @@ function isTranslatable(p: PacketCursor): boolean {
   if (p.isIcmp) return p.payloadAt === p.transportAt + wire.ICMP_HEADER_SIZE
   if (p.protocol === wire.IPPROTO_ICMP || p.protocol === wire.IPPROTO_ICMPV6) return false
   // Fragment offsets count the extension headers behind the fragment header.
-  return p.family === 4 || !p.isFragment || p.extensionAt(wire.NH_FRAGMENT) + wire.FRAGMENT_HEADER_SIZE === dataAt(p)
+  return (
+    p.family === 4 ||
+    !p.isFragment ||
+    p.extensionAt(wire.NH_FRAGMENT) + wire.FRAGMENT_HEADER_SIZE === dataAt(p)
+  )
 }
 
 /** @param length - bytes behind the new IP headers. @param id - for IPv4, unless the packet is a fragment */
-function emitIp(p: PacketCursor, at: number, from: Int32Array, to: Int32Array, length: number, id: number): void {
+function emitIp(
+  p: PacketCursor,
+  at: number,
+  from: Int32Array,
+  to: Int32Array,
+  length: number,
+  id: number,
+): void {
   const { trafficClass, hopLimit, isFragment, fragmentOffset, moreFragments } = p
   if (p.family === 6) {
     const total = wire.IPV4_HEADER_SIZE + length
@@ -59,7 +72,16 @@ function emitIp(p: PacketCursor, at: number, from: Int32Array, to: Int32Array, l
   }
   const protocol = p.isIcmp ? wire.IPPROTO_ICMPV6 : p.protocol
   const payloadBytes = newIpBytes(p) - wire.IPV6_HEADER_SIZE + length
-  emitIpv6Between(front, at, trafficClass, payloadBytes, isFragment ? wire.NH_FRAGMENT : protocol, hopLimit, from, to)
+  emitIpv6Between(
+    front,
+    at,
+    trafficClass,
+    payloadBytes,
+    isFragment ? wire.NH_FRAGMENT : protocol,
+    hopLimit,
+    from,
+    to,
+  )
   if (!isFragment) return
   const header = at + wire.IPV6_HEADER_SIZE
   putU16(front, header, protocol << 8)
@@ -93,7 +115,11 @@ function emitTransport(p: PacketCursor, mp: Mblk, ipAt: number): boolean {
   const sum = isPartial(p, mp) ? fold(field + delta) : fold((field ^ 0xffff) + delta) ^ 0xffff
   // In UDP, 0 means "no checksum". An echo reply of IPv4 may be all zeros, and then only 0xffff is right.
   const mayBeZero = p.protocol === wire.IPPROTO_TCP || (p.isIcmp && p.family === 4)
-  putU16(front, at + (p.isIcmp ? ICMP_CHECKSUM : p.checksumAt - p.transportAt), sum === 0 && !mayBeZero ? 0xffff : sum)
+  putU16(
+    front,
+    at + (p.isIcmp ? ICMP_CHECKSUM : p.checksumAt - p.transportAt),
+    sum === 0 && !mayBeZero ? 0xffff : sum,
+  )
   return true
 }
 
@@ -111,7 +137,9 @@ function obstacleOf(p: PacketWriter, mp: Mblk): string | null {
   const { quoted } = p
   if (quoted !== null && headerDamageOf(quoted, mp) !== 0) return 'bad-checksum'
   if (!isTranslatable(p) || (quoted !== null && !isTranslatable(quoted))) return 'untranslatable'
-  return p.family === 6 && p.end - dataAt(p) + wire.IPV4_HEADER_SIZE > wire.PACKET_BYTES_MAX ? 'too-big' : null
+  return p.family === 6 && p.end - dataAt(p) + wire.IPV4_HEADER_SIZE > wire.PACKET_BYTES_MAX
+    ? 'too-big'
+    : null
 }
 
 /** Replaces all before `keptAt` by the link header and `size` bytes of {@link front}, and cuts the packet at `end`. */

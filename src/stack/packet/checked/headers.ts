@@ -148,7 +148,11 @@ export function fragmentPacket(packet: Packet, mtu: number, emit?: (mp: Mblk) =>
 function emitParts(call: Call, packet: Packet, emit: ((mp: Mblk) => void) | undefined, mtu: number): boolean {
   const cursor = edit(call, packet)
   if (typeof emit !== 'function')
-    throw misuse(call, null, `the ${mtu === 0 ? 'second' : 'third'} argument must be a function, not ${shown(emit)}`)
+    throw misuse(
+      call,
+      null,
+      `the ${mtu === 0 ? 'second' : 'third'} argument must be a function, not ${shown(emit)}`,
+    )
   const outerAccess = splitting
   const outerEmit = emitting
   splitting = packet['access']
