@@ -107,7 +107,7 @@ describe.each(['first', 'last'])('with the impairment %s among the modules', pla
     ])
     expect([client, server].flatMap(node => node.failedModules())).toEqual([])
     const counters = [client, server]
-      .flatMap(node => findStream(node, 'w0').instances())
+      .flatMap(node => findStream(node.runtime, 'w0').instances())
       .map(({ queue }) => queue.info.counters?.(queue.state))
     expect(JSON.stringify(counters)).toMatch(/corrupted":[1-9]/)
   })
