@@ -7,7 +7,6 @@ import type { ControlClient } from '../../node/control/client.ts'
 import { moduleName } from '../../node/control/module-changes.ts'
 import { isLabImpairment, isNeeded, isTrafficFault } from '../../node/plumbing/needed-modules.ts'
 import type { InstanceView, StreamView } from '../../node/plumbing/plumbing.ts'
-import type { PlumbingRequest } from '../../node/plumbing/requests.ts'
 import { SELF_LINK } from '../../stack/base/address/hosts.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { FaultPolicy } from '../../stack/streams/module.ts'
@@ -79,19 +78,14 @@ async function popFrom(control: ControlClient, names: readonly string[]): Promis
   const views = streams.filter(({ name }) => names.includes(name))
   const unknown = names.find(name => views.every(view => view.name !== name))
   // The node reports an unknown stream.
-  if (unknown !== undefined) return await change(control, { op: 'pop', stream: unknown })
+  if (unknown !== undefined) return void (await control.change({ op: 'pop', stream: unknown }))
   const hint = names.length > 1 ? 'to pop from one link, name it with the option "link"' : undefined
   const tops = views.map(view => ({ stream: view.name, top: topModule(view, hint) }))
   if (tops.some(({ top }) => top.module !== tops[0]!.top.module)) {
     const list = tops.map(({ stream, top }) => `${top.module} on ${stream}`).join(', ')
     throw new StackError('ERR_PLUMBING', `the topmost modules differ: ${list}`, { hint: hint! })
   }
-  for (const { stream, top } of tops) await change(control, { op: 'remove', stream, module: top.label })
-}
-
-async function change(control: ControlClient, request: PlumbingRequest): Promise<void> {
-  const { warnings = [] } = await control.change(request)
-  for (const text of warnings) process.emitWarning(text, 'PutnextWarning')
+  for (const { stream, top } of tops) await control.change({ op: 'remove', stream, module: top.label })
 }
 
 export async function pushModule(
@@ -120,7 +114,7 @@ export async function pushModule(
   const pushed: string[] = []
   try {
     for (const stream of streamsOf(lab, node, link)) {
-      await change(control, { ...request, stream })
+      await control.change({ ...request, stream })
       pushed.push(stream)
     }
   } catch (error) {

@@ -13,9 +13,9 @@ export function portControls(
     lookAtPlumbing,
     async plumb(change) {
       const request = streamChangeOf(change)
-      const { stream, warnings = [] } = await clientOf(change.at.node).change(request)
+      const { stream } = await clientOf(change.at.node).change(request)
       lookAtPlumbing(change.at.node)
-      return [...warnings, ...(await valueWarnings(stream!, request))]
+      return valueWarnings(stream!, request)
     },
     async *capture({ node, stream, module }, signal) {
       try {
