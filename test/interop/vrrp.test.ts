@@ -78,7 +78,6 @@ it.skipIf(reason !== '')(
               id: 7,
               priority,
               intervalCs: 10,
-              pseudoHeader: true,
               addresses: SHARED.flat(),
             },
           },

@@ -17,7 +17,8 @@ const readOptions = (options: PacketModuleOptions) => ({
   id: options.integer('id', 1, 255, 1),
   priority: options.integer('priority', 1, 254, 100),
   intervalCs: options.integer('intervalCs', 1, 4_095, 100),
-  // §5.2.8: over IPv4 the checksum has no pseudo-header. By default, keepalived includes one all the same.
+  // §5.2.8: over IPv4 the checksum has no pseudo-header. By default, keepalived includes one all the same, and drops
+  // other packets. So a router accepts both forms, and keeps to the pseudo-header once it has seen one.
   pseudoHeader: options.boolean('pseudoHeader', false),
   // A node without addresses takes no part.
   addresses: options.list(
@@ -43,17 +44,17 @@ function virtualRouter(port: ProtocolPort, options: ReturnType<typeof readOption
   const { link, id, priority, intervalCs } = options
   const addresses = options.addresses.filter(address => isIPv6(address) === (family === 6))
   const group = family === 4 ? '224.0.0.18' : 'ff02::12'
-  const covered = (path: ProtocolPath) => (family === 6 || options.pseudoHeader ? path : null)
   const timer = port.timer(lead)
   let state: 'initialize' | 'backup' | 'active' = 'initialize'
   let activeCs = intervalCs
+  let hasPseudoHeader = family === 6 || options.pseudoHeader
   let out: ProtocolPath
   if (addresses.length > 0) port.join(group, link)
 
   function advertise(claimed: number): void {
     const header = Buffer.of(ADVERTISEMENT, id, claimed, addresses.length, intervalCs >> 8, intervalCs, 0, 0)
     const packet = Buffer.concat([header, ...addresses.map(bytesOf)])
-    packet.writeUInt16BE(port.checksum(covered(out), packet), 6)
+    packet.writeUInt16BE(port.checksum(hasPseudoHeader ? out : null, packet), 6)
     port.send(out, packet)
   }
 
@@ -81,7 +82,8 @@ function virtualRouter(port: ProtocolPort, options: ReturnType<typeof readOption
       const count = size < HEADER_BYTES ? 0 : getUint8(data, 3) // §5.2.5: at least one address
       if (count === 0 || size < HEADER_BYTES + count * (family === 4 ? 4 : 16)) return port.count('malformed')
       if (getUint8(data, 0) !== ADVERTISEMENT || getUint8(data, 1) !== id) return port.count('not-ours')
-      if (!port.verifyChecksum(covered(path), data)) return port.count('wrong-checksum')
+      if (port.verifyChecksum(path, data)) hasPseudoHeader = true
+      else if (family === 6 || !port.verifyChecksum(null, data)) return port.count('wrong-checksum')
       const theirs = getUint8(data, 2)
       const tie = state === 'active' ? bytesOf(path.remote.address).compare(bytesOf(out.local.address)) : 1
       if ((theirs - priority || tie) > 0) {
