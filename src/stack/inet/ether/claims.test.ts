@@ -93,3 +93,15 @@ describe('ether/claims', () => {
     expect(log).toHaveLength(4)
   })
 })
+
+describe('an address that moves between nodes', () => {
+  it('is announced every 3 s until it is removed, and at once when the link comes up', () => {
+    claims.add(OURS4, now, 'shared')
+    pass(8 * SECOND)
+    expect(log).toEqual(Array(4).fill('announce 10.0.0.2'))
+    claims.linkUp(now)
+    expect(claims.pollAt()).toBe(now)
+    claims.remove(OURS4)
+    expect(claims.pollAt()).toBe(-1)
+  })
+})

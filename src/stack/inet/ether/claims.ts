@@ -27,11 +27,12 @@ export interface AddressClaim {
 
 /**
  * `taken`: the address was taken over from another node, so it is announced at once, without probing.
+ * `shared`: as `taken`, for an address that moves between nodes. It is announced for as long as it is held.
  * `eager`: the address is announced as soon as a first probe goes unanswered. Otherwise, neighbours that remember
  * another host at this address would keep sending to that host until probing ends.
  * `known`: the neighbours were configured with the address, so it is neither probed nor announced.
  */
-export type ClaimManner = 'usual' | 'eager' | 'taken' | 'known'
+export type ClaimManner = 'usual' | 'eager' | 'taken' | 'shared' | 'known'
 
 /** Services that {@link Claims} needs from its link. */
 export interface ClaimHost {
@@ -59,6 +60,11 @@ const ANNOUNCE_WAIT = 2 * SECOND
 // Two announcements, because one may be lost. Also used for IPv6, where RFC 4861 §7.2.6 allows three.
 const ANNOUNCEMENTS = 2
 const ANNOUNCE_INTERVAL = 2 * SECOND
+/**
+ * After a partition, hosts may have the MAC address of a holder that has since yielded or died. The remaining holder
+ * cannot tell that the partition has healed, so it repeats its announcement.
+ */
+const REFRESH_INTERVAL = 3 * SECOND
 const DEFEND_INTERVAL = 10 * SECOND
 // RFC 4862 §5.1 and RFC 4861 §10: DupAddrDetectTransmits, RETRANS_TIMER
 const PROBES6 = 1
@@ -96,7 +102,7 @@ export class Claims {
   private firstStep(manner: ClaimManner, at: number): Pick<AddressClaim, 'phase' | 'sent' | 'due' | 'eager'> {
     if (manner === 'known') return { phase: 'held', sent: 0, due: -1, eager: null }
     return {
-      phase: manner === 'taken' ? 'announcing' : 'probing',
+      phase: manner === 'taken' || manner === 'shared' ? 'announcing' : 'probing',
       sent: 0,
       due: manner === 'usual' ? at + this.random.below(PROBE_WAIT) : at,
       eager: manner === 'eager' ? 'asks' : null,
@@ -153,6 +159,7 @@ export class Claims {
   }
 
   private act(claim: AddressClaim, now: number): void {
+    if (claim.phase === 'held') return this.refresh(claim, now)
     claim.sentAt = now
     if (claim.eager !== null) return this.hurry(claim, now)
     const isV4 = claim.address.family === 4
@@ -169,7 +176,14 @@ export class Claims {
     this.host.announce(claim.address)
     const isLast = claim.sent >= ANNOUNCEMENTS
     if (isLast) claim.phase = 'held'
-    claim.due = isLast ? -1 : now + ANNOUNCE_INTERVAL
+    if (!isLast) claim.due = now + ANNOUNCE_INTERVAL
+    else claim.due = claim.manner === 'shared' ? now + REFRESH_INTERVAL : -1
+  }
+
+  /** It leaves `sentAt` alone, so that it does not delay the announcement on a link that comes up. */
+  private refresh(claim: AddressClaim, now: number): void {
+    this.host.announce(claim.address)
+    claim.due = now + REFRESH_INTERVAL
   }
 
   /** The early probe and announcement. The usual probing follows, so a host that has the address is still detected. */

@@ -211,7 +211,7 @@ export class Ether extends FrameLink implements NeighbourHost, ClaimHost, Addres
 
   addressAdded(address: IpAddress, isTaken: boolean): void {
     this.lostAddresses.remove(formatAddress(address))
-    this.claims.add(address, this.ip.now(), isTaken ? 'taken' : this.manner())
+    this.claims.add(address, this.ip.now(), isTaken ? 'shared' : this.manner())
     this.groups.followAddresses(this.startsKnown)
   }
 

@@ -199,7 +199,8 @@ describe('ether: the carrier is back', () => {
       [3, 2],
       [3, 2],
       [1, 2],
-      [0, 2],
+      // A held address is announced twice, and then every 3 s.
+      [0, 8],
     ])
     expect(count('report')).toBeGreaterThanOrEqual(2)
   })
