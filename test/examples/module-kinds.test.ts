@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 
-const KINDS = ['packet', 'connection', 'transport', 'congestion', 'queue', 'driver']
+const KINDS = ['packet', 'connection', 'transport', 'congestion', 'queue', 'driver', 'protocol']
 const project = mkdtempSync(join(tmpdir(), 'putnext-kinds-'))
 const read = (path: string): string => readFileSync(join(project, path), 'utf8')
 
@@ -39,12 +39,12 @@ beforeAll(() => {
 
 afterAll(() => rmSync(project, { recursive: true }))
 
-it('all thirteen pass their tests', () => {
+it('all fifteen pass their tests', () => {
   const said = run(
     'node_modules/vitest/vitest.mjs',
     'run --no-isolate --maxWorkers=1 --config packet/vitest.config.mjs',
   )
-  expect(said).toMatch(/Test Files +13 passed \(13\)/)
+  expect(said).toMatch(/Test Files +15 passed \(15\)/)
 })
 
 it('those in TypeScript pass tsc --strict', () => {

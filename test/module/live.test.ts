@@ -117,6 +117,7 @@ it.each([
   ['queue', /enqueue\(queue, packet\) \{/],
   ['congestion', /ack\(flow, sample\) \{/],
   ['driver', /send\(mp, \{ active \}, link\) \{/],
+  ['protocol', /input\(path, data\) \{/],
   ['transport', /\breceive\(.*\) \{/],
 ])('the lab of the kind %s has traffic that reaches the code', async (kind, hook) => {
   const { lab, file, text } = await create(`my-${kind}`, ` --kind ${kind} --language js`)

@@ -16,6 +16,7 @@ export const TEMPLATES = {
     'connection-modules.md',
     'give a node `autopush: { tcp: [%NAME%] }`',
   ],
+  protocol: ['templates/protocol.ts', 'protocols.md', 'every node runs it'],
   transport: [
     'selective-repeat.ts',
     'transports.md',

@@ -189,6 +189,7 @@ const ROWS = {
   },
   protocol: {
     noun: 'protocol',
+    hasTemplate: true,
     code: 'ERR_BAD_ARGUMENT',
     hooks: { options: fails, start: required(fails, 'start: port => ({ input(path, data) {…} })') },
     handlers: {

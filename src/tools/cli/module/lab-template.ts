@@ -4,7 +4,8 @@ import type { Template } from './module-template.ts'
 interface Traffic {
   /** What the client does, for the first line of both files. */
   readonly what: string
-  readonly code: (name: string) => string
+  /** Absent if the module makes its own traffic. */
+  readonly code?: (name: string) => string
 }
 
 const PINGS: Traffic = {
@@ -119,6 +120,11 @@ const LABS: Readonly<Record<string, KindLab>> = {
     body: () => bulkLab('', 'limit: 1s, loss: 1%'),
     tip: 'change WINDOW to 1, and the rate falls',
   },
+  protocol: {
+    traffic: { what: 'and the server find each other with the hellos of the protocol' },
+    body: () => `nodes: { client: , server: }\n\nlinks:\n${WIRE}\n`,
+    tip: onLink.tip,
+  },
   driver: {
     traffic: PINGS,
     body: name =>
@@ -153,7 +159,9 @@ modules: [./${file}]
 view: { plumbing: client, watch: true }
 
 ${body(name)}`,
-    'traffic.mjs': `// The traffic of lab.yaml. The client ${traffic.what}.\n${traffic.code(name)}`,
+    ...(traffic.code && {
+      'traffic.mjs': `// The traffic of lab.yaml. The client ${traffic.what}.\n${traffic.code(name)}`,
+    }),
   }
 }
 
@@ -170,7 +178,7 @@ export const labReadme = (kind: string, file: string): string => `## See it run
 putnext view lab.yaml
 \`\`\`
 
-The web UI shows the module in a running stack, with the traffic of \`traffic.mjs\`. Edit \`${file}\` and save it: the lab restarts with your code, or shows the mistake at its line. This needs no root.
+The web UI shows the module in a running stack${LABS[kind]!.traffic.code ? ', with the traffic of `traffic.mjs`' : ''}. Edit \`${file}\` and save it: the lab restarts with your code, or shows the mistake at its line. This needs no root.
 
 For a start, ${labTip(kind)}.
 `
