@@ -3,13 +3,10 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
-import { hex, packetRig } from '../../../test/support/inet/packet-rig.ts'
-import { pcap } from '../../../test/support/pcap.ts'
-import { flat } from '../checks/testing/messages.ts'
-import { makeTestRuntime } from '../checks/testing/runtime.ts'
-import { findProgram } from '../host/privilege.ts'
-import { titled } from '../host/testing/requirements.ts'
-import { freemsg } from '../streams/mblk/alloc.ts'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
+import { findProgram } from '../../src/stack/host/privilege.ts'
+import { titled } from '../../src/stack/host/testing/requirements.ts'
 import {
   buildFragments,
   buildMessage,
@@ -21,7 +18,10 @@ import {
   packetAddress,
   splitPacket,
   translateIp,
-} from './index.ts'
+} from '../../src/stack/packet/index.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { hex, packetRig } from '../support/inet/packet-rig.ts'
+import { pcap } from '../support/pcap.ts'
 
 const { arena } = makeTestRuntime()
 const packet = new Packet()

@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { hex, packetRig } from '../../../test/support/inet/packet-rig.ts'
-import { Prng } from '../base/prng.ts'
-import { flat } from '../checks/testing/messages.ts'
-import { makeTestRuntime } from '../checks/testing/runtime.ts'
-import { corruptPacket } from '../module/impair-packet.ts'
-import { freemsg } from '../streams/mblk/alloc.ts'
-import { type Mblk, OFFLOAD_CSUM_VALID } from '../streams/mblk/mblk.ts'
+import { Prng } from '../../src/stack/base/prng.ts'
+import { flat } from '../../src/stack/checks/testing/messages.ts'
+import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
+import { corruptPacket } from '../../src/stack/module/impair-packet.ts'
 import {
   buildFragments,
   buildMessage,
@@ -20,9 +17,12 @@ import {
   pushUdp,
   setTcpOption,
   translateIp,
-} from './index.ts'
-import { PacketJudge } from './verify/judge.ts'
-import { snapshotOf } from './verify/snapshot.ts'
+} from '../../src/stack/packet/index.ts'
+import { PacketJudge } from '../../src/stack/packet/verify/judge.ts'
+import { snapshotOf } from '../../src/stack/packet/verify/snapshot.ts'
+import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import { type Mblk, OFFLOAD_CSUM_VALID } from '../../src/stack/streams/mblk/mblk.ts'
+import { hex, packetRig } from '../support/inet/packet-rig.ts'
 
 const { arena } = makeTestRuntime()
 const packet = new Packet()
