@@ -117,11 +117,14 @@ describe('a module', () => {
     expect(upper).toHaveLength(6)
   })
 
-  it('that throws is removed, and the other datagrams pass', () => {
+  it.each([
+    ['stop', 0],
+    ['remove', 2],
+  ] as const)('that throws, with onFault %s, lets %i other datagrams pass', (onFault, count) => {
     const link = new TestLink(test.runtime)
-    link.stream.push(spy([], { write: { put: () => void JSON.parse('') } }))
+    link.stream.push(spy([], { write: { put: () => void JSON.parse('') } }), undefined, onFault)
     link.stream.putmsg(joined())
-    expect(link.take()).toHaveLength(2)
+    expect(link.take()).toHaveLength(count)
   })
 
   it.each([{}, { split: true }])('of functions can take headers off behind UDP: %j', more => {

@@ -47,14 +47,15 @@ describe('switch', () => {
     test.finish()
   })
 
-  it('a port stays up when a module on its link fails', () => {
+  it('a port stays up when a module on its link fails and is removed', () => {
     const test = makeTestRuntime()
     const control = Stream.open(test.runtime, switchDriver(test.runtime))
     const ports = [0, 1].map(() => new TestLink(test.runtime, { capabilities: LINK_FRAMES }))
     const ids = ports.map(({ stream }, i) => control.link(stream, { name: `p${i}` }))
     const { stream } = ports[1]!
     const side = { put: putnext }
-    stream.push({ name: 'mine', hiwat: 1, lowat: 0, open: () => null, close() {}, read: side, write: side })
+    const mine = { name: 'mine', hiwat: 1, lowat: 0, open: () => null, close() {}, read: side, write: side }
+    stream.push(mine, undefined, 'remove')
     moduleFault(stream.find('mine'), new Error('a bug'))
     test.settle()
     ports[0]!.bring(frame(9, 1, 10))

@@ -71,7 +71,12 @@ it('goes on when a module throws while the plumbing is open, and shows that', as
     if (mp.type === M_DATA) throw new Error('a slip')
     putnext(q, mp)
   }
-  n1.runtime.registry.register({ ...n1.runtime.registry.find('null'), name: 'faulty', read: { put } })
+  n1.runtime.registry.register({
+    ...n1.runtime.registry.find('null'),
+    name: 'faulty',
+    onFault: 'remove',
+    read: { put },
+  })
   const url = `http://127.0.0.1:${port}/api`
   const textOf = async (path: string): Promise<string> => (await fetch(`${url}/${path}`)).text()
   await fetch(`${url}/plumb`, { method: 'POST', body: PUSH.replace('impair', 'faulty') })
