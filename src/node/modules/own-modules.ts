@@ -18,7 +18,7 @@ import type { NodeConfig } from '../config/config.ts'
 import { checkAutopushDriver } from './autopush-drivers.ts'
 import { nameModules } from './module-names.ts'
 import type { Reloaded } from './reload.ts'
-import { answersFor } from './stray-faults.ts'
+import { answersFor, endStrayFailures } from './stray-faults.ts'
 
 /** Largest number of loads that wait for an audit log. */
 const EARLY_MAX = 1_024
@@ -120,7 +120,7 @@ export class OwnModules {
       ]
       this.register(modules, controls, queues, file)
       for (const info of modules) endReplaced(runtime, 'plain', info, isProtocol(info))
-      for (const code of [...controls, ...queues]) endReplaced(runtime, 'plain', code)
+      endStrayFailures(runtime, [...controls, ...queues])
       this.note({
         action: 'code.replaced',
         detail: { file, modules: reloaded.map(({ module, instances }) => ({ module, instances })) },

@@ -7,6 +7,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { Instant } from '../../stack/base/time.ts'
 import { textOf } from '../../stack/base/user-code.ts'
 import { listFailure, recordFailure, traceOf } from '../../stack/checks/code-failure.ts'
+import { kindOf } from '../../stack/checks/declaration.ts'
 import { isOutdated } from '../../stack/checks/fallen.ts'
 import { moduleFault } from '../../stack/checks/faults.ts'
 import type { ModuleKeeper } from '../../stack/checks/keeper.ts'
@@ -176,6 +177,14 @@ function listFailures(files: readonly Loaded[], error: unknown): void {
       const cause = { reason: textOf(error), place: placeOfError(info, error) }
       listFailure(runtime, { kind: 'plain', module: info.name, stream: NO_STREAM, ...cause, source: info })
     }
+}
+
+/** Ends the listed errors of the versions that these congestion controls and queues have replaced. */
+export function endStrayFailures({ failures }: Runtime, fresh: readonly { name: string }[]): void {
+  failures.end(
+    (source, { module, stream }) =>
+      stream === NO_STREAM && fresh.some(one => one.name === module && kindOf(one) === kindOf(source)),
+  )
 }
 
 /** Reports an error without removing a module: the module is already removed, or it could be any of several. */
