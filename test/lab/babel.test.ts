@@ -13,7 +13,7 @@ import { NO_STATE, temporaryState } from './host-state.ts'
 const noNamespaces = missing('shim', 'namespaces', 'tun') || missingProgram('ip')
 const noBird = noNamespaces || (existsSync('/usr/sbin/bird') ? missingProgram('ping') : 'no bird2')
 const FAMILIES = [4, 6] as const
-const COMMON = { routing: 'none', modules: [`${PACKAGE_ROOT}docs/examples/modules/babel.ts`] } as const
+const COMMON = { routing: 'none' as const, modules: [`${PACKAGE_ROOT}docs/examples/modules/babel.ts`] }
 const ROUTER = { protocols: { babel: { intervalCs: 25 } } }
 
 const BIRD = (id: number): string => `router id 0.0.0.${id};
