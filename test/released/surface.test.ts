@@ -33,6 +33,10 @@ interface Break {
 /** The deliberate breaks since the last release. Users must gain by each. A release empties the list. */
 const BREAKS: readonly Break[] = [
   {
+    step: 'A function of a definition that is never called is refused',
+    losses: ['ControlClient.change().warnings is gone'],
+  },
+  {
     // These types have another default for the type argument of EventEmitter.
     step: 'A project that uses TypeScript needs `@types/node` 26',
     losses: [

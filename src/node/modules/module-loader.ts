@@ -39,7 +39,7 @@ let hasImported = false
 export const hasImportedFiles = (): boolean => hasImported
 
 /** The result of loading a module file. */
-export interface ModuleFile {
+interface ModuleFile {
   /** Modules that the file exports; at least one, unless it has a congestion control or a queue. */
   readonly modules: readonly AnyModule[]
   readonly controls: readonly CongestionControl[]

@@ -16,8 +16,16 @@ import { MAIN_FILE } from '../../stack/host/package-path.ts'
 import { claimUncaught, isListening } from '../../stack/host/process/uncaught.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { fileRuns, filesOf, hasFile, importedFiles, importUrlsOf, WorkStarters } from './error-origin.ts'
-import type { ModuleFile } from './module-loader.ts'
+import {
+  type FileRun,
+  fileRuns,
+  filesOf,
+  hasFile,
+  importedFiles,
+  importUrlsOf,
+  WorkStarters,
+} from './error-origin.ts'
+import type { FileVersion } from './file-versions.ts'
 
 /** Minimum interval between events for errors that remove no module, in µs. */
 const QUIET_US = 60_000_000
@@ -25,7 +33,13 @@ const QUIET_US = 60_000_000
 /** The stream under which a failure is listed if the module has no instance left. */
 const NO_STREAM = 'no-stream'
 
-type Code = Pick<ModuleFile, 'version' | 'modules' | 'controls' | 'queues'>
+/** A version of a module file, with its exports. */
+interface Code {
+  readonly version: FileVersion
+  readonly modules: readonly AnyModule[]
+  readonly controls: readonly { name: string }[]
+  readonly queues: readonly { name: string }[]
+}
 
 /** A module file of a node. */
 interface Loaded extends Code {
@@ -43,7 +57,7 @@ let starters: WorkStarters<Loaded> | undefined
 let isClaiming = false
 
 /** Attributes a file's stray errors to its modules, until their node closes. */
-export function answersFor(runtime: Runtime, code: Code & Partial<Pick<ModuleFile, 'run'>>): void {
+export function answersFor(runtime: Runtime, code: Code & { readonly run?: FileRun }): void {
   const { version, modules, controls, queues, run } = code
   if (run?.failure) {
     const { error } = run.failure
