@@ -8,6 +8,7 @@ import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { defineProtocol, type ProtocolPath, type ProtocolPort } from '../../src/entry/transport.ts'
 import { replaceRoutes } from '../../src/node/links/route-changes.ts'
+import { definePacketModule, type Packet } from '../../src/stack/packet/index.ts'
 
 interface Running {
   readonly port: ProtocolPort
@@ -87,6 +88,9 @@ describe("a protocol's route", () => {
   it.each([
     ['10.1.0.3', TO_B],
     ['10.1.0.3', { to: 'default', via: '10.0.0.2' }],
+    ['10.1.0.3', { to: '10.1.0.0/24', via: 'fe80::2', link: 'eth0' }],
+    ['10.1.0.3', { to: '10.1.0.0/24', via: 'fe80::2%eth0' }],
+    ['10.1.0.3', { to: '0.0.0.0/0', via: 'fd00::2' }],
     ['fd01::3', { to: 'fd01::/64', via: 'fe80::2%eth0', link: 'eth0' }],
   ])('carries the first packet to %s until it is removed: %j', async (address, route) => {
     const { a, probe } = await row()
@@ -236,4 +240,29 @@ describe('a blackhole', () => {
     expect(await probe()).toBe('arrived')
     for (const to of ['224.0.0.9', '255.255.255.255', 'ff05::9']) expect(port.pathTo(to).link).toBe('eth0')
   })
+})
+
+it('a router without an IPv4 address forwards IPv4, and sends its errors from 192.0.0.8', async () => {
+  const { world, start } = network()
+  const a = await start('a', {
+    links: [link('eth0', 'left', '10.0.0.1/32', 'fe80::1/64')],
+    routes: [{ to: '0.0.0.0/0', via: 'fe80::2%eth0' }],
+  })
+  const r = await start('r', {
+    forwarding: true,
+    links: [link('eth0', 'left', 'fe80::2/64')],
+    routes: [
+      { to: '10.0.0.1/32', via: 'fe80::1', link: 'eth0' },
+      { to: '10.8.0.0/16', type: 'blackhole' },
+    ],
+  })
+  const sources: string[] = []
+  const up = ({ source, family }: Packet): undefined => void (family === 4 && sources.push(source))
+  a.links.get('eth0')!.stream.push(definePacketModule({ name: 'watch', up }))
+  const { port, errors } = run(a)
+  await world.run(3_000)
+  for (const to of ['10.8.0.1', '10.9.0.1']) port.send(port.pathTo(to), Buffer.of(1))
+  await world.run(100)
+  expect([errors, sources]).toEqual([['ERR_NETWORK_UNREACHABLE'], ['192.0.0.8']])
+  expect(r.counters()['ip']!['forward-blackhole']).toBe(1)
 })

@@ -18,7 +18,9 @@ export function plannedRoutes(topology: Topology, node: LabNode): KernelRoute[] 
   if (node.kind !== 'linux' || linksOf(topology, node.name).length === 0) return []
   // A kernel host uses its own address on every link, if the lab routes the answers.
   const sources = topology.routing?.mode !== 'none' ? node.addresses : []
-  return routesOf(topology, node).flatMap(route => {
+  return routesOf(topology, node).flatMap((route): KernelRoute | [] => {
+    const { to, type } = route
+    if (type !== undefined) return { to, type, metric: kernelMetric(to, route.metric), isOfLab: true }
     if (route.via === undefined) return []
     const own = sources.find(address => familyOf(address) === familyOf(route.to))
     return {
@@ -35,12 +37,15 @@ export const comparableRoutes = (topology: Topology, node: LabNode): KernelRoute
   plannedRoutes(topology, node).map(route => ({
     ...route,
     to: canonical(route.to),
-    via: canonical(route.via!),
+    ...(route.via !== undefined && { via: canonical(route.via) }),
   }))
 
+type AnyRoute = KernelRoute | RouteInfo
+
 /** Routes with the same slot replace each other. */
-export const routeSlot = ({ to, metric }: KernelRoute): string => `${to} ${metric}`
-export const hopKey = (route: KernelRoute): string => `${routeSlot(route)} ${route.via} ${route.device}`
+export const routeSlot = ({ to, metric }: AnyRoute): string => `${to} ${metric}`
+export const hopKey = (route: AnyRoute): string =>
+  `${routeSlot(route)} ${route.type ?? `${route.via} ${route.device}`}`
 
 function bySlot<R extends KernelRoute>(entries: readonly R[]): Map<string, R[]> {
   const slots = new Map<string, R[]>()
@@ -78,7 +83,7 @@ export function compareRoutes(
   up: ReadonlySet<string>,
 ): RouteComparison {
   const main = listed.filter(({ isMain }) => isMain)
-  const isUsable = ({ device }: KernelRoute): boolean => up.has(device!)
+  const isUsable = ({ device, type }: AnyRoute): boolean => type === 'blackhole' || up.has(device!)
   const installed = main.filter(route => route.isOfLab && isUsable(route))
   const ofUser = new Set(main.filter(({ isOfLab }) => !isOfLab).map(routeSlot))
   const usable = plan.filter(isUsable)

@@ -47,7 +47,7 @@ export function withoutIpv6(topology: Topology): Topology {
     subnets: link.subnets.filter(isV4),
     ends: link.ends.map(end => ({ ...end, addresses: end.addresses.filter(isV4) })),
   }))
-  const routes = topology.routes?.filter(({ route }) => isV4(route.to))
+  const routes = topology.routes?.filter(({ route }) => isV4(route.via ?? route.to))
   const [first] = topology.acceptsIgnored ? [] : writtenIpv6(topology)
   const text = `the kernel has no IPv6, so the lab lacks ${first} and all other IPv6 addresses`
   const settings = first === undefined ? [] : [{ place: 'IPv6', text }]

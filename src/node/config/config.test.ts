@@ -95,8 +95,13 @@ const MISTAKES: readonly (readonly [string, string, readonly string[]])[] = [
   ],
   [
     'a next hop of another family',
-    `${HEAD}routes:\n  - {to: 0.0.0.0/0, via: "fd00::1"}\n`,
-    ['4:26: routes[0].via: fd00::1 is not in the same address family as 0.0.0.0/0'],
+    `${HEAD}routes:\n  - {to: "::/0", via: 10.0.0.1}\n`,
+    ['4:23: routes[0].via: 10.0.0.1 is not in the same address family as ::/0'],
+  ],
+  [
+    'a blackhole with a link',
+    `${HEAD}routes:\n  - {to: default, type: blackhole, link: eth0}\n`,
+    ['4:5: routes[0]: a blackhole has no via or link'],
   ],
   [
     'a port used twice',

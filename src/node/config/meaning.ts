@@ -48,13 +48,10 @@ export function contradictions(config: NodeConfig): Contradiction[] {
     const zone = route.via?.split('%')[1]
     if (zone !== undefined && !links.has(zone))
       reportError(['routes', i, 'via'], `there is no link named ${zone}`)
-    if (route.link === undefined && route.via === undefined)
-      reportError(['routes', i], 'a route needs via, link, or both')
-    if (
-      route.via !== undefined &&
-      route.to !== 'default' &&
-      route.via.includes(':') !== route.to.includes(':')
-    )
+    const hasWay = route.link !== undefined || route.via !== undefined
+    if (!hasWay && route.type === undefined) reportError(['routes', i], 'a route needs via, link, or both')
+    if (hasWay && route.type !== undefined) reportError(['routes', i], 'a blackhole has no via or link')
+    if (route.via !== undefined && route.to.includes(':') && !route.via.includes(':'))
       reportError(['routes', i, 'via'], `${route.via} is not in the same address family as ${route.to}`)
   }
   checkOwnLinks(config, reportError)

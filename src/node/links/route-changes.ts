@@ -21,9 +21,9 @@ function without(routes: readonly RouteConfig[], others: readonly RouteConfig[])
 }
 
 /** Spells a route as the table lists it. @returns null if it leaves its family or its link to the stack */
-function asListed({ to, via, link, metric = 0 }: RouteConfig): { slot: string; hop: string } | null {
+function asListed({ to, via, link, metric = 0, type }: RouteConfig): { slot: string; hop: string } | null {
   const [prefix, gateway] = [parsePrefix(to), via === undefined ? null : parseAddress(via)]
-  if (prefix === null || link === undefined) return null
+  if (prefix === null || (link ?? type) === undefined) return null
   return {
     slot: `${formatPrefix(network(prefix))} ${metric}`,
     hop: `${gateway === null ? undefined : formatAddress(gateway)} ${link}`,

@@ -223,12 +223,13 @@ function ipOptions({
   }
 }
 
-function routeOptions({ to, via, link, metric }: RouteConfig): RouteOptions {
+function routeOptions({ to, via, link, metric, type }: RouteConfig): RouteOptions {
   return {
     // Without a next hop, `default` means both families, as it does in the stack.
     prefix: via === undefined ? to : prefixOf(to, via),
     ...(via === undefined ? {} : { gateway: via }),
     ...(link === undefined ? {} : { interface: link }),
     ...(metric === undefined ? {} : { metric }),
+    ...(type === undefined ? {} : { type }),
   }
 }

@@ -136,13 +136,17 @@ export const interfaceOf = (lab: Topology, node: string, word: string): string |
 export function resolveRoute(
   lab: Topology,
   node: string,
-  { to, via, link, metric }: LabRouteInput,
+  { to, via, link, metric, type }: LabRouteInput,
   hasTunnel = false,
 ): PlannedRoute[] {
   if (nodeOf(lab, node).kind === 'switch') throw new RangeError('a switch has no routes')
   const prefixes =
     to === 'default' ? ['0.0.0.0/0', '::/0'] : [subnetOf(to.includes('/') ? to : asHostRoute(to))]
   const rank = metric ? { metric } : {}
+  if (type !== undefined) {
+    if (via !== undefined || link !== undefined) throw new RangeError('a blackhole has no via or link')
+    return prefixes.map(to => ({ to, device: 'lo', type, ...rank }))
+  }
   const isTunnel = link === TUNNEL_LINK && hasTunnel
   const device = link === undefined || isTunnel ? link : interfaceOf(lab, node, link)
   if (link !== undefined && device === undefined)
@@ -157,16 +161,19 @@ export function resolveRoute(
   const all = nextHops(lab, node).filter(hop => device === undefined || hop.device === device)
   const wanted = via !== undefined && isIP(via) !== 0 ? usualHost(asHostRoute(via)) : via
   const candidates = [...all, ...virtualHop(lab, node, all, wanted)]
+  // IPv4 goes through an IPv6 next hop only if the file spells out both.
+  const viaFamily = to !== 'default' && isIP(via ?? '') === 6 ? 6 : null
   const routes = prefixes.flatMap(to => {
     const hops = candidates.filter(
-      hop => familyOf(hop.via) === familyOf(to) && [undefined, hop.node, hop.via].includes(wanted),
+      hop =>
+        familyOf(hop.via) === (viaFamily ?? familyOf(to)) && [undefined, hop.node, hop.via].includes(wanted),
     )
     if (hops.length > 1)
       throw new RangeError(`the route to ${to} needs "via" and "link" to choose among ${hopsText(hops)}`)
     return hops.map(({ via, device }) => ({ to, via, device, ...rank }))
   })
   if (routes.length > 0) return routes
-  const known = hopsText(all.filter(hop => familyOf(hop.via) === familyOf(prefixes[0]!)))
+  const known = hopsText(all.filter(hop => familyOf(hop.via) === (viaFamily ?? familyOf(prefixes[0]!))))
   throw new RangeError(
     `the route to ${to} leads through no neighbour of ${node}; its neighbours: ${known || 'none'}`,
   )

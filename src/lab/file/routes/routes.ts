@@ -58,7 +58,8 @@ export const linkAt = (topology: Topology, node: string, device: string): LabLin
   linksOf(topology, node).find(({ ends }) => ends.some(end => end.node === node && end.interface === device))
 
 /** A route in the format of a node file. */
-export const asNodeRoute = ({ device, ...route }: PlannedRoute): RouteConfig => ({ ...route, link: device })
+export const asNodeRoute = ({ device, ...route }: PlannedRoute): RouteConfig =>
+  route.type === undefined ? { ...route, link: device } : route
 
 /** The routes of a stack in namespaces. */
 export function stackRoutes(lab: Topology, node: LabNode): RouteConfig[] {

@@ -91,7 +91,7 @@ const RTPROT_LAB = 80
 const RT_SCOPE_UNIVERSE = 0
 const RT_SCOPE_LINK = 253
 export const RT_SCOPE_NOWHERE = 255
-const RTN_UNICAST = 1
+const [RTN_UNICAST, RTN_BLACKHOLE] = [1, 6]
 
 export const familyOf = (address: Uint8Array): number => (address.length === 4 ? AF_INET : AF_INET6)
 
@@ -316,21 +316,30 @@ export interface RouteChange {
   readonly source?: Uint8Array
   readonly metric?: number
   readonly mtu?: number
+  /** Of the types of {@link RouteInfo}, only `blackhole` can be set. */
+  readonly type?: string
   /** Marks the route as `ip route add` does, with the protocol `boot` in place of `static`. */
   readonly isByHand?: boolean
   /** Marks the route as a lab's own. A removal then matches only such a route. */
   readonly isOfLab?: boolean
 }
 
+/** The attribute of a gateway. One of another family than its route is a `struct rtvia`, which names the family. */
+function gatewayAttribute(via: Uint8Array, to: IpPrefix): [type: number, value: Uint8Array] {
+  if (via.length === to.address.length) return [RTA_GATEWAY, via]
+  return [RTA_VIA, Buffer.concat([new Uint8Array(Uint16Array.of(familyOf(via)).buffer), via])]
+}
+
 /** A `struct rtnexthop`, followed by its gateway as an attribute. */
-function encodeHop({ via, link }: NonNullable<RouteChange['hops']>[number]): Uint8Array {
-  const bytes = new Uint8Array(RTNH_SIZE + 4 + via.length)
+function encodeHop({ via, link }: NonNullable<RouteChange['hops']>[number], to: IpPrefix): Uint8Array {
+  const [type, value] = gatewayAttribute(via, to)
+  const bytes = new Uint8Array(RTNH_SIZE + 4 + 4 * Math.ceil(value.length / 4))
   const view = viewOf(bytes)
   view.setUint16(0, bytes.length, LITTLE_ENDIAN)
   view.setInt32(4, link, LITTLE_ENDIAN)
-  view.setUint16(RTNH_SIZE, 4 + via.length, LITTLE_ENDIAN)
-  view.setUint16(RTNH_SIZE + 2, RTA_GATEWAY, LITTLE_ENDIAN)
-  bytes.set(via, RTNH_SIZE + 4)
+  view.setUint16(RTNH_SIZE, 4 + value.length, LITTLE_ENDIAN)
+  view.setUint16(RTNH_SIZE + 2, type, LITTLE_ENDIAN)
+  bytes.set(value, RTNH_SIZE + 4)
   return bytes
 }
 
@@ -351,13 +360,17 @@ export function encodeRoute(
     const protocol = type !== RTM_NEWROUTE ? 0 : route.isByHand ? RTPROT_BOOT : RTPROT_STATIC
     view.setUint8(at + 5, route.isOfLab ? RTPROT_LAB : protocol)
     view.setUint8(at + 6, scope)
-    view.setUint8(at + 7, type === RTM_NEWROUTE ? RTN_UNICAST : 0)
+    view.setUint8(
+      at + 7,
+      route.type === 'blackhole' ? RTN_BLACKHOLE : type === RTM_NEWROUTE ? RTN_UNICAST : 0,
+    )
   })
   if (to.length > 0) writer.bytes(RTA_DST, to.address)
   if (table !== undefined) writer.u32(RTA_TABLE, table)
-  if (route.via !== undefined) writer.bytes(RTA_GATEWAY, route.via)
+  if (route.via !== undefined) writer.bytes(...gatewayAttribute(route.via, to))
   if (route.link !== undefined) writer.u32(RTA_OIF, route.link)
-  if (route.hops !== undefined) writer.bytes(RTA_MULTIPATH, Buffer.concat(route.hops.map(encodeHop)))
+  if (route.hops !== undefined)
+    writer.bytes(RTA_MULTIPATH, Buffer.concat(route.hops.map(hop => encodeHop(hop, to))))
   if (route.source !== undefined) writer.bytes(RTA_PREFSRC, route.source)
   if (metric !== undefined) writer.u32(RTA_PRIORITY, metric)
   if (mtu !== undefined) writer.nested(RTA_METRICS, metrics => metrics.u32(RTAX_MTU, mtu))
@@ -366,7 +379,7 @@ export function encodeRoute(
 
 /** @param replace - replace a route with the same destination and metric */
 export function encodeRouteAdd(sequence: number, route: RouteChange, replace = false): Uint8Array {
-  const isOnLink = route.via === undefined && route.hops === undefined
+  const isOnLink = route.via === undefined && route.hops === undefined && route.type === undefined
   const scope = isOnLink && route.to.address.length === 4 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE
   const flags = NLM_F_CREATE | (replace ? NLM_F_REPLACE : NLM_F_EXCL)
   return encodeRoute(RTM_NEWROUTE, flags, scope, sequence, route)
@@ -515,7 +528,9 @@ export function parseRoute(
     message: Buffer.from(attributeBytes(body)).toString('base64'),
   }
   const through = (index: number, flags: number, own: typeof attributes): RouteInfo => {
-    const [via, device] = [text(own.get(RTA_GATEWAY)), devices.get(index)]
+    const foreign = own.get(RTA_VIA)
+    const via = foreign ? addressText(attributeBytes(foreign).subarray(2)) : text(own.get(RTA_GATEWAY))
+    const device = devices.get(index)
     return {
       ...route,
       ...(via && { via }),

@@ -11,6 +11,7 @@ import { messageFrom } from '../../streams/mblk/pullup.ts'
 import { sumMessage } from '../../streams/mblk/sum.ts'
 import { HeldAddresses } from '../../transport/held-addresses.ts'
 import type { RouteOwner } from '../../transport/route-owner.ts'
+import { LOCAL_PORT } from '../../transport/unitdata.ts'
 import { linkAddresses } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import type { ProtocolCarrier } from './carrier.ts'
@@ -19,6 +20,7 @@ import { type ProtocolRunner, protocolRunner, TimerGroup } from './guards.ts'
 import { Memberships } from './memberships.ts'
 import type { DatagramPath, DatagramPaths } from './paths.ts'
 import { pseudoSum, REJECTIONS, rejectDatagram } from './pseudo-header.ts'
+import type { SourcePorts } from './source-ports.ts'
 import type {
   ProtocolDefinition,
   ProtocolHandlers,
@@ -63,15 +65,24 @@ export class DatagramVersion {
   readonly timers: TimerGroup
   readonly port: ProtocolPort
   private readonly carrier: ProtocolCarrier
+  /** The further source ports that this version has asked for. */
+  readonly boundPorts = new Set<number>()
+  private readonly ports: SourcePorts
   private readonly paths: DatagramPaths
   private readonly ip: Ip
   /** The IP protocol number; 0 over UDP. */
   private readonly protocol: number
   private isClosed = false
 
-  constructor(carrier: ProtocolCarrier, paths: DatagramPaths, definition: ProtocolDefinition) {
+  constructor(
+    carrier: ProtocolCarrier,
+    ports: SourcePorts,
+    paths: DatagramPaths,
+    definition: ProtocolDefinition,
+  ) {
     const { runtime, host } = carrier
     this.carrier = carrier
+    this.ports = ports
     this.paths = paths
     this.ip = host.ip as Ip
     this.protocol = 'ip' in definition.over ? definition.over.ip : 0
@@ -146,7 +157,7 @@ export class DatagramVersion {
 
   private pathTo(address: string, options: ProtocolPathOptions): ProtocolPath {
     try {
-      return this.paths.to(address, options)
+      return this.paths.to(address, options, port => this.bind(port))
     } catch (cause) {
       const needsLink = cause instanceof StackError && NEED_A_LINK.includes(cause.code)
       if (!needsLink || linkAddresses(this.ip).some(link => !link.isLoopback)) throw cause
@@ -156,12 +167,21 @@ export class DatagramVersion {
     }
   }
 
+  private bind(wanted: number): number {
+    if (this.isClosed)
+      throw new StackError('ERR_STREAM_CLOSED', `pathTo: ${this.runner.definition.name} has stopped`)
+    const port = this.ports.bind(wanted)
+    this.boundPorts.add(port)
+    return port
+  }
+
   private send(call: Call, path: ProtocolPath, data: Payload): boolean {
-    const { carrier } = this
     checkPath(call, path)
+    const bound = this.carrier.port === 0 ? this.carrier : this.ports.carrierOf(path.out.words[LOCAL_PORT]!)
+    const carrier = bound ?? this.carrier
     const size = sizeOf(call, data)
     checkSize(call, size, carrier.fragmentedMax(path))
-    if (!this.paths.refresh(path)) return carrier.send(path.out, null)
+    if (bound === undefined || !this.paths.refresh(path)) return carrier.send(path.out, null)
     const mp = isMessage(data) ? dupmsg(data) : messageFrom(carrier.runtime.arena, data, 0, size, 'edge')
     if (!carrier.send(path.out, mp, path.flags)) return false
     carrier.counters['bytes-out'] += size

@@ -15,6 +15,7 @@ import { ProtocolCarrier, pathError, type WordPath } from './carrier.ts'
 import { DatagramVersion } from './datagram-version.ts'
 import { checkHandlers, protocolFault, TimerGroup } from './guards.ts'
 import { DatagramPaths } from './paths.ts'
+import { SourcePorts } from './source-ports.ts'
 import type { ProtocolDefinition } from './types.ts'
 
 /** The members of UDP's endpoint that are set here. */
@@ -28,6 +29,7 @@ export class DatagramProtocol implements InstalledProtocol {
   readonly readsHeader = true
   private readonly carrier: ProtocolCarrier
   private readonly ip: Ip
+  private readonly ports: SourcePorts
   private readonly paths: DatagramPaths
   private readonly endpoint: Endpoint | null
   private readonly timers: TimerGroup
@@ -42,6 +44,7 @@ export class DatagramProtocol implements InstalledProtocol {
     this.carrier = new ProtocolCarrier(runtime, definition.name, definition.over, this)
     const { host, port, stream } = this.carrier
     this.ip = host.ip as Ip
+    this.ports = new SourcePorts(this.carrier, this)
     this.paths = new DatagramPaths(this.ip, port)
     this.endpoint = port === 0 ? null : (stream.driverState as Endpoint)
     if (this.endpoint !== null) this.endpoint.broadcast = true
@@ -55,7 +58,7 @@ export class DatagramProtocol implements InstalledProtocol {
 
   use(definition: ProtocolDefinition, options: ProtocolOptions): void {
     const { runtime } = this.carrier
-    const version = new DatagramVersion(this.carrier, this.paths, definition)
+    const version = new DatagramVersion(this.carrier, this.ports, this.paths, definition)
     const former = this.running
     version.addresses.succeed(former?.addresses)
     try {
@@ -66,9 +69,11 @@ export class DatagramProtocol implements InstalledProtocol {
     } catch (error) {
       version.addresses.giveBack()
       version.close()
+      this.ports.keepOnly(former?.boundPorts)
       throw protocolFault(runtime, version.runner, error, false)
     }
     this.stopVersion()
+    this.ports.keepOnly(version.boundPorts)
     this.running = version
     this.definition = definition
     if (this.endpoint !== null) this.endpoint.groups = version.memberships.all
@@ -97,6 +102,7 @@ export class DatagramProtocol implements InstalledProtocol {
     this.stopVersion()
     this.timers.close()
     if (watchers.includes(this.watcher)) watchers.splice(watchers.indexOf(this.watcher), 1)
+    this.ports.keepOnly()
     this.carrier.close()
   }
 

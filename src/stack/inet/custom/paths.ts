@@ -14,7 +14,16 @@ import type { ProtocolPath, ProtocolPathOptions } from './types.ts'
 
 /** Number of paths that are reused for later datagrams; a power of two. */
 const PATHS_MAX = 1_024
-const OPTIONS = ['port', 'link', 'source', 'hopLimit', 'trafficClass', 'dontFragment', 'loopback']
+const OPTIONS = [
+  'port',
+  'sourcePort',
+  'link',
+  'source',
+  'hopLimit',
+  'trafficClass',
+  'dontFragment',
+  'loopback',
+]
 
 /** Its words are what the protocol sees. */
 export class DatagramPath extends WordPath implements ProtocolPath {
@@ -66,8 +75,11 @@ export class DatagramPaths {
     return path
   }
 
-  /** @throws StackError `ERR_NETWORK_UNREACHABLE`, `ERR_NOT_FOUND`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ARGUMENT` */
-  to(address: string, options: ProtocolPathOptions): DatagramPath {
+  /**
+   * @param bind - binds a source port, and returns its number
+   * @throws StackError `ERR_NETWORK_UNREACHABLE`, `ERR_NOT_FOUND`, `ERR_ADDR_NOT_AVAILABLE`, `ERR_BAD_ARGUMENT`
+   */
+  to(address: string, options: ProtocolPathOptions, bind: (port: number) => number): DatagramPath {
     const { ip } = this
     const given = fields('pathTo', options, OPTIONS)
     const port = integer('pathTo', 'port', given['port'] ?? this.port, 0, 65_535)
@@ -88,13 +100,15 @@ export class DatagramPaths {
       const where = link === null ? '' : ` on ${link.name}`
       throw new StackError('ERR_NETWORK_UNREACHABLE', `no route to ${formatAddress(remote)}${where}`)
     }
-    const { hopLimit, trafficClass = 0 } = options
+    const { hopLimit, sourcePort, trafficClass = 0 } = options
     path.words.set([remote.family, 0, port, this.port, ...remote.words, ...local], FAMILY)
     path.words[INTERFACE] = link !== null || isGroup ? out.index : 0
     // RFC 1112 §6.1: a multicast stays on its link by default.
     path.words[HOP_LIMIT] =
       hopLimit === undefined ? +isGroup : integer('pathTo', 'hopLimit', hopLimit, 1, 255)
     path.words[TRAFFIC_CLASS] = integer('pathTo', 'trafficClass', trafficClass, 0, 255)
+    if (sourcePort !== undefined)
+      path.words[unit.LOCAL_PORT] = bind(integer('pathTo', 'sourcePort', sourcePort, 0, 65_535))
     path.out.words.set(path.words)
     path.link = out.name
     if (!path.isUnicast) path.flags = isGroup ? unit.UD_GROUP : unit.UD_BROADCAST

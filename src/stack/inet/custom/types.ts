@@ -44,6 +44,11 @@ export interface ProtocolPath {
 export interface ProtocolPathOptions {
   /** Over UDP: the peer's port, by default the claimed one. */
   readonly port?: number | undefined
+  /**
+   * Over UDP: the port to send from, by default the claimed one. 0 stands for one free port from 49,152 up. The protocol
+   * also receives on each such port, and keeps up to 1,024 of them until it stops.
+   */
+  readonly sourcePort?: number | undefined
   /** The name of the link to leave by. By default the routes choose. */
   readonly link?: string | undefined
   /** One of the node's addresses. By default the routes choose. */

@@ -38,7 +38,7 @@ function onItsOwn({ ipc, ...config }: NodeConfig): NodeConfig {
     const onNode = { ...(entry as object), kernel: undefined, address: undefined }
     services[name] = hosted === null ? onNode : { ...(services[name] as object), [hosted]: onNode }
   }
-  const routes = config.routes.filter(({ link }) => link !== undefined || !learns)
+  const routes = config.routes.filter(({ link, type }) => (link ?? type) !== undefined || !learns)
   return { ...config, arena: { size: ARENA_BYTES }, routes, services: services as NodeConfig['services'] }
 }
 

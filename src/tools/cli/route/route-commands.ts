@@ -27,7 +27,7 @@ export const ROUTE_COMMAND: CommandSpec = {
     via: {
       type: 'string',
       value: 'ADDRESS',
-      summary: 'address of the next hop',
+      summary: 'address of the next hop, which may be an IPv6 address for an IPv4 prefix',
       related: async line => (await import('../names.ts')).peerNames(line),
     },
     link: {
@@ -44,11 +44,18 @@ export const ROUTE_COMMAND: CommandSpec = {
       max: 1_000_000,
       summary: 'metric of the route; the route with the lowest metric is preferred',
     },
+    type: {
+      type: 'string',
+      value: 'TYPE',
+      choices: ['blackhole'],
+      summary: 'a blackhole drops packets without an ICMP error, and has no next hop or link',
+    },
   },
   examples: [
     { command: 'route lab/n1', text: 'List all routes' },
     { command: 'route lab/n1 get 10.77.2.2', text: 'Show which route is used to reach 10.77.2.2' },
     { command: 'route lab/n1 add 10.9.0.0/16 --via n2', text: 'Add a route whose next hop is the node n2' },
+    { command: 'route lab/n1 add 10.8.0.0/16 --type blackhole', text: 'Drop all packets to 10.8.0.0/16' },
     { command: 'route lab/n1 remove 10.9.0.0/16', text: 'Remove the route to 10.9.0.0/16' },
   ],
   load: async () => (await import('./route.ts')).route,

@@ -52,16 +52,22 @@ export const route: CommandRun = async invocation => {
   const { args, out, host } = invocation
   const action = args.optional('ACTION') ?? 'list'
   const to = args.optional('TO')
-  const how = { via: args.string('via'), link: args.string('link'), metric: args.number('metric') }
+  const how = {
+    via: args.string('via'),
+    link: args.string('link'),
+    metric: args.number('metric'),
+    type: args.string('type') as RouteConfig['type'],
+  }
   const isChange = action === 'add' || action === 'remove'
   if (!ACTIONS.includes(action))
     throw new UsageError(`there is no action "${action}"`, didYouMean(action, ACTIONS))
   if ((action === 'list') !== (to === undefined))
     throw new UsageError(`${action} takes ${to ? 'no' : 'a'} destination`)
   if (!isChange && Object.values(how).some(value => value !== undefined))
-    throw new UsageError('--via, --link and --metric are for add and remove')
+    throw new UsageError('--via, --link, --metric and --type are for add and remove')
+  if (how.type && (how.via || how.link)) throw new UsageError('a blackhole has no --via or --link')
   const place = findInLab(invocation)
-  if (action === 'add' && !how.via) how.link ||= onlyLink(place)
+  if (action === 'add' && !how.via && !how.type) how.link ||= onlyLink(place)
   const isOfLab = place !== null && place.node.kind === 'linux'
   const lab = isOfLab ? await openLab(place.lab.name, stateDirectory(host.env)) : null
   const elsewhere = lab && (await lab.enter(invocation, { node: place!.node.name }))
@@ -120,7 +126,7 @@ const metricIn = ({ name }: RouteSource, to: string, metric = 0): number =>
 async function add(table: RouteSource, route: RouteConfig): Promise<void> {
   const metric = metricIn(table, route.to, route.metric)
   // A stack would accept it, and go on using the older one.
-  if ((await table.read()).some(one => one.prefix === route.to && one.metric === metric))
+  if ((await table.read()).some(one => one.prefix === route.to && one.metric === metric && !one.owner))
     throw new StackError('ERR_ALREADY', `there is a route to ${route.to} with this metric`, {
       hint: 'remove it first, or give the new one another --metric',
     })
@@ -128,18 +134,32 @@ async function add(table: RouteSource, route: RouteConfig): Promise<void> {
 }
 
 /** Removes the best route that matches, as Linux does. */
-async function remove(table: RouteSource, { to, via, link, metric }: RouteConfig): Promise<void> {
+async function remove(table: RouteSource, { to, via, link, metric, type }: RouteConfig): Promise<void> {
   const matches = (one: ShownRoute): boolean =>
     one.prefix === to &&
     (via ?? one.gateway) === one.gateway &&
+    (type ?? one.type) === one.type &&
     (link ?? one.interface) === one.interface &&
     [metric ?? one.metric, metricIn(table, to, metric)].includes(one.metric)
-  const found = (await table.read()).find(matches)
+  const all = (await table.read()).filter(matches)
+  const found = all.find(one => !one.owner) ?? all[0]
   if (found === undefined)
     throw new StackError('ERR_NOT_FOUND', `there is no such route to ${to}`, {
       hint: '"putnext route NODE" lists them',
     })
-  await table.change('remove', { to, via: found.gateway, link: found.interface, metric: found.metric })
+  if (found.owner)
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `the route to ${to} belongs to the ${found.origin} ${found.owner}`,
+      {
+        hint: 'a route that you add with the same prefix and metric wins over it',
+      },
+    )
+  const way =
+    found.type === 'blackhole'
+      ? { type: 'blackhole' as const }
+      : { via: found.gateway, link: found.interface }
+  await table.change('remove', { to, ...way, metric: found.metric })
 }
 
 async function show({ args, out }: Invocation, table: RouteSource, to?: string): Promise<undefined> {
@@ -154,7 +174,7 @@ async function show({ args, out }: Invocation, table: RouteSource, to?: string):
       one.gateway ?? one.type ?? '-',
       one.interface ?? '-',
       String(one.metric),
-      one.origin + state,
+      (one.owner ?? one.origin) + state,
     ]
   })
   out.report(

@@ -12,6 +12,8 @@ export interface ShownRoute {
   readonly gateway?: string | undefined
   readonly metric: number
   readonly origin: string
+  /** The name of the protocol or service that has added it. */
+  readonly owner?: string
   readonly usable: boolean
   readonly gatewayDead?: boolean
   /** Only for a route that does not forward: `local`, `blackhole`, `unreachable` and so on. */
@@ -51,12 +53,13 @@ export const kernelTable = (lab: RunningLab, node: string): RouteSource => ({
           ...rest,
         }),
       ),
-  async change(op, { to, via, link, metric }) {
+  async change(op, { to, via, link, metric, type }) {
     const route = {
       to,
       ...(via && { via }),
       ...(link && { device: link }),
       ...(metric && { metric }),
+      ...(type && { type }),
       isByHand: true,
     }
     lab.links(node, control => {
