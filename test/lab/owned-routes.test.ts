@@ -19,24 +19,23 @@ const reason =
 
 const PROTOCOL = `import { defineProtocol } from 'putnext/transport'
 export default defineProtocol({ name: 'fixed', over: { udp: 700 }, start(port) {
-  port.addRoute({ to: '10.2.0.0/24', via: 'fd01::2', link: 'eth0', metric: 20 })
+  port.addRoute({ to: '10.2.0.0/24', via: 'fd76:1::2', link: 'eth0', metric: 20 })
   port.addRoute({ to: '10.2.0.0/16', type: 'blackhole' })
   return { input() {} }
 } })`
 
-/** The link between the stack and Linux's router has no IPv4. */
+/** The stack s and Linux's router r reach each other's networks through the IPv6 addresses of the first link. */
 const LAB = `version: 1
 name: owned
+ethernet: true
 routing: none
+modules: [./fixed.mjs]
 nodes:
-  a: { kind: linux, routes: [{ to: 10.2.0.0/15, via: s }] }
-  s: { modules: [./fixed.mjs], routes: [{ to: 10.3.0.0/16, type: blackhole }] }
-  r: { kind: linux, routes: [{ to: 10.0.0.0/8, via: "fd01::1" }, { to: default, type: blackhole }] }
-  b: { kind: linux, routes: [{ to: 0.0.0.0/0, via: r }] }
-links:
-  - { endpoints: [s, r], subnets: ["fd01::/64"] }
-  - { endpoints: [a, s], subnets: [10.0.0.0/24] }
-  - { endpoints: [r, b], subnets: [10.2.0.0/24] }
+  s: { routes: [{ to: 10.3.0.0/16, type: blackhole }] }
+  r: { kind: linux, routes: [{ to: 10.0.0.0/8, via: "fd76:1::1" }, { to: default, type: blackhole }] }
+  a: { kind: linux, addresses: [10.1.0.2/24], routes: [{ to: default, via: s }] }
+  b: { kind: linux, addresses: [10.2.0.2/24], routes: [{ to: default, via: r }] }
+links: [s -- r, a -- s, r -- b]
 `
 
 describe.skipIf(reason !== '')(titled("a protocol's routes in namespaces", reason), () => {
@@ -67,16 +66,16 @@ describe.skipIf(reason !== '')(titled("a protocol's routes in namespaces", reaso
     writeFileSync(join(state.path, 'fixed.mjs'), PROTOCOL)
     writeFileSync(join(state.path, 'lab.yaml'), LAB)
     expect(await putnext(`lab up ${join(state.path, 'lab.yaml')}`)).not.toContain('putnext:')
-    expect(inside('r', 'ip route')).toMatch(/blackhole default.*\n10.0.0.0\/8 via inet6 fd01::1/)
+    expect(inside('r', 'ip route')).toMatch(/blackhole default.*\n10.0.0.0\/8 via inet6 fd76:1::1/)
     for (const node of ['s', 'a']) expect(ping(node, '10.2.0.2')).toContain('1 received')
-    expect(ping('b', '-t 2 10.0.0.1')).toContain('Time to live exceeded')
+    expect(ping('b', '-t 2 10.1.0.2')).toContain('Time to live exceeded')
     expect(ping('s', '10.2.9.9')).toContain('Unreachable')
-    expect(await route('s')).toMatch(/10.2.0.0\/24 +fd01::2 +eth0 +20 +fixed\n/)
+    expect(await route('s')).toMatch(/10.2.0.0\/24 +fd76:1::2 +eth0 +20 +fixed\n/)
     expect(await route('s get 10.3.0.1')).toMatch(/10.3.0.0\/16 +blackhole +- +0 +static\n/)
     expect(await route('s remove 10.2.0.0/16')).toContain('belongs to the protocol fixed')
     for (const [node, via] of [
-      ['s', 'fd01::2'],
-      ['r', 'fd01::1'],
+      ['s', 'fd76:1::2'],
+      ['r', 'fd76:1::1'],
     ]) {
       for (const [to, how] of [
         ['10.2.0.0/16', `--via ${via}`],
@@ -89,8 +88,8 @@ describe.skipIf(reason !== '')(titled("a protocol's routes in namespaces", reaso
       }
     }
     expect(await putnext('lab status owned --json')).not.toContain('routeDifferences')
-    await putnext('lab fault down owned/s--r')
-    await putnext('lab fault reset owned')
+    for (const fault of ['down owned/s--r', 'reset --lab owned'])
+      expect(await putnext(`lab fault ${fault}`)).not.toContain('putnext:')
     expect(ping('s', `-w ${HANG_S} 10.2.0.2`)).toMatch(/[1-9] received/)
     inside('r', 'ip route del blackhole default')
     expect(await putnext('lab status owned --json')).toContain('routeDifferences')

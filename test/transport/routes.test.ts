@@ -257,7 +257,7 @@ it('a router without an IPv4 address forwards IPv4, and sends its errors from 19
     ],
   })
   const sources: string[] = []
-  const up = ({ source, family }: Packet): undefined => void (family === 4 && sources.push(source))
+  const up = (packet: Packet): undefined => void (packet.family === 4 && sources.push(packet.source()))
   a.links.get('eth0')!.stream.push(definePacketModule({ name: 'watch', up }))
   const { port, errors } = run(a)
   await world.run(3_000)
