@@ -8,6 +8,7 @@ import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
 import { World } from '../../src/entry/sim.ts'
 import { defineProtocol, type ProtocolPath, type ProtocolPort } from '../../src/entry/transport.ts'
 import { replaceRoutes } from '../../src/node/links/route-changes.ts'
+import { formatAddress } from '../../src/stack/base/address/address.ts'
 import { definePacketModule, type Packet } from '../../src/stack/packet/index.ts'
 
 interface Running {
@@ -257,7 +258,8 @@ it('a router without an IPv4 address forwards IPv4, and sends its errors from 19
     ],
   })
   const sources: string[] = []
-  const up = (packet: Packet): undefined => void (packet.family === 4 && sources.push(packet.source()))
+  const up = (packet: Packet): undefined =>
+    void (packet.family === 4 && sources.push(formatAddress(packet.source()!)))
   a.links.get('eth0')!.stream.push(definePacketModule({ name: 'watch', up }))
   const { port, errors } = run(a)
   await world.run(3_000)
