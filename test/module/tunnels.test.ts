@@ -225,6 +225,66 @@ describe('tunnels', () => {
     expect(seen).toEqual([[7, 9]])
   })
 
+  it.each([
+    ['10.0.', '.', 24],
+    ['fd00:', '::', 64],
+  ])(
+    'keeps its source while routes change, and takes the one that its peer sends to (%s)',
+    async (net, dot, bits) => {
+      const { start, ping } = site()
+      const on = (link: number, n: number): string => `${net}${link}${dot}${n}`
+      const wires = (n: number) => [1, 2, 3].map(link => wire(`w${link}`, [`${on(link, n)}/${bits}`]))
+      const route = (link: number, metric = 1) => ({ to: `${on(9, 0)}/${bits}`, via: on(link, 2), metric })
+      const a = await start('a', [...wires(1), gre(1, on(9, 2), '10.1.0.1/24')], { routes: [route(3, 2)] })
+      const end = { ...gre(1, on(2, 1), '10.1.0.2/24'), tunnelSource: on(9, 2) }
+      const b = await start('b', [...wires(2), wire('own', [`${on(9, 2)}/${bits}`]), end])
+      const sources: number[] = []
+      for (const link of ['w1', 'w2', 'w3'])
+        watch(a, link, 'write', packet => {
+          const [protocol, source] = bits === 24 ? [9, 14] : [6, 11]
+          if (packet[protocol] === 47) sources.push(packet[source]!)
+        })
+      const send = (): Promise<number | undefined> => ping(a, '10.1.0.2').then(() => sources.at(-1))
+      expect(await send()).toBe(3)
+      // The main route comes after the backup.
+      a.network.addRoute(route(1))
+      expect(await send()).toBe(1)
+      a.network.removeRoute(route(1))
+      expect(await send()).toBe(1)
+
+      expect(await ping(b, '10.1.0.1')).toBe('reply')
+      a.network.addRoute(route(1, 0))
+      expect([await ping(a, '10.1.0.2'), sources.at(-1)]).toEqual(['reply', 2])
+    },
+  )
+
+  it('refuses a source of another family than its remote address', async () => {
+    const link = { ...gre(1, '192.0.2.2', '10.1.0.1/24'), tunnelSource: 'fd00::1' }
+    await expect(site().start('a', [link])).rejects.toThrow('cannot send from fd00::1 to 192.0.2.2')
+  })
+
+  it.each([
+    ['10.0.', '.', 24, 1_372],
+    ['fd00:', '::', 64, 1_352],
+  ])('sees no loop in a path that narrows three times (%s)', async (net, dot, bits, mtu) => {
+    const { start, ping } = site()
+    const on = (link: number, n: number): string => `${net}${link}${dot}${n}`
+    const end = (link: number, n: number) =>
+      wire(`w${link}`, [`${on(link, n)}/${bits}`], { mtu: 1_800 - 100 * link })
+    const via = (address: string) => ({ to: 'default', via: address })
+    const a = await start('a', [end(1, 1), gre(1, on(4, 2), '10.1.0.1/24')], { routes: [via(on(1, 2))] })
+    for (const i of [1, 2, 3]) {
+      const back = i === 1 ? [] : [{ to: `${on(1, 0)}/${bits}`, via: on(i, 1) }]
+      await start(`r${i}`, [end(i, 2), end(i + 1, 1)], {
+        forwarding: true,
+        routes: [via(on(i + 1, 2)), ...back],
+      })
+    }
+    await start('b', [end(4, 2), gre(1, on(1, 1), '10.1.0.2/24')], { routes: [via(on(4, 1))] })
+    for (let i = 0; i < 20; i++) await ping(a, '10.1.0.2', 3_000)
+    expect([linkOf(a, 'gre1').mtu, await ping(a, '10.1.0.2', 3_000), warnings(a)]).toEqual([mtu, 'reply', []])
+  })
+
   it('is up when the services start', async () => {
     const { start } = site()
     await start('b', [wire('w', ['192.0.2.2/24'])])
@@ -403,7 +463,7 @@ describe('tunnels', () => {
       { kind: 'driver', place: expect.stringContaining('edited.mjs:4') },
     ])
     for (let i = 0; i < 2; i++) {
-      await world.until(b.reloadModules(write('edited.mjs', bareText())))
+      await world.still(b.reloadModules(write('edited.mjs', bareText())))
       expect([await ping(a, '10.1.0.2'), ports()]).toEqual(['reply', 2])
     }
     b.removeLink('t0')

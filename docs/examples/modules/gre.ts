@@ -15,8 +15,17 @@ const IPV6 = 0x86dd
 export default defineDriver({
   name: 'gre',
   overhead: HEADER_BYTES,
-  settings: options => ({ key: options.integer('key', 0, 0xffff_ffff), remote: options.text('remote') }),
-  tunnel: ({ key, remote }) => ({ over: { ip: 47 }, remote, key: { at: KEY_AT, bytes: 4, value: key } }),
+  settings: options => ({
+    key: options.integer('key', 0, 0xffff_ffff),
+    remote: options.text('remote'),
+    local: options.text('local', '') || undefined,
+  }),
+  tunnel: ({ key, remote, local }) => ({
+    over: { ip: 47 },
+    remote,
+    local,
+    key: { at: KEY_AT, bytes: 4, value: key },
+  }),
   open(link, settings) {
     if (link.hasFrames) throw new Error('this GRE carries IP packets: remove "ethernet"')
     return settings

@@ -14,11 +14,13 @@ export default defineDriver({
   settings: options => ({
     vni: options.integer('vni', 0, 0xff_ffff),
     remote: options.text('remote'),
+    local: options.text('local', '') || undefined,
     port: options.integer('port', 1, 65_535, 4789),
   }),
-  tunnel: ({ vni, remote, port }) => ({
+  tunnel: ({ vni, remote, local, port }) => ({
     over: { udp: port },
     remote,
+    local,
     key: { at: VNI_AT, bytes: 3, value: vni },
   }),
   open(link, settings) {

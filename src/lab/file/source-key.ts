@@ -8,15 +8,21 @@ const linkPrefixes = new WeakMap<Topology['links'], string[]>()
 
 /**
  * The key `source` of a stack's link. A stack sends from its own address, if the lab routes the answers. It uses the
- * link's address in an Ethernet lab, and towards the address of any link: a tunnel's peer expects that one.
+ * link's address towards the address of any link, and in an Ethernet lab without `multipath`. With `multipath`, a link's
+ * address would tie a flow to that link.
  */
 export function sourceKey(
   topology: Topology,
   node: LabNode,
   link: LabLink,
 ): { source?: { link: string; except: string[] } } {
-  const { ethernet, links, routing } = topology
-  if (ethernet === true || routing?.mode === 'none' || node.kind === 'switch' || link.upper !== undefined)
+  const { ethernet, links, multipath, routing } = topology
+  if (
+    (ethernet === true && multipath !== true) ||
+    routing?.mode === 'none' ||
+    node.kind === 'switch' ||
+    link.upper !== undefined
+  )
     return {}
   const except =
     linkPrefixes.get(links) ??

@@ -51,6 +51,10 @@ class OwnLink implements HostedDriver {
     for (const link of lower) this.lower.set(link.config.name, link.stream)
   }
 
+  get tunnelSource(): string | undefined {
+    return this.config.tunnelSource
+  }
+
   private description(): { up?: unknown; mtu?: unknown } {
     const { info, state } = this.stream.bottom
     try {

@@ -11,6 +11,8 @@ export interface HostedDriver {
   readonly hasFailed: boolean
   /** The open lower links by name, also those that it shares. */
   readonly lower: ReadonlyMap<string, Stream>
+  /** The link's key of this name. */
+  readonly tunnelSource?: string | undefined
   hasCarrier(): boolean
   /** The MTU in bytes, if the driver's description has one. */
   mtu(): number | undefined

@@ -23,6 +23,7 @@ import {
 } from '../transport/custom.ts'
 import { EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../transport/ephemeral-ports.ts'
 import type { LinkAddresses } from '../transport/link-addresses.ts'
+import type { NewFlow } from '../transport/new-flow.ts'
 import { readTcpSettings } from '../transport/setting-ranges.ts'
 import type { TcpSettings } from '../transport/settings.ts'
 import type { Balancer } from './balancer/balancer.ts'
@@ -172,7 +173,7 @@ export class InetStack {
     const sources = {
       isLocal: (address: IpAddress) => isOwnAddress(ip, address),
       isBroadcast: (address: IpAddress) => isBroadcast(ip, address),
-      sourceFor: (remote: IpAddress) => sourceFor(ip, remote),
+      sourceFor: (remote: IpAddress, flow?: NewFlow) => sourceFor(ip, remote, flow),
       withZone: (address: IpAddress) => withZone(ip, address),
     }
     const links = (): LinkAddresses[] => linkAddresses(ip)
@@ -311,7 +312,7 @@ export class InetStack {
 
   /** Makes static routes with the same prefix and metric share flows. @internal */
   useMultipath(salt: number): void {
-    this.ip.multipath = new Multipath(salt, protocolHosts.get(this.runtime)?.withPorts)
+    this.ip.multipath = new Multipath(salt, this.ip.addresses, protocolHosts.get(this.runtime)?.withPorts)
     this.ip.destinations.invalidate()
   }
 

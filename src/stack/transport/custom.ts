@@ -1,4 +1,5 @@
 /** The protocols that users have installed on a stack. Their code is in `inet/custom`, which a plain node never loads. */
+
 import type { IpAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
 import { sharedTable } from '../base/shared-table.ts'
@@ -7,6 +8,7 @@ import type { AnyDriver } from '../streams/module.ts'
 import type { Runtime } from '../streams/runtime.ts'
 import type { PortRange } from './ephemeral-ports.ts'
 import type { AddressHolder } from './held-addresses.ts'
+import type { NewFlow } from './new-flow.ts'
 import type { RouteOwner } from './route-owner.ts'
 
 /** `shut`: those whose program has ended its data, which includes the `closed` ones. */
@@ -78,7 +80,7 @@ export interface ProtocolHost {
   readonly ports: PortRange
   ownRoutes(origin: 'protocol' | 'service', name: string): RouteOwner
   isLocal(address: IpAddress): boolean
-  sourceFor(remote: IpAddress): IpAddress | null
+  sourceFor(remote: IpAddress, flow?: NewFlow): IpAddress | null
   withZone(address: IpAddress): IpAddress
   pathMtu(family: number, w0: number, w1: number, w2: number, w3: number): number
 }

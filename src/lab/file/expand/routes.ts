@@ -16,6 +16,7 @@ import {
   type Topology,
   TUNNEL_LINK,
 } from '../../topology/topology.ts'
+import { namedByOtherEnd } from '../../topology/tunnel-ends.ts'
 import { readTimeMs } from '../events/events.ts'
 import { announcedAddresses } from '../plugin-settings.ts'
 import { asRouted } from './switched.ts'
@@ -68,31 +69,14 @@ export function expandRoutes(
   return { ...lab, links, ...(routing && { routing }), ...(routes.length > 0 && { routes }) }
 }
 
-const textsIn = (value: unknown): string[] =>
-  typeof value === 'string' ? [value] : Object.values(value ?? {}).flatMap(textsIn)
-
-/** The driver is not loaded yet, so a tunnel is known by an option that is an address of the node at the other end. */
-function namesOtherEnd(lab: Topology, link: LabLink): boolean {
-  const otherEnds = lab.links.flatMap(one => (one === link ? [] : one.ends))
-  return Object.entries(link.driver!.at).some(([node, entry]) => {
-    const other = link.ends.find(end => end.node !== node)?.node
-    const addresses = [
-      ...lab.nodes.filter(({ name }) => name === other),
-      ...otherEnds.filter(end => end.node === other),
-    ]
-      .flatMap(one => one.addresses)
-      .map(usualHost)
-    return textsIn(entry).some(text => isIP(text) !== 0 && addresses.includes(usualHost(asHostRoute(text))))
-  })
-}
-
 /** Paths avoid a tunnel and the links on it, because its own outer packets would otherwise take it as a short cut. */
 function withTunnelCosts(lab: Topology): LabLink[] {
   const tunnels = new Set<string>()
   return lab.links.map(link => {
     if (link.driver === undefined) return link
     const { lower } = link.driver
-    if (!(lower.length > 0 ? lower.every(name => tunnels.has(name)) : namesOtherEnd(lab, link))) return link
+    const isNamed = (): boolean => link.ends.some(({ node }) => namedByOtherEnd(lab, link, node).length > 0)
+    if (!(lower.length > 0 ? lower.every(name => tunnels.has(name)) : isNamed())) return link
     tunnels.add(link.name)
     return link.upper === undefined ? { ...link, cost: link.cost ?? COST_MAX } : link
   })

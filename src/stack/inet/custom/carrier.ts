@@ -5,6 +5,7 @@ import { ASKED, declareCounters, PROTOCOL, plainCounters, SPLIT, TALLY } from '.
 import type { Counters } from '../../base/counters.ts'
 import { StackError } from '../../base/errors.ts'
 import {
+  IPPROTO_UDP,
   IPV4_HEADER_SIZE,
   IPV6_HEADER_SIZE,
   IPV6_MTU_MIN,
@@ -174,10 +175,10 @@ export class ProtocolCarrier {
     return true
   }
 
-  /** @throws StackError `ERR_NETWORK_UNREACHABLE` */
-  pathTo(address: IpAddress, port: number, local: IpAddress | null = null): WordPath {
+  /** @param localPort - as in `NewFlow` @throws StackError `ERR_NETWORK_UNREACHABLE` */
+  pathTo(address: IpAddress, port: number, local: IpAddress | null = null, localPort = 0): WordPath {
     const remote = this.host.withZone(destinationOf(address, local))
-    const source = this.host.sourceFor(remote)
+    const source = this.host.sourceFor(remote, { protocol: IPPROTO_UDP, localPort, remotePort: port })
     if (source === null || (local ?? source).family !== remote.family)
       throw new StackError('ERR_NETWORK_UNREACHABLE', `no route to ${formatAddress(remote)}`)
     const path = new WordPath()

@@ -87,6 +87,8 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
   private readonly reply: DataView
   private readonly starved = new Set<AnyQueue>()
   private readonly retry: ProtocolTimer
+  /** Stands in for the port of a connection while its source address is chosen. */
+  private connects = 0
 
   constructor(runtime: Runtime, definition: TransportDefinition) {
     const { name, over } = definition
@@ -226,7 +228,7 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     const { name } = this.definition
     let { carrier } = this
     const source = local === null || isUnspecified(local) ? null : this.ownAddress(local)
-    const path = carrier.pathTo(remote, carrier.port || remotePort, source)
+    const path = carrier.pathTo(remote, carrier.port || remotePort, source, localPort || ++this.connects)
     if (!this.makeRoom()) throw new StackError('ERR_NO_BUFFERS', `${name} has ${CONNECTIONS_MAX} connections`)
     if (carrier.port !== 0)
       carrier = new ProtocolCarrier(this.runtime, `${name}-client`, { udp: localPort }, this, this.counters)

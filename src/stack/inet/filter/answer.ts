@@ -65,7 +65,7 @@ export function makeAnswer(
   arena: Arena,
   packet: FilteredPacket,
   rejection: Rejection,
-  from: Int32Array,
+  from: ArrayLike<number>,
   fromAt: number,
 ): UniqueMblk | null {
   const isV4 = packet.family === 4

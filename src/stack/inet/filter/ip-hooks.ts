@@ -11,6 +11,7 @@ import type { Ip } from '../ip/ip.ts'
 import { packetInput } from '../ip/module.ts'
 import { transmitUnfiltered } from '../ip/output/transmit.ts'
 import { DEST_INTERFACE, DEST_MTU, DEST_SOURCE, nextHopOf } from '../ip/routing/destinations.ts'
+import { answerRoute } from '../ip/routing/own-route.ts'
 import { makeAnswer } from './answer.ts'
 import { ACCEPT, PATH_FORWARD, PATH_INPUT, PATH_OUTPUT, REJECT } from './compile.ts'
 import { CT_RELATED, F_DESTINATION, F_SOURCE } from './fields.ts'
@@ -104,13 +105,13 @@ export class IpFilter implements FilterHooks {
   }
 
   private refuse(mp: Mblk, verdict: number, link: IpInterface, isRouter: boolean): false {
-    if (verdict === REJECT) this.answer(link, isRouter)
+    if (verdict === REJECT) this.answer(mp, link, isRouter)
     freemsg(mp)
     return false
   }
 
   /** Sends the answer of `reject`. A router sends ICMP from its own address; a reset must come from the peer's. */
-  private answer(link: IpInterface, isRouter: boolean): void {
+  private answer(mp: Mblk, link: IpInterface, isRouter: boolean): void {
     const { ip } = this
     const { packet, evaluation } = this.filter
     const { fields, rejection } = evaluation
@@ -119,15 +120,17 @@ export class IpFilter implements FilterHooks {
     const second = first === LINK_LOCAL_WORD && !link.loopback ? link.zone : fields[F_SOURCE + 1]!
     const third = packet.family === 4 ? MAPPED_WORD : fields[F_SOURCE + 2]!
     const way = ip.destinations.find(first, second, third, packet.source, 0)
-    const out = ip.numbered[table[way + DEST_INTERFACE]!] ?? null
+    const route = answerRoute(ip, way, mp)
+    const out = route?.interface ?? ip.numbered[table[way + DEST_INTERFACE]!] ?? null
     if (out === null || !out.up) return
+    const source = route === null ? null : ip.multipath!.sourceOn(route)
     const answer =
       isRouter && rejection !== 'reset'
-        ? makeAnswer(ip.arena, packet, rejection, table, way + DEST_SOURCE)
+        ? makeAnswer(ip.arena, packet, rejection, source ?? table, source === null ? way + DEST_SOURCE : 0)
         : makeAnswer(ip.arena, packet, rejection, fields, F_DESTINATION)
     if (answer === null) return
     if (out.loopback) answer.flag = CT_RELATED << MSG_STATE_SHIFT
-    answer.nextHop = nextHopOf(table, way)
+    answer.nextHop = route?.nextHop ?? nextHopOf(table, way)
     transmitUnfiltered(ip, out, answer, packet.family, answer.wptr - answer.rptr, table[way + DEST_MTU]!)
   }
 }

@@ -32,6 +32,7 @@ import {
   SENT,
   takeId,
 } from '../ip/routing/destinations.ts'
+import { answerRoute } from '../ip/routing/own-route.ts'
 import {
   ICMP4_ECHO_REPLY,
   ICMP6_ECHO_REPLY,
@@ -92,7 +93,8 @@ function answer4(ip: Ip, mp: Mblk, headerBytes: number, size: number): void {
   const at = pathTo(ip, 0, 0, MAPPED_WORD, destination, 0)
   if (at < 0) return drop(ip, mp, 'icmp-unanswerable')
   const { table } = ip.destinations
-  const out = ip.numbered[table[at + DEST_INTERFACE]!]!
+  const route = answerRoute(ip, at, mp)
+  const out = route?.interface ?? ip.numbered[table[at + DEST_INTERFACE]!]!
   const mtu = table[at + DEST_MTU]!
   mp.rptr += headerBytes - IPV4_HEADER_SIZE
   const total = size - headerBytes + IPV4_HEADER_SIZE
@@ -102,7 +104,7 @@ function answer4(ip: Ip, mp: Mblk, headerBytes: number, size: number): void {
   // Nobody repeats a reply, so it has no DF: a router in front of a narrower link must cut it, and not drop it.
   emitIpv4(bytes, mp.rptr, service, total, id, 0, ip.hopLimit, IPPROTO_ICMP, source, destination)
   ip.counters['echo-replies-out']++
-  mp.nextHop = nextHopOf(table, at)
+  mp.nextHop = route?.nextHop ?? nextHopOf(table, at)
   transmit(ip, out, mp, 4, total, mtu)
 }
 
@@ -117,7 +119,8 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
   const at = pathTo(ip, source0, source1, source2, source3, scope)
   if (at < 0) return drop(ip, mp, 'icmp-unanswerable')
   const { table } = ip.destinations
-  const out = ip.numbered[table[at + DEST_INTERFACE]!]!
+  const route = answerRoute(ip, at, mp)
+  const out = route?.interface ?? ip.numbered[table[at + DEST_INTERFACE]!]!
   const mtu = table[at + DEST_MTU]!
   table[at + DEST_HOP]! |= SENT
   const isAnycast =
@@ -142,6 +145,6 @@ function answer6(ip: Ip, from: IpInterface, mp: Mblk, headerBytes: number, size:
     setIcmpChecksum(bytes, icmp, updateChecksum(icmpChecksum(bytes, icmp), askedSum, sum))
   }
   ip.counters['echo-replies-out']++
-  mp.nextHop = nextHopOf(table, at)
+  mp.nextHop = route?.nextHop ?? nextHopOf(table, at)
   transmit(ip, out, mp, 6, IPV6_HEADER_SIZE + length, mtu)
 }

@@ -45,6 +45,7 @@ import {
   nextHopOf,
   takeId,
 } from '../ip/routing/destinations.ts'
+import { answerRoute } from '../ip/routing/own-route.ts'
 import { emitIcmp, icmpType, isIcmp4Error, isIcmp6Error, setIcmpChecksum } from '../wire/icmp.ts'
 import {
   emitIpv4,
@@ -157,7 +158,7 @@ function mayAnswer4(ip: Ip, mp: Mblk): boolean {
   path.to1 = 0
   path.to2 = MAPPED_WORD
   path.to3 = ipv4Source(bytes, rptr)
-  return findPath(ip, false)
+  return findPath(ip, mp, false)
 }
 
 /** Whether an IPv6 packet may cause an ICMP error (RFC 4443 §2.4 e). */
@@ -174,7 +175,7 @@ function mayAnswer6(ip: Ip, mp: Mblk, error: number, zone: number): boolean {
   path.to3 = ipv6SourceWord(bytes, rptr, 3)
   if (path.to0 === LINK_LOCAL_WORD && path.to1 === 0) path.to1 = zone
   if (path.from0 === LINK_LOCAL_WORD && path.from1 === 0) path.from1 = zone
-  return findPath(ip, error === ERROR_TOO_BIG || error === ERROR_OPTION)
+  return findPath(ip, mp, error === ERROR_TOO_BIG || error === ERROR_OPTION)
 }
 
 /** Whether the packet is, or may be, an ICMPv6 error. A later fragment is none, because errors fit every link. */
@@ -192,7 +193,7 @@ function concernsError6(mp: Mblk): boolean {
  * ours.
  * @param multicastToo - this kind of error is also sent for multicast packets (RFC 4443 §2.4 e.3)
  */
-function findPath(ip: Ip, multicastToo: boolean): boolean {
+function findPath(ip: Ip, mp: Mblk, multicastToo: boolean): boolean {
   const { destinations, numbered } = ip
   const { table } = destinations
   const asked = table[destinations.find(path.from0, path.from1, path.from2, path.from3, 0) + DEST_KIND]
@@ -201,15 +202,17 @@ function findPath(ip: Ip, multicastToo: boolean): boolean {
   const at = destinations.find(path.to0, path.to1, path.to2, path.to3, 0)
   const kind = table[at + DEST_KIND]
   if (kind !== KIND_UNICAST && kind !== KIND_LOCAL && kind !== KIND_LOOPBACK) return false
-  path.out = numbered[table[at + DEST_INTERFACE]!] ?? null
+  const route = answerRoute(ip, at, mp)
+  path.out = route?.interface ?? numbered[table[at + DEST_INTERFACE]!] ?? null
   path.entry = at
   path.mtu = table[at + DEST_MTU]!
-  path.nextHop = nextHopOf(table, at)
+  path.nextHop = route?.nextHop ?? nextHopOf(table, at)
   if (asked !== KIND_LOCAL && asked !== KIND_LOOPBACK) {
-    path.from0 = table[at + DEST_SOURCE]!
-    path.from1 = table[at + DEST_SOURCE + 1]!
-    path.from2 = table[at + DEST_SOURCE + 2]!
-    path.from3 = table[at + DEST_SOURCE + 3]!
+    const source = route === null ? null : ip.multipath!.sourceOn(route)
+    path.from0 = source?.[0] ?? table[at + DEST_SOURCE]!
+    path.from1 = source?.[1] ?? table[at + DEST_SOURCE + 1]!
+    path.from2 = source?.[2] ?? table[at + DEST_SOURCE + 2]!
+    path.from3 = source?.[3] ?? table[at + DEST_SOURCE + 3]!
     if (path.from2 === 0 && isMapped(path.to0, path.to1, path.to2)) {
       path.from2 = MAPPED_WORD
       path.from3 = DUMMY_ADDRESS

@@ -19,6 +19,8 @@ import { IPV6_MTU_MIN } from '../../base/wire.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
+import type { NewFlow } from '../../transport/new-flow.ts'
+import { LOCAL, LOCAL_PORT, PROTOCOL, REMOTE, REMOTE_PORT } from '../../transport/unitdata.ts'
 import type { RateLimitOptions } from '../icmp/rate-limit.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import { type AddressRole, KIND_BROADCAST, KIND_LOCAL, KIND_LOOPBACK } from './addresses/addresses.ts'
@@ -30,7 +32,8 @@ import {
 } from './addresses/interfaces.ts'
 import { HOP_LIMIT_DEFAULT, Ip, type IpOptions } from './ip.ts'
 import { emitPiece } from './output/transmit.ts'
-import { DEST_INTERFACE, DEST_KIND, DEST_MTU, DEST_SOURCE } from './routing/destinations.ts'
+import { DEST_INTERFACE, DEST_KIND, DEST_MTU } from './routing/destinations.ts'
+import { writeSource } from './routing/own-route.ts'
 import {
   type RouteOptions,
   readPrefix,
@@ -363,12 +366,20 @@ export function hasRoute(ip: Ip, remote: IpAddress): boolean {
   return ip.destinations.table[ip.destinations.find(...remote.words, 0) + DEST_INTERFACE] !== 0
 }
 
+/** The flow of {@link sourceFor}. */
+const asked = new Int32Array(LOCAL + 4)
+
 /** The source address that packets to `remote` get; null if no route leads there, or no address can be the source. */
-export function sourceFor(ip: Ip, remote: IpAddress): IpAddress | null {
-  const { table } = ip.destinations
+export function sourceFor(ip: Ip, remote: IpAddress, flow?: NewFlow): IpAddress | null {
   const at = ip.destinations.find(...remote.words, 0)
-  if (table[at + DEST_INTERFACE] === 0) return null
-  const word = (i: number): number => table[at + DEST_SOURCE + i]!
+  if (ip.destinations.table[at + DEST_INTERFACE] === 0) return null
+  const words = asked
+  words.set(remote.words, REMOTE)
+  words[PROTOCOL] = flow?.protocol ?? 0
+  words[LOCAL_PORT] = flow?.localPort ?? 0
+  words[REMOTE_PORT] = flow?.remotePort ?? 0
+  writeSource(ip, at, words, 0)
+  const word = (i: number): number => words[LOCAL + i]!
   if ((word(0) | word(1) | word(2) | word(3)) === 0) return null
   return fromWords(remote.family, word(0), word(1), word(2), word(3))
 }

@@ -14,12 +14,18 @@ import type { Ip } from '../ip/ip.ts'
 const INPUT_BYTES = 1024 * 1024
 const ECN_MASK = 3
 
+/** A tunnel, as its claim sees it. */
+interface Claimant {
+  readonly user: OuterUser
+  arrived(local: number): void
+}
+
 /** The tunnels to one remote address. Their keys have one place and size. */
 interface Peer {
   readonly address: IpAddress
   readonly key: OuterSettings['key']
   /** By key, as an int32. */
-  readonly users: Map<number, OuterUser>
+  readonly users: Map<number, Claimant>
 }
 
 export const claimText = ({ port, protocol }: OuterSettings): string =>
@@ -67,8 +73,8 @@ export class SharedClaim {
   }
 
   private holder(): string {
-    const [user] = [...this.peers.values()].flat().flatMap(({ users }) => [...users.values()])
-    return `the tunnel ${user?.stream.name}`
+    const [first] = [...this.peers.values()].flat().flatMap(({ users }) => [...users.values()])
+    return `the tunnel ${first?.user.stream.name}`
   }
 
   get isUnused(): boolean {
@@ -76,18 +82,24 @@ export class SharedClaim {
   }
 
   /** @throws StackError `ERR_ADDR_IN_USE` if another tunnel takes some of the same packets */
-  add({ remote, key }: OuterSettings, user: OuterUser): void {
-    const known = this.find(...remote.words)
-    const peer = known ?? { address: remote, key, users: new Map<number, OuterUser>() }
+  check({ remote, key }: OuterSettings): void {
+    const peer = this.find(...remote.words)
+    if (peer === null) return
     const isAlike = peer.key.at === key.at && peer.key.bytes === key.bytes
     const rival = isAlike ? peer.users.get(key.value | 0) : [...peer.users.values()][0]
     if (rival !== undefined) {
       const which = isAlike && key.bytes > 0 ? ` with the key ${key.value}` : ''
-      const text = `${rival.stream.name} takes the packets from ${formatAddress(remote)} to ${this.text}${which} already`
+      const text = `${rival.user.stream.name} takes the packets from ${formatAddress(remote)} to ${this.text}${which} already`
       const hint = 'tunnels to one address need different keys, of the same place and size'
       throw new StackError('ERR_ADDR_IN_USE', text, { hint })
     }
-    peer.users.set(key.value | 0, user)
+  }
+
+  /** @param settings - checked */
+  add({ remote, key }: OuterSettings, claimant: Claimant): void {
+    const known = this.find(...remote.words)
+    const peer = known ?? { address: remote, key, users: new Map<number, Claimant>() }
+    peer.users.set(key.value | 0, claimant)
     if (known === null) this.peers.set(remote.words[3], [...(this.peers.get(remote.words[3]) ?? []), peer])
   }
 
@@ -132,12 +144,13 @@ export class SharedClaim {
     const from = at + unit.REMOTE
     const peer = this.find(words[from]!, words[from + 1]!, words[from + 2]!, words[from + 3]!)
     const key = peer === null ? null : readKey(data, peer.key)
-    const user = key === null ? undefined : peer!.users.get(key)
-    if (user === undefined) return this.dropUnclaimed(mp, key)
+    const claimant = key === null ? undefined : peer!.users.get(key)
+    if (claimant === undefined) return this.dropUnclaimed(mp, key)
+    claimant.arrived(at + unit.LOCAL)
     const ecn = words[at + unit.TRAFFIC_CLASS]! & ECN_MASK
     mp.cont = null
     freeb(mp)
-    user.input(dropEmptyHead(data), ecn)
+    claimant.user.input(dropEmptyHead(data), ecn)
   }
 
   private dropUnclaimed(mp: Mblk, key: number | null): void {
@@ -153,7 +166,8 @@ export class SharedClaim {
     const source = fromWords(words[at + unit.FAMILY] as 4 | 6, word(0), word(1), word(2), word(3))
     const text =
       `no tunnel on ${this.text} takes a packet from ${formatAddress(source)}` +
-      `${key === null ? '' : ` with the key ${key >>> 0}`}; IP counts such packets as tunnel-unclaimed`
+      `${key === null ? '' : ` with the key ${key >>> 0}`}; IP counts such packets as tunnel-unclaimed` +
+      (key === null ? '. The source address of each end of a tunnel must be the "remote" of the other' : '')
     runtime.event('warn', 'tunnel.unclaimed', text)
   }
 }

@@ -113,6 +113,8 @@ function isWrappedInItself(mp: Mblk): boolean {
 export class LoopGuard {
   /** The link whose driver is transmitting a packet. */
   sender: Stream | null = null
+  /** Tunnels are searched only while they are here. A loop through another node lowers their path MTU. */
+  readonly narrowed = new Set<Stream>()
   private readonly ip: Ip
   private untilSearch = SEARCH_EVERY
   /** The links on which a packet was wrapped in itself. */
@@ -154,7 +156,8 @@ export class LoopGuard {
 
   private search(out: IpInterface, mp: Mblk): boolean {
     const { stream } = out.out
-    if ((stream.bottom.info as AnyDriver).isTunnel || !hostedDrivers.has(stream)) return false
+    const { isTunnel } = stream.bottom.info as AnyDriver
+    if (!(isTunnel ? this.narrowed : hostedDrivers).has(stream)) return false
     if (this.wrapping.has(out)) return isWrappedInItself(mp)
     if (--this.untilSearch > 0) return false
     // The intervals vary, so that other traffic cannot take all turns.

@@ -26,19 +26,20 @@ import { ERROR_NO_BUFFERS } from '../../transport/path-errors.ts'
 import type { OuterPath, OuterSettings, OuterUser } from '../../transport/tunnels.ts'
 import * as unit from '../../transport/unitdata.ts'
 import type { IpInterface } from '../ip/addresses/interfaces.ts'
-import { isOwnAddress, sourceFor } from '../ip/control.ts'
+import { isOwnAddress } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { DEST_INTERFACE, DEST_MTU, MTU_EXPIRES } from '../ip/routing/destinations.ts'
 import type { Udp } from '../udp/state.ts'
 import { emitUdp } from '../wire/udp.ts'
 import { claimText } from './claims.ts'
+import { TunnelSource } from './source.ts'
 
 /** Bytes that may wait for the outer link before the driver is stopped. The link's own queue is the long one. */
 const WAITING_BYTES = 64 * 1024
 /** Bytes that may wait in a module below UDP. A tunnel cannot wait for that module, which may be waiting for it. */
 const MODULE_BYTES = 2 * 1024 * 1024
-/** Few paths narrow twice. In a loop, each tunnel lowers the MTU of the other, and IPv6 stops after two steps. */
-const FALLS_MAX = 2
+/** In a loop, each tunnel lowers the MTU of the other. If they encrypt, nothing else shows the loop. */
+const FALLS_MAX = 8
 /** The links of a node that starts come up one by one. A route that is missing after this time is a mistake. */
 const ROUTE_WAIT = seconds(10)
 
@@ -46,6 +47,8 @@ export interface PathOwner {
   readonly ip: Ip
   /** Says which routes lead a path into its own link; null if none do. */
   loopOf(path: TunnelPath): string | null
+  /** The tunnels whose path MTU routers have lowered. */
+  readonly narrowed: Set<Stream>
   remove(path: TunnelPath): void
 }
 
@@ -55,6 +58,7 @@ export class TunnelPath implements OuterPath {
   readonly user: OuterUser
   private readonly owner: PathOwner
   private readonly stream: Stream
+  private readonly source: TunnelSource
   /** The user's protocol that writes the UDP header, on a node that has replaced the built-in one. */
   private readonly ownUdp: InstalledProtocol['format']
   /** The UDP that has the tunnel's port; null directly over IP. */
@@ -77,6 +81,7 @@ export class TunnelPath implements OuterPath {
     this.owner = owner
     this.settings = settings
     this.user = user
+    this.source = new TunnelSource(owner.ip, settings)
     this.waitsUntil = after(owner.ip.runtime.clock.now(), ROUTE_WAIT)
     const { installed, replace } = protocolHosts.get(owner.ip.runtime)!
     this.ownUdp = settings.port === 0 ? undefined : installed.get(replace.udp ?? '')?.format
@@ -96,6 +101,13 @@ export class TunnelPath implements OuterPath {
   lookSoon(): void {
     const { timers, clock } = this.owner.ip.runtime
     timers.arm(this.timer, clock.now())
+  }
+
+  /** Notes a packet that has arrived for the tunnel. @param local - where its destination begins in IP's words */
+  arrived(local: number): void {
+    const { words } = this.owner.ip
+    if (this.source.heardAt(words[local]!, words[local + 1]!, words[local + 2]!, words[local + 3]!))
+      this.lookSoon()
   }
 
   /** Looks at once, if a look is due. @returns whether it was */
@@ -126,7 +138,7 @@ export class TunnelPath implements OuterPath {
     const loop = this.findLoop()
     // The carrier stays as it is. Without it the route would be unusable, the loop gone, and the carrier back.
     if (loop !== null) return this.report('tunnel.loop', loop)
-    const hasSource = local === null ? sourceFor(ip, remote) !== null : isOwnAddress(ip, local)
+    const hasSource = this.source.update()
     const { table } = ip.destinations
     const at = ip.destinations.find(...remote.words, 0)
     const [out, expires] = [ip.interfaces[table[at + DEST_INTERFACE]!] ?? null, table[at + MTU_EXPIRES]!]
@@ -134,6 +146,8 @@ export class TunnelPath implements OuterPath {
     const mtu = Math.min(table[at + DEST_MTU]!, PACKET_BYTES_MAX)
     this.falls = expires === 0 ? 0 : this.falls + (mtu < this.mtu ? 1 : 0)
     this.mtu = mtu
+    if (expires === 0) this.owner.narrowed.delete(this.user.stream)
+    else this.owner.narrowed.add(this.user.stream)
     if (expires !== 0) ip.runtime.timers.arm(this.timer, after(ip.now(), seconds(expires - ip.nowSeconds())))
     const to = formatAddress(remote)
     if (isOwnAddress(ip, remote))
@@ -187,7 +201,8 @@ export class TunnelPath implements OuterPath {
       return 'dropped-loop'
     }
     const { arena, words } = this.owner.ip
-    const { remote, local, port, protocol } = this.settings
+    const { remote, port, protocol } = this.settings
+    const local = this.source.address
     mp.offload = mp.gsoSize = 0
     const data = port === 0 || this.ownUdp !== undefined ? mp : this.withUdpHeader(mp, flow)
     const request = data === null ? null : unit.allocUnitdata(arena, unit.UNITDATA_REQ)
@@ -250,10 +265,11 @@ export class TunnelPath implements OuterPath {
   }
 
   describe(): object {
-    const { settings, out, mtu, problem } = this
+    const { settings, source, out, mtu, problem } = this
     return {
       over: claimText(settings),
       remote: formatAddress(settings.remote),
+      ...(source.address !== null && { local: formatAddress(source.address) }),
       ...(settings.key.bytes > 0 && { key: settings.key.value }),
       ...(out !== null && { link: out.name, pathMtu: mtu }),
       ...(problem !== null && { problem }),

@@ -1,10 +1,12 @@
 /** The tunnels of one stack: their shared ports and protocols, and the routes that would lead one into itself. */
 
+import { formatAddress, type IpAddress, parseAddress } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { hostedDrivers } from '../../checks/hosted-driver.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { Runtime } from '../../streams/runtime.ts'
+import type { Stream } from '../../streams/stream.ts'
 import { protocolHosts } from '../../transport/custom.ts'
 import { type OuterSettings, type OuterUser, type TunnelPaths, tunnelPaths } from '../../transport/tunnels.ts'
 import * as unit from '../../transport/unitdata.ts'
@@ -14,6 +16,15 @@ import type { Ip, OutputGuard } from '../ip/ip.ts'
 import { claimText, SharedClaim } from './claims.ts'
 import { LoopGuard, type OuterHop, routedLoop, routeTo } from './loops.ts'
 import { type PathOwner, TunnelPath } from './path.ts'
+
+/** The key `tunnelSource` of a link, if it has one. @throws StackError `ERR_BAD_CONFIG` */
+function sourceOfLink(stream: Stream, remote: IpAddress): IpAddress | null {
+  const text = hostedDrivers.get(stream)?.tunnelSource
+  const source = text === undefined ? null : parseAddress(text)
+  if (source === null || source.family === remote.family) return source
+  const problem = `the tunnel cannot send from ${text} to ${formatAddress(remote)}`
+  throw new StackError('ERR_BAD_CONFIG', problem, { hint: 'give both ends addresses of one family' })
+}
 
 class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
   readonly ip: Ip
@@ -33,15 +44,21 @@ class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
     ip.destinations.onLowerMtu = lookSoon
   }
 
+  get narrowed(): Set<Stream> {
+    return this.guard.narrowed
+  }
+
   open(given: OuterSettings, user: OuterUser): TunnelPath {
     const { ip, claims } = this
     if (ip.runtime.siblings !== null)
       throw new StackError('ERR_NOT_SUPPORTED', 'a tunnel needs "processors: 1"')
-    const settings = { ...given, remote: withZone(ip, given.remote) }
+    const local = given.local ?? sourceOfLink(user.stream, given.remote)
+    const settings = { ...given, remote: withZone(ip, given.remote), local: local && withZone(ip, local) }
     const claim = claims.get(claimText(settings)) ?? new SharedClaim(ip, settings)
     claims.set(claimText(settings), claim)
-    claim.add(settings, user)
+    claim.check(settings)
     const path = new TunnelPath(this, ++this.lastNumber, settings, user)
+    claim.add(settings, path)
     this.paths.set(path.number, path)
     return path
   }
@@ -72,6 +89,7 @@ class Tunnels implements TunnelPaths, PathOwner, OutputGuard {
     const { settings } = path
     const claim = this.claims.get(claimText(settings))!
     this.paths.delete(path.number)
+    this.narrowed.delete(path.user.stream)
     claim.remove(settings)
     if (!claim.isUnused) return
     claim.close()

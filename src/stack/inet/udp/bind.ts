@@ -11,6 +11,7 @@ import {
   UNSPECIFIED_V6,
 } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
+import { IPPROTO_UDP } from '../../base/wire.ts'
 import { chooseEphemeral } from '../../transport/ephemeral-ports.ts'
 import { type PortBinding, takeFromKernel } from '../../transport/kernel-ports.ts'
 import { isInShare } from '../../transport/port-share.ts'
@@ -143,7 +144,9 @@ export function connect(udp: Udp, e: UdpState, given: IpAddress, port: number): 
   udp.demux.remove(e)
   // The source is chosen once, so that the peer sees one address and the endpoint knows its own (connect(2)).
   if (source !== null && (!e.hasLocalAddress || e.localByConnect)) {
-    e.setLocal(source)
+    e.setLocal(
+      udp.sources!.sourceFor(remote, { protocol: IPPROTO_UDP, localPort: e.port, remotePort: port })!,
+    )
     e.localByConnect = true
   }
   e.setRemote(remote, port)

@@ -14,7 +14,8 @@ import { ERROR_NO_BUFFERS } from '../../transport/path-errors.ts'
 import * as unit from '../../transport/unitdata.ts'
 import { LOCAL, REMOTE } from '../../transport/unitdata.ts'
 import type { Ip } from '../ip/ip.ts'
-import { DEST_INTERFACE, DEST_SOURCE } from '../ip/routing/destinations.ts'
+import { DEST_INTERFACE } from '../ip/routing/destinations.ts'
+import { writeSource } from '../ip/routing/own-route.ts'
 import type { UdpCounter } from './counters.ts'
 import { deliver } from './deliver.ts'
 import type { UdpState } from './endpoint.ts'
@@ -163,7 +164,7 @@ export class SocketFormat implements DatagramFormat {
       link,
     )
     const { table } = destinations
-    for (let i = 0; i < 4; i++) words[at + LOCAL + i] = table[entry + DEST_SOURCE + i]!
+    writeSource(this.ip, entry, words, at)
     // For these, IP takes the link from a given source, which may be another link's.
     const isOnEveryLink = words[at + unit.FAMILY] === 4 && (last === LIMITED_BROADCAST || isMulticastV4(last))
     if (isOnEveryLink && words[at + LOCAL + 3] !== 0)

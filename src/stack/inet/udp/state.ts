@@ -7,6 +7,7 @@ import type { Runtime } from '../../streams/runtime.ts'
 import { EPHEMERAL_FIRST, EPHEMERAL_LAST, type PortRange } from '../../transport/ephemeral-ports.ts'
 import type { GroupChoice } from '../../transport/groups.ts'
 import type { LinkAddresses } from '../../transport/link-addresses.ts'
+import type { NewFlow } from '../../transport/new-flow.ts'
 import { ALL_PORTS } from '../../transport/port-share.ts'
 import type { StraightPath } from '../ip/straight-path.ts'
 import { UDP_COUNTERS, type UdpCounters } from './counters.ts'
@@ -20,7 +21,7 @@ export interface SourceChoice {
   /** Whether the address is 255.255.255.255, or the broadcast address of one of our subnets. */
   isBroadcast?(address: IpAddress): boolean
   /** The source address of packets to `remote`, or null if no route leads there. */
-  sourceFor(remote: IpAddress): IpAddress | null
+  sourceFor(remote: IpAddress, flow?: NewFlow): IpAddress | null
   /**
    * Adds the zone to a link-local address (`base/address/zone.ts`). @throws StackError `ERR_BAD_ADDRESS` for an unknown
    * link

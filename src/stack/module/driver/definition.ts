@@ -35,7 +35,10 @@ export interface DriverTunnel {
   readonly over: { readonly udp: number } | { readonly ip: number }
   /** The IP address of the other end. The tunnel receives only packets from there. */
   readonly remote: string | PacketAddress
-  /** The source address. Default: the one that the route to `remote` gives. */
+  /**
+   * The source address, which the other end has as its `remote`. Default: the link's `tunnelSource`, or else the address
+   * to which the other end sends. Until a packet has arrived, it is the source of the best route that `remote` has had.
+   */
   readonly local?: string | PacketAddress | undefined
   /** The tunnel receives only packets with this number: 1 to 4 bytes in network order, at an offset in the payload. */
   readonly key?: { readonly at: number; readonly bytes: number; readonly value: number } | undefined

@@ -60,7 +60,7 @@ export function forward(
   const { table } = ip.destinations
   const at = findDestination(ip, front, family)
   const shared = ip.destinations.sharedAt(at)
-  const route = shared === null ? null : ip.multipath!.forPacket(shared, front, family, headerBytes)
+  const route = shared === null ? null : ip.multipath!.forPacket(shared, front)
   const out = route === null ? (ip.numbered[table[at + DEST_INTERFACE]!] ?? null) : route.interface
   const nextHop = route === null ? nextHopOf(table, at) : route.nextHop
   if (!mayPass(ip, front, family, headerBytes, size, out, false, from)) return

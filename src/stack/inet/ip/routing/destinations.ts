@@ -12,7 +12,6 @@ import {
   isMapped,
   MAPPED_WORD,
 } from '../../../base/address/address.ts'
-import { SELF_LINK } from '../../../base/address/hosts.ts'
 import { hasZone, LINK_LOCAL_WORD } from '../../../base/address/zone.ts'
 import type { Random } from '../../../base/prng.ts'
 import { callGuarded } from '../../../base/rethrow.ts'
@@ -34,7 +33,7 @@ import type { IpInterface } from '../addresses/interfaces.ts'
 import type { EqualRoutes, Multipath } from './multipath.ts'
 import type { PathMtuCache } from './path-mtu.ts'
 import type { PlacedRoute, RouteTable } from './routes.ts'
-import { selectAmongAll, selectBorrowed } from './source-selection.ts'
+import { selectAmongAll, selectForPath } from './source-selection.ts'
 
 const ENTRIES = 4_096
 /** Destinations of sent packets that are remembered after their entries have gone. */
@@ -175,7 +174,7 @@ export class Destinations {
 
   /**
    * The routes that share the flows to an entry's address; null if there is only one. The entry itself holds one of
-   * them, for packets that belong to no flow, and the lowest MTU of all.
+   * them with its source, for packets that belong to no flow, and the lowest MTU of all.
    */
   sharedAt(at: number): EqualRoutes | null {
     return this.tables.multipath === null ? null : (this.shared.get(at) ?? null)
@@ -365,12 +364,6 @@ export class Destinations {
     return routes === null ? best : multipath.choose(routes, this.wanted[2] ^ this.wanted[3])
   }
 
-  /** The link with the node's own addresses. Answers to these can take any path, unlike those to a link's address. */
-  private selfLink(): IpInterface | null {
-    for (const each of this.tables.interfaces) if (each?.name === SELF_LINK) return each
-    return null
-  }
-
   /** The interface for 255.255.255.255 if none is given and no route leads there: there must be just one link. */
   private onlyInterface(): IpInterface | null {
     let found: IpInterface | null = null
@@ -401,11 +394,8 @@ export class Destinations {
       table[at + DEST_MTU] = tables.pathMtu.mtu(known)
       table[at + MTU_EXPIRES] = tables.pathMtu.expiresAt(known)
     }
-    const home = shared === null ? out : (this.selfLink() ?? out)
-    const isUnicast = table[at + DEST_KIND] === KIND_UNICAST
-    const source =
-      (isUnicast ? selectBorrowed(tables.addresses, family, wanted, out) : null) ??
-      selectAmongAll(tables.addresses, family, wanted, home, this.gateway)
+    const select = table[at + DEST_KIND] === KIND_UNICAST ? selectForPath : selectAmongAll
+    const source = select(tables.addresses, family, wanted, out, this.gateway)
     if (source === null) return
     const { words } = source.prefix.address
     for (let i = 0; i < 4; i++) table[at + DEST_SOURCE + i] = words[i]!

@@ -1,8 +1,17 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { IpFixture } from '../../../../../test/support/inet/ip-fixture.ts'
-import { fragmentHeader, ipv4Packet, ipv6Packet, pattern } from '../../../../../test/support/inet/packets.ts'
+import {
+  fragmentHeader,
+  icmpMessage,
+  ipv4Packet,
+  ipv6Packet,
+  pattern,
+  SOURCE4,
+  SOURCE6,
+} from '../../../../../test/support/inet/packets.ts'
 import type { TestLink } from '../../../../../test/support/inet/test-link.ts'
 import { parseAddress } from '../../../base/address/address.ts'
+import { seconds } from '../../../base/time.ts'
 import { addRoute, describeRoutes, pathMtu, removeRoute, setForwarding } from '../control.ts'
 import { Multipath } from './multipath.ts'
 
@@ -15,7 +24,7 @@ let links: TestLink[]
 
 beforeEach(() => {
   fixture = new IpFixture()
-  fixture.ip.multipath = new Multipath(1, new Set([OWN_TRANSPORT]))
+  fixture.ip.multipath = new Multipath(1, fixture.ip.addresses, new Set([OWN_TRANSPORT]))
   setForwarding(fixture.ip, true)
   links = [0, 1, 2, 3, 4].map(i => {
     const link = fixture.addLink(`up${i}`, [`10.1.${i}.1/24`, `fd01:${i}::1/64`], { mtu: 1500 - i })
@@ -70,7 +79,7 @@ describe.each([
 
   it('chooses independently of a router with another salt', () => {
     const ports = PORTS.filter(port => forwarded(family, port) === 0)
-    fixture.ip.multipath = new Multipath(2)
+    fixture.ip.multipath = new Multipath(2, fixture.ip.addresses)
     fixture.ip.destinations.invalidate()
     expect(new Set(ports.map(port => forwarded(family, port))).size).toBeGreaterThan(2)
   })
@@ -102,6 +111,63 @@ describe.each([
     expect(new Set(taken)).toEqual(new Set([0, 1, 2, 3]))
   })
 
+  const [OWN, PEER] =
+    family === 4
+      ? [(i: number) => [10, 1, i, 1], SOURCE4]
+      : [(i: number) => [0xfd, 1, 0, i, ...Array(11).fill(0), 1], SOURCE6]
+  const FAR = family === 4 ? FAR4 : FAR6
+  const ICMP = family === 4 ? 1 : 58
+  const packet = (
+    source: readonly number[],
+    destination: readonly number[],
+    data: Uint8Array,
+    protocol: number,
+    hopLimit = 64,
+  ) =>
+    family === 4
+      ? ipv4Packet(data, { source, destination, protocol, hopLimit })
+      : ipv6Packet(data, { source, destination, nextHeader: protocol, hopLimit })
+  const answer = (port: number): Uint8Array => Uint8Array.of(0, 80, 0x80, port, ...pattern(16))
+
+  it('RFC 7690: forwards an ICMP error on the path of the flow that it is about', () => {
+    const taken = PORTS.map(port => {
+      const error = Uint8Array.of(
+        family === 4 ? 3 : 2,
+        ...Array(7).fill(0),
+        ...packet(FAR, PEER, answer(port), 6),
+      )
+      fixture.link.bring(packet([...PEER.slice(0, -1), 9], FAR, error, ICMP))
+      return linkTaken()
+    })
+    expect(taken).toEqual(paths(6))
+  })
+
+  it('sends its own errors on the path of that flow, from the address of that path', () => {
+    const expected = paths(6)
+    for (const port of PORTS.slice(0, 16)) {
+      fixture.test.advance(seconds(1))
+      links[4]!.bring(packet(FAR, PEER, answer(port), 6, 1))
+      const [error] = links[expected[port]!]!.take()
+      expect([...(family === 4 ? error!.subarray(12, 16) : error!.subarray(8, 24))]).toEqual(
+        OWN(expected[port]!),
+      )
+    }
+  })
+
+  it('answers a ping by the link of the address that was asked', () => {
+    for (const i of [0, 1, 2, 3]) {
+      links[4]!.bring(
+        packet(
+          FAR,
+          OWN(i),
+          icmpMessage(family as 4 | 6, family === 4 ? 8 : 128, 0, pattern(8), FAR, OWN(i)),
+          ICMP,
+        ),
+      )
+      expect(linkTaken()).toBe(i)
+    }
+  })
+
   it('shows all routes to an address, and has the lowest of their MTUs', () => {
     expect(describeRoutes(fixture.ip, far).map(route => route['interface'])).toEqual([
       'up0',
@@ -111,6 +177,14 @@ describe.each([
     ])
     expect(pathMtu(fixture.ip, family, ...parseAddress(far)!.words)).toBe(1497)
   })
+})
+
+it("ip/multipath takes the source from the subnet of the path's gateway", () => {
+  const link = fixture.addLink('two', ['10.2.1.1/24', '10.2.2.1/24'])
+  for (const i of [1, 2]) addRoute(fixture.ip, { prefix: '192.0.2.0/24', gateway: `10.2.${i}.2` })
+  const upper = fixture.upper(17)
+  for (const port of PORTS) fixture.send(upper, segment(port), { remote: '192.0.2.7', protocol: 17 })
+  expect(new Set(link.take().map(bytes => bytes[14]))).toEqual(new Set([1, 2]))
 })
 
 it('ip/multipath leaves out a dead gateway', () => {

@@ -1,28 +1,37 @@
 /**
- * Equal-cost multipath (RFC 2991): static routes with the same prefix and metric share the flows. Each route draws a
- * number from a flow's hash, and the highest wins (rendezvous hashing). So when a route goes, only its own flows move.
+ * Equal-cost multipath (RFC 2991): routes with the same prefix and metric share the flows. Each route draws a number
+ * from a flow's hash, and the highest wins (rendezvous hashing). So when a route goes, only its own flows move.
+ *
+ * As in Linux, a flow of this node first draws a route for its source address, unless it has one. Its packets then take
+ * the routes that fit this address, because a neighbour may drop packets from another link's address (RFC 3704).
  */
+import { type AddressWords, isLinkLocalV6, isMapped } from '../../../base/address/address.ts'
 import { seedOf } from '../../../base/prng.ts'
-import { IPPROTO_TCP, IPPROTO_UDP, IPV4_MF, IPV4_OFFSET_MASK, IPV6_HEADER_SIZE } from '../../../base/wire.ts'
+import { IPPROTO_TCP, IPPROTO_UDP } from '../../../base/wire.ts'
 import type { Mblk } from '../../../streams/mblk/mblk.ts'
-import { ipv4Destination, ipv4FragmentField, ipv4Protocol, ipv4Source } from '../../wire/ipv4.ts'
-import { ipv6DestinationWord, ipv6NextHeader, ipv6SourceWord } from '../../wire/ipv6.ts'
+import type { AddressTable } from '../addresses/addresses.ts'
 import type { OutputRequest } from '../output/output-request.ts'
+import { Flow } from './flow.ts'
 import type { PlacedRoute } from './routes.ts'
+import { fitOf, selectForPath } from './source-selection.ts'
 
 /** Routes that share flows, each with the number that it draws from. */
 export type EqualRoutes = readonly { readonly route: PlacedRoute; readonly key: number }[]
 
 export class Multipath {
+  /** The flow that {@link chooseSource} and {@link forOwn} are about. */
+  readonly flow = new Flow()
   private readonly salt: number
+  private readonly addresses: AddressTable
   private readonly ownWithPorts: ReadonlySet<number>
 
   /**
    * @param salt - must differ between routers, or each would choose as the one before it did
    * @param ownWithPorts - the numbers of the user's protocols whose headers begin with two ports
    */
-  constructor(salt: number, ownWithPorts: ReadonlySet<number> = new Set()) {
+  constructor(salt: number, addresses: AddressTable, ownWithPorts: ReadonlySet<number> = new Set()) {
     this.salt = salt
+    this.addresses = addresses
     this.ownWithPorts = ownWithPorts
   }
 
@@ -34,53 +43,88 @@ export class Multipath {
     }))
   }
 
-  choose(routes: EqualRoutes, flow: number): PlacedRoute {
+  /** @param source - only the routes that fit this address best take part */
+  choose(routes: EqualRoutes, hash: number, source: AddressWords | null = null): PlacedRoute {
     let best = 0
     let highest = -1
+    let bestFit = 0
     for (let i = 0; i < routes.length; i++) {
-      const drawn = stir(stir(flow, routes[i]!.key), 0) >>> 2
-      if (drawn <= highest) continue
+      const { route, key } = routes[i]!
+      const fit = source === null ? 0 : fitOf(this.addresses, source, route.interface, route.gateway)
+      const drawn = stir(stir(hash, key), 0) >>> 2
+      if (fit < bestFit || (fit === bestFit && drawn <= highest)) continue
+      bestFit = fit
       highest = drawn
       best = i
     }
     return routes[best]!.route
   }
 
-  /** The route of a packet that this stack sends. It is chosen before any fragments are cut. @param data - borrowed */
+  /** The source that a route gives to {@link flow}; null if it has none. */
+  sourceOn({ interface: out, gateway }: PlacedRoute): AddressWords | null {
+    const { destination } = this.flow
+    const family = isMapped(destination[0], destination[1], destination[2]) ? 4 : 6
+    const own = selectForPath(this.addresses, family, destination, out, gateway?.words ?? null)
+    return own === null ? null : own.prefix.address.words
+  }
+
+  /**
+   * Gives {@link flow} the source of one of the routes.
+   * @returns false if that route has only a link-local address, or none. The route cache's source then applies
+   */
+  chooseSource(routes: EqualRoutes): boolean {
+    const flow = this.flow.setSource(0, 0, 0, 0)
+    const source = this.sourceOn(this.choose(routes, this.hash()))
+    if (source === null || isLinkLocalV6(source[0])) return false
+    flow.setSource(source[0], source[1], source[2], source[3])
+    return true
+  }
+
+  /** The route of {@link flow}, which this node sends. */
+  forOwn(routes: EqualRoutes): PlacedRoute {
+    return this.choose(routes, this.hash(), this.flow.source)
+  }
+
+  /**
+   * The route of a transport's packet. It is chosen before any fragments are cut.
+   * @param request - gets its source here if it has none
+   * @param data - borrowed
+   */
   forRequest(routes: EqualRoutes, request: OutputRequest, data: Mblk): PlacedRoute {
-    const addresses = stir(stir(stir(request.local3, request.remote1), request.remote2), request.remote3)
-    return this.choose(routes, this.withPorts(addresses, request.protocol, data, 0))
-  }
-
-  /** The route of a forwarded packet. Only a first fragment has ports, so no fragment's count. @param mp - borrowed */
-  forPacket(routes: EqualRoutes, mp: Mblk, family: number, headerBytes: number): PlacedRoute {
-    const { bytes, rptr } = mp
-    if (family === 4) {
-      const flow = stir(stir(0, ipv4Source(bytes, rptr)), ipv4Destination(bytes, rptr))
-      const isFragment = (ipv4FragmentField(bytes, rptr) & (IPV4_MF | IPV4_OFFSET_MASK)) !== 0
-      return this.choose(
-        routes,
-        isFragment ? flow : this.withPorts(flow, ipv4Protocol(bytes, rptr), mp, headerBytes),
-      )
+    const { local0, local1, local2, local3 } = request
+    const { source } = this.flow
+      .setSource(local0, local1, local2, local3)
+      .setDestination(request.remote0, request.remote1, request.remote2, request.remote3)
+      .readTransport(request.protocol, data)
+    if ((local0 | local1 | local2 | local3) === 0 && this.chooseSource(routes)) {
+      request.local0 = source[0]
+      request.local1 = source[1]
+      request.local2 = source[2]
+      request.local3 = source[3]
     }
-    let flow = 0
-    for (let i = 0; i < 4; i++)
-      flow = stir(stir(flow, ipv6SourceWord(bytes, rptr, i)), ipv6DestinationWord(bytes, rptr, i))
-    return this.choose(routes, this.withPorts(flow, ipv6NextHeader(bytes, rptr), mp, IPV6_HEADER_SIZE))
+    return this.forOwn(routes)
   }
 
-  /** @param offset - of the transport's header, which may span blocks */
-  private withPorts(flow: number, protocol: number, mp: Mblk, offset: number): number {
+  /** The route of a forwarded packet. @param mp - borrowed */
+  forPacket(routes: EqualRoutes, mp: Mblk): PlacedRoute {
+    this.flow.readPacket(mp)
+    return this.choose(routes, this.hash())
+  }
+
+  /** The route of this node's answer to a packet, or of an ICMP error about it. @param mp - borrowed */
+  forAnswer(routes: EqualRoutes, mp: Mblk): PlacedRoute {
+    this.flow.readAnswer(mp)
+    return this.forOwn(routes)
+  }
+
+  private hash(): number {
+    const { source, destination, protocol, ports, isFragment } = this.flow
+    const isV4 = isMapped(destination[0], destination[1], destination[2])
+    let hash = 0
+    for (let i = isV4 ? 3 : 0; i < 4; i++) hash = stir(stir(hash, source[i]!), destination[i]!)
+    if (isFragment) return hash
     const hasPorts = protocol === IPPROTO_TCP || protocol === IPPROTO_UDP || this.ownWithPorts.has(protocol)
-    let ports = 0
-    let missing = hasPorts ? 4 : 0
-    let skip = offset
-    for (let bp: Mblk | null = mp; bp !== null && missing > 0; bp = bp.cont) {
-      for (let at = bp.rptr + skip; at < bp.wptr && missing > 0; at++, missing--)
-        ports = (ports << 8) | bp.bytes[at]!
-      skip = Math.max(0, skip - (bp.wptr - bp.rptr))
-    }
-    return stir(stir(flow, protocol), ports)
+    return stir(stir(hash, protocol), hasPorts ? ports : 0)
   }
 }
 

@@ -288,7 +288,7 @@ function covers(prefix: Prefix, words: IpAddress['words']): boolean {
 }
 
 /** Longer prefixes first, then lower metrics. Owners go by name, so that replacing a route does not change its place. */
-function rank(a: IpRoute, b: IpRoute): number {
+export function rank(a: IpRoute, b: IpRoute): number {
   const first = a.owner ?? ''
   const second = b.owner ?? ''
   return b.prefix.length - a.prefix.length || a.metric - b.metric || +(first > second) - +(first < second)

@@ -7,10 +7,12 @@
 import {
   type AddressWords,
   type Family,
+  type IpAddress,
   isLinkLocalV4,
   isLinkLocalV6,
   isLoopbackV4,
   isLoopbackV6,
+  isMapped,
   isMulticastV6,
   type Prefix,
 } from '../../../base/address/address.ts'
@@ -103,7 +105,7 @@ export function selectAmongAll(
  * Selects among the addresses of the link that `out.source` names, for a unicast destination.
  * @returns null if none has the destination's scope, or if the destination is on a subnet of `out`
  */
-export function selectBorrowed(
+function selectBorrowed(
   addresses: AddressTable,
   family: Family,
   destination: AddressWords,
@@ -116,6 +118,36 @@ export function selectBorrowed(
   for (const { interface: lender } of addresses.all)
     if (lender.name === source.link) return selectSource(addresses.on(lender), family, destination, out)
   return null
+}
+
+/** The source of packets to a unicast address that leave by `out`. */
+export function selectForPath(
+  addresses: AddressTable,
+  family: Family,
+  destination: AddressWords,
+  out: IpInterface,
+  gateway: AddressWords | null,
+): OwnAddress | null {
+  return (
+    selectBorrowed(addresses, family, destination, out) ??
+    selectAmongAll(addresses, family, destination, out, gateway)
+  )
+}
+
+/** How well a path suits a source: 2 if its gateway is on the source's subnet, 1 if its link has the source, or 0. */
+export function fitOf(
+  addresses: AddressTable,
+  source: AddressWords,
+  out: IpInterface,
+  gateway: IpAddress | null,
+): number {
+  const own = addresses.on(out)
+  for (let i = 0; i < own.length; i++) {
+    const { prefix } = own[i]!
+    if (isSame(prefix.address.words, source))
+      return gateway !== null && contains(prefix, gateway.family, gateway.words) ? 2 : 1
+  }
+  return 0
 }
 
 const contains = (prefix: Prefix, family: Family, address: AddressWords): boolean =>
@@ -169,6 +201,11 @@ function isBetter(
   if (gateway !== null && a.interface === out) {
     const isAdvertised = isAdvertisedBy(a, gateway)
     if (isAdvertised !== isAdvertisedBy(b, gateway)) return isAdvertised
+  }
+  // As in Linux, IPv4 prefers the gateway's subnet for the same reason.
+  if (family === 4 && gateway !== null && isMapped(gateway[0], gateway[1], gateway[2])) {
+    const isNear = contains(a.prefix, 4, gateway)
+    if (isNear !== contains(b.prefix, 4, gateway)) return isNear
   }
   // Rule 6: prefer a matching label.
   const label = labelOf(family, destination)

@@ -9,6 +9,7 @@ import {
   sameAddress,
 } from '../../../base/address/address.ts'
 import { StackError } from '../../../base/errors.ts'
+import { IPPROTO_TCP } from '../../../base/wire.ts'
 import { checkWithKernel } from '../../../transport/kernel-ports.ts'
 import { type ConnectionSettings, TCP_SETTINGS } from '../../../transport/settings.ts'
 import { SYN_SENT } from '../../../transport/states.ts'
@@ -101,9 +102,10 @@ function checkRemote(tcp: Tcp, { remote, remotePort, localPort }: ConnectRequest
 }
 
 /** Picks the local address for the whole connection: the program's choice, or else IP's (MUST-43 to 45). */
-function chooseLocal(tcp: Tcp, { remote, local }: ConnectRequest): IpAddress {
+function chooseLocal(tcp: Tcp, { remote, remotePort, local, localPort }: ConnectRequest): IpAddress {
   if (local === undefined || isUnspecified(local)) {
-    const chosen = tcp.host.paths.sourceFor(remote)
+    const flow = { protocol: IPPROTO_TCP, localPort: localPort || tcp.counters['active-opens'], remotePort }
+    const chosen = tcp.host.paths.sourceFor(remote, flow)
     if (chosen !== null) return chosen
     if (tcp.host.paths.hasRoute(remote))
       throw new StackError(
