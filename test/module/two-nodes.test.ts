@@ -36,7 +36,7 @@ function runAll(rules: ComplianceCase[]): string[] {
 describe('the rules for a tunnel', () => {
   it('are all kept by VXLAN', async () => {
     const rules = await rulesOf('vxlan.ts')
-    expect([rules.length, runAll(rules)]).toEqual([20, []])
+    expect([rules.length, runAll(rules)]).toEqual([25, []])
   })
 
   it.each([
@@ -112,11 +112,12 @@ describe('the rules for a tunnel', () => {
             const mp = msgdsize(data) > 4 ? dupmsg(data) : null
             if (mp !== null) link.deliver(unprepend(mp, 4))
           }
-          return end
+          // No path can be made while the outer link is down.
+          return Object.assign(end, { path: end.port!.pathTo('10.50.0.1') })
         },
-        send(packet, { port }, link) {
+        send(packet, { port, path }, link) {
           const mp = prepend(packet, 4)
-          if (mp !== null) port!.send(port!.pathTo('10.50.0.1'), link.takeBytes(mp).fill(0, 0, 4))
+          if (mp !== null) port!.send(path, link.takeBytes(mp).fill(0, 0, 4))
         },
         close: end => void delete end.deliver,
       })

@@ -12,10 +12,10 @@ export interface TrialEnds {
   /** The options at both ends. */
   readonly open?: unknown
   /**
-   * Further options of each end. The ends have 192.0.2.1 and 192.0.2.2, and 2001:db8::1 and 2001:db8::2. Those of a
+   * Further options of each of the two ends. The ends have 192.0.2.1 and 192.0.2.2, and 2001:db8::1 and 2001:db8::2. Those of a
    * tunnel have the addresses that its options `local` and `remote` name, if any.
    */
-  readonly ends?: readonly [object, object]
+  readonly ends?: readonly object[]
 }
 
 /** @throws StackError `ERR_BAD_CONFIG` */

@@ -3,7 +3,7 @@ import { fileFrames, placeOfFrame } from '../base/stack-trace.ts'
 
 /** Putnext's files, compiled or not. The module may import another copy of Putnext than the suite's. */
 const OWN_FILE =
-  /\/dist\/(chunks\/|streams\/|packet\/|connection\.js|testing\.js)|\/src\/stack\/(base|streams|checks|packet|module|transport)\/(?!.*\.test\.ts)/
+  /\/dist\/(chunks\/|streams\/|packet\/|connection\.js|testing\.js)|\/src\/stack\/(base|streams|checks|inet|packet|module|transport)\/(?!.*\.test\.ts)/
 /** The callers of a module's code. Frames beyond them belong to the test. */
 const CALLER = /^(ModuleKeeper\.run|runAttempt)/
 

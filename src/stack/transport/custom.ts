@@ -42,6 +42,8 @@ export interface InstalledProtocol {
   readonly definition: ProtocolFormat
   /** What the running version's `start` has returned, if it has no connections. */
   readonly handlers?: object | undefined
+  /** The port of the running version, if it has neither connections nor sockets. */
+  readonly port?: object | undefined
   /** Bytes that connections have yet to deliver. */
   owed?(by: OwingConnections): number
   /** Starts a version of the definition. @throws StackError, and the former one continues */

@@ -5,12 +5,14 @@ import { TrunkPort } from '../../../node/links/trunk.ts'
 import { claimOf } from '../../../node/modules/own-driver.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { milliseconds } from '../../../stack/base/time.ts'
+import { milliseconds, seconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import { ETHERNET_HEADER_SIZE, IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import { placeOfError } from '../../../stack/checks/open-error.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
+import type { ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
 import { strayWrite } from '../../../stack/checks/testing/compliance-cause.ts'
+import { waitLong } from '../../../stack/checks/testing/compliance-outage.ts'
 import { type DriverUnderTest, driverCompliance } from '../../../stack/checks/testing/driver-compliance.ts'
 import { flat } from '../../../stack/checks/testing/messages.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
@@ -33,12 +35,16 @@ import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, DriverLinkSettings } from '../../../stack/streams/module.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
-import { TrialNode } from './node-pair.ts'
+import { driverPacketRules } from './driver-packets.ts'
+import { LinkBreaker, OUTAGE_KINDS, OUTAGES, type OutageKind } from './outage.ts'
+import { TrialNode } from './trial-node.ts'
 import type { TunnelTrial } from './tunnel-bench.ts'
 import { tunnelCases } from './tunnel-compliance.ts'
 
 /** Options of {@link linkCompliance}. */
-export interface LinkComplianceOptions extends TunnelTrial {
+export interface LinkComplianceOptions
+  extends TunnelTrial,
+    Pick<ComplianceOptions, 'addresses' | 'ports' | 'source'> {
   /** Options that it must refuse with `ERR_BAD_CONFIG`. */
   readonly bad?: readonly unknown[]
   /** Number of a multiplexor's lower links. Default: 2. */
@@ -114,11 +120,12 @@ class LinkBench {
   }
 
   /** Links a wire below the stream for each lower link. @returns their far ends */
-  wire(stream: Stream): Stream[] {
+  wire(stream: Stream, breaker?: LinkBreaker): Stream[] {
     return this.settings.lower.map(({ name, hasFrames }) => {
       const [near, far] = makeWire({ capabilities: 0, frames: hasFrames }).map(end =>
         Stream.open(stream.runtime, end),
       )
+      for (const end of [near!, far!]) breaker?.add(end)
       this.link(stream, near!, name)
       return far!
     })
@@ -174,11 +181,12 @@ class LinkBench {
   }
 
   /** Runs a rule with one instance, and the far ends of its lower links. */
-  run(check: (rig: LinkRig) => void): void {
+  run(check: (rig: LinkRig) => void, breaker?: LinkBreaker): void {
     const test = makeTestRuntime()
+    const node = this.info.lower === undefined ? this.nodeOn(test) : null
     const open = (): Stream => Stream.open(test.runtime, this.opening, { options: this.options.open })
     const stream = open()
-    const far = this.wire(stream)
+    const far = this.wire(stream, breaker)
     const settle = (): void => test.advance(this.options.patience ?? milliseconds(1))
     const probe = pushProbe(stream)
     settle()
@@ -186,6 +194,7 @@ class LinkBench {
       check({ test, stream, probe, far, open, link: this.link.bind(this), settle })
     } finally {
       for (const one of [...test.runtime.streams]) if (one.driver === this.opening) one.close()
+      node?.close()
     }
     test.finish()
   }
@@ -212,13 +221,37 @@ function askLink({ test, probe, settle }: LinkRig): LinkInfo | null {
 
 const isUp = (rig: LinkRig): boolean => askLink(rig)?.up === true
 
-/** Opens a second instance at the far ends of the wires. @returns a function that lists the packets that it delivered */
-function openPeer({ far, open, link, settle }: LinkRig): () => Uint8Array[] {
+/** Opens a second instance at the far ends of the wires. @returns the probe above it */
+function openPeer({ far, open, link, settle }: LinkRig): Probe {
   const peer = open()
   for (const [i, end] of far.entries()) link(peer, end, `lower${i}`)
   const probe = pushProbe(peer)
   settle()
-  return () => probe.got.filter(({ type }) => type === M_DATA).map(mp => Uint8Array.from(flat(mp)))
+  return probe
+}
+
+const packetsAt = ({ got }: Probe): Uint8Array[] =>
+  got.filter(({ type }) => type === M_DATA).map(mp => Uint8Array.from(flat(mp)))
+
+function survivesOutage(rig: LinkRig, breaker: LinkBreaker, kind: OutageKind): void {
+  const { test, probe } = rig
+  const peer = openPeer(rig)
+  const passes = (waitSeconds: number): boolean => {
+    peer.discard()
+    for (let i = 0; i < 8 && probe.canSend(); i++) probe.send(numberedPacket(test.arena, i))
+    waitLong(test, seconds(waitSeconds))
+    return packetsAt(peer).length > 0
+  }
+  const hasPassed = passes(1)
+  breaker.set(kind)
+  for (const waitSeconds of [60, 600]) passes(waitSeconds)
+  breaker.set(null)
+  passes(180)
+  if (hasPassed && !(passes(10) && isUp(rig)))
+    throw new ModuleMistake(
+      `${isUp(rig) ? 'no packet passes' : 'the link stays down'} after its lower links have recovered from ${OUTAGES[kind]}: ` +
+        'use a lower link again when "changed" finds it up, or when its peer is heard again',
+    )
 }
 
 /** @returns how the packets that arrived differ from those that were sent, or null if they do not */
@@ -235,7 +268,7 @@ function differenceOf(sent: readonly Uint8Array[], got: readonly Uint8Array[]): 
 const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComplianceOptions) => void>> = {
   'two instances carry packets to each other': (rig, { transparent }) => {
     const { test, probe, settle } = rig
-    const delivered = openPeer(rig)
+    const peer = openPeer(rig)
     const sent = Array.from({ length: PACKETS }, (_, i) => {
       const mp = numberedPacket(test.arena, i, 4 + 25 * i)
       const bytes = Uint8Array.from(flat(mp))
@@ -243,7 +276,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
       settle()
       return bytes
     })
-    const got = delivered()
+    const got = packetsAt(peer)
     assert(got.length > 0, 'no packet arrived')
     const text = differenceOf(sent, got)
     const hint = 'if that is intended, add: export const compliance = { transparent: false }'
@@ -252,7 +285,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
 
   'packets of the full MTU fit the lower links': (rig, { transparent, ethernet }) => {
     const { test, stream, probe, far, settle } = rig
-    const delivered = openPeer(rig)
+    const peer = openPeer(rig)
     const mtu = askLink(rig)?.mtu ?? 0
     assert(mtu > 0, 'the link reports no MTU')
     const payload = mtu + (ethernet ? ETHERNET_HEADER_SIZE : 0) - IPV4_HEADER_SIZE - UDP_HEADER_SIZE
@@ -269,7 +302,7 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
       wires.every(({ counters }) => counters['dropped-too-long'] === 0),
       `packets of the MTU, ${mtu} bytes, are too long for the lower links: subtract the driver's overhead from it`,
     )
-    const arrived = delivered().length
+    const arrived = packetsAt(peer).length
     assert(
       transparent === false || arrived >= count,
       `${arrived} of ${count} packets of the MTU, ${mtu} bytes, arrived`,
@@ -309,9 +342,10 @@ const multiplexorRules: Readonly<Record<string, (rig: LinkRig, options: LinkComp
 /**
  * The rules of `putnext module check` for a driver, multiplexor or tunnel that a link names.
  *
- * A multiplexor gets wires as its lower links. A tunnel also runs between two nodes, over a link with an MTU of 1,500
+ * No driver may make a damaged packet valid. A multiplexor gets wires as its lower links, and must recover from their
+ * outage. A tunnel also runs between two nodes, over an Ethernet with an MTU of 1,500
  * bytes. It must carry TCP, and packets of every size in both families, in valid outer packets without fragments. It
- * must survive damaged and random packets, ICMP errors, lack of memory and a reload, and free its port when it closes.
+ * must survive damaged and random packets, ICMP errors, lack of memory, an outage and a reload, and free its port when it closes.
  */
 export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {}): ComplianceCase[] {
   const options = { ...given, open: optionsOfEnds(given)[0] }
@@ -320,6 +354,7 @@ export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {
     throw new StackError('ERR_BAD_CONFIG', '"lower" of "compliance" must be a number of links')
   const bench = new LinkBench(info, options)
   const isMultiplexor = info.lower !== undefined
+  const isTunnel = bench.isTunnel()
   const rules: ComplianceCase[] = [
     ...driverCompliance(test => bench.underTest(test), options).filter(
       ({ name }) => isMultiplexor || !name.includes(NEEDS_DEVICE),
@@ -327,6 +362,18 @@ export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {
     ...Object.entries(isMultiplexor ? multiplexorRules : {}).map(([name, check]) => ({
       name,
       run: () => bench.run(rig => check(rig, options)),
+    })),
+    ...(isMultiplexor ? OUTAGE_KINDS : []).map(kind => ({
+      name: `it works again after ${OUTAGES[kind]}`,
+      run() {
+        const breaker = new LinkBreaker()
+        bench.run(rig => survivesOutage(rig, breaker, kind), breaker)
+      },
+    })),
+    ...Object.entries(isTunnel ? {} : driverPacketRules).map(([name, check]) => ({
+      name,
+      run: () =>
+        bench.run(rig => check({ ...rig, info, far: isMultiplexor ? openPeer(rig) : rig.probe }, options)),
     })),
   ]
   // The driver's own exception explains more than the symptoms that follow it.
@@ -342,5 +389,5 @@ export function linkCompliance(info: AnyDriver, given: LinkComplianceOptions = {
       if (bench.mistake !== null) throw bench.mistake
     },
   }))
-  return bench.isTunnel() ? [...alone, ...tunnelCases(info, given)] : alone
+  return isTunnel ? [...alone, ...tunnelCases(info, given)] : alone
 }

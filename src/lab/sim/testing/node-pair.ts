@@ -1,4 +1,4 @@
-/** The fixture of the rules for tunnels and protocols: two stacks in virtual time, and a cable that judges each packet. */
+/** The fixture of the rules for tunnels and protocols: two stacks in virtual time, on an Ethernet that judges each packet. */
 import { addressesOfEnd, optionsOfEnds, type TrialEnds } from '../../../node/links/trial-link.ts'
 import { type Duration, milliseconds, seconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
@@ -7,11 +7,9 @@ import { placeInStack } from '../../../stack/checks/stack-frames.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { strayWrite, thrownText } from '../../../stack/checks/testing/compliance-cause.ts'
 import { ModuleMistake, OpenMistake } from '../../../stack/checks/testing/mistake.ts'
-import { driverControl } from '../../../stack/driver/driver-control.ts'
-import { InetStack, type InetStackOptions } from '../../../stack/inet/stack.ts'
+import type { InetStackOptions } from '../../../stack/inet/stack.ts'
 import { PacketJudge } from '../../../stack/packet/verify/judge.ts'
 import { snapshotOf } from '../../../stack/packet/verify/snapshot.ts'
-import { builtIn } from '../../../stack/streams/built-in.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import {
   Arena,
@@ -20,77 +18,23 @@ import {
   SUPER_BLOCK_BYTES,
 } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
-import { messageFrom } from '../../../stack/streams/mblk/pullup.ts'
-import { M_DATA } from '../../../stack/streams/mblk/types.ts'
-import type { AnyDriver } from '../../../stack/streams/module.ts'
-import { putnext } from '../../../stack/streams/putnext.ts'
-import type { Runtime, StackEvent } from '../../../stack/streams/runtime.ts'
-import { Stream } from '../../../stack/streams/stream.ts'
-import { headersOf } from './raw-packets.ts'
+import type { StackEvent } from '../../../stack/streams/runtime.ts'
+import { LinkBreaker } from './outage.ts'
+import { macOf, packetOf, proxyAnswer } from './raw-frames.ts'
+import { addressOf, headersOf } from './raw-packets.ts'
+import { TrialNode } from './trial-node.ts'
 
-export const OUTER_MTU = 1_500
 const ARENA_BYTES = 4 * 1024 * 1024
 /** Most packets at one instant. Beyond that, the ends answer each other for ever. */
 const PACKETS_MAX = 20_000
 /** Most packets that a node remembers. */
 const SENT_MAX = 256
+/** Delay of the answers in {@link NodePair.whileResolving}. ARP and NDP give up after three seconds. */
+const RESOLUTION = milliseconds(1_500)
+/** Most deadlines in one call of {@link NodePair.wait}. */
+const DEADLINES_MAX = 8_000
 /** Warnings that tell of a mistake. */
 const MISTAKES = ['link.oversized', 'module.async-hook']
-
-/** A stack with the link `eth0`, through which all routes lead once it is attached. */
-export class TrialNode {
-  readonly runtime: Runtime
-  readonly stack: InetStack
-  readonly addresses: readonly [v4: string, v6: string]
-  private readonly cable: Stream
-
-  /** @param transmit - consumes each packet that leaves */
-  constructor(
-    runtime: Runtime,
-    addresses: readonly [string, string],
-    transmit: (mp: Mblk) => void,
-    options?: InetStackOptions,
-  ) {
-    const info = { mtu: OUTER_MTU, capabilities: 0, up: true }
-    const cable = builtIn<AnyDriver>({
-      name: 'cable',
-      driver: true,
-      hiwat: 1,
-      lowat: 0,
-      open: () => null,
-      close() {},
-      read: { put: putnext },
-      write: { put: (q, mp) => (mp.type === M_DATA ? transmit(mp) : driverControl(q, mp, info)) },
-    })
-    this.runtime = runtime
-    this.addresses = addresses
-    this.stack = new InetStack(runtime, options)
-    this.cable = Stream.open(runtime, cable, { name: 'eth0' })
-  }
-
-  attach(): void {
-    const { addresses } = this
-    this.stack.attachLink(this.cable, {
-      name: 'eth0',
-      addresses: [`${addresses[0]}/24`, `${addresses[1]}/64`],
-    })
-    this.stack.addRoute({ prefix: 'default', interface: 'eth0' })
-  }
-
-  messageOf(bytes: Uint8Array): Mblk | null {
-    return messageFrom(this.runtime.arena, bytes, 0, bytes.length, 'edge')
-  }
-
-  /** @param mp - consumed */
-  receive(mp: Mblk | null): void {
-    if (mp !== null) this.cable.isClosed ? freemsg(mp) : putnext(this.cable.bottom, mp)
-  }
-
-  close(): void {
-    this.stack.close()
-    this.cable.close()
-  }
-}
 
 /** Turns a packet for a distant peer into one from that peer. No checksum changes. */
 function mirrored(packet: Buffer): Buffer {
@@ -107,15 +51,23 @@ export class NodePair {
   readonly options: readonly [unknown, unknown]
   /** The latest packets from each node, as the other gets them. */
   readonly sent: readonly [Buffer[], Buffer[]] = [[], []]
-  /** While true, the cable loses all packets. */
+  /** While true, the cable loses all packets but those of ARP and NDP. */
   isCut = false
+  readonly breaker = new LinkBreaker()
   /** Says what the rule is doing, for the report of a failure. */
   doing = ''
   /** Sees each packet on the cable. */
   onPacket: (packet: Buffer) => void = () => {}
   /** Called at the end, before the stacks close. */
   readonly closers: (() => void)[] = []
-  private readonly underWay: [to: TrialNode, packet: Buffer][] = []
+  private readonly underWay: [to: TrialNode, frame: Buffer][] = []
+  /** The frames of ARP and NDP that are held back; null while they pass. */
+  private resolutions: typeof this.underWay | null = null
+  private readonly judges = [new PacketJudge(), new PacketJudge()]
+  private readonly isMirrored: boolean
+  /** True if both nodes have the same address, so that they must not hear each other claim it. */
+  private readonly sharesAddress: boolean
+  private readonly allocations = new Map<Mblk, Error>()
   private mistake: ModuleMistake | null = null
 
   /** @param isMirrored - both nodes have the same addresses, and each sees the other at whatever address it sends to */
@@ -123,41 +75,76 @@ export class NodePair {
     const arenas = [0, 1].map(() => new Arena({ sizeBytes: ARENA_BYTES, poison: true }))
     this.options = optionsOfEnds(ends)
     this.time = new Lockstep(arenas[0]!)
-    this.nodes = arenas.map((arena, i) => {
-      const judge = new PacketJudge()
-      const addresses = isMirrored
+    const addresses = [0, 1].map(i =>
+      isMirrored
         ? addressesOfEnd(['198.18.0.1', '2001:2::1'], this.options[i], null)
-        : addressesOfEnd([`192.0.2.${i + 1}`, `2001:db8::${i + 1}`], this.options[i], this.options[1 - i])
-      const transmit = (mp: Mblk): void => {
-        const snapshot = snapshotOf(mp)
-        freemsg(mp)
-        const problem = judge.problemOf(snapshot)
-        if (problem !== null) this.blame(`a packet on the wire is wrong: ${problem}`)
-        const packet = isMirrored ? mirrored(snapshot.bytes) : snapshot.bytes
-        if (this.sent[i]!.push(packet) > SENT_MAX) this.sent[i]!.shift()
-        this.onPacket(packet)
-        if (!this.isCut) this.underWay.push([this.nodes[1 - i]!, packet])
-      }
-      return new TrialNode(
-        this.time.add(i + 1, event => this.judge(event), arena),
-        addresses,
-        transmit,
-        stack,
-      )
+        : addressesOfEnd([`192.0.2.${i + 1}`, `2001:db8::${i + 1}`], this.options[i], this.options[1 - i]),
+    )
+    this.isMirrored = isMirrored
+    this.sharesAddress = addresses[0]!.some(one => addresses[1]!.includes(one))
+    this.nodes = arenas.map((arena, index) => {
+      const runtime = this.time.add(index + 1, event => this.judge(event), arena)
+      const ethernet = { index, breaker: this.breaker, stack }
+      return new TrialNode(runtime, addresses[index]!, mp => this.transmit(index, mp), ethernet)
     }) as [TrialNode, TrialNode]
   }
 
+  /** @param mp - consumed */
+  private transmit(from: number, mp: Mblk): void {
+    const snapshot = snapshotOf(mp)
+    const frame = snapshot.bytes
+    freemsg(mp)
+    const bytes = packetOf(frame)
+    if (bytes === null) return this.resolve(from, frame)
+    const problem = this.judges[from]!.problemOf({ ...snapshot, bytes })
+    if (problem !== null) this.blame(`a packet on the wire is wrong: ${problem}`)
+    const packet = this.isMirrored ? mirrored(bytes) : bytes
+    if (this.sent[from]!.push(packet) > SENT_MAX) this.sent[from]!.shift()
+    this.onPacket(packet)
+    if (this.isCut) return
+    this.underWay.push([this.nodes[1 - from]!, Buffer.concat([frame.subarray(0, -bytes.length), packet])])
+  }
+
+  /** Carries a frame of ARP or NDP. The cable answers for every address that the other node does not answer for. */
+  private resolve(from: number, frame: Buffer): void {
+    const [asker, other] = [this.nodes[from]!, this.nodes[1 - from]!]
+    const proxy = proxyAnswer(frame, macOf(1 - from))
+    const queue = this.resolutions ?? this.underWay
+    if (proxy !== null && (this.sharesAddress || !other.stack.isLocal(addressOf(proxy.target))))
+      queue.push([asker, proxy.answer])
+    else if (!this.sharesAddress) queue.push([other, frame])
+  }
+
+  /** Runs `work` while the nodes have forgotten each other's MAC addresses, and wait for the answers. */
+  whileResolving(work: () => void): void {
+    const held: typeof this.underWay = (this.resolutions = [])
+    this.doing = 'its packets waited for ARP and NDP'
+    // A link forgets its neighbours when its carrier returns.
+    for (const kind of ['carrier', null] as const) {
+      this.breaker.set(kind)
+      this.settle()
+    }
+    work()
+    this.advance(RESOLUTION)
+    this.resolutions = null
+    this.underWay.push(...held)
+    this.settle()
+  }
+
   /** Installs protocols, and then attaches the links. A node starts in this order, and time passes in between. */
-  start(install: (node: TrialNode, index: number) => void): void {
+  start(install: (node: TrialNode, index: number) => void, hasLan = false): void {
     for (const [i, node] of this.nodes.entries()) this.open(node, () => install(node, i))
     this.doing = 'its node had no links yet'
     this.advance(milliseconds(1))
     this.doing = ''
     for (const node of this.nodes) node.attach()
+    if (hasLan) for (const node of this.nodes) node.attachLan()
     this.time.settle()
   }
 
   private judge({ level, name, text }: StackEvent): void {
+    // Both nodes may hold one address on purpose.
+    if (name === 'ether.duplicate') return
     if (level !== 'error' && !MISTAKES.includes(name)) return
     const failure = this.time.runtimes.flatMap(({ failures }) => failures.list())[0]
     this.blame(failure?.reason ?? thrownText(text), failure?.place ?? placeInStack(text))
@@ -191,9 +178,9 @@ export class NodePair {
       this.time.settle()
       if (count > PACKETS_MAX) this.blame('the two ends answer each other without end')
       if (this.mistake !== null) throw this.mistake
-      const [to, packet] = this.underWay.shift() ?? []
+      const [to, frame] = this.underWay.shift() ?? []
       if (to === undefined) return
-      to.receive(to.messageOf(packet!))
+      to.receive(to.messageOf(frame!))
     }
   }
 
@@ -205,9 +192,24 @@ export class NodePair {
     this.settle()
   }
 
+  /**
+   * As {@link advance}, for long delays. It ends early once `isDone`, or after many deadlines of very fast timers.
+   * @returns whether all of the delay has passed
+   */
+  wait(delay: Duration, isDone: () => boolean = () => false): boolean {
+    const end = this.time.clock.now() + delay
+    for (let left = DEADLINES_MAX; ; left--) {
+      this.settle()
+      if (left === 0 || isDone()) return false
+      if (!this.time.step(end)) break
+    }
+    this.advance((end - this.time.clock.now()) as Duration)
+    return true
+  }
+
   /** Gives a node a packet from its link. */
   feed(node: TrialNode, packet: Buffer): void {
-    node.receive(node.messageOf(packet))
+    node.receive(node.arrivalOf(packet))
     this.settle()
   }
 
@@ -226,6 +228,25 @@ export class NodePair {
     this.doing = ''
   }
 
+  /** Records from now on where each message is allocated. That is slow, so it is only for repeating a failure. */
+  traceAllocations(): void {
+    for (const { arena } of this.time.runtimes)
+      for (const name of ['take', 'takeView'] as const) {
+        const allocate = arena[name] as (...args: unknown[]) => Mblk | null
+        const traced = (...args: unknown[]): Mblk | null => {
+          const mp = allocate.apply(arena, args)
+          if (mp !== null) this.allocations.set(mp, new Error())
+          return mp
+        }
+        Object.assign(arena, { [name]: traced })
+      }
+  }
+
+  private placeOfLeak(): string | null {
+    const places = this.allocations.entries().map(([mp, { stack }]) => mp.live && placeInStack(stack))
+    return places.find(Boolean) || null
+  }
+
   /** Closes everything. No block and no timer may be left. */
   finish(): void {
     this.settle()
@@ -239,7 +260,7 @@ export class NodePair {
     for (const { arena } of this.time.runtimes) {
       const { blocksInUse, viewsInUse, foreignInUse } = arena.state()
       if (blocksInUse + viewsInUse + foreignInUse === 0) arena.assertWhole()
-      else this.blame(LEAK)
+      else this.blame(LEAK, this.placeOfLeak())
     }
     if (this.time.nextDeadline() !== Infinity) this.blame('a timer is still armed after the close: cancel it')
     this.settle()
@@ -263,8 +284,7 @@ export function pairCases<Bench extends { readonly pair: NodePair }>(
   make: () => Bench,
 ): ComplianceCase[] {
   return Object.entries(rules).map(([name, rule]) => {
-    const run = (...[runner]: { skip?(reason: string): void }[]): void => {
-      const bench = make()
+    const attempt = (bench: Bench): void => {
       try {
         const note = rule(bench)
         if (note) one.note = note
@@ -273,6 +293,18 @@ export function pairCases<Bench extends { readonly pair: NodePair }>(
         one.skipped = error.message
       }
       bench.pair.finish()
+    }
+    const run = (...[runner]: { skip?(reason: string): void }[]): void => {
+      try {
+        attempt(make())
+      } catch (error) {
+        if (!(error instanceof ModuleMistake) || error.text !== LEAK) throw error
+        // The second attempt takes the same course, and fails with the line.
+        const bench = make()
+        bench.pair.traceAllocations()
+        attempt(bench)
+        throw error
+      }
       if (one.skipped !== undefined) runner?.skip?.(one.skipped)
     }
     const one: ComplianceCase = { name, run }

@@ -11,6 +11,7 @@ import { impairModule, makeWire, packTrace } from '../../../stack/driver/index.t
 import type { AnyDiscipline } from '../../../stack/module/impair/discipline.ts'
 import { registerQueue } from '../../../stack/module/impair/disciplines.ts'
 import type { Impair } from '../../../stack/module/impair/impair.ts'
+import { buildPacket } from '../../../stack/packet/build.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Queue } from '../../../stack/streams/queue.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
@@ -18,12 +19,14 @@ import { Stream } from '../../../stack/streams/stream.ts'
 const LINK = { direction: 'out', rate: '8mbit', limit: 100 }
 const ARENA_BYTES = 4 * 2 ** 20
 const ROUNDS = 1_000
-const NUMBER_AT = 28
+const NUMBER_AT = 48
 
 interface QueueTraffic {
   readonly flows: number
   /** Packets that arrive in this millisecond. The link sends about two. */
   arrivals(ms: number): number
+  /** Makes its packets in place of {@link numbered}. */
+  readonly packet?: typeof numbered
   readonly link?: object
   /** Changes of the link, which take turns every 100 ms. */
   readonly changes?: readonly object[]
@@ -45,6 +48,7 @@ const TRAFFIC: Readonly<Record<string, QueueTraffic>> = {
     arrivals: () => 3,
     changes: [{ rate: '2mbit' }, { partition: true }, { partition: false, rate: '8mbit' }, { limit: 10 }],
   },
+  'with damaged and link-local packets': { flows: 5, arrivals: () => 3, packet: unusual },
 }
 
 /** A UDP packet that carries its number. Sizes vary, and a third of the packets is not ECN-capable. */
@@ -57,6 +61,17 @@ function numbered(number: number, flows: number, ecn = number % 3): Buffer {
   packet.writeUInt16BE(packet.length - 20, 24)
   packet.writeUInt32BE(number, NUMBER_AT)
   return packet
+}
+
+/** As {@link numbered}. Half of the packets have a damaged IPv4 header, and the others are link-local IPv6. */
+function unusual(number: number, flows: number, ecn = number % 3): Buffer {
+  const packet = numbered(number, flows, ecn)
+  if (number % 8 < 4) return packet.fill(0x40, 5, 6)
+  const payload = packet.subarray(NUMBER_AT)
+  const udp = { sourcePort: 1_024 + (number % flows) }
+  return Buffer.from(
+    buildPacket({ source: 'fe80::1', destination: 'ff02::1', trafficClass: ecn, udp, payload }),
+  )
 }
 
 /** Pauses after each millisecond. @returns the packets that arrived */
@@ -82,7 +97,7 @@ function* runTraffic(discipline: AnyDiscipline, queue: string, traffic: QueueTra
   for (let ms = 0; ms < ROUNDS; ms++) {
     if (ms % 100 === 99 && changes.length > 0) impairModule.configure!(q, changes.shift())
     for (let left = traffic.arrivals(ms); left > 0; left--) {
-      near.putmsg(chainOf(test.arena, numbered(sent++, traffic.flows)))
+      near.putmsg(chainOf(test.arena, (traffic.packet ?? numbered)(sent++, traffic.flows)))
       test.settle()
     }
     advance(1)
@@ -91,7 +106,7 @@ function* runTraffic(discipline: AnyDiscipline, queue: string, traffic: QueueTra
   advance(10_000)
   const { waiting, counters } = q.state.out
   if (waiting.packets > 0) throw new Error(`${waiting.packets} packets are stuck`)
-  checkArrivals(arrived, sent, traffic.flows, counters)
+  checkArrivals(arrived, sent, traffic, counters)
   test.finish()
   return arrived
 }
@@ -110,7 +125,7 @@ function runTwins(discipline: AnyDiscipline, queue: string): void {
 function checkArrivals(
   arrived: Buffer[],
   sent: number,
-  flows: number,
+  { flows, packet: make = numbered }: QueueTraffic,
   counters: Impair['out']['counters'],
 ): void {
   const numbers = new Set<number>()
@@ -119,8 +134,8 @@ function checkArrivals(
     const number = packet.readUInt32BE(NUMBER_AT)
     if (numbers.has(number)) throw new Error(`packet ${number} arrived twice`)
     numbers.add(number)
-    if (packet.equals(numbered(number, flows))) continue
-    if (number % 3 === 0 || !packet.equals(numbered(number, flows, ECN_CE)))
+    if (packet.equals(make(number, flows))) continue
+    if (number % 3 === 0 || !packet.equals(make(number, flows, ECN_CE)))
       throw new Error(`packet ${number} was changed: only queue.mark() may do that`)
     marked++
   }

@@ -1,5 +1,5 @@
 /** Builds the IP packets with which the rules for tunnels and protocols feed a node. */
-import { parseAddress } from '../../../stack/base/address/address.ts'
+import { fromV4Word, fromWords, type IpAddress, parseAddress } from '../../../stack/base/address/address.ts'
 import { sumBytes } from '../../../stack/base/checksum.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import * as wire from '../../../stack/base/wire.ts'
@@ -22,6 +22,11 @@ export function addressBytes(text: string): Buffer {
   const bytes = Buffer.alloc(16)
   for (const [i, word] of words.entries()) bytes.writeInt32BE(word | 0, 4 * i)
   return family === 4 ? bytes.subarray(12) : bytes
+}
+
+export function addressOf(bytes: Buffer): IpAddress {
+  const word = (i: number): number => bytes.readInt32BE(4 * i)
+  return bytes.length === 4 ? fromV4Word(word(0)) : fromWords(6, word(0), word(1), word(2), word(3))
 }
 
 export function headersOf(packet: Buffer): PacketCursor {

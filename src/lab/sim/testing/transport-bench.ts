@@ -18,6 +18,7 @@ import { M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
+import { LinkBreaker } from './outage.ts'
 
 const PORT = 7_000
 /** Longest wait for one step of a rule, in virtual seconds. TCP gives a silent peer up after about 15 minutes. */
@@ -92,6 +93,8 @@ export interface BenchLink {
   readonly family?: 4 | 6
   /** Settings of the module `impair`, for both directions. */
   readonly impair?: object
+  /** The link carries frames, so that packets wait for ARP or NDP. Over IPv6, the ends are link-local addresses. */
+  readonly ethernet?: boolean
 }
 
 /** Memory of one bench after the other. Allocating so much for each would start a full garbage collection. */
@@ -103,6 +106,7 @@ export class TransportBench {
   /** The client's stack and the server's. */
   readonly stacks: InetStack[]
   readonly listener: TcpListener
+  readonly breaker = new LinkBreaker()
   /** Packets that both stacks have sent. */
   packets = 0
   /** Whether the link loses the packet of this number, counted from 1. */
@@ -116,11 +120,11 @@ export class TransportBench {
   constructor(
     transport: CustomTransport | 'tcp',
     seed: number,
-    { mtu = 1_500, family, impair }: BenchLink = {},
+    { mtu = 1_500, family, impair, ethernet = false }: BenchLink = {},
     options: readonly unknown[] = [],
   ) {
     this.random = new Prng(seed)
-    this.stacks = makeWire({ mtu, capabilities: 0 }).map((driver, i) => {
+    this.stacks = makeWire({ mtu, capabilities: 0, frames: ethernet }).map((driver, i) => {
       const runtime = this.time.add(
         2 * seed + i,
         ({ level, name, text }) =>
@@ -130,8 +134,9 @@ export class TransportBench {
         runtime,
         transport === 'tcp' ? {} : { replace: replacementBy(transport.definition) },
       )
-      const link = Stream.open(runtime, driver)
+      const link = this.breaker.add(Stream.open(runtime, driver))
       link.push(impairModule, { delay: '5ms', ...impair, direction: 'out' })
+      if (ethernet) link.push('ether', { mac: `02:00:00:00:00:0${i + 1}` })
       link.push(counting, this)
       stack.attachLink(link, { name: 'wire', addresses: [`10.0.0.${i + 1}/24`, `fd00::${i + 1}/64`] })
       if (transport !== 'tcp') transport.install(runtime, { options: options[i] as object })
@@ -139,7 +144,7 @@ export class TransportBench {
     })
     this.time.settle()
     this.target = {
-      address: family === 6 ? 'fd00::2' : '10.0.0.2',
+      address: family !== 6 ? '10.0.0.2' : ethernet ? 'fe80::ff:fe00:2%wire' : 'fd00::2',
       port: PORT,
       transport: transport === 'tcp' ? transport : transport.name,
     }

@@ -5,6 +5,7 @@ import { assert } from '../../../stack/base/assert.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
 import { HELD_MAX } from '../../../stack/inet/custom/buffers.ts'
 import type { CustomTransport } from '../../../stack/inet/custom/define.ts'
+import { OUTAGE_KINDS, OUTAGES, type OutageKind } from './outage.ts'
 import { type BenchLink, type BenchProgram, TransportBench } from './transport-bench.ts'
 
 /** Bytes that a connection must not accept while its peer reads none. */
@@ -13,6 +14,9 @@ const FLOOD_BYTES = 16 * 1024 * 1024
 const SINGLE_LOSSES = 16
 /** Packets of a long connection that are written together, and the MTU of its link. */
 const [BURST_PACKETS, BURST_MTU] = [16, 576]
+
+/** Longest outage, in seconds. After about 11 s, ARP reports a silent neighbour as unreachable. */
+const OUTAGE_SECONDS_MAX = 30
 
 type TransportRule = readonly [name: string, check: (bench: TransportBench) => void, link?: BenchLink]
 
@@ -108,6 +112,38 @@ function deadPeer(bench: TransportBench): void {
   for (const program of [client, bench.call()]) expectOutcome(bench, program, 'ERR_TIMED_OUT')
 }
 
+/** Seconds for which the transport retransmits if its packets vanish without any error. */
+function patienceOf(bench: TransportBench): number {
+  const programs = bench.connect()
+  const start = bench.time.clock.now()
+  bench.loses = () => true
+  for (const program of programs) program.goal = 1_000
+  bench.run(4 * OUTAGE_SECONDS_MAX, () => programs.some(({ outcome }) => outcome !== 'open'))
+  bench.loses = () => false
+  for (const { socket } of bench.programs.splice(0)) if (!socket.stream.isClosed) socket.abort()
+  return (bench.time.clock.now() - start) / 1e6
+}
+
+function outage(bench: TransportBench, kind: OutageKind): void {
+  // A timeout is the transport's own choice. Its backoff must still leave a try after the repair.
+  const length = Math.floor(patienceOf(bench) / 4)
+  const programs = bench.connect()
+  // After this time, the stacks doubt each other's MAC address.
+  bench.run(60)
+  bench.breaker.set(kind)
+  for (const program of programs) program.goal = 20_000
+  bench.run(length)
+  bench.breaker.set(null)
+  const ended = programs.find(({ outcome }) => outcome !== 'open')
+  assert(
+    ended === undefined,
+    `${ended?.name} gave up within ${length} s, long before its own timeout: keep retransmitting, also after a failed send or a "pathError" that says unreachable (RFC 1122 §4.2.3.9)`,
+  )
+  exchange(bench, programs, 20_000)
+}
+
+const shortExchange = (bench: TransportBench): void => exchange(bench, bench.connect(), 20_000)
+
 function several(bench: TransportBench): void {
   exchange(bench, Array.from({ length: 8 }, () => bench.connect()).flat(), 20_000)
 }
@@ -150,6 +186,19 @@ const RULES: readonly TransportRule[] = [
     longConnection,
     { mtu: BURST_MTU, impair: { reorder: '25%', gap: BURST_PACKETS } },
   ],
+  [
+    'ARP: the first packets wait for a slow neighbour',
+    shortExchange,
+    { ethernet: true, impair: { delay: '300ms' } },
+  ],
+  ['link-local: data arrives between fe80:: addresses', shortExchange, { ethernet: true, family: 6 }],
+  ...OUTAGE_KINDS.map(
+    (kind): TransportRule => [
+      `outage: a connection survives ${OUTAGES[kind]}`,
+      bench => outage(bench, kind),
+      { ethernet: true },
+    ],
+  ),
 ]
 
 /**
@@ -162,7 +211,10 @@ const RULES: readonly TransportRule[] = [
  * - report `ERR_CONN_RESET`, `ERR_CONN_REFUSED` and `ERR_TIMED_OUT`;
  * - block the writer before 16 MiB while the reader pauses for five minutes, and resume if the window update is lost;
  * - avoid fragmentation at MTUs of 576 and 1,280 bytes;
- * - free the results of `take` and `keep` while it carries over 4,000 packets.
+ * - free the results of `take` and `keep` while it carries over 4,000 packets;
+ * - work on Ethernet, with a wait for ARP and between link-local addresses;
+ * - survive an outage of 30 seconds, or of a quarter of its own timeout,
+ *   with or without a loss of the carrier.
  *
  * Each step may take up to 30 minutes of virtual time.
  * @param options - `seed` chooses the data, and the packets that the link impairs; 1 by default. `open` has the

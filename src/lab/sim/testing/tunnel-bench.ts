@@ -13,8 +13,9 @@ import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { M_CTL, M_DATA } from '../../../stack/streams/mblk/types.ts'
 import type { AnyDriver, AnyQueue, ModuleInfo } from '../../../stack/streams/module.ts'
 import { putnext } from '../../../stack/streams/putnext.ts'
-import { NodePair, OUTER_MTU, type TrialNode } from './node-pair.ts'
+import { NodePair } from './node-pair.ts'
 import { headersOf, randomBytes } from './raw-packets.ts'
+import { OUTER_MTU, type TrialNode } from './trial-node.ts'
 
 const LINK = 'tunnel0'
 const PORT = 40_007
@@ -144,16 +145,22 @@ export class TunnelBench {
     for (const sent of this.pair.sent) sent.length = 0
   }
 
-  /** Sends a datagram from one end's socket to the other's. @throws ModuleMistake unless it arrives unchanged */
+  /** Sends a datagram from one end's socket to the other's. */
+  send(from: TunnelBenchSide, family: 4 | 6, payload: Buffer): void {
+    const { inner } = this.sides.find(side => side !== from)!
+    from.socket.sendTo(
+      payload.length === 0 ? null : from.node.messageOf(payload),
+      destination(inner[family], PORT),
+    )
+  }
+
+  /** Sends a random datagram. @throws ModuleMistake unless it arrives unchanged */
   carry(from: TunnelBenchSide, family: 4 | 6, payloadBytes: number): void {
     const to = this.sides.find(side => side !== from)!
     const payload = randomBytes(from.node.runtime.random, payloadBytes)
     this.forget()
     this.pair.doing = `it carried an IPv${family} packet with ${payloadBytes} bytes of UDP payload`
-    from.socket.sendTo(
-      payloadBytes === 0 ? null : from.node.messageOf(payload),
-      destination(to.inner[family], PORT),
-    )
+    this.send(from, family, payload)
     this.wait()
     const hasArrived = to.datagrams.some(one => one.equals(payload))
     const isSame =

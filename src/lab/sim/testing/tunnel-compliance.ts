@@ -1,25 +1,33 @@
 /** The rules for a driver that sends through its node's own IP, between two nodes. */
 import { assert } from '../../../stack/base/assert.ts'
 import { Prng } from '../../../stack/base/prng.ts'
-import { milliseconds } from '../../../stack/base/time.ts'
+import { milliseconds, seconds } from '../../../stack/base/time.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import * as wire from '../../../stack/base/wire.ts'
 import { hostedDrivers } from '../../../stack/checks/hosted-driver.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
+import { KEPT_VIEW } from '../../../stack/checks/testing/compliance-cause.ts'
+import { NEIGHBOUR_PACKETS } from '../../../stack/checks/testing/compliance-packets.ts'
 import { ModuleMistake } from '../../../stack/checks/testing/mistake.ts'
+import { buildPacket } from '../../../stack/packet/build.ts'
 import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { allocb } from '../../../stack/streams/mblk/alloc.ts'
 import type { AnyDriver } from '../../../stack/streams/module.ts'
-import { OUTER_MTU, type PairRules, pairCases, Unchecked } from './node-pair.ts'
+import { type PairRules, pairCases, Unchecked } from './node-pair.ts'
+import { OUTAGE_KINDS, OUTAGES, type OutageKind } from './outage.ts'
+import { frameOf, macOf } from './raw-frames.ts'
 import { errorsAbout, type PacketEnvelope, randomBytes, unwrap, wrap } from './raw-packets.ts'
 import { BenchProgram } from './transport-bench.ts'
-import { TunnelBench, type TunnelTrial } from './tunnel-bench.ts'
+import { OUTER_MTU } from './trial-node.ts'
+import { TunnelBench, type TunnelBenchSide, type TunnelTrial } from './tunnel-bench.ts'
 
 const TCP_BYTES = 100_000
 const TCP_STEPS_MAX = 2_000
 const RANDOM_PACKETS = 200
+/** Time that a tunnel may take to notice that its outer link works again. */
+const RECOVERY_SECONDS = 180
 /** Most bytes of a header that are damaged one by one, and their number if its size is unknown. */
 const DAMAGED_BYTES_MAX = 32
 /** A damaged packet is cut at each length up to so many bytes behind its header. */
@@ -125,6 +133,33 @@ function tcp(bench: TunnelBench, family: 4 | 6): void {
     pair.advance(milliseconds(10))
   }
   for (const one of [client.socket, accepted, listener]) one.close()
+}
+
+/** Both ends send during the outage, so that their neighbours and paths fail. */
+function survivesOutage(bench: TunnelBench, kind: OutageKind): void {
+  const { pair, sides } = bench
+  stillWorks(bench)
+  pair.doing = `its outer link had ${OUTAGES[kind]}`
+  pair.breaker.set(kind)
+  for (const delay of [1, 60, 20, 600]) {
+    for (const side of sides) bench.send(side, 4, Buffer.alloc(100))
+    pair.wait(seconds(delay))
+  }
+  pair.breaker.set(null)
+  pair.doing = `its outer link was repaired after ${OUTAGES[kind]}`
+  // Keep-alives, or a connection that the tunnel opens anew, take their time.
+  const arrives = (side: TunnelBenchSide): boolean => side.datagrams.length > 0
+  bench.forget()
+  for (let left = RECOVERY_SECONDS; left > 0 && !sides.every(arrives); left--) {
+    for (const side of sides) bench.send(side, 4, Buffer.alloc(100))
+    pair.wait(seconds(1))
+  }
+  if (!sides.every(arrives))
+    throw new ModuleMistake(
+      `no packet passes in the ${RECOVERY_SECONDS} s after the repair of ${OUTAGES[kind]}: ` +
+        'treat a failed send or an ICMP error as the loss of one packet, and keep trying',
+    )
+  stillWorks(bench)
 }
 
 const RULES: PairRules<TunnelBench> = {
@@ -239,12 +274,64 @@ const RULES: PairRules<TunnelBench> = {
       tight.wptr += inner.length
       const roomy = near.node.messageOf(inner)!
       bench.pair.starve(near.node, spare, () => [tight, roomy].forEach(near.transmit, near))
-      const arriving = far.node.messageOf(outer)
+      const arriving = far.node.arrivalOf(outer)
       bench.pair.starve(far.node, spare, () => far.node.receive(arriving))
     }
     stillWorks(bench)
     bench.pair.doing = 'memory was short'
   },
+
+  'a damaged packet never becomes valid': bench => {
+    const { inner } = sample(bench)
+    const [near, far] = bench.sides
+    bench.forget()
+    bench.pair.doing = 'it carried a damaged packet'
+    near.transmit(near.node.messageOf(inner.with(-1, inner.at(-1)! ^ 1))!)
+    bench.wait()
+    if (far.datagrams.length > 0)
+      throw new ModuleMistake(
+        'a damaged packet reached a socket: leave the checksums of the inner packet as they are, and do not mark it with OFFLOAD_CSUM_VALID',
+      )
+  },
+
+  'link-local and multicast packets do no harm': bench => {
+    const [near] = bench.sides
+    for (const spec of NEIGHBOUR_PACKETS) {
+      const packet = Buffer.from(buildPacket(spec))
+      bench.pair.doing = `it carried a packet from ${spec.source} to ${spec.destination}`
+      // The frames are for no node, so that the far end takes none of them for a claim to its address.
+      near.transmit(
+        near.node.messageOf(bench.options.ethernet ? frameOf(packet, macOf(2), macOf(3)) : packet)!,
+      )
+      bench.wait()
+    }
+    stillWorks(bench)
+  },
+
+  'outer packets that wait for ARP or NDP arrive unchanged': bench => {
+    const { pair, sides } = bench
+    const payloads = [40, 41].map(size => randomBytes(sides[0].node.runtime.random, size))
+    sample(bench)
+    bench.forget()
+    pair.whileResolving(() => {
+      for (const payload of payloads) bench.send(sides[0], 4, payload)
+    })
+    bench.wait()
+    const [{ taken }, { delivered }] = sides
+    // A tunnel may drop packets until it trusts its outer link again.
+    if (bench.options.transparent !== false && !delivered.every(one => taken.some(sent => sent.equals(one))))
+      throw new ModuleMistake(
+        `a packet changed while it waited for the outer link's ARP or NDP. ${KEPT_VIEW}`,
+      )
+    if (delivered.length === 0) throw new Unchecked('it sent nothing just after its outer link came back')
+  },
+
+  ...Object.fromEntries(
+    OUTAGE_KINDS.map(kind => [
+      `it works again after ${OUTAGES[kind]}`,
+      (bench: TunnelBench) => survivesOutage(bench, kind),
+    ]),
+  ),
 
   'a reload keeps the link working': bench => {
     stillWorks(bench)

@@ -54,5 +54,7 @@ export const DIRECTIONS = ['down', 'up'] as const
 /** The direction in which a test sends messages through a module. */
 export type Direction = (typeof DIRECTIONS)[number]
 
+export const opposite = (direction: Direction): Direction => (direction === 'down' ? 'up' : 'down')
+
 /** The check of one rule. */
 export type Check = (bench: Bench) => void

@@ -6,7 +6,8 @@ import type { PacketSpec } from '../../packet/build-spec.ts'
 import { fieldsOf, type PacketSnapshot, snapshotOf } from '../../packet/verify/snapshot.ts'
 import { LINK_CSUM, LINK_TSO4, LINK_TSO6, LINK_USO } from '../../streams/link-info.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
-import { type Bench, DIRECTIONS } from './compliance-bench.ts'
+import { type Bench, DIRECTIONS, opposite } from './compliance-bench.ts'
+import { expectDamageStays, expectHeaderDamageStays, INTACT } from './compliance-damage.ts'
 import { candidateFlows, type TrialFlow } from './packet-flows.ts'
 import { PacketTrial, type TrialForm } from './packet-trial.ts'
 
@@ -88,7 +89,7 @@ function exchange(
   packets: readonly (PacketSpec | Uint8Array | PacketSnapshot)[],
   form: TrialForm = {},
 ): void {
-  const back = direction === 'down' ? 'up' : 'down'
+  const back = opposite(direction)
   const sent = packets.map(packet => ('framed' in packet ? packet : trial.build(packet)))
   const out = sent.flatMap(packet => trial.send(direction, packet, form))
   if (out.every((packet, i) => sent[i]?.bytes.equals(packet.bytes))) return
@@ -143,6 +144,47 @@ function sendDamaged(trial: PacketTrial, flow: TrialFlow): void {
   for (const packet of trial.send('down', damaged, { isDamaged: true }))
     if (fieldsOf(packet).protocol === wire.IPPROTO_UDP)
       trial.send('up', mirrored(packet, false), { isDamaged: true, isVerified: true })
+}
+
+/** What neighbours send each other without being asked: hellos, router discovery, group reports and DHCP. */
+export const NEIGHBOUR_PACKETS: readonly PacketSpec[] = [
+  ...[
+    { source: 'fe80::1', destination: 'fe80::2' },
+    { source: '169.254.7.1', destination: '169.254.7.2' },
+  ].flatMap(ends => [syn, udp, echo].map(make => make({ ...ends, direction: 'down', ports: {} }))),
+  { source: 'fe80::1', destination: 'ff02::1', udp: {}, payload: 21, hopLimit: 1 },
+  { source: '169.254.7.1', destination: '224.0.0.251', udp: {}, payload: 21, hopLimit: 1 },
+  {
+    source: '0.0.0.0',
+    destination: '255.255.255.255',
+    udp: { sourcePort: 68, destinationPort: 67 },
+    payload: 300,
+  },
+  { source: 'fe80::1', destination: 'ff02::2', icmp: { type: 133 }, hopLimit: 255 },
+  { source: '::', destination: 'ff02::1:ff00:1', icmp: { type: 135 }, payload: 16, hopLimit: 255 },
+  {
+    source: 'fe80::1',
+    destination: 'ff02::16',
+    extensions: [{ type: 0, data: [5, 2, 0, 0] }],
+    icmp: { type: 143 },
+    hopLimit: 1,
+  },
+]
+
+function keepsDamage(trial: PacketTrial, flow: TrialFlow, identification: number): void {
+  const { direction } = flow
+  const payload = Buffer.concat([Buffer.alloc(10, ' '), INTACT])
+  const specs = [tcp, syn, udp, echo].map(make => ({ ...make(flow), payload }))
+  const error = unreachable(flow, mirrored(trial.build(specs[2]!), true).bytes)
+  for (const packet of [...specs, error].map(spec => trial.build(spec)))
+    for (const out of expectDamageStays(trial, direction, [packet]))
+      if (!out.bytes.equals(packet.bytes) && fieldsOf(out).fault === null)
+        for (const swapsPorts of [true, false])
+          expectDamageStays(trial, opposite(direction), [mirrored(out, swapsPorts)])
+  const long = { ...udp(flow), identification, payload: Buffer.concat([Buffer.alloc(700, ' '), INTACT]) }
+  const fragments = buildFragments(long, 576).map(bytes => trial.build(bytes))
+  expectDamageStays(trial, direction, fragments)
+  if (!isIpv6(flow)) expectHeaderDamageStays(trial, direction, trial.build(udp(flow)))
 }
 
 export const packetRules: Readonly<
@@ -203,6 +245,20 @@ export const packetRules: Readonly<
         exchange(trial, flow, [spec], { shared: 'all' })
         for (const cut of [1, transportAt, payloadAt]) exchange(trial, flow, [spec], { shared: 'tail', cut })
       }
+  },
+
+  'a damaged packet never becomes valid': (trial, flows) => {
+    for (const [i, flow] of flows.entries()) keepsDamage(trial, flow, i + 1)
+  },
+
+  'link-local and multicast packets come out right': (trial, flows) => {
+    for (const direction of new Set(flows.map(flow => flow.direction)))
+      for (const spec of NEIGHBOUR_PACKETS) trial.send(direction, trial.build(spec))
+  },
+
+  'packets that wait for ARP stay as they were sent': (trial, flows) => {
+    for (const flow of flows.filter(({ direction }) => direction === 'down'))
+      trial.whileResolving(() => exchange(trial, flow, samples(trial, flow)))
   },
 }
 

@@ -14,6 +14,7 @@ import { controlCases } from './compliance-control.ts'
 import { flowCases } from './compliance-flow.ts'
 import { counterCases, lifeCases } from './compliance-life.ts'
 import { memoryCases } from './compliance-memory.ts'
+import { outageCases } from './compliance-outage.ts'
 import { distinctFlows, packetRules, treatsBytesAlike } from './compliance-packets.ts'
 import { connectionDefinition, shakesHands, whyNoPeer } from './compliance-peer.ts'
 import { runCheck } from './compliance-run.ts'
@@ -69,7 +70,7 @@ export function moduleCompliance(
   // The general rules have no peer to complete a handshake, and would count a greeting as data.
   const checks = shakesHands(definition)
     ? counterCases
-    : { ...flowCases, ...memoryCases, ...controlCases, ...lifeCases }
+    : { ...flowCases, ...memoryCases, ...controlCases, ...lifeCases, ...(definition === null && outageCases) }
   const cases = Object.entries(checks).map(([name, check]) => {
     const run = (): void => {
       const note = runCheck(make(), options, check)

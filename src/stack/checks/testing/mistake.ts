@@ -5,8 +5,8 @@ import type { Dblk } from '../../streams/mblk/mblk.ts'
 export interface Clue {
   /** The file and line, if they are known already. */
   readonly place?: string | null
-  /** A block that the module misused. The line is where it was allocated, was last used, or its bytes were taken. */
-  readonly block?: readonly [dblk: Dblk, use: 'allocated' | 'used' | 'viewed']
+  /** A block that the module misused. The line is where it was allocated, was last used, had its bytes taken, or was written. */
+  readonly block?: readonly [dblk: Dblk, use: 'allocated' | 'used' | 'viewed' | 'written']
   /** The name of the module's function that has the mistake. */
   readonly procedure?: string
   /** Further lines for the report, such as the packet at which the module failed. */

@@ -13,16 +13,18 @@ import {
 } from '../../packet/verify/snapshot.ts'
 import * as link from '../../streams/link-info.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
-import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
+import { type Dblk, type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
 import { M_DATA } from '../../streams/mblk/types.ts'
-import { type Bench, DIRECTIONS, type Direction } from './compliance-bench.ts'
-import { expectNoFault } from './compliance-cause.ts'
+import { type Bench, DIRECTIONS, type Direction, opposite } from './compliance-bench.ts'
+import { expectNoFault, KEPT_VIEW } from './compliance-cause.ts'
 import { endsOf } from './compliance-flow.ts'
-import { sharedWrite } from './mistake.ts'
+import { ModuleMistake, sharedWrite } from './mistake.ts'
 
 const OFFLOADS = link.LINK_CSUM | link.LINK_TSO4 | link.LINK_TSO6 | link.LINK_USO
 /** Wait for a packet that does not come out at once, unless the module gives its patience. */
 const PATIENCE = milliseconds(100)
+/** Time for which packets wait for a neighbour's address. */
+const RESOLUTION = milliseconds(1_000)
 
 /** The way in which a packet is handed to the module. */
 export interface TrialForm {
@@ -45,7 +47,11 @@ const memoryOf = (mp: Mblk): Buffer =>
 export class PacketTrial {
   private readonly bench: Bench
   private readonly judges = { down: new PacketJudge(), up: new PacketJudge() }
-  private readonly isJudging: boolean
+  readonly isJudging: boolean
+  /** The first block of the last packet that came out. */
+  private lastBlock: Dblk | null = null
+  /** The packets that wait below the module, each with its bytes on arrival; null while none has to wait. */
+  private waiting: [mp: Mblk, arrived: PacketSnapshot][] | null = null
   /** The link as the module reports it to IP. */
   private link: link.LinkInfo = { mtu: MTU_DEFAULT, capabilities: OFFLOADS, up: true }
   /** Number of packets that came out other than they went in. */
@@ -55,7 +61,8 @@ export class PacketTrial {
   constructor(bench: Bench, isJudging: boolean) {
     this.bench = bench
     this.isJudging = isJudging
-    bench.bottom.send(link.makeLinkInfo(bench.test.arena, this.link)!)
+    if (bench.info.driver) bench.top.send(link.makeLinkQuery(bench.test.arena)!)
+    else bench.bottom.send(link.makeLinkInfo(bench.test.arena, this.link)!)
     bench.settle()
     const report = bench.top.got.findLast(mp => link.controlCode(mp) === link.CTL_LINK_INFO)
     this.link = (report && link.readLinkInfo(report)) ?? this.link
@@ -95,7 +102,9 @@ export class PacketTrial {
     from.send(mp)
     test.settle()
     if (to.got.length === 0) test.advance(options.patience ?? PATIENCE)
-    const out = { down: this.take('down'), up: this.take('up') }
+    // A driver that turns packets back has one probe for both ends, so the far end is emptied first.
+    const out = { down: [], up: [], [direction]: this.take(direction) } as Record<Direction, PacketSnapshot[]>
+    out[opposite(direction)] = this.take(opposite(direction))
     const report = (problem: string, after = out[direction][0]): string =>
       [
         `going ${direction}${form.cut ? `, in two blocks cut at byte ${form.cut}` : ''}: ${problem}`,
@@ -109,10 +118,33 @@ export class PacketTrial {
     for (const way of this.isJudging ? DIRECTIONS : [])
       for (const after of out[way]) {
         const problem = this.problemOf(way, before, after, form)
-        if (problem !== null) throw new Error(`${report(problem, after)}\n${adviceFor(problem)}`)
+        // The advice is about calls and declarations that only a module has.
+        if (problem !== null)
+          throw new Error(report(problem, after) + (this.bench.info.driver ? '' : `\n${adviceFor(problem)}`))
         if (!after.bytes.equals(bytes)) this.changed++
       }
     return out[direction]
+  }
+
+  /** The mistake of a wrong write to the last packet that came out. */
+  wrongWrite(direction: Direction, text: string, details: string): ModuleMistake {
+    const procedure = this.bench.info.driver ? 'send' : direction
+    return new ModuleMistake(text, { block: [this.lastBlock!, 'written'], procedure, details })
+  }
+
+  /** Keeps all packets that go down during `work`, as Ethernet does until a neighbour answers. */
+  whileResolving(work: () => void): void {
+    const waiting: NonNullable<typeof this.waiting> = (this.waiting = [])
+    work()
+    this.bench.test.advance(RESOLUTION)
+    this.waiting = null
+    const [mp, arrived] = waiting.find(([mp, { bytes }]) => !snapshotOf(mp).bytes.equals(bytes)) ?? []
+    if (mp !== undefined)
+      throw new ModuleMistake(`a packet changed while it waited for ARP below the module. ${KEPT_VIEW}`, {
+        block: [mp.dblk, 'viewed'],
+        details: `${packetText('before', arrived!)}\n${packetText('after', snapshotOf(mp))}`,
+      })
+    for (const [one] of waiting) freemsg(one)
   }
 
   private problemOf(
@@ -135,8 +167,12 @@ export class PacketTrial {
 
   private take(direction: Direction): PacketSnapshot[] {
     const { to } = endsOf(this.bench, direction)
-    const packets = to.got.filter(mp => mp.type === M_DATA).map(mp => snapshotOf(mp))
-    to.discard()
-    return packets
+    return to.take().flatMap(mp => {
+      const packet = mp.type === M_DATA ? snapshotOf(mp) : null
+      if (packet !== null) this.lastBlock = mp.dblk
+      if (packet !== null && direction === 'down' && this.waiting !== null) this.waiting.push([mp, packet])
+      else freemsg(mp)
+      return packet ?? []
+    })
   }
 }

@@ -52,10 +52,13 @@ export class UseTrace {
   placeOf([dblk, kind]: NonNullable<Clue['block']>): string | null {
     if (kind === 'allocated') return placeInStack(this.allocations.get(dblk)?.stack)
     for (const { field, stack = '' } of this.uses.get(dblk)?.toReversed() ?? []) {
-      const [first] = framesOf(stack)
+      const frames = framesOf(stack)
+      const [first] = frames
       const isView =
         (field === 'bytes' || field === 'dblk') && (first?.place || /(^|\.)bytes\b/.test(first?.name ?? ''))
-      const place = kind === 'used' || isView ? placeInStack(stack) : null
+      const callee = frames[frames.findIndex(({ place }) => place) - 1]?.name ?? ''
+      const isWrite = kind === 'written' && /(^|\.)(set|put[UI]|compute)\w*/.test(callee)
+      const place = kind === 'used' || isView || isWrite ? placeInStack(stack) : null
       if (place !== null) return place
     }
     return null

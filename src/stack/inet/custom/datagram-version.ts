@@ -160,9 +160,12 @@ export class DatagramVersion {
       return this.paths.to(address, options, port => this.bind(port))
     } catch (cause) {
       const needsLink = cause instanceof StackError && NEED_A_LINK.includes(cause.code)
-      if (!needsLink || linkAddresses(this.ip).some(link => !link.isLoopback)) throw cause
-      const advice =
-        'a node starts its protocols before its links, so call pathTo in "linksChanged", once port.links() has the link'
+      const links = this.ip.interfaces.flatMap(link => (link === null || link.loopback ? [] : link))
+      const down = links.find(({ up, name }) => !up && (options.link ?? name) === name)
+      if (!needsLink || (links.length > 0 && down === undefined)) throw cause
+      const advice = down
+        ? `${down.name} is down, so keep the path from "linksChanged", or call pathTo only while port.links() has the link`
+        : 'a node starts its protocols before its links, so call pathTo in "linksChanged", once port.links() has the link'
       throw new StackError(cause.code, `${cause.message}; ${advice}`, { cause })
     }
   }

@@ -110,6 +110,10 @@ export class DatagramProtocol implements InstalledProtocol {
     return this.running?.handlers
   }
 
+  get port(): object | undefined {
+    return this.running?.port
+  }
+
   private stopVersion(): void {
     const { running } = this
     this.running = null

@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { congestionCompliance } from '../../../lab/sim/share/compliance.ts'
 import { type LinkComplianceOptions, linkCompliance } from '../../../lab/sim/testing/link-compliance.ts'
-import { type AnyProtocol, protocolCompliance } from '../../../lab/sim/testing/protocol-compliance.ts'
+import type { AnyProtocol } from '../../../lab/sim/testing/protocol-bench.ts'
+import { protocolCompliance } from '../../../lab/sim/testing/protocol-compliance.ts'
 import { queueCompliance } from '../../../lab/sim/testing/queue-compliance.ts'
 import { transportCompliance } from '../../../lab/sim/testing/transport-compliance.ts'
 import { incompleteModules } from '../../../node/modules/load-errors.ts'
@@ -81,7 +82,7 @@ const mayLackOptions = (error: unknown, { open }: ComplianceOptions): boolean =>
 
 /** Default timeout per rule, in ms. Most rules take a few milliseconds. */
 const RULE_MS = 10_000
-/** The same for rules that simulate whole transfers, which take up to a second. */
+/** The same for rules that simulate whole transfers or outages, which take up to a second. */
 const TRANSFER_RULE_MS = 60_000
 /** Minimum timeout in ms for importing the file and its dependencies. */
 const IMPORT_MS_MIN = 3_000
@@ -114,7 +115,7 @@ const SUITES: Partial<Record<KindName, SuiteMaker>> = {
     rules: protocolCompliance(one, 'options' in one.definition ? options : {}),
     hintFor: (_rule, error) =>
       error instanceof OpenMistake && options.open === undefined ? OPTIONS_HINT : '',
-    usualMs: RULE_MS,
+    usualMs: TRANSFER_RULE_MS,
   }),
   transport: (one: CustomTransport, options) => ({
     rules: transportCompliance(one, 'options' in one.definition ? options : {}),

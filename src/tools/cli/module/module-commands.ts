@@ -89,7 +89,7 @@ export const RULE_OPTIONS: NonNullable<CommandSpec['options']> = {
       'maximum time for each test of "module check". A test that takes longer fails, because the ' +
       'module is assumed to be in an endless loop',
     fallback:
-      '10s. For modules of the kinds connection, transport and congestion, and for state machines, the default is 60s',
+      '10s. For modules of the kinds connection, protocol, transport and congestion, and for state machines, the default is 60s',
   },
 }
 
@@ -107,6 +107,8 @@ const moduleCheck: CommandSpec = {
     'duplicate packets.\n' +
     '- A tunnel must carry all packets between two nodes, and drop short and foreign ones.\n' +
     '- A protocol must survive a reload, arbitrary input, ICMP errors and lack of memory.\n' +
+    '- Code on a link must never make a damaged packet valid, must cope with link-local addresses ' +
+    'and a wait for ARP, and must work again after an outage.\n' +
     '- A congestion control algorithm must not stall a transfer. It also must not fail, which ' +
     'would make TCP fall back to CUBIC.\n' +
     '- A queue must either send or drop each packet, exactly once.\n' +
