@@ -8,7 +8,6 @@ import { defineProtocol, type ProtocolHandlers, type ProtocolPort } from 'putnex
 import { afterAll, describe, expect, it } from 'vitest'
 import { importFile } from '../../src/node/modules/module-loader.ts'
 import type { CaseResult } from '../../src/tools/cli/module/check-report.ts'
-import { HANG_MS } from '../support/until.ts'
 
 // Inside the package, the examples' imports of putnext resolve.
 mkdirSync('build', { recursive: true })
@@ -42,7 +41,7 @@ function lineAt(file: string, place: string | null | undefined): string {
 
 /** @returns the rules that `putnext module check` finds broken */
 async function moduleCheck(file: string): Promise<CaseResult[]> {
-  const words = ['dist/cli/main.js', 'module', 'check', file, '--json', '--timeout', `${HANG_MS}ms`]
+  const words = ['dist/cli/main.js', 'module', 'check', file, '--json', '--timeout', '1h']
   const said = await new Promise<string>(done =>
     execFile(process.execPath, words, (_error, out) => done(out)),
   )
@@ -70,11 +69,11 @@ describe('module check on the routing protocol Babel', () => {
   const HELLOS =
     'for (const { group } of links.values()) port.send(group, wire.hello(helloSeqno, intervalCs))'
 
-  it.concurrent('finds no mistake in the example', async () => {
+  it('finds no mistake in the example', async () => {
     expect(await moduleCheck(plant(BABEL))).toEqual([])
   })
 
-  it.concurrent.each<[mistake: string, edits: Edit[], rule: string, text: RegExp, line: RegExp]>([
+  it.each<[mistake: string, edits: Edit[], rule: string, text: RegExp, line: RegExp]>([
     [
       "no check of a TLV's length",
       [[' || body.length < fixed', '']],

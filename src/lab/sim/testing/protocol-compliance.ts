@@ -67,9 +67,11 @@ const RULES: PairRules<ProtocolBench> = {
         const arriving = [...bench.sentBy(1 - i).slice(-2), invented].map(packet => node.arrivalOf(packet))
         pair.starve(node, spare, () => {
           for (const mp of arriving) node.receive(mp)
-          pair.wait(seconds(spare === 0 ? 60 : 5))
+          pair.advance(seconds(5))
         })
       }
+    // The packets that arrived have left free blocks behind. Without any, each send fails.
+    for (const node of pair.nodes) pair.starve(node, 0, () => pair.wait(seconds(60)))
     expectRecovery(bench, before, 'a lack of memory')
   },
 

@@ -10,8 +10,8 @@ const INTERVAL = seconds(60)
 const OUTAGE = seconds(300)
 /** Time that a protocol may take to recover, with any backoff and hold-down. */
 const RECOVERY_MINUTES = 10
-/** Longest life of a route whose neighbour is silent. RIP needs three minutes, and a router advertisement 30. */
-const ROUTE_LIFE_MINUTES = 60
+/** Time after OUTAGE in which a route must expire. RIP needs three minutes, and a router advertisement 30. */
+const ROUTE_LIFE_MINUTES = 30
 
 interface SteadyState {
   /** The families in which the nodes send regularly. */
