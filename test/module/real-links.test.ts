@@ -116,10 +116,7 @@ describe('module check on the routing protocol Babel', () => {
     [
       'routes that never come back',
       [
-        [
-          '        old.metric = INFINITE\n        changed.push(old)',
-          '        changed.push({ ...old, metric: INFINITE })',
-        ],
+        ['[id, seqno, metric, hop?.via', '[id, hop?.via'],
         ['    selected.age(intervalCs, to => port.removeRoute(to))\n', ''],
       ],
       'loss of the carrier',
@@ -389,7 +386,7 @@ describe('the rules for a transport', () => {
       TRANSPORT,
       kind === 'silent'
         ? ['return { input, ready,', "return { input, ready, pathError: () => c.end('timed-out'),"]
-        : ['c.send(', "((...all) => c.send(...all) || c.end('timed-out'))("],
+        : ['c.send(data)', "if (!c.send(data)) c.end('timed-out')"],
     )
     await expect(runRules(testing.transportCompliance, file, 'selectiveRepeat', kind)).rejects.toThrow(
       /gave up within \d+ s/,
