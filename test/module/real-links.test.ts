@@ -382,12 +382,10 @@ describe('the rules for a transport', () => {
   const TRANSPORT = examples('selective-repeat.ts')
 
   it.each(['carrier', 'silent'])('name one that gives up at the first sign of an outage (%s)', async kind => {
-    const file = plant(
-      TRANSPORT,
-      kind === 'silent'
-        ? ['return { input, ready,', "return { input, ready, pathError: () => c.end('timed-out'),"]
-        : ['c.send(data)', "if (!c.send(data)) c.end('timed-out')"],
-    )
+    const file = plant(TRANSPORT, [
+      'return { input, ready,',
+      "return { input, ready, pathError: () => c.end('timed-out'),",
+    ])
     await expect(runRules(testing.transportCompliance, file, 'selectiveRepeat', kind)).rejects.toThrow(
       /gave up within \d+ s/,
     )

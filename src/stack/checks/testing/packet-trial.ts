@@ -48,6 +48,7 @@ export class PacketTrial {
   private readonly bench: Bench
   private readonly judges = { down: new PacketJudge(), up: new PacketJudge() }
   readonly isJudging: boolean
+  private readonly isDriver: boolean
   /** The first block of the last packet that came out. */
   private lastBlock: Dblk | null = null
   /** The packets that wait below the module, each with its bytes on arrival; null while none has to wait. */
@@ -61,7 +62,8 @@ export class PacketTrial {
   constructor(bench: Bench, isJudging: boolean) {
     this.bench = bench
     this.isJudging = isJudging
-    if (bench.info.driver) bench.top.send(link.makeLinkQuery(bench.test.arena)!)
+    this.isDriver = Reflect.get(bench.info, 'driver') === true
+    if (this.isDriver) bench.top.send(link.makeLinkQuery(bench.test.arena)!)
     else bench.bottom.send(link.makeLinkInfo(bench.test.arena, this.link)!)
     bench.settle()
     const report = bench.top.got.findLast(mp => link.controlCode(mp) === link.CTL_LINK_INFO)
@@ -120,7 +122,7 @@ export class PacketTrial {
         const problem = this.problemOf(way, before, after, form)
         // The advice is about calls and declarations that only a module has.
         if (problem !== null)
-          throw new Error(report(problem, after) + (this.bench.info.driver ? '' : `\n${adviceFor(problem)}`))
+          throw new Error(report(problem, after) + (this.isDriver ? '' : `\n${adviceFor(problem)}`))
         if (!after.bytes.equals(bytes)) this.changed++
       }
     return out[direction]
@@ -128,7 +130,7 @@ export class PacketTrial {
 
   /** The mistake of a wrong write to the last packet that came out. */
   wrongWrite(direction: Direction, text: string, details: string): ModuleMistake {
-    const procedure = this.bench.info.driver ? 'send' : direction
+    const procedure = this.isDriver ? 'send' : direction
     return new ModuleMistake(text, { block: [this.lastBlock!, 'written'], procedure, details })
   }
 
