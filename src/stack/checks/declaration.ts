@@ -1,5 +1,5 @@
 /** Recognises the kind of a user's value, and checks a `ModuleInfo` before its first instance opens. */
-import { isBuiltIn } from '../streams/built-in.ts'
+import { builtInKeysOf, isBuiltIn } from '../streams/built-in.ts'
 import type { AnyModule } from '../streams/module.ts'
 import { checkDefinition, type Lack, lacksText, missingHooks, policyProblem, refusal } from './definition.ts'
 import { KINDS, type KindName } from './kinds.ts'
@@ -75,6 +75,6 @@ const admitted = new WeakSet<AnyModule>()
 /** Refuses a user's module or driver that cannot work, or that has a hook which would never be called. */
 export function admit(info: AnyModule): void {
   if ((isBuiltIn(info) && originOf(info) === undefined) || admitted.has(info)) return
-  checkDefinition(KINDS.plain, info, originOf(info)?.keys)
+  checkDefinition(KINDS.plain, info, originOf(info)?.keys ?? builtInKeysOf(info))
   admitted.add(info)
 }

@@ -11,12 +11,17 @@ const DERIVED = Symbol.for('putnext.builtInCode')
 export function builtIn<Info extends object>(info: Info): Info {
   return Object.defineProperties(info, {
     [BUILT_IN]: { value: true },
-    [DERIVED]: { value: true, enumerable: true },
+    [DERIVED]: { value: Object.keys(info), enumerable: true },
   })
 }
 
 /** Returns true for a built-in module, and for a copy of one. Both may use the unchecked calls. */
 export const hasBuiltInCode = (info: object): boolean => DERIVED in info
+
+/** The members that a module has copied from a built-in one. Some of them are not offered to users. */
+export const builtInKeysOf = (
+  info: { [DERIVED]?: readonly string[] } & object,
+): readonly string[] | undefined => info[DERIVED]
 
 export const isBuiltIn = (info: object): boolean => Object.hasOwn(info, BUILT_IN)
 

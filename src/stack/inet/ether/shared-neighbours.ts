@@ -82,7 +82,7 @@ export function firstModule(ip: Ip, outbox: ShareOutbox): ModuleInfo<Ether> {
 export function followerModule(ip: Ip, outbox: ShareOutbox): ModuleInfo<Ether> {
   const info = makeEtherModule(ip)
   const { put } = info.read
-  return {
+  return builtIn<ModuleInfo<Ether>>({
     ...info,
     open: (q, options) => new FollowerEther(ip, q, options as EtherOptions, outbox),
     read: {
@@ -93,7 +93,7 @@ export function followerModule(ip: Ip, outbox: ShareOutbox): ModuleInfo<Ether> {
         outbox.giveToFirst(FRAME, ether.link, mp)
       },
     },
-  }
+  })
 }
 
 /** False for a frame that carries an ordinary IP packet to this node, or that is for another host. */
