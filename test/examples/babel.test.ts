@@ -1,4 +1,4 @@
-/** docs/examples/modules/babel.ts in virtual time. test/lab/babel.test.ts runs it in real time, and with BIRD. */
+/** docs/examples/modules/babel.ts in virtual time. test/lab/routing-protocols.test.ts runs it in real time, and with BIRD. */
 import { expect, it, onTestFinished } from 'vitest'
 import { checkNodeConfig, type Node } from '../../src/entry/node.ts'
 import { startLab, World } from '../../src/entry/sim.ts'

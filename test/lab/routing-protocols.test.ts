@@ -1,4 +1,4 @@
-/** docs/examples/modules/babel.ts in real time, and between BIRD's routers. test/examples/babel.test.ts simulates it. */
+/** The examples babel.ts and rip.ts in real time, and between BIRD's routers. test/examples simulates them. */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -13,19 +13,30 @@ import { NO_STATE, temporaryState } from './host-state.ts'
 const noNamespaces = missing('shim', 'namespaces', 'tun') || missingProgram('ip')
 const noBird = noNamespaces || (existsSync('/usr/sbin/bird') ? missingProgram('ping') : 'no bird2')
 const FAMILIES = [4, 6] as const
-const COMMON = { routing: 'none' as const, modules: [`${PACKAGE_ROOT}docs/examples/modules/babel.ts`] }
-const ROUTER = { protocols: { babel: { intervalCs: 25 } } }
-
-const BIRD = (id: number): string => `router id 0.0.0.${id};
-protocol device {}
-protocol direct { ipv4; ipv6; interface "lo"; }
-protocol kernel { ipv4 { export where source = RTS_BABEL; }; }
-protocol kernel { ipv6 { export where source = RTS_BABEL; }; }
-protocol babel {
+const EXAMPLES = [
+  {
+    name: 'babel',
+    protocols: { babel: { intervalCs: 25 } },
+    inBird: `protocol babel {
   ipv4 { export all; };
   ipv6 { export all; };
   interface "near", "far" { type wired; hello interval 250 ms; update interval 1 s; };
-}
+}`,
+  },
+  {
+    name: 'rip',
+    protocols: { rip: { intervalMs: 400 }, ripng: { intervalMs: 400 } },
+    inBird: `protocol rip { ipv4 { export all; }; interface "near", "far" { update time 1; timeout time 4; }; }
+protocol rip ng { ipv6 { export all; }; interface "near", "far" { update time 1; timeout time 4; }; }`,
+  },
+]
+
+const BIRD = (id: number, protocols: string): string => `router id 0.0.0.${id};
+protocol device {}
+protocol direct { ipv4; ipv6; interface "lo"; }
+protocol kernel { ipv4 { export where source != RTS_DEVICE && net ~ 10.9.0.0/16; }; }
+protocol kernel { ipv6 { export where source != RTS_DEVICE && net ~ fd09::/16; }; }
+${protocols}
 `
 
 let state = NO_STATE
@@ -35,15 +46,18 @@ beforeAll(() => {
 })
 afterAll(() => state.remove())
 
-describe.concurrent('Babel', () => {
+describe.concurrent.each(EXAMPLES)('$name', ({ name, protocols, inBird }) => {
+  const common = { routing: 'none' as const, modules: [`${PACKAGE_ROOT}docs/examples/modules/${name}.ts`] }
+  const router = { protocols }
+
   for (const [mode, reason] of [
     ['inproc', ''],
     ['netns', noNamespaces],
   ] as const)
     it.skipIf(reason !== '')(titled(`goes around a cut in the mode ${mode}`, reason), async () => {
-      const nodes = { r1: ROUTER, r2: ROUTER, r3: { ...ROUTER, services: ['echo'] } }
+      const nodes = { r1: router, r2: router, r3: { ...router, services: ['echo'] } }
       await using lab = await startLab(
-        { ...COMMON, nodes, links: ['r1 -- r3', 'r1 -- r2', 'r2 -- r3'] },
+        { ...common, nodes, links: ['r1 -- r3', 'r1 -- r2', 'r2 -- r3'] },
         { mode },
       )
       const host = await lab.host('r1')
@@ -64,8 +78,8 @@ describe.concurrent('Babel', () => {
 
   it.skipIf(noBird !== '')(titled('joins two BIRD routers, and goes around a cut', noBird), async () => {
     const bird = (id: number) => {
-      const file = join(state.path, `bird${id}.conf`)
-      writeFileSync(file, BIRD(id))
+      const file = join(state.path, `${name}${id}.conf`)
+      writeFileSync(file, BIRD(id, inBird))
       const addresses = [`10.9.0.${id}/32`, `fd09::${id}/128`].map(one => `ip address add ${one} dev lo`)
       return {
         kind: 'linux' as const,
@@ -74,8 +88,8 @@ describe.concurrent('Babel', () => {
     }
     await using lab = await startLab(
       {
-        ...COMMON,
-        nodes: { a: bird(1), b: bird(2), r1: ROUTER, r2: ROUTER, r3: ROUTER },
+        ...common,
+        nodes: { a: bird(1), b: bird(2), r1: router, r2: router, r3: router },
         links: ['a:near -- r1', 'r1 -- b:near', 'a:far -- r2', 'r2 -- r3', 'r3 -- b:far'],
       },
       { mode: 'netns' },
