@@ -149,3 +149,36 @@ it.each([
     for (const socket of [out, into]) socket.close()
   },
 )
+
+/** The keys of a host's link with an example driver, and its number of lower links. */
+const DRIVERS: [string, (far: string) => object, number][] = [
+  ['vxlan', remote => ({ driver: { [example('modules/vxlan.ts')]: { vni: 1, remote } } }), 1],
+  ['gre', remote => ({ driver: { [example('modules/gre.ts')]: { key: 1, remote } }, ethernet: false }), 1],
+  ['vlan', () => ({ driver: { [example('modules/vlan.ts')]: { id: 10 } }, lower: ['w0'] }), 1],
+  ['bond', () => ({ driver: { [example('modules/bond.ts')]: {} }, lower: ['w0', 'w1'] }), 2],
+]
+
+describe.each(['above', 'below'])('with the impairment %s the driver', place => {
+  it.each(DRIVERS)('%s delivers no wrong byte', async (_, keysFor, wires) => {
+    const world = new World({ seed: 1 })
+    onTestFinished(async () => void (await world.end()))
+    const modulesAt = (where: string) =>
+      where === place ? [{ impair: { delay: '1ms', corrupt: '2%', direction: 'out' } }] : []
+    const start = (host: number) => {
+      const keys = keysFor(`10.1.0.${3 - host}`)
+      const lower = ['w0', 'w1'].slice(0, wires).map(name => ({
+        ...{ name, driver: 'wire', wire: name, ethernet: true, modules: modulesAt('below') },
+        ...('lower' in keys ? {} : { addresses: [`10.1.0.${host}/24`] }),
+      }))
+      const upper = { name: 'up', ethernet: true, addresses: [`10.0.0.${host}/24`], ...keys }
+      const links = [...lower, { ...upper, modules: modulesAt('above') }]
+      return world.start(checkNodeConfig({ version: 1, name: `n${host}`, links, services: { echo: true } }))
+    }
+    const [client, server] = [await start(1), await start(2)]
+    await world.run(3_000)
+    const data = Buffer.from(seededBytes(400_000))
+    const echo = await world.until(buffer(connect(client, { host: '10.0.0.2', port: 7 }).end(data)))
+    expect(echo.equals(data)).toBe(true)
+    expect(JSON.stringify([client.plumbing(), server.plumbing()])).toMatch(/corrupted":[1-9]/)
+  })
+})

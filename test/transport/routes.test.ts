@@ -268,3 +268,34 @@ it('a router without an IPv4 address forwards IPv4, and sends its errors from 19
   expect([errors, sources]).toEqual([['ERR_NETWORK_UNREACHABLE'], ['192.0.0.8']])
   expect(r.counters()['ip']!['forward-blackhole']).toBe(1)
 })
+
+it.each([
+  ['10.9.0.9', (net: number, host: number) => `10.0.${net}.${host}`, 24],
+  ['fd09::9', (net: number, host: number) => `fd00:${net}::${host}`, 64],
+])("a protocol's paths to %s share equal routes, each with its link's source", async (to, at, bits) => {
+  const { world, start } = network()
+  const linksOf = (host: number) =>
+    [1, 2].map(net => link(`eth${net}`, `w${net}`, `${at(net, host)}/${bits}`))
+  const routes = [1, 2].map(net => ({ to: 'default', via: at(net, 2) }))
+  const a = await start('a', { multipath: true, links: linksOf(1), routes })
+  const b = await start('b', { links: [...linksOf(2), link('far', 'far', `${to}/${bits}`)] })
+  const [{ port }, { got }] = [run(a), run(b)]
+  await world.run(3_000)
+  const ways = async (options: object): Promise<string[]> => {
+    const seen = new Set<string>()
+    for (let sourcePort = 50_000; sourcePort < 50_016; sourcePort++) {
+      const path = port.pathTo(to, { sourcePort, ...options })
+      port.send(path, Buffer.of(1))
+      await world.run(10)
+      const arrived = got.pop()!
+      expect(arrived.link).toBe(path.link)
+      seen.add(`${arrived.link} ${arrived.remote.address}`)
+    }
+    return [...seen].sort()
+  }
+  const [first, second] = [`eth1 ${at(1, 1)}`, `eth2 ${at(2, 1)}`]
+  expect(await ways({})).toEqual([first, second])
+  expect(await ways({ source: at(1, 1) })).toEqual([first])
+  expect(await ways({ source: at(2, 1) })).toEqual([second])
+  expect(await ways({ link: 'eth2' })).toEqual([second])
+})

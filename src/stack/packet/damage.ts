@@ -33,7 +33,7 @@ export function headerDamageOf(p: PacketCursor, mp: BorrowedMblk): number {
 export const hasNoUdpChecksum = (p: PacketCursor): boolean =>
   p.protocol === wire.IPPROTO_UDP && p.u16(p.checksumAt) === 0
 
-/** `OFFLOAD_CSUM_VALID` is not trusted: a tunnel sets it for packets that were damaged before they entered it. */
+/** `OFFLOAD_CSUM_VALID` is not trusted: Linux's WireGuard sets it for packets that were damaged before the tunnel. */
 export function transportDamageOf(p: PacketCursor, mp: BorrowedMblk): number {
   if (p.family === 0) return 0
   // A translation would turn it into ICMP.

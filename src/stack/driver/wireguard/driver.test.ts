@@ -15,7 +15,6 @@ import { tryShim } from '../../host/shim.ts'
 import { InetStack } from '../../inet/stack.ts'
 import { TcpConnection } from '../../socket/tcp/connection.ts'
 import { TcpListener } from '../../socket/tcp/listener.ts'
-import { putnext } from '../../streams/putnext.ts'
 import { LOAD_PER_SECOND, SOURCE_PER_SECOND } from './cookies.ts'
 import { COOKIE_REPLY, DATA, INITIATION, RESPONSE } from './messages.ts'
 import { hasNativeWay, nativeCipher } from './native.ts'
@@ -398,18 +397,30 @@ describe.each(CIPHERS)('wireguard/driver, with the $way cipher', ({ cipher }) =>
     stack.close()
   })
 
+  it('does not vouch for checksums, because a packet may have been damaged before it entered the tunnel', () => {
+    const [a, b] = pair()
+    const stack = new InetStack(b.stream.runtime)
+    stack.attachLink(b.stream, { name: 'wg0', addresses: ['10.9.0.2/24'] })
+    const answersTo = (flip: number): number => {
+      const ping = innerPacket(1, 2)
+      ping[9] = 1
+      ping[20] = 8
+      putU16(ping, 10, ~sumBytes(ping, 0, 20))
+      putU16(ping, 22, ~sumBytes(ping, 20, 40))
+      ping[39] = flip
+      a.send(ping)
+      net.advance(1)
+      return a.take().length
+    }
+    expect([answersTo(0), answersTo(1)]).toEqual([1, 0])
+    stack.close()
+  })
+
   it.each([
     ['10.9.0.1', '10.9.0.2', 24],
     ['fd09::1', 'fd09::2', 64],
   ])('cuts the super-packets of TCP from %s correctly, also when the socket is full', (from, to, bits) => {
     const [a, b] = pair()
-    // The receiver must verify the checksums that the link would vouch for.
-    b.stream.runtime.registry.register({
-      name: 'doubt',
-      ...{ hiwat: 65_536, lowat: 1, open: () => null, close: () => {}, write: { put: putnext } },
-      read: { put: (q, mp) => putnext(q, Object.assign(mp, { offload: 0 })) },
-    })
-    b.stream.push('doubt')
     const stacks = [a, b].map(({ stream }, i) => {
       const stack = new InetStack(stream.runtime)
       stack.attachLink(stream, { name: 'wg0', addresses: [`${[from, to][i]}/${bits}`] })

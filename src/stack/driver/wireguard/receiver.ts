@@ -12,7 +12,7 @@ import {
 } from '../../base/wire.ts'
 import { allocb, freemsg } from '../../streams/mblk/alloc.ts'
 import { type Arena, FRAME_BLOCK_BYTES, HEADROOM_BYTES } from '../../streams/mblk/arena.ts'
-import { type Mblk, OFFLOAD_CSUM_VALID } from '../../streams/mblk/mblk.ts'
+import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { acceptsRead, READ_PACKETS } from '../../streams/read-bound.ts'
@@ -197,9 +197,8 @@ export class TunnelReceiver {
       this.up.stream.runtime.drops.countOverrun(this.up)
       return 'rx-full'
     }
+    // Unlike Linux, leave the checksums to be verified: the tag does not show damage from before the tunnel.
     mp.wptr = rptr + size
-    // The tag has covered every byte, so Linux's WireGuard verifies no checksum either.
-    mp.offload = OFFLOAD_CSUM_VALID
     tunnel.counters['rx-bytes'] += size
     return 'rx-packets'
   }

@@ -1,4 +1,5 @@
 /** A running protocol without connections. It keeps its number or port while one version follows another. */
+import { IPPROTO_UDP } from '../../base/wire.ts'
 import { refuseUnusedHandlers } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { builtIn } from '../../streams/built-in.ts'
@@ -45,7 +46,7 @@ export class DatagramProtocol implements InstalledProtocol {
     const { host, port, stream } = this.carrier
     this.ip = host.ip as Ip
     this.ports = new SourcePorts(this.carrier, this)
-    this.paths = new DatagramPaths(this.ip, port)
+    this.paths = new DatagramPaths(this.ip, 'ip' in definition.over ? definition.over.ip : IPPROTO_UDP, port)
     this.endpoint = port === 0 ? null : (stream.driverState as Endpoint)
     if (this.endpoint !== null) this.endpoint.broadcast = true
     stream.push(this.module())

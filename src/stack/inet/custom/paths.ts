@@ -9,6 +9,7 @@ import type { IpInterface } from '../ip/addresses/interfaces.ts'
 import { findInterface, isBroadcast, isOwnAddress, withZone } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { DEST_INTERFACE, DEST_MTU, DEST_SOURCE } from '../ip/routing/destinations.ts'
+import { flowRoute, writeSource } from '../ip/routing/own-route.ts'
 import { WordPath } from './carrier.ts'
 import type { ProtocolPath, ProtocolPathOptions } from './types.ts'
 
@@ -49,13 +50,16 @@ export class DatagramPath extends WordPath implements ProtocolPath {
 
 export class DatagramPaths {
   private readonly ip: Ip
+  /** The protocol in the IP header. */
+  private readonly protocol: number
   /** The local UDP port; 0 directly over IP. */
   private readonly port: number
   /** The paths that handlers have got, by hash. They never change, so a protocol may keep them. */
   private readonly known = new Array<DatagramPath | undefined>(PATHS_MAX)
 
-  constructor(ip: Ip, port: number) {
+  constructor(ip: Ip, protocol: number, port: number) {
     this.ip = ip
+    this.protocol = protocol
     this.port = port
   }
 
@@ -109,8 +113,14 @@ export class DatagramPaths {
     path.words[TRAFFIC_CLASS] = integer('pathTo', 'trafficClass', trafficClass, 0, 255)
     if (sourcePort !== undefined)
       path.words[unit.LOCAL_PORT] = bind(integer('pathTo', 'sourcePort', sourcePort, 0, 65_535))
-    path.out.words.set(path.words)
-    path.link = out.name
+    const flow = path.out.words
+    flow.set(path.words)
+    flow[unit.PROTOCOL] = this.protocol
+    // Binding a port may have displaced the entry.
+    const entry = this.route(flow)
+    if (source === null && ip.destinations.sharedAt(entry) !== null) writeSource(ip, entry, flow, 0)
+    path.words.set(flow.subarray(LOCAL, LOCAL + 4), LOCAL)
+    path.link = (flowRoute(ip, entry, flow, 0)?.interface ?? out).name
     if (!path.isUnicast) path.flags = isGroup ? unit.UD_GROUP : unit.UD_BROADCAST
     if (!flag(given, 'loopback', false)) path.flags |= unit.UD_GROUP_NO_LOOP
     if (flag(given, 'dontFragment', false)) path.flags |= unit.UD_DONT_FRAGMENT
@@ -122,12 +132,12 @@ export class DatagramPaths {
    * @returns false if the path's link is gone
    */
   refresh(path: DatagramPath): boolean {
-    const { interfaces, destinations } = this.ip
+    const { interfaces } = this.ip
     const { words } = path.out
     if (!path.isUnicast && (path.flags & (unit.UD_GROUP | unit.UD_BROADCAST)) === 0) {
       // The answer to a multicast gets its source here, and not in IP, because a checksum may cover it.
-      const at = this.route(words) + DEST_SOURCE
-      for (let i = 0; i < 4; i++) words[LOCAL + i] = destinations.table[at + i]!
+      words[unit.PROTOCOL] = this.protocol
+      writeSource(this.ip, this.route(words), words, 0)
     }
     if (words[INTERFACE] === 0 || interfaces[words[INTERFACE]!]?.name === path.link) return true
     for (let index = 1; index < interfaces.length; index++) {

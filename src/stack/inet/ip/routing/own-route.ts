@@ -3,6 +3,7 @@ import type { Mblk } from '../../../streams/mblk/mblk.ts'
 import { LOCAL, LOCAL_PORT, PROTOCOL, REMOTE, REMOTE_PORT } from '../../../transport/unitdata.ts'
 import type { Ip } from '../ip.ts'
 import { DEST_SOURCE } from './destinations.ts'
+import type { Flow } from './flow.ts'
 import type { PlacedRoute } from './routes.ts'
 
 /**
@@ -15,8 +16,25 @@ export function writeSource(ip: Ip, at: number, words: Int32Array, flow: number)
   for (let i = 0; i < 4; i++) words[flow + LOCAL + i] = table[at + DEST_SOURCE + i]!
   const shared = ip.destinations.sharedAt(at)
   if (shared === null) return
+  const { source } = readFlow(ip, words, flow)
+  if (ip.multipath!.chooseSource(shared)) for (let i = 0; i < 4; i++) words[flow + LOCAL + i] = source[i]!
+}
+
+/**
+ * The route of a flow that has its source. The parameters are those of {@link writeSource}.
+ * @returns null if the entry holds the only route
+ */
+export function flowRoute(ip: Ip, at: number, words: Int32Array, flow: number): PlacedRoute | null {
+  const shared = ip.destinations.sharedAt(at)
+  if (shared === null) return null
+  const local = flow + LOCAL
+  readFlow(ip, words, flow).setSource(words[local]!, words[local + 1]!, words[local + 2]!, words[local + 3]!)
+  return ip.multipath!.forOwn(shared)
+}
+
+function readFlow(ip: Ip, words: Int32Array, flow: number): Flow {
   const remote = flow + REMOTE
-  const { source } = ip
+  return ip
     .multipath!.flow.setDestination(
       words[remote]!,
       words[remote + 1]!,
@@ -24,7 +42,6 @@ export function writeSource(ip: Ip, at: number, words: Int32Array, flow: number)
       words[remote + 3]!,
     )
     .setTransport(words[flow + PROTOCOL]!, (words[flow + LOCAL_PORT]! << 16) | words[flow + REMOTE_PORT]!)
-  if (ip.multipath!.chooseSource(shared)) for (let i = 0; i < 4; i++) words[flow + LOCAL + i] = source[i]!
 }
 
 /**
