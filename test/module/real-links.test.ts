@@ -114,6 +114,13 @@ describe('module check on the routing protocol Babel', () => {
       /port\.addRoute\(\{ to, \.\.\.route\.hop/,
     ],
     [
+      'a route on a link that does not exist',
+      [['...route.hop, metric: 20', "via: 'fe80::1', link: 'eth9'"]],
+      'silent loss',
+      /waits for the link eth9, but the links are: lo, eth0/,
+      /port\.addRoute/,
+    ],
+    [
       'routes that never come back',
       [
         ['[id, seqno, metric, hop?.via', '[id, hop?.via'],

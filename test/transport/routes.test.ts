@@ -146,7 +146,8 @@ describe("a protocol's route", () => {
     port.addRoute({ ...route, metric: 1 })
     await world.run(11_000)
     expect(owned(a)).toEqual([])
-    expect(JSON.stringify(a.events.since())).toContain('mine: its route to 10.1.0.0/24 waits for')
+    expect(JSON.stringify(a.events.since())).toContain('mine: the route to 10.1.0.0/24 waits for')
+    expect(a.verdict().deviations).toMatchObject([{ kind: 'skipped', place: 'mine.addRoute' }])
     for (const _ of [1, 2]) {
       a.addLink(a.config.links[0]!)
       await world.run(3_000)

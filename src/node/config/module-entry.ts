@@ -36,7 +36,8 @@ const entrySchema = (properties: object, check: (entry: ModuleEntry) => string |
               ...properties,
               onFault: {
                 enum: FAULT_POLICIES,
-                description: 'If the module fails: "stop", the default, lets no data pass; "remove" opens its link',
+                description:
+                  'If the module fails: "stop", the default, lets no data pass; "remove" opens its link',
               },
             },
           }),

@@ -79,6 +79,7 @@ const RULES: PairRules<ProtocolBench> = {
     const before = steadyState(bench)
     bench.pair.whileResolving(() => {})
     expectRecovery(bench, before, 'a short loss of the carrier')
+    if (bench.sentBy(0).length + bench.sentBy(1).length === 0) throw new Unchecked('it sent nothing')
   },
 
   ...Object.fromEntries(

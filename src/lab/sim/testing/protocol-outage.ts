@@ -31,11 +31,22 @@ function silentFamilies(
   return hasWaited || silent().length === 0 ? silent() : null
 }
 
+function expectRoutesArePlaced(bench: ProtocolBench): void {
+  const waiting = bench.pair.nodes
+    .flatMap(({ runtime }) => runtime.deviations.read().deviations)
+    .find(({ place }) => place === `${bench.protocol.name}.addRoute`)
+  if (waiting !== undefined)
+    throw new ModuleMistake(`a route is ${waiting.text}; ${waiting.remedy}`, {
+      place: bench.placeOf('addRoute'),
+    })
+}
+
 /** Lets the protocol converge. What it still sends after that, it sends regularly. */
 export function steadyState(bench: ProtocolBench): SteadyState {
   bench.echo([100])
   const early = { ...bench.packets }
   bench.pair.wait(INTERVAL)
+  expectRoutesArePlaced(bench)
   const used = ([4, 6] as const).filter(family => bench.packets[family] > early[family])
   const silent = silentFamilies(bench, used) ?? used
   return { families: used.filter(family => !silent.includes(family)), routes: bench.routes() }

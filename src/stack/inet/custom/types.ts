@@ -119,7 +119,7 @@ export interface ProtocolPort {
   releaseAddress(address: string): void
   /**
    * Adds a route, or replaces the protocol's own route to that prefix without a gap. It goes when the protocol stops or
-   * throws. It waits for a link that the node lacks, and after 10 s of that the node logs `protocol.no-link`.
+   * throws. It waits for a link that the node lacks, and after 10 s of that the log and the verdict report it.
    * @returns false if the protocol has 4,096 other routes
    */
   addRoute(route: OwnedRoute): boolean

@@ -168,12 +168,17 @@ export class OwnedRoutes implements RouteOwner {
     const waiting = this.entries.values().find(({ placed }) => placed === null)
     if (waiting === undefined) return
     const links = this.ip.interfaces.flatMap(link => link?.name ?? []).join(', ')
-    const problem = `its route to ${keyOf(waiting.route.prefix)} waits for ${waiting.needs}`
-    this.ip.runtime.event(
-      'warn',
-      `${this.origin}.no-link`,
-      `${this.name}: ${problem}, but the links are: ${links}`,
-    )
+    const { runtime } = this.ip
+    const problem = `the route to ${keyOf(waiting.route.prefix)} waits for ${waiting.needs}, but the links are: ${links}`
+    runtime.event('warn', `${this.origin}.no-link`, `${this.name}: ${problem}`)
+    runtime.deviations.note({
+      kind: 'skipped',
+      place: `${this.name}.addRoute`,
+      count: 1,
+      unit: 'route',
+      text: `not in the table: ${problem}`,
+      remedy: 'give addRoute a link of this node, or a next hop on one of its subnets',
+    })
   }
 
   private arm(timer: Timer, microseconds: number): void {
