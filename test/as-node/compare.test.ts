@@ -67,7 +67,7 @@ describe.each(WAYS)('%s', way => {
     })
 })
 
-it('docs/reference/divergence.md gives the reason for each difference', () => {
+it('docs/reference/supported.md gives the reason for each difference', () => {
   const missing = chosen.flatMap(({ title, differences = [] }) =>
     differences.filter(each => !isDocumented(each.documented)).map(each => `${title}: ${each.documented}`),
   )

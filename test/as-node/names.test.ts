@@ -12,7 +12,7 @@ interface Unprobed {
   readonly names: Names
   /** Why these names have no contact with sockets. */
   readonly noContact?: string
-  /** Words of the row in docs/reference/divergence.md that says why they are refused. */
+  /** Words of the row in docs/reference/supported.md that says why they are refused. */
   readonly refused?: string
 }
 
@@ -100,7 +100,7 @@ it('a probe mentions each name that it covers', () => {
   expect(unmentioned).toEqual([])
 })
 
-it('each name without a probe has its reason, and a refusal is in docs/reference/divergence.md', () => {
+it('each name without a probe has its reason, and a refusal is in docs/reference/supported.md', () => {
   const unexplained = UNPROBED.filter(({ noContact, refused }) => !noContact && !isDocumented(refused))
   expect(unexplained).toEqual([])
 })

@@ -11,7 +11,7 @@ export type Names = Readonly<Record<string, string>>
 /** A result that differs from the kernel's on purpose. */
 export interface Difference {
   readonly ways: readonly Way[]
-  /** Words of the row in docs/reference/divergence.md that gives the reason. */
+  /** Words of the row in docs/reference/supported.md that gives the reason. */
   readonly documented: string
   /** The exact result, or a function that makes it from the kernel's. */
   readonly value?: unknown
@@ -53,11 +53,11 @@ export function reasonToSkip(probe: Probe, way: string): string {
   return noIpv6 !== '' && USES_IPV6.test(probe.source) ? noIpv6 : ''
 }
 
-const DIVERGENCE = readFileSync(new URL('../../docs/reference/divergence.md', import.meta.url), 'utf8')
-const ROWS_WITH_REASON = DIVERGENCE.slice(DIVERGENCE.indexOf('\n## node:'))
+const PAGE = readFileSync(new URL('../../docs/reference/supported.md', import.meta.url), 'utf8')
+const ROWS_WITH_REASON = PAGE.slice(PAGE.indexOf('\n## Differences from Node.js'))
   .split('\n')
   .filter(row => /^\|.+\|.+\|.*\w.*\|$/.test(row))
 
-/** Whether docs/reference/divergence.md has these words in a row on Node's modules that gives a reason. */
+/** Whether docs/reference/supported.md has these words in a row on Node's modules that gives a reason. */
 export const isDocumented = (words = ''): boolean =>
   words !== '' && ROWS_WITH_REASON.some(row => row.includes(words))

@@ -79,7 +79,7 @@ export const MUSTS = [
   sourceRoute(
     51,
     'a program can give a source route when it connects',
-    'no call takes one. The RFC asks it of hosts whose IP uses source routing, and ours does not (RFC 7126 §4.3, §4.4), see [divergence.md](../../docs/reference/divergence.md)',
+    'no call takes one. The RFC asks it of hosts whose IP uses source routing, and ours does not (RFC 7126 §4.3, §4.4), see [ip.ts](../../src/stack/inet/ip/ip.ts)',
   ),
   sourceRoute(
     52,

@@ -61,7 +61,7 @@ export const SHOULDS = [
     section: '3.9.2.2',
     rule: 'hard ICMP errors end a connection',
     notMet:
-      'one that is being opened, yes; one that is established is notified and lives (RFC 5461, RFC 5927 §5.2), see [divergence.md](../../docs/reference/divergence.md)',
+      'one that is being opened, yes; one that is established is notified and lives (RFC 5461, RFC 5927 §5.2), see [tcp.ts](../../src/stack/inet/tcp/tcp.ts)',
   },
   should(31, '3.10.7.4', 'segments that come early are kept'),
 ]

@@ -3,6 +3,33 @@
  * decoder or encoder.
  * Bad input from a peer never throws here. It yields a named fault, which is counted and selects the error reply, if
  * the RFC defines one.
+ *
+ * RPC departs from its RFCs on purpose in these ways:
+ *
+ * - RFC 4506 §4.3, §4.4, §4.8: enumerations, booleans, `quadruple`. In Putnext, out-of-range values are rejected,
+ *   although C accepts them. All quadruples are rejected. JavaScript cannot represent these values. A message with such
+ *   a value cannot be decoded.
+ * - RFC 4506 §4.11: strings are ASCII. In Putnext, strings must be valid UTF-8. The interface file can specify Latin-1
+ *   or bytes instead. Replacement characters would destroy data. Declare a string as bytes if a peer sends other
+ *   encodings.
+ * - RFC 5531 §9: SYSTEM_ERR means errors such as lack of memory. In Putnext, SYSTEM_ERR also reports overload and
+ *   expired deadlines. No other status means "try again later". Other clients cannot tell overload from a server's
+ *   failure.
+ * - RFC 5531 §8.2, appendix A: AUTH_SHORT abbreviates AUTH_SYS. In Putnext, between Putnext peers, AUTH_SHORT also
+ *   identifies a session. A verifier with the unregistered flavor 0x70757478 lists the outstanding replies and the
+ *   deadline. Clients do not use the shorthands of other servers. At-most-once calls need this information. With other
+ *   peers, a repeated call may run twice.
+ * - RFC 5531 §11: a record may have any number of fragments. In Putnext, by default, a record may have up to 4,096
+ *   fragments and 4 MiB. An empty fragment is allowed only at the end of a non-empty record. Peers must not be able to
+ *   waste memory or CPU time. A larger call needs a higher limit.
+ * - RFC 5531 §9: the xid identifies duplicates. In Putnext, the checksum must also match. In a session, a call with a
+ *   known xid and a different checksum is dropped. Restarted clients reuse xids. A client that changes a call when it
+ *   repeats it may have it run twice.
+ * - RFC 5531 §9: a denial has only an `auth_stat`. In Putnext, with `trust`, a denial over TCP is followed by two
+ *   strings: the reason and the remedy. AUTH_TOOWEAK does not say which rule denied the call. Other clients show only
+ *   the status.
+ * - RFC 9289 §5.1.2: DTLS protects UDP. In Putnext, clients with `trust` use TCP. Node has no DTLS. Servers that offer
+ *   only UDP cannot be called with `trust`.
  */
 import { AUTH_MAX_BYTES, AUTH_NONE, NO_AUTH, type OpaqueAuth } from './auth.ts'
 import {

@@ -1,5 +1,31 @@
 /**
  * The declaration of a module, a driver or a multiplexor: module_info(9S), qinit(9S) and streamtab(9S) in one value.
+ *
+ * Putnext departs from the STREAMS manual pages in these ways:
+ *
+ * - datab(9S). In Putnext, the message type belongs to `Mblk`, not to the data block. A duplicate may have a different
+ *   type. Read and set the type on the block.
+ * - allocb(9F). In Putnext, the function also accepts the arena and the headroom. Each stack has its own memory.
+ *   Headroom lets a module prepend headers without copying. Code from C needs the extra arguments.
+ * - pullupmsg(9F). In Putnext, the function consumes a message and returns a message. This makes ownership explicit.
+ *   Use the result, and never the argument again.
+ * - getmsg(2). In Putnext, the function returns the message itself, with control blocks first. This avoids a copy. You
+ *   must free the message or send it on.
+ * - iocblk(9S). In Putnext, the command is a name, and the argument is JSON. Users and scripts write these requests.
+ *   Binary arguments need an encoding.
+ * - M_ERROR. In Putnext, the message carries a code and a text. Programs can learn what failed. Readers and writers get
+ *   the same error.
+ * - I_PUSH. In Putnext, modules can be inserted and removed anywhere, even below a multiplexor. The stack is designed
+ *   to change while it runs. A module's neighbours can change between two messages.
+ * - put(9E). In Putnext, call chains deeper than `DEPTH_MAX` continue from the run queue. The JavaScript call stack is
+ *   finite. `putnext` may return before the next module has run.
+ * - put(9E). In Putnext, a module that throws, or uses a message that it does not hold, fails. The node must keep
+ *   running. No data passes the module's position until it is replaced.
+ * - I_POP. In Putnext, `service` runs once more. Any remaining messages are then freed and counted. A connection is
+ *   drained or reset. There is no process that could block until the queue drains. Messages that a module still holds
+ *   are lost.
+ * - M_CTL at the head. In Putnext, the message is freed, unless the program has asked for such messages. The manual
+ *   leaves this case undefined. A program that has not asked sees nothing.
  */
 import type { Counters } from '../base/counters.ts'
 import type { OwnTraffic } from '../base/own-traffic.ts'

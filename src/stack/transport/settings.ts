@@ -36,7 +36,7 @@ export interface TcpSettings {
   r2Ms: number
   /**
    * Initial, minimum and maximum retransmission timeout (RFC 6298). The minimum is Linux's, not the RFC's
-   * (docs/reference/divergence.md).
+   * (src/stack/inet/tcp/tcp.ts).
    */
   rtoInitialMs: number
   rtoMinMs: number

@@ -5,6 +5,15 @@
  *
  * Unlike in RFC 1833 §2.2.2, GETADDRLIST omits wildcard addresses of the other address family, because the client
  * cannot call them. Debian's rpcbind omits that family entirely.
+ *
+ * The server departs from its RFC on purpose in these ways:
+ *
+ * - RFC 1833: CALLIT, BCAST and INDIRECT forward calls. In Putnext, these calls get PROC_UNAVAIL and are counted.
+ *   Forwarded calls would appear to be local, and could amplify traffic. `rpcinfo -b` does not find a node's services.
+ * - RFC 1833: DUMP and GETSTAT for all callers. In Putnext, remote UDP callers get AUTH_TOOWEAK. The replies could be
+ *   used for amplification attacks. Ask over TCP.
+ * - RFC 1833 §2.2.1: entries stay until UNSET. In Putnext, entries with the owner `putnext lease=SECONDS` expire unless
+ *   they are renewed. Dead servers must disappear. So does a server that is paused for longer than its lease.
  */
 
 import { UNSPECIFIED_V4, UNSPECIFIED_V6 } from '../../../stack/base/address/address.ts'

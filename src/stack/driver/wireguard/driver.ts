@@ -1,6 +1,23 @@
 /**
  * The driver "wireguard": a link whose packets travel encrypted over a UDP socket of the host. As in "tun", the service
  * procedure of the write queue is the whole data path: it sends what waits, then reads what has arrived.
+ *
+ * The link differs from the WireGuard paper or from Linux in these ways:
+ *
+ * - Replies leave from the address that was called. In Putnext, they do so with the native addon. Without it, the
+ *   host's routes choose the source. A peer behind a firewall or NAT that calls another address then gets no session,
+ *   and the node warns. Node's sockets do not tell which address was called.
+ * - An initiator keeps its source address. In Putnext, it follows the host's routes, so the peer sees a change of them
+ *   as roaming. The link does not watch the host's routes.
+ * - ECN marks are copied between headers. In Putnext, the outer header has no ECN marks. Routers then drop packets
+ *   instead of marking them.
+ * - Checksums of decrypted packets are trusted. In Putnext, they are verified. A packet may have been damaged before it
+ *   entered the tunnel.
+ * - A packet for no peer causes an ICMP error. In Putnext, it is dropped and counted.
+ * - An endpoint's name is resolved once. In Putnext, the name is resolved again while a handshake is unanswered, and
+ *   the repetitions try its addresses in turn. Each dead address costs 5 s. Servers move, and the network may not be up
+ *   at start.
+ * - Endpoints may have a zone. In Putnext, a zone is refused.
  */
 
 import { parseAddress } from '../../base/address/address.ts'

@@ -3,6 +3,52 @@
  * (`input.ts`, `output.ts`, `timers.ts` and others). It does no I/O and reads no clock: call {@link Tcp.setNow} before
  * passing in segments or user calls. Segments and events go out through the {@link TcpHost}, and `timers.ts` reports
  * the next deadline.
+ *
+ * TCP departs from its RFCs on purpose in these ways:
+ *
+ * - RFC 7323 §3.2: once timestamps are agreed on, a segment without one is dropped. In Putnext, the segment is
+ *   accepted, as in Linux. If it completes a handshake by SYN cookie, the connection has no timestamps, window scaling,
+ *   SACK or ECN, as in Linux. Some peers and middleboxes omit timestamps. Their connections work, but may be slower.
+ * - RFC 9293 §3.10.7.4: a reset ends TIME-WAIT. In Putnext, the reset is ignored (RFC 1337). The reset may be an old
+ *   duplicate. The pair of ports stays in use for the whole TIME-WAIT.
+ * - RFC 9293 §3.4.1: segments live for two minutes. In Putnext, TIME-WAIT lasts 60 s, as in Linux, and is configurable.
+ *   Today's networks do not deliver such old packets. A client can open about 28,000 connections a minute to one port
+ *   of a server, if it closes first.
+ * - RFC 9293 §3.10.7.2: data on a SYN is queued. In Putnext, the peer must resend it. Half-open connections hold no
+ *   data. A client with TCP Fast Open saves no round trip.
+ * - RFC 9293 §3.10.7.2: SYN is processed before FIN. In Putnext, a listener drops a segment that has both flags
+ *   (`flags-invalid`). A connection answers with a challenge ACK, and a closed port answers with a reset, as in Linux.
+ *   The only use of such a segment is to evade filters. A scanner that sends one gets no answer from an open port.
+ * - RFC 9293 §3.10.7.1: unknown connections get a reset. In Putnext, TCP sends at most `resetsPerSecond` resets per
+ *   second (a million by default; Linux has no limit). A lower value keeps port scans from causing floods. Above that
+ *   rate, a client is refused only when it repeats its SYN.
+ * - RFC 9293 §3.8.3, §3.8.4: when to give up. In Putnext, SYNs are retransmitted for at least three minutes, even if
+ *   `synRetries` is low. A user timeout replaces this limit. Orphaned connections end after 100 s. The hosts of
+ *   `simulate` give up a SYN after 127 s. MUST-23 requires the three minutes. An orphaned connection has no program
+ *   that could decide when to give up. A `connect` to a silent address thus fails later than Linux's, which takes about
+ *   130 s.
+ * - RFC 6298 §2.4: an RTO of at least 1 s. In Putnext, the RTO is at least 200 ms above SRTT, as in Linux, and the
+ *   minimum is configurable. TCP undoes the effects of spurious retransmissions. A sudden rise of the delay may cause a
+ *   needless retransmission.
+ * - RFC 5681 §4.1, 7661: an idle window restarts, or stays for minutes. In Putnext, the window halves for each RTO of
+ *   idle time, down to the initial window. It grows only while it limits the sender (RFC 2861), as in Linux. Old
+ *   measurements say little about the current path. A large response after a pause takes a few more round trips.
+ * - RFC 3465: slow start adds at most two segments per ACK. In Putnext, one ACK can add up to 64 KiB. One ACK may cover
+ *   a whole GSO packet. Slow start is faster, and its bursts are larger.
+ * - RFC 9293 §3.9.2.2 (MUST-56): soft ICMP errors end no connection. In Putnext, a soft error ends a connection attempt
+ *   if the error quotes its SYN (RFC 5461), as in Linux. The program can try another address immediately. A route that
+ *   is missing for a moment can fail a `connect`.
+ * - RFC 9293 §3.9.2.2 (SHLD-26): hard ICMP errors end a connection. In Putnext, an established connection reports the
+ *   error to `onTrouble` and continues (RFC 5927), as in Linux. ICMP errors are easy to forge, and networks recover. A
+ *   program learns of a lost peer only by a timeout.
+ * - RFC 9293 §3.6.1 (SHLD-3): closing with unread data resets. In Putnext, written data and a requested FIN are sent
+ *   first. The reset follows when they are acknowledged, or after 100 s without progress. The hosts of `simulate` reset
+ *   at once, as Linux does. An immediate reset would discard the response that explains why the connection was closed.
+ *   A server that truncates its responses on Linux may not do so on a node.
+ * - RFC 9293 §3.10.5: an abort discards queued data. In Putnext, written data is sent once before the reset, as far as
+ *   the windows and Nagle's rule allow, as in Linux. Except in `simulate`, the writes of one turn of the event loop
+ *   leave together, so Nagle's rule holds back none of them for the sake of another. Linux sends within `write`, and
+ *   servers rely on that for their last message. A longer message is cut short.
  */
 
 import type { CountersOf } from '../../base/counter-classes.ts'

@@ -3,7 +3,7 @@
  * port for programs, and PUTNEXT_CONTROL its control port, which supplies the name lookup settings. PUTNEXT_LATE_MS
  * says how long the node may be down before servers and sockets get an error.
  *
- * docs/reference/divergence.md lists how such a program differs from one on the kernel. These are the smaller
+ * docs/reference/supported.md lists how such a program differs from one on the kernel. These are the smaller
  * differences, and the tests of Node.js that fail:
  *
  * - A bound socket that connects from a port on which a server listens gets `EADDRINUSE`, even with `reusePort`,

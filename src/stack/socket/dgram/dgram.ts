@@ -1,6 +1,6 @@
 /**
  * Datagram sockets of our stack: Node's own `dgram.Socket`, with a {@link UdpHandle} in place of libuv's handle. The
- * differences are in `docs/reference/divergence.md`. Data is copied once at this edge, both ways, because a program may keep the
+ * differences are in `docs/reference/supported.md`. Data is copied once at this edge, both ways, because a program may keep the
  * buffers it gets; {@link UdpEndpoint} is the way without copies.
  */
 
@@ -58,7 +58,7 @@ const NodeSocket = dgram.Socket as unknown as new (options: object, listener: un
  * A `dgram.Socket` of Node.js that sends and receives through a Putnext stack. Create one with {@link createSocket}.
  *
  * The socket copies each datagram once, so a program may keep the buffers that it receives. `UdpEndpoint` avoids that
- * copy. docs/reference/divergence.md lists the differences from Node.js.
+ * copy. docs/reference/supported.md lists the differences from Node.js.
  *
  * These smaller differences also apply. The hosts of `simulate` follow Node.js in the first four.
  *
@@ -72,6 +72,9 @@ const NodeSocket = dgram.Socket as unknown as new (options: object, listener: un
  * - `getSendQueueSize` and `getSendQueueCount` count only datagrams that wait because the stack is full, and return 0
  *   after `close`. `--test-udp-no-try-send` has no effect.
  * - The socket closes when its stack closes.
+ * - Few nodes have a default or multicast route. So without a route, a datagram to 255.255.255.255 uses the only link
+ *   of a node, and `addMembership` uses the first link. Linux gives `ENETUNREACH` and `ENODEV`.
+ * - Over `putnext/ipc`, which is asynchronous, `addMembership` and similar calls report failures as `error` events.
  */
 export class DatagramSocket extends NodeSocket {
   readonly #state: NodeState

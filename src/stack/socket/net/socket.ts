@@ -1,6 +1,6 @@
 /**
  * Stream sockets of our stack: Node's own `net.Socket`, with a {@link NetSocketHandle} in place of libuv's handle. The
- * differences are in `docs/reference/divergence.md`. As a Duplex a socket copies data once at this edge, each way, because a
+ * differences are in `docs/reference/supported.md`. As a Duplex a socket copies data once at this edge, each way, because a
  * program may keep the buffers it gets; {@link Socket.getmsg}, {@link Socket.putmsg} and {@link Socket.sendOwned} are
  * the way without copies.
  */
@@ -56,7 +56,7 @@ interface NodeSocket extends HandleSocket {
 const NodeSocket = net.Socket as unknown as new (options?: SocketOptions) => NodeSocket
 
 /**
- * A `net.Socket` of Node.js that connects through a Putnext stack. docs/reference/divergence.md lists the differences
+ * A `net.Socket` of Node.js that connects through a Putnext stack. docs/reference/supported.md lists the differences
  * from Node.js.
  *
  * As a Duplex stream, the socket copies data once in each direction, so a program may keep the buffers that it
@@ -83,6 +83,14 @@ const NodeSocket = net.Socket as unknown as new (options?: SocketOptions) => Nod
  *   callback. Inside such a callback, `try` does not catch an exception from `emit`.
  * - Putnext's agents pass an options object to a replaced `Socket.prototype.connect`, and not Node's private array.
  * - `async_hooks` also reports `JSSTREAM` and `UDPWRAP` resources.
+ * - If all other addresses fail, one that exceeded `autoSelectFamilyAttemptTimeout` is retried without the timeout, so
+ *   that a slow link can reach it. There is no retry with a custom `lookup`, or in `simulate`.
+ * - If data and a reset arrive together, the socket emits the data and then `ECONNRESET`. Node.js may emit `end`
+ *   instead, because libuv mistakes that reset for an orderly end.
+ * - The send buffer starts at 256 KiB, or 64 KiB in `simulate`, so that a new connection fills a fast link sooner. A
+ *   `destroy` after a long write thus loses less than on Linux.
+ * - `listen` succeeds on a port from which a client has connected, because the two do not conflict. Linux and
+ *   `simulate` give `EADDRINUSE`.
  */
 export class Socket extends NodeSocket {
   readonly #host: SocketHost

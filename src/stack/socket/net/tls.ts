@@ -109,6 +109,13 @@ export function withTlsOn<S extends Socket>(
 /**
  * Opens a TLS connection through a stack, like `tls.connect`. It connects to `options.host` and `options.port`, or uses
  * `options.socket`. Unlike in Node.js, `servername` defaults to `host` if that is a host name.
+ *
+ * These smaller differences from `tls.connect` apply:
+ *
+ * - `typeOfService` has no effect, because Node's TLS does not pass it to the socket.
+ * - `connect` on a closed TLS socket throws `ERR_SOCKET_CLOSED`. Node.js would connect through the kernel, without TLS.
+ * - After a reset below a socket that you gave to `tls.connect`, each layer emits the error, because JavaScript cannot
+ *   pass an error to Node's native TLS. With TLS inside TLS, the inner socket emits no `close`.
  * @returns an ordinary `TLSSocket` of Node.js
  * @throws the errors of `tls.connect`; nothing was opened then
  */

@@ -1,4 +1,14 @@
-/** Parses and validates the arguments of `putnext curl`. */
+/**
+ * Parses and validates the arguments of `putnext curl`.
+ *
+ * `putnext curl` differs from curl in these ways:
+ *
+ * - `-d @FILE` keeps line endings if the file is binary, or if `-H` sets a content type.
+ * - `-u NAME` does not prompt for a password.
+ * - When `-L` follows a redirect, it also turns `-X POST` into GET.
+ * - `-O` decodes `%20` in the file name.
+ * - `-i` prints header names in lower case, with LF line endings.
+ */
 import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'

@@ -65,7 +65,7 @@ function peerError(tcp: Tcp, tcb: Tcb, code: number, mtu: number, quoted: number
     tcp.host.paths.lowerPathMtu(tcb.family, tcb.remote0, tcb.remote1, tcb.remote2, tcb.remote3, mtu)
     return pathMtuChanged(tcp, tcb, mtu)
   }
-  // Any error aborts a connection attempt (RFC 5461 §4.1, docs/reference/divergence.md). No error aborts an established
+  // Any error aborts a connection attempt (RFC 5461 §4.1, see ../tcp.ts). No error aborts an established
   // connection (RFC 5927 §5.2).
   if (tcb.state < ESTABLISHED) {
     tcb.softError = code

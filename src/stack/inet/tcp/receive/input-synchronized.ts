@@ -113,7 +113,7 @@ function isAcceptable(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   return false
 }
 
-/** The PAWS check (RFC 7323 §5.3 R1). A segment without the option passes, as on Linux (docs/reference/divergence.md). */
+/** The PAWS check (RFC 7323 §5.3 R1). A segment without the option passes, as on Linux (see ../tcp.ts). */
 function passesTimestamps(tcp: Tcp, tcb: Tcb, seg: Segment): boolean {
   if (!seg.hasTimestamps) {
     tcp.counters['timestamp-missing']++
