@@ -75,7 +75,7 @@ function change(random: Random): void {
         ownSequence: true,
       }),
     () => kit.translateIp(packet, BOTH, BOTH),
-    () => packet.computeChecksum(),
+    () => packet.computeChecksum({ ownSequence: true }),
     () => (packet.quoted ?? packet).verifyChecksum(),
     () => kit.popHeaders(packet, pick(random, [packet.payloadAt, random.below(100)])),
     () => kit.pushHeader(packet, random.below(140)),

@@ -15,6 +15,7 @@ import {
   pushHeader,
   pushIp,
   pushUdp,
+  RST,
   setTcpOption,
   translateIp,
 } from '../../src/stack/packet/index.ts'
@@ -161,6 +162,29 @@ describe.each([V4, V6])('from $source', ends => {
     rig.bring(specs[0]!)
     expect(rig.passed()).toEqual([])
     expect(JSON.stringify(rig.failures())).toMatch(/9 bytes cannot become 5 bytes.*connection module/)
+  })
+
+  const shorten = (p: Packet): boolean => {
+    const lengthAt = p.family === 4 ? 2 : 4
+    return p.set16(lengthAt, p.u16(lengthAt) - 4)
+  }
+
+  it("fails a module that changes the length of a TCP payload in IP's header", () => {
+    const rig = packetRig({ up: p => shorten(p) && p.computeChecksum() })
+    rig.bring(specs[0]!)
+    expect(rig.passed()).toEqual([])
+    expect(JSON.stringify(rig.failures())).toMatch(/9 bytes cannot become 5 bytes.*connection module/)
+  })
+
+  it.each<(p: Packet) => unknown>([
+    p => shorten(p) && p.computeChecksum({ ownSequence: true }) && p.computeChecksum(),
+    p => p.writable() && p.setPayload('short', { ownSequence: true }) && p.computeChecksum(),
+    p => p.writable() && setTcpOption(p, 4, []) && p.computeChecksum(),
+    p => shorten(p) && p.set8(p.transportAt + 13, RST) && p.computeChecksum(),
+  ])('passes a TCP segment of a new size that does no harm: %#', up => {
+    const rig = packetRig({ up })
+    rig.bring(specs[0]!)
+    expect([rig.passed().length, rig.failures()]).toEqual([1, []])
   })
 })
 

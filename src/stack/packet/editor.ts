@@ -2,7 +2,7 @@
 
 import type { PacketAddress } from '../base/address/packet-address.ts'
 import { fold, swapSum } from '../base/checksum.ts'
-import { IPPROTO_ICMP, IPPROTO_TCP, IPPROTO_UDP, IPV4_CHECKSUM, UDP_CSUM_OFFSET } from '../base/wire.ts'
+import { IPPROTO_ICMP, IPPROTO_TCP, IPPROTO_UDP, IPV4_CHECKSUM, RST, UDP_CSUM_OFFSET } from '../base/wire.ts'
 import { ICMP4_ECHO_REPLY } from '../inet/wire/icmp.ts'
 import { allocb, copyHead, freemsg } from '../streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../streams/mblk/arena.ts'
@@ -35,6 +35,9 @@ export class PacketEditor extends PacketCursor {
   /** The damage of the transport's checksum and of IPv4's, as {@link noteDamage} found it. See damage.ts. */
   damage = NOT_NOTED
   headerDamage = 0
+  /** The size and the place of a TCP payload, as {@link noteDamage} found them. */
+  tcpBytes = NOT_NOTED
+  tcpSequence = 0
   /** True if the open message was a frame, whose header `popHeaders` has moved to `poppedLink`. */
   isUnframed = false
   poppedLink: LinkHeader | null = null
@@ -134,6 +137,20 @@ export class PacketEditor extends PacketCursor {
     if (this.damage !== NOT_NOTED || this.message === null) return
     this.damage = transportDamageOf(this, this.message)
     this.headerDamage = headerDamageOf(this, this.message)
+    // A damaged segment's length may be wrong, and its receiver drops it anyway.
+    const isIntact = this.damage === 0 && this.headerDamage === 0
+    this.tcpBytes = isIntact && this.isWholeTcp ? this.payloadBytes : NOT_NOTED
+    this.tcpSequence = this.sequence
+  }
+
+  private get isWholeTcp(): boolean {
+    return this.protocol === IPPROTO_TCP && this.fault === null && !this.isFragment
+  }
+
+  /** True if the segment of {@link noteDamage} has another number of bytes now. A reset's payload is no data. */
+  get isTcpResized(): boolean {
+    if (this.tcpBytes === NOT_NOTED || !this.isWholeTcp || (this.tcpFlags & RST) !== 0) return false
+    return this.sequence === this.tcpSequence && this.payloadBytes !== this.tcpBytes
   }
 
   /** Calls {@link noteDamage} if `size` bytes at an offset include a length, a protocol or a checksum. */
@@ -148,6 +165,7 @@ export class PacketEditor extends PacketCursor {
   /** For headers that were just made, and have no checksums yet. */
   assumeIntact(): void {
     this.damage = this.headerDamage = 0
+    this.tcpBytes = NOT_NOTED
   }
 
   /** Sums the bytes. Of a fragment or a truncated quote, only IPv4's header can be verified. */

@@ -8,6 +8,7 @@ import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO, OFFLOAD_GSO_UDP } from '..
 import { adjmsg, linkb } from '../streams/mblk/message.ts'
 import { messageFrom } from '../streams/mblk/pullup.ts'
 import { sumMessage } from '../streams/mblk/sum.ts'
+import { NOT_NOTED } from './editor.ts'
 import type { PacketWriter } from './writer.ts'
 
 /** For copies of bytes that belong to no stack. */
@@ -109,6 +110,7 @@ export function replacePayload(packet: PacketWriter, bytes: Uint8Array, mayResiz
   const mp = packet.message
   const tail = length === 0 ? null : messageFrom(mp.dblk.arena, bytes, 0, length, 'stack')
   if (tail === null && length > 0) return packet.drop('no-memory')
+  if (mayResizeTcp) packet.tcpBytes = NOT_NOTED
   mendHeaders(packet, tail, length)
   adjmsg(mp, packet.payloadAt - packet.size)
   if (tail !== null) linkb(mp, tail)

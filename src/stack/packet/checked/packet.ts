@@ -2,6 +2,7 @@
 import type { MacAddress } from '../../base/address/mac.ts'
 import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { type Mblk, markBitsOf } from '../../streams/mblk/mblk.ts'
+import { NOT_NOTED } from '../editor.ts'
 import type { PacketFault } from '../layout.ts'
 import { replacePayload, TCP_LENGTH } from '../payload.ts'
 import { makeRejection, makeReply, makeReturning } from '../reply.ts'
@@ -19,6 +20,10 @@ import {
 } from './arguments.ts'
 import { getterOf, refuseAssignments } from './assignments.ts'
 import { PacketReader } from './reader.ts'
+
+const tcpLengthText = (before: number, after: number): string =>
+  `a TCP payload of ${before} bytes cannot become ${after} bytes, because the peer would get wrong data. ` +
+  'Keep the length, or change the stream in a connection module (defineConnectionModule of putnext/connection)'
 
 /**
  * Reads and changes a packet. The packet that `up` or `down` receives is valid until that function returns, unless you
@@ -195,10 +200,7 @@ export class Packet extends PacketReader {
     const { message, payloadBytes } = cursor
     const isSet = replacePayload(cursor, bytes, options?.ownSequence === true)
     if (isSet || message === null || cursor.dropped !== TCP_LENGTH) return this.access.markNewBlocks(isSet)
-    const text =
-      `a TCP payload of ${payloadBytes} bytes cannot become ${bytes.length} bytes, because the peer would get wrong ` +
-      'data. Keep the length, or change the stream in a connection module (defineConnectionModule of putnext/connection)'
-    throw this.access.fail(this.setPayload, message.dblk.arena, text)
+    throw this.access.fail(this.setPayload, message.dblk.arena, tcpLengthText(payloadBytes, bytes.length))
   }
 
   /**
@@ -230,11 +232,19 @@ export class Packet extends PacketReader {
    * checksum that was wrong when the packet was opened stays wrong. A sum that was left to the device stays so.
    * `OFFLOAD_CSUM_VALID` is cleared, and a UDP packet without a checksum gets one.
    *
-   * To give bytes of your own their first checksums, open them with {@link openRaw}.
+   * To give bytes of your own their first checksums, open them with {@link openRaw}. A new length of a TCP payload is
+   * refused, as in {@link setPayload}.
    * @returns false for a fragment, a quote, a malformed packet or another protocol, or if it was dropped
    */
-  computeChecksum(): boolean {
-    return this.edit(this.computeChecksum).computeChecksum()
+  computeChecksum(options?: { readonly ownSequence?: boolean }): boolean {
+    const cursor = this.edit(this.computeChecksum)
+    const isComputed = cursor.computeChecksum()
+    if (options?.ownSequence === true) cursor.tcpBytes = NOT_NOTED
+    if (!isComputed || !cursor.isTcpResized) return isComputed
+    const { arena } = cursor.message!.dblk
+    const text = tcpLengthText(cursor.tcpBytes, cursor.payloadBytes)
+    cursor.drop(TCP_LENGTH)
+    throw this.access.fail(this.computeChecksum, arena, text)
   }
 
   /** Sets the source address. */
