@@ -41,7 +41,7 @@ it('modules.md has the table of kinds (-u writes it anew)', async () => {
     'takes-link-down': 'Its link goes down.',
     'drops-packets': 'Its link drops every packet.',
     'falls-back': 'The connection goes on with CUBIC.',
-    'loses-packet': 'That datagram is dropped.',
+    stops: 'It stops. With `sockets`, only that datagram is dropped.',
   }
   const listed = (hooks: Hooks): string =>
     Object.entries(hooks)

@@ -209,12 +209,22 @@ describe('a protocol', () => {
     expect(() => call(port, path)).toThrow(text)
   })
 
-  it('cannot free its data, and may keep its paths', async () => {
+  it('cannot free its data, and then gets and sends nothing', async () => {
+    const { port, path, runtime, wait } = start((_from, data) => s.freemsg(data))
+    const later = port.timer(() => {})
+    for (const to of [path, path]) port.send(to, Buffer.of(1))
+    await wait()
+    later.set(0)
+    expect([port.send(path, Buffer.of(1)), later.armed]).toEqual([false, false])
+    await wait()
+    expect(runtime.failures.list()).toMatchObject([{ ...failure('only lent'), count: 1 }])
+  })
+
+  it('may keep its paths', async () => {
     const paths: ProtocolPath[] = []
-    const { port, path, runtime, wait } = start((from, data) => [paths.push(from), s.freemsg(data)])
+    const { port, path, wait } = start(from => paths.push(from))
     for (const to of [path, port.pathTo('::1'), path]) port.send(to, Buffer.of(1))
     await wait()
-    expect(runtime.failures.list()).toMatchObject([{ ...failure('only lent'), count: 3 }])
     expect(paths.map(({ remote }) => remote.address)).toEqual(['127.0.0.1', '::1', '127.0.0.1'])
     expect(paths[2]).toBe(paths[0])
     expect(inspect([port, path]).split('\n').length).toBeLessThan(12)

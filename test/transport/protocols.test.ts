@@ -42,7 +42,7 @@ describe.each([
     expect(port.payloadMax(path)).toBe(1_500 - headers)
     expect(await answerTo(1_400)).toBe(`ERR_FRAGMENT_NEEDED for ${address}`)
     expect(port.payloadMax(path)).toBe(1_300 - headers)
-    defineProtocol({
+    const echo = defineProtocol({
       name: 'echo',
       over,
       start: far => ({
@@ -51,10 +51,14 @@ describe.each([
           far.send(from, data)
         },
       }),
-    }).install(b.runtime)
-    expect(await answerTo(13)).toBe('')
-    expect(b.runtime.counters['module-faults']).toBe(1)
+    })
+    echo.install(b.runtime)
     expect(await answerTo(4_000)).toBe(`4000 from ${address}`)
+    expect(await answerTo(13)).toBe('')
+    expect(await answerTo(14)).toBe('')
+    expect(b.runtime.counters['module-faults']).toBe(1)
+    echo.install(b.runtime)
+    expect(await answerTo(14)).toBe(`14 from ${address}`)
   })
 })
 

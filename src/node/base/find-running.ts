@@ -21,7 +21,11 @@ export function runningProtocol(runtime: Runtime, protocol: AnyModule): unknown 
   if (kindOf(protocol) !== 'protocol')
     throw new StackError('ERR_BAD_ARGUMENT', 'protocol() needs the result of defineProtocol')
   const handlers = protocolHosts.get(runtime)?.installed.get(protocol.name)?.handlers
-  if (!handlers) throw notRunning(`the protocol ${protocol.name}`, 'list its file under "modules"')
+  if (!handlers)
+    throw notRunning(
+      `the protocol ${protocol.name}`,
+      'list its file under "modules", and see "putnext plumb" for failures',
+    )
   return handlers
 }
 

@@ -23,12 +23,7 @@ export type Hooks = Readonly<Record<string, Hook>>
 
 /** What follows when code of a kind throws, or breaks a rule. */
 export type FailureRule =
-  | 'follows-on-fault'
-  | 'resets-connection'
-  | 'takes-link-down'
-  | 'drops-packets'
-  | 'falls-back'
-  | 'loses-packet'
+  'follows-on-fault' | 'resets-connection' | 'takes-link-down' | 'drops-packets' | 'falls-back' | 'stops'
 
 export interface Kind {
   /** Its name in messages. */
@@ -206,7 +201,7 @@ const ROWS = {
     },
     settings: ['over', 'sockets'],
     later: USE_TIMER,
-    failure: 'loses-packet',
+    failure: 'stops',
   },
   transport: {
     noun: 'transport',

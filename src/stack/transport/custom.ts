@@ -49,6 +49,8 @@ export interface InstalledProtocol {
   /** Starts a version of the definition. @throws StackError, and the former one continues */
   use(definition: object, options: ProtocolOptions): void
   stop(): void
+  /** Takes an uncaught error of its code. Only a protocol that stops at a failure has it. */
+  fail?(error: unknown): void
 }
 
 /** The built-in protocols whose number a node can give to a user's protocol. */

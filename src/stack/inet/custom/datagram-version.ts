@@ -79,6 +79,7 @@ export class DatagramVersion {
     ports: SourcePorts,
     paths: DatagramPaths,
     definition: ProtocolDefinition,
+    onFault: () => void,
   ) {
     const { runtime, host } = carrier
     this.carrier = carrier
@@ -90,11 +91,7 @@ export class DatagramVersion {
     this.memberships = new Memberships(this.ip)
     this.addresses = new HeldAddresses(host.addresses, `the protocol ${definition.name}`)
     this.routes = host.ownRoutes('protocol', definition.name)
-    // After an exception, the protocol may no longer tell its peers that it has an address, or keep its routes right.
-    this.runner = protocolRunner(runtime, 'protocol', definition, () => {
-      this.addresses.releaseAll()
-      this.routes.removeAll()
-    })
+    this.runner = protocolRunner(runtime, 'protocol', definition, onFault)
     this.port = this.makePort()
   }
 
@@ -126,6 +123,7 @@ export class DatagramVersion {
         this.sum(port.verifyChecksum, path, false, data, covered) === 0xffff,
       reject: (path, data, reason = 'port-unreachable') => {
         checkPath(port.reject, path)
+        if (this.isClosed) return
         if (!Object.hasOwn(REJECTIONS, reason))
           throw misuse(port.reject, null, `the reason must be one of: ${Object.keys(REJECTIONS).join(', ')}`)
         rejectDatagram(
@@ -184,6 +182,7 @@ export class DatagramVersion {
     const carrier = bound ?? this.carrier
     const size = sizeOf(call, data)
     checkSize(call, size, carrier.fragmentedMax(path))
+    if (this.isClosed) return false
     if (bound === undefined || !this.paths.refresh(path)) return carrier.send(path.out, null)
     const mp = isMessage(data) ? dupmsg(data) : messageFrom(carrier.runtime.arena, data, 0, size, 'edge')
     if (!carrier.send(path.out, mp, path.flags)) return false

@@ -39,6 +39,8 @@ export class DatagramProtocol implements InstalledProtocol {
   private links = ''
   private shown: object = {}
   private running: DatagramVersion | null = null
+  /** The version that has failed, until another one runs. */
+  private failed: DatagramVersion | null = null
 
   constructor(runtime: Runtime, definition: ProtocolDefinition) {
     this.definition = definition
@@ -59,7 +61,9 @@ export class DatagramProtocol implements InstalledProtocol {
 
   use(definition: ProtocolDefinition, options: ProtocolOptions): void {
     const { runtime } = this.carrier
-    const version = new DatagramVersion(this.carrier, this.ports, this.paths, definition)
+    const version = new DatagramVersion(this.carrier, this.ports, this.paths, definition, () =>
+      this.halt(version),
+    )
     const former = this.running
     version.addresses.succeed(former?.addresses)
     try {
@@ -76,6 +80,7 @@ export class DatagramProtocol implements InstalledProtocol {
     this.stopVersion()
     this.ports.keepOnly(version.boundPorts)
     this.running = version
+    this.failed = null
     this.definition = definition
     if (this.endpoint !== null) this.endpoint.groups = version.memberships.all
     this.shown = options.shown
@@ -85,7 +90,7 @@ export class DatagramProtocol implements InstalledProtocol {
 
   input(from: WordPath, data: Mblk, isUnicast: boolean): void {
     const { running } = this
-    if (running === null) return
+    if (running === null) return this.failed?.port.count('dropped-module-fault')
     if (!isUnicast && running.memberships.isElsewhere(from.words)) return running.port.count('not-joined')
     this.carrier.counters['bytes-in'] += messageBytes(data)
     running.runner.call(running.handlers, 'input', this.paths.arrived(from, isUnicast), data)
@@ -105,6 +110,21 @@ export class DatagramProtocol implements InstalledProtocol {
     if (watchers.includes(this.watcher)) watchers.splice(watchers.indexOf(this.watcher), 1)
     this.ports.keepOnly()
     this.carrier.close()
+  }
+
+  fail(error: unknown): void {
+    this.running?.runner.fail(error)
+  }
+
+  /** After an exception, its state may be half changed. It keeps its number or port for the next version. */
+  private halt(version: DatagramVersion): void {
+    if (this.running !== version) return
+    this.running = null
+    this.failed = version
+    version.close()
+    this.ports.keepOnly()
+    // `stop` may free what the stack does not know of. An error of it would only hide the first one.
+    Promise.try(() => version.handlers.stop?.()).catch(() => {})
   }
 
   get handlers(): object | undefined {
@@ -127,7 +147,7 @@ export class DatagramProtocol implements InstalledProtocol {
     const { running, links } = this
     if (running === null) return
     running.runner.run('join', running.memberships.followLinks, running.memberships)
-    if (!running.handlers.linksChanged) return
+    if (this.running === null || !running.handlers.linksChanged) return
     this.links = JSON.stringify(linkAddresses(this.ip))
     if (this.links !== links) running.runner.call(running.handlers, 'linksChanged')
   }
@@ -153,6 +173,7 @@ export class DatagramProtocol implements InstalledProtocol {
     const held = running?.addresses.all
     return {
       ...this.shown,
+      ...(this.failed ? { stopped: 'it has failed' } : {}),
       ...running?.runner.check('describe', running.handlers.describe?.()),
       ...(groups?.length ? { groups } : {}),
       ...(held?.length ? { held } : {}),
