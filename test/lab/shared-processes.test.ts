@@ -345,11 +345,8 @@ describe.skipIf(reason !== '')(titled('shared processes', reason), () => {
     write('importer', `'use shared'\nimport './helper.mjs'\n${MODULE}`)
     expect(plumb('b reload ./importer.mjs')).toMatchObject({ code: 0 })
     write('helper', 'export const fresh = 1')
-    expect(plumb('b reload ./importer.mjs').stderr).toMatch(/keeps the old version.*"lab down" and "lab up"/s)
     write('importer', `'use shared'\nimport { fresh } from './helper.mjs'\n${MODULE}`)
-    expect(plumb('b reload ./importer.mjs').stderr).toMatch(
-      /imports the old version.*"lab down" and "lab up"/s,
-    )
+    expect(plumb('b reload ./importer.mjs')).toMatchObject({ code: 0, stderr: '' })
 
     write('marked', `console.log('has run')\n${MODULE}`)
     for (const line of ['b reload ./marked.mjs', 'a push eth0 ./marked.mjs'])

@@ -29,27 +29,30 @@ describe.skipIf(!compiled)(`a file is loaded once${compiled ? '' : ' [skipped: d
     ['typeScript', ['wall.mts', 'admin.mjs']],
     ['sharedState', ['state.mjs', 'wall.mjs', 'admin.mjs', 'wall.mjs']],
     ['commonJs', ['wall.cjs', 'wall.cjs']],
+    ['helper', ['state.mjs', 'deep.mjs', 'helper.mjs', 'wall.mjs', 'deep.mjs', 'helper.mjs', 'wall.mjs']],
+    ['newExport', ['helper.mjs', 'wall.mjs', 'helper.mjs', 'wall.mjs']],
+    ['nextNode', ['wall.mjs', 'admin.mjs', 'wall.mjs', 'admin.mjs']],
+    ['circle', ['helper.mts', 'wall.mjs', 'helper.mts', 'wall.mjs']],
+    ['requiredHelper', ['deep.cjs', 'helper.cjs', 'wall.mjs', 'deep.cjs', 'helper.cjs', 'wall.mjs']],
+    ['mendedHelper', ['helper.mjs', 'wall.mjs']],
   ])('%s: each version runs once, without a warning', (story, ran) => {
     expect(seen[story]).toMatchObject({ ran, logged: [] })
   })
 
   it.each([
     ['reload', ['wall.mjs', 'admin.mjs', 'wall.mjs'], old('service admin.mjs', 'wall.mjs')],
-    ['importedThenEdited', ['wall.mjs', 'outer.mjs', 'wall.mjs'], old('module outer.mjs', 'wall.mjs')],
-    ['helper', ['deep.mjs', 'helper.mjs', 'wall.mjs'], old('module wall.mjs', 'deep.mjs')],
+    [
+      'importedThenEdited',
+      ['wall.mjs', 'outer.mjs', 'wall.mjs'],
+      'the module outer.mjs keeps the old version of wall.mjs, which it imports: reload that module too',
+    ],
+    [
+      'installed',
+      ['node_modules/one/index.js', 'wall.mjs'],
+      old('module wall.mjs', 'node_modules/one/index.js'),
+    ],
   ])('%s: the result and the log say what keeps the old version', (story, ran, warning) => {
     expect(seen[story]).toEqual({ ran, logged: [warning], told: [warning] })
-  })
-
-  it('a later node gets the edited module, and says that its service does not', () => {
-    const ran = ['wall.mjs', 'admin.mjs', 'wall.mjs']
-    expect(seen['nextNode']).toEqual({ ran, logged: [old('service admin.mjs', 'wall.mjs')] })
-  })
-
-  it('an import that fails for an old file says so', () => {
-    expect(seen['newExport']!.told).toMatch(
-      /does not load: .*; it imports the old version of helper\.mjs: restart/,
-    )
   })
 
   const copy = expect.stringContaining('the program keeps another copy of wall.mjs')

@@ -203,7 +203,7 @@ describe('an error after the last instance has closed is listed', () => {
     const { runtime, failures } = network()
     const module = plain()
     const error = Object.assign(new Error('late'), { stack: 'Error: late\n    at /mine.mjs:3:1' })
-    const version = { url: 'file:///mine.mjs', real: '/mine.mjs', changedMs: 0, imports: [] }
+    const version = { url: 'file:///mine.mjs', real: '/mine.mjs', changedMs: 0, imports: new Map() }
     answersFor(runtime, { version, modules: [module], controls: [], queues: [] })
     blameModules(error, false)
     expect(failures()).toEqual(['mine on no-stream: late'])

@@ -32,7 +32,7 @@ const packageOf = (file: string): string | undefined =>
 
 /** True if `file` is known to be the version's own, or imported by it. Of a package, all files count. */
 export const hasFile = ({ real, imports }: FileVersion, file: string): boolean =>
-  [real, ...imports].some(one => file === one || file.startsWith(packageOf(one) ?? '\0'))
+  [real, ...imports.keys()].some(one => file === one || file.startsWith(packageOf(one) ?? '\0'))
 
 /**
  * A stack trace names all versions of a file alike, but a timer of a replaced version must not stop the new one. V8's

@@ -1,6 +1,6 @@
 /**
  * The versions of users' files that this thread has loaded. Node loads a URL once. So a file is imported by its plain
- * URL, and all its importers share it. Only an edited file gets a query, and no `import` statement reaches that version.
+ * URL, and all its importers share it. A file gets a query only if it was edited, or imports a file that was.
  */
 import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { createRequire, isBuiltin } from 'node:module'
@@ -8,6 +8,7 @@ import { dirname, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { importedNames } from '../../stack/base/text/imports.ts'
 import { MAIN_FILE, startedMs } from '../../stack/host/package-path.ts'
+import { importTogether } from './import-versions.ts'
 import { findModuleFile } from './module-path.ts'
 import { importNamed, wasImported } from './script-name.ts'
 
@@ -21,12 +22,25 @@ export interface FileVersion {
   readonly url: string
   /** The file's modification time, in ms. */
   readonly changedMs: number
-  /** The files that it imports by a literal name. Those inside installed packages are not followed. */
+  /**
+   * The URL of each file that it imports by a literal name, directly or not. Those inside installed packages are not
+   * followed.
+   */
+  readonly imports: ReadonlyMap<string, string>
+}
+
+/** A file as the disk has it at one time, with its direct imports. */
+interface FileState {
+  readonly changedMs: number
   readonly imports: readonly string[]
 }
 
-/** By URL. It also has the files that the loaded ones import. */
-const versions = new Map<string, FileVersion>()
+type Files = ReadonlyMap<string, FileState>
+
+/** What the plain URL of each file stands for. It also has the files that the loaded ones import. */
+const firstStates = new Map<string, FileState>()
+/** The URLs with a query that were given out. */
+const laterUrls = new Set<string>()
 
 /** The files that the program itself had imported before a node was given them. */
 export const heldByProgram = new Set<string>()
@@ -36,9 +50,13 @@ export const plainUrl = (real: string): string => pathToFileURL(real).href
 const changeOf = (real: string): number =>
   Math.trunc(statSync(real, { throwIfNoEntry: false })?.mtimeMs ?? Number.NaN)
 
-/** Whether an `import` of this file gets older code than the disk has. */
-export const isEdited = (real: string): boolean =>
-  (versions.get(plainUrl(real))?.changedMs ?? changeOf(real)) !== changeOf(real)
+const isInstalled = (real: string): boolean => real.includes(`${sep}node_modules${sep}`)
+
+/** The imported files of which this version has older code than the disk: installed packages, and the main file. */
+export const editedImports = ({ imports }: FileVersion): string[] =>
+  [...imports].flatMap(([real, url]) =>
+    url === plainUrl(real) && firstStates.get(real)!.changedMs !== changeOf(real) ? real : [],
+  )
 
 function findImport(name: string, from: string): string[] {
   if (isBuiltin(name) || /^putnext(?:\/|$)/.test(name)) return []
@@ -51,32 +69,68 @@ function findImport(name: string, from: string): string[] {
   }
 }
 
-function read(real: string, url: string): FileVersion {
+function read(real: string): FileState {
   let text = ''
   try {
-    if (/\.[cm]?[jt]s$/.test(real) && !real.includes(`${sep}node_modules${sep}`))
-      text = readFileSync(real, 'utf8')
+    if (/\.[cm]?[jt]s$/.test(real) && !isInstalled(real)) text = readFileSync(real, 'utf8')
   } catch {
     // The import itself reports a file that cannot be read.
   }
-  const imports = importedNames(text).flatMap(name => findImport(name, real))
-  return { real, url, changedMs: changeOf(real), imports }
+  return { changedMs: changeOf(real), imports: importedNames(text).flatMap(name => findImport(name, real)) }
 }
 
-function remember(real: string, url: string): FileVersion {
-  return versions.getOrInsertComputed(url, () => read(real, url))
+/** A file and all that it imports, directly or not. */
+function reach(real: string, stateOf: (real: string) => FileState | undefined): Files {
+  const files = new Map<string, FileState>()
+  const names = new Set([real])
+  for (const name of names) {
+    const state = files.size <= IMPORTS_MAX ? stateOf(name) : undefined
+    if (state === undefined) continue
+    files.set(name, state)
+    for (const next of state.imports) names.add(next)
+  }
+  return files
 }
 
-/** A loaded version, with all files that it imports directly or not. */
+function versionOf(real: string, files: Files, urlOf: (real: string) => string): FileVersion {
+  const imports = new Map(files.keys().map(file => [file, urlOf(file)]))
+  imports.delete(real)
+  return { real, url: urlOf(real), changedMs: files.get(real)!.changedMs, imports }
+}
+
+/** The version of a signed file, which passes its query on to its imports, or of a file in a deployed package. */
 export function versionAt(real: string, url: string): FileVersion {
-  const version = remember(real, url)
-  // A signed file passes its query on to its imports.
-  const query = /\?signed=.*/.exec(url)?.[0] ?? ''
-  const all = new Set(version.imports)
-  for (const file of all)
-    if (all.size < IMPORTS_MAX)
-      for (const next of remember(file, plainUrl(file) + query).imports) all.add(next)
-  return { ...version, imports: [...all] }
+  const query = /\?.*/.exec(url)?.[0] ?? ''
+  const files = reach(real, read)
+  for (const [file, state] of query === '' ? files : []) firstStates.getOrInsert(file, state)
+  return versionOf(real, files, file => (file === real ? url : plainUrl(file) + query))
+}
+
+/** An import that was missing, and is there now, counts as an edit too. */
+const isEdited = (real: string, state: FileState): boolean =>
+  JSON.stringify(firstStates.get(real)) !== JSON.stringify(state)
+
+/** Depends only on the edits, so that all importers of a version, and all threads, arrive at the same URL. */
+function queryFor(edits: readonly [string, FileState][]): string {
+  const text = JSON.stringify(edits.toSorted(([one], [other]) => (one < other ? -1 : 1)))
+  const digest = process.getBuiltinModule('node:crypto').hash('sha256', text)
+  return `?changed=${Number.parseInt(digest.slice(0, 12), 16)}`
+}
+
+/** The URLs of the files that must be loaded again, by real path. */
+function renamedIn(root: string, files: Files, main: string | undefined): Map<string, string> {
+  // A package would mix its new entry with old inner files, and the main file would run the program again.
+  const own = new Map(
+    files.entries().filter(([real]) => real === root || !(real === main || isInstalled(real))),
+  )
+  const edits = [...own].filter(([real, state]) => real === main || isEdited(real, state))
+  const renamed = new Map<string, string>()
+  for (const real of edits.length > 0 ? own.keys() : []) {
+    const reached = reach(real, file => own.get(file))
+    const causes = edits.filter(([file]) => reached.has(file))
+    if (causes.length > 0) renamed.set(real, plainUrl(real) + queryFor(causes))
+  }
+  return renamed
 }
 
 /** By real path. Nodes that start together wait for the same answer. */
@@ -84,32 +138,37 @@ const firstLooks = new Map<string, Promise<void>>()
 
 /** Counts a file as edited if the program may have imported an earlier text of it. */
 async function lookFirst(real: string): Promise<void> {
-  const plain = plainUrl(real)
   // A file that is moved into place keeps its modification time.
   const isRewritten = (statSync(real, { throwIfNoEntry: false })?.ctimeMs ?? 0) >= startedMs()
-  versionAt(real, plain)
   if (!(await wasImported(real))) return
   heldByProgram.add(real)
-  if (isRewritten) versions.set(plain, { ...versions.get(plain)!, changedMs: -1 })
+  if (isRewritten) firstStates.set(real, { changedMs: -1, imports: [] })
 }
 
 /**
- * Imports the version of a file that the disk has now.
+ * Imports the version of a file that the disk has now, with those of the files that it imports.
  * @param onVersion - called before the import, so also if it fails
  */
 export async function importCurrent(
   real: string,
   onVersion: (version: FileVersion) => void,
 ): Promise<Record<string, unknown>> {
-  const plain = plainUrl(real)
-  const isMain = findImport(MAIN_FILE ?? '', real).includes(real)
+  const [main] = findImport(MAIN_FILE ?? '', real)
+  const isNew = !firstStates.has(real)
+  const files = reach(real, read)
+  for (const [file, state] of files) firstStates.getOrInsert(file, state)
   // The program's main file may be waiting for this very import, at its top level.
-  if (isMain) heldByProgram.add(real)
-  else if (!versions.has(plain)) firstLooks.set(real, lookFirst(real))
+  if (real === main) heldByProgram.add(real)
+  else if (isNew && !renamedIn(real, files, main).has(real)) firstLooks.set(real, lookFirst(real))
   await firstLooks.get(real)
-  const url = isMain || isEdited(real) ? `${plain}?changed=${changeOf(real)}` : plain
-  // Node keeps CommonJS by its path, whatever the query.
-  if (url !== plain && !versions.has(url) && !isMain) delete createRequire(real).cache[real]
-  onVersion(versionAt(real, url))
-  return importNamed(real, url)
+  const renamed = renamedIn(real, files, main)
+  for (const [file, url] of renamed) {
+    // Node keeps CommonJS by its path, whatever the query.
+    if (!laterUrls.has(url) && file !== main) delete createRequire(file).cache[file]
+    laterUrls.add(url)
+  }
+  if (renamed.size > 1) importTogether(new Map(renamed.entries().map(([file, url]) => [plainUrl(file), url])))
+  const version = versionOf(real, files, file => renamed.get(file) ?? plainUrl(file))
+  onVersion(version)
+  return importNamed(real, version.url)
 }

@@ -25,9 +25,9 @@ import {
 import type { ImportedFile } from '../services/declaration.ts'
 import { atTopLevel } from './code-owner.ts'
 import { type FileRun, fileRuns, filesOf, importedFiles } from './error-origin.ts'
-import { type FileVersion, importCurrent, versionAt } from './file-versions.ts'
+import { editedImports, type FileVersion, importCurrent, versionAt } from './file-versions.ts'
 import { findModuleFile, isModulePath, isTypeScript, mounted } from './module-path.ts'
-import { editedImports, useVersion } from './old-versions.ts'
+import { useVersion } from './old-versions.ts'
 import { providePutnext } from './own-package.ts'
 import { followWork } from './stray-faults.ts'
 

@@ -2,7 +2,7 @@
 import { basename } from 'node:path'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { restartAdvice } from './code-owner.ts'
-import { type FileVersion, heldByProgram, isEdited, plainUrl } from './file-versions.ts'
+import { editedImports, type FileVersion, heldByProgram, plainUrl } from './file-versions.ts'
 
 /** A file that a node runs as a service, or for its modules. One file may be both. */
 interface UsedFile extends FileVersion {
@@ -17,20 +17,21 @@ const used = new WeakMap<Runtime, Map<string, UsedFile>>()
 const titleOf = ({ role, real }: UsedFile): string => `the ${role} ${basename(real)}`
 const isSigned = ({ url }: FileVersion): boolean => url.includes('?signed=')
 
-/** True if `holder` imports `file`, and the node has since loaded an edited version that no import can reach. */
-const keepsOld = (holder: FileVersion, file: FileVersion): boolean =>
-  holder.imports.includes(file.real) && file.url !== plainUrl(file.real)
+const oldImport = (holder: UsedFile, real: string, advice = remedy()): string =>
+  `${titleOf(holder)} keeps the old version of ${real}, which it imports: ${advice}`
 
-const oldImport = (holder: UsedFile, real: string): string =>
-  `${titleOf(holder)} keeps the old version of ${real}, which it imports: ${remedy()}`
+const RELOAD_TOO = 'reload that module too'
 
+const urlsOf = ({ real, url, imports }: FileVersion): Map<string, string> => new Map(imports).set(real, url)
+
+/** @param file - was loaded last, so it has the newer code */
 function conflicts(file: UsedFile, other: UsedFile): string[] {
   if (file.url === other.url) return []
   if (file.real === other.real)
     return [`${titleOf(other)} keeps the old version of ${file.real}: ${remedy()}`]
   if (isSigned(file)) {
-    const shared = [file.real, ...file.imports].filter(
-      real => real === other.real || other.imports.includes(real),
+    const shared = [file.real, ...file.imports.keys()].filter(
+      real => real === other.real || other.imports.has(real),
     )
     if (shared.length === 0) return []
     return [
@@ -38,15 +39,16 @@ function conflicts(file: UsedFile, other: UsedFile): string[] {
         'to share variables, export both from one signed file',
     ]
   }
-  return [
-    ...(keepsOld(other, file) ? [oldImport(other, file.real)] : []),
-    ...(keepsOld(file, other) ? [oldImport(file, other.real)] : []),
-  ]
+  const advice = other.role === 'module' ? RELOAD_TOO : remedy()
+  const urls = urlsOf(file)
+  return [...urlsOf(other)]
+    .filter(([real, url]) => (urls.get(real) ?? url) !== url)
+    .map(([real]) =>
+      real === other.real
+        ? `${titleOf(other)} keeps the old version of ${real}: ${advice}`
+        : oldImport(other, real, advice),
+    )
 }
-
-/** The imported files that were edited since they were loaded. A signed file loads all its imports anew. */
-export const editedImports = (version: FileVersion): string[] =>
-  isSigned(version) ? [] : version.imports.filter(isEdited)
 
 /**
  * Notes that a node now runs this version, and logs what keeps another one.
@@ -72,17 +74,17 @@ export function useVersion(runtime: Runtime, role: UsedFile['role'], version: Fi
 /** Old code is a deviation. A second copy of the same code is none, since it may have no variables. */
 function report(runtime: Runtime, { real }: UsedFile, warnings: readonly string[]): void {
   for (const text of warnings) runtime.event('warn', 'module.old-version', text)
-  const old = warnings
-    .filter(text => text.endsWith(remedy()))
-    .map(text => text.slice(0, -remedy().length - 2))
-  if (old.length === 0) return
-  const text = `with only a part of its effect: ${old.join('; ')}`
-  runtime.deviations.note({
-    kind: 'skipped',
-    place: basename(real),
-    count: 1,
-    unit: 'load',
-    text,
-    remedy: remedy(),
-  })
+  for (const advice of [remedy(), RELOAD_TOO]) {
+    const old = warnings.filter(text => text.endsWith(advice)).map(text => text.slice(0, -advice.length - 2))
+    if (old.length === 0) continue
+    const text = `with only a part of its effect: ${old.join('; ')}`
+    runtime.deviations.note({
+      kind: 'skipped',
+      place: basename(real),
+      count: 1,
+      unit: 'load',
+      text,
+      remedy: advice,
+    })
+  }
 }

@@ -16,6 +16,7 @@ import { MAIN_FILE } from '../../stack/host/package-path.ts'
 import { claimUncaught, isListening } from '../../stack/host/process/uncaught.ts'
 import type { AnyModule, AnyQueue } from '../../stack/streams/module.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
+import { type InstalledProtocol, isProtocol, protocolHosts } from '../../stack/transport/custom.ts'
 import {
   type FileRun,
   fileRuns,
@@ -98,6 +99,12 @@ function runningFile(): Loaded | undefined {
   return undefined
 }
 
+/** Leaves out the versions that import another version of the code that has thrown. */
+function importersOf(urls: readonly unknown[], files: readonly Loaded[]): readonly Loaded[] {
+  const exact = files.filter(({ version }) => version.imports.values().some(url => urls.includes(url)))
+  return exact.length > 0 ? exact : files
+}
+
 /** The files that an error may come from. Each step is less certain than the one before. */
 function suspectsOf(error: unknown, isRejection: boolean, files: readonly Loaded[]): readonly Loaded[] {
   const urls = importUrlsOf(error)
@@ -111,7 +118,7 @@ function suspectsOf(error: unknown, isRejection: boolean, files: readonly Loaded
   const own = exact.length > 0 ? exact : files.filter(({ version }) => users.includes(version.real))
   if (own.length > 0) return own.some(hasStarted) ? own.filter(hasStarted) : own
   const importers = files.filter(({ version }) => users.some(file => hasFile(version, file)))
-  if (importers.length > 0) return narrowed(importers)
+  if (importers.length > 0) return narrowed(importersOf(urls, importers))
   // A bug of Putnext's, or of a service, is none of a module's.
   if (users.length === 0 ? hasPutnexts : users.some(file => importedFiles.has(file))) return []
   if (files.some(hasStarted)) return files.filter(hasStarted)
@@ -144,7 +151,7 @@ function blameInProgram(error: unknown): boolean {
   if (users.length === 0 || users.includes(MAIN_FILE ?? '')) return false
   const files = [...loaded].filter(({ version }) => users.every(file => hasFile(version, file)))
   const exact = files.filter(({ version }) => urls.includes(version.url))
-  return blame(exact.length > 0 ? exact : firstVersions(files), error)
+  return blame(exact.length > 0 ? exact : firstVersions(importersOf(urls, files)), error)
 }
 
 function blame(suspects: readonly Loaded[], error: unknown): boolean {
@@ -157,9 +164,12 @@ function blame(suspects: readonly Loaded[], error: unknown): boolean {
     const own = suspects.filter(suspect => suspect.runtime === runtime)
     const running = isSure ? own.flatMap(instancesOf) : []
     runtime.refresh()
+    const protocols = isSure ? own.flatMap(protocolsOf) : []
     for (const q of running) moduleFault(q, error)
-    if (running.length === 0) listFailures(own, error)
-    if (running.length === 0) reportFault(runtime, own, error)
+    for (const protocol of protocols) protocol.fail!(error)
+    const isIdle = running.length + protocols.length === 0
+    if (isIdle) listFailures(own, error)
+    if (isIdle) reportFault(runtime, own, error)
     else reportedAt.set(runtime, runtime.clock.now())
   }
   return suspects.length > 0
@@ -177,6 +187,15 @@ function instancesOf({ runtime, modules }: Loaded): AnyQueue[] {
     ...(modules.includes(stream.driver) ? [stream.bottom] : []),
   ])
   return queues.filter(({ info }) => modules.includes(info as AnyModule))
+}
+
+/** The file's protocols that run, and that stop when they fail. */
+function protocolsOf({ runtime, modules }: Loaded): InstalledProtocol[] {
+  const installed = [...(protocolHosts.get(runtime)?.installed.values() ?? [])]
+  return installed.filter(
+    ({ fail, handlers, definition }) =>
+      fail && handlers && modules.some(info => isProtocol(info) && info.definition === definition),
+  )
 }
 
 /** Lists code that has no instance to stop. The error may have cost a closed one some data. */

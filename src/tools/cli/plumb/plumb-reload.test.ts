@@ -1,4 +1,12 @@
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -95,10 +103,11 @@ it('all instances are replaced, with what was set and what they hand over; or no
   expect((await run('plumb n1 reload')).code).toBe(2)
 })
 
-it('warns of an imported file that keeps its old version', async () => {
-  const helper = join(directory, 'helper.mjs')
+it('warns of an installed package that keeps its old version', async () => {
+  mkdirSync(join(directory, 'node_modules'), { recursive: true })
+  const helper = join(directory, 'node_modules/helper.mjs')
   writeFileSync(helper, '')
-  appendFileSync(file, "import './helper.mjs'")
+  appendFileSync(file, "import './node_modules/helper.mjs'")
   expect((await run(`plumb n1 reload ${file}`)).stderr).toBe('')
   utimesSync(helper, 1, 1)
   expect((await run(`plumb n1 reload ${file}`)).stderr).toMatch(
@@ -126,6 +135,21 @@ it('--watch: after each change, and past a mistake', async () => {
   const { stdout, stderr } = await watching
   expect(stdout).toContain('mark: 2 instances replaced\n')
   expect(stderr).toContain('does not load')
+})
+
+it('--watch: also after a change of an imported file', async () => {
+  const stop = new AbortController()
+  const helper = join(directory, 'watched.mjs')
+  writeFileSync(helper, '')
+  appendFileSync(file, "import './watched.mjs'")
+  const watching = run(`plumb n1 reload ${file} --watch`, { signal: stop.signal })
+  const has = (replaced: number) =>
+    until(() => (marks()[0] as { replaced: number }).replaced === replaced, 'it is new')
+  await has(1)
+  utimesSync(helper, 1, 1)
+  await has(2)
+  stop.abort()
+  expect((await watching).stderr).not.toContain('old version')
 })
 
 /** Something passes through the modules of a link. */

@@ -4,6 +4,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ControlClient } from '../../../node/control/client.ts'
+import { withImports } from '../../../node/modules/imported-paths.ts'
 import { findModuleFile } from '../../../node/modules/module-path.ts'
 import type { Reloaded } from '../../../node/modules/reload.ts'
 import { lineInFile } from '../../../stack/base/stack-trace.ts'
@@ -33,12 +34,12 @@ export async function reload(
   out.note(`watching ${file}: press Ctrl-C to stop`)
   const faults = new Faults(client, file)
   await faults.news()
-  let seen: number | undefined
+  let seen: string | undefined
   let reloads = 0
   while (!signal.aborted) {
     const changed = changeOf(file) ?? seen
     if (changed !== seen || seen === undefined) {
-      seen = changed ?? 0
+      seen = changed ?? ''
       try {
         for (const one of await once()) out.line(reloadedText(one))
         reloads++
@@ -61,12 +62,13 @@ export interface OlderChoice {
 export const olderOf = (args: Invocation['args']): OlderChoice =>
   args.flag('allow-older') ? { allowOlder: true } : {}
 
-/** A number that changes with a module or its signature; undefined while an editor has removed the file. */
-function changeOf(file: string): number | undefined {
-  const [own, ...signatures] = ['', '.minisig', '.sig'].map(
-    ending => statSync(file + ending, { throwIfNoEntry: false })?.mtimeMs,
+/** Changes with a module, its imports or its signature; undefined while an editor has removed the file. */
+function changeOf(file: string): string | undefined {
+  const files = [...withImports([file]), `${file}.minisig`, `${file}.sig`]
+  const times = files.map(one =>
+    existsSync(one) ? statSync(one, { throwIfNoEntry: false })?.mtimeMs : undefined,
   )
-  return own === undefined ? undefined : signatures.reduce<number>((sum, ms) => sum + (ms ?? 0), own)
+  return times[0] === undefined ? undefined : times.join()
 }
 
 function reloadedText({ module, instances, current, restored, fallen, kind }: Reloaded): string {
@@ -105,11 +107,13 @@ class Faults {
       .flatMap(({ text }) => this.relevantLines(text))
   }
 
-  /** Summarizes a fault: its message, and the first stack frame in the module's file. */
+  /** Summarizes a fault: its message, and the first stack frame in the module's file, or else in one that it imports. */
   private relevantLines(text: string): string[] {
     const [what] = text.split('\n')
-    const real = existsSync(this.file) ? realpathSync(this.file) : this.file
-    const line = lineInFile(text, real)
-    return line === null ? [] : [`${what}\n  at ${this.file}:${line}`]
+    const places = withImports([this.file]).flatMap(file => {
+      const line = lineInFile(text, existsSync(file) ? realpathSync(file) : file)
+      return line === null ? [] : `${what}\n  at ${file}:${line}`
+    })
+    return places.slice(0, 1)
   }
 }

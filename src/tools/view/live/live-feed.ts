@@ -13,6 +13,7 @@ import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { isAlive } from '../../../lab/state/marks.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { FAILED_ROLE } from '../../../node/base/failure-words.ts'
+import { withImports } from '../../../node/modules/imported-paths.ts'
 import type { EntrySink, Outline, TimelineEntry } from '../../../node/watch/entries.ts'
 import type { CodeMistake, CodeStatus } from '../../timeline/answers.ts'
 import type { Feed } from '../feed.ts'
@@ -20,7 +21,7 @@ import { oneProcessFeed } from '../one-process-feed.ts'
 import type { LabControls } from '../service/shown.ts'
 import { LabProcess, type RunNews } from './lab-process.ts'
 import { failureMistake, mistakeText, startMistake, warningMistake } from './mistake.ts'
-import { type Save, Saves, withImports } from './saves.ts'
+import { type Save, Saves } from './saves.ts'
 
 /** Time without news after which a lab counts as stuck, in ms. */
 const STUCK_MS = 10_000

@@ -1,35 +1,11 @@
 /** Notices when a user saves a file. It polls, because `fs.watch` loses a file that an editor replaces by a rename. */
-import { readFileSync, statSync } from 'node:fs'
-import { dirname, resolve, sep } from 'node:path'
+import { statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { importedNames } from '../../../stack/base/text/imports.ts'
+import { textOfFile } from '../../../node/modules/imported-paths.ts'
 import type { CodeLine } from '../../timeline/answers.ts'
 
 /** Time between two polls, in ms. A save is complete once the files have stayed the same for this long. */
 const POLL_MS = 100
-
-function textOf(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    // The lab reports a file that it cannot read.
-    return ''
-  }
-}
-
-function importsOf(file: string): string[] {
-  if (!/\.[cm]?[jt]s$/.test(file) || file.includes(`${sep}node_modules${sep}`)) return []
-  return importedNames(textOf(file)).flatMap(name =>
-    /^\.{0,2}\//.test(name) ? resolve(dirname(file), name) : [],
-  )
-}
-
-/** The files, and all that they import by a path. A missing file is listed too, since it may be written next. */
-export function withImports(files: readonly string[]): string[] {
-  const all = new Set(files)
-  for (const file of all) for (const imported of importsOf(file)) all.add(imported)
-  return [...all]
-}
 
 function stampOf(file: string): string {
   try {
@@ -60,7 +36,7 @@ export class Saves {
   /** Call it before the files are loaded, so that no save goes unnoticed. */
   add(files: readonly string[]): void {
     for (const file of files)
-      if (!this.known.has(file)) this.known.set(file, { stamp: stampOf(file), text: textOf(file) })
+      if (!this.known.has(file)) this.known.set(file, { stamp: stampOf(file), text: textOfFile(file) })
   }
 
   /** Resolves once files have changed, and then stayed the same. @returns null if the signal aborts first */
@@ -70,7 +46,7 @@ export class Saves {
       const [file] = saved
       const now = saved.map(stampOf).join()
       if (file !== undefined && now === before)
-        return { file, change: changeOf(this.known.get(file)!.text, textOf(file)) }
+        return { file, change: changeOf(this.known.get(file)!.text, textOfFile(file)) }
       before = now
     }
     return null

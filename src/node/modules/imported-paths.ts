@@ -1,0 +1,27 @@
+/** Finds the files to watch for a module, also those that do not exist yet. */
+import { readFileSync } from 'node:fs'
+import { dirname, resolve, sep } from 'node:path'
+import { importedNames } from '../../stack/base/text/imports.ts'
+
+export function textOfFile(file: string): string {
+  try {
+    return readFileSync(file, 'utf8')
+  } catch {
+    // The load reports a file that it cannot read.
+    return ''
+  }
+}
+
+function importsOf(file: string): string[] {
+  if (!/\.[cm]?[jt]s$/.test(file) || file.includes(`${sep}node_modules${sep}`)) return []
+  return importedNames(textOfFile(file)).flatMap(name =>
+    /^\.{0,2}\//.test(name) ? resolve(dirname(file), name) : [],
+  )
+}
+
+/** The files, and all that they import by a path. A missing file is listed too, since it may be written next. */
+export function withImports(files: readonly string[]): string[] {
+  const all = new Set(files)
+  for (const file of all) for (const imported of importsOf(file)) all.add(imported)
+  return [...all]
+}
