@@ -29,7 +29,7 @@ describe.each([
   [{ udp: 1022 }, B4, 28, 'ERR_CONN_REFUSED'],
   [{ udp: 1022 }, B6, 48, 'ERR_CONN_REFUSED'],
 ])('a protocol over %o to %s', (over, address, headers, unknown) => {
-  it('gets ICMP errors, the path MTU and datagrams, and outlives its own exception', async () => {
+  it('gets ICMP errors, the path MTU and datagrams, and stops at an exception until a reload', async () => {
     const { world, a, b } = await startNetwork()
     const { seen, port } = recorder(a.runtime, over)
     const path = port.pathTo(address)

@@ -14,6 +14,8 @@ import { importNamed, wasImported } from './script-name.ts'
 
 /** Largest number of imported files that are followed from one file. */
 const IMPORTS_MAX = 1_024
+/** Small enough that 257 times a remainder is still an exact number. */
+const DIGEST_PRIME = 2 ** 44 - 17
 
 /** A version of a user's file. All paths are real. */
 export interface FileVersion {
@@ -113,8 +115,9 @@ const isEdited = (real: string, state: FileState): boolean =>
 /** Depends only on the edits, so that all importers of a version, and all threads, arrive at the same URL. */
 function queryFor(edits: readonly [string, FileState][]): string {
   const text = JSON.stringify(edits.toSorted(([one], [other]) => (one < other ? -1 : 1)))
-  const digest = process.getBuiltinModule('node:crypto').hash('sha256', text)
-  return `?changed=${Number.parseInt(digest.slice(0, 12), 16)}`
+  // Loading node:crypto would slow the start of every node with a module.
+  const digest = Buffer.from(text).reduce((sum, byte) => (sum * 257 + byte) % DIGEST_PRIME, 0)
+  return `?changed=${digest}`
 }
 
 /** The URLs of the files that must be loaded again, by real path. */
