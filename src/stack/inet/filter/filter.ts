@@ -2,6 +2,15 @@
  * A packet filter: one rule set and one connection table. `ip-hooks.ts` puts it into IP, `module.ts` on a link.
  * An accepting verdict is cached in its connection, with the counters that it adds to, unless a statement on its way
  * could decide otherwise for the next packet. So a known connection costs the same with any number of rules.
+ *
+ * docs/guides/filter.md lists the differences from Linux. These smaller ones also apply:
+ *
+ * - The elements of a set cannot have a `counter`. An element gets its `limit` from the rule that adds it.
+ * - Ranges with timeouts must not overlap within a set.
+ * - A `counter` between `sport 22` and `dport 22` counts after the first match. nft 1.0.6 merges the two matches, and
+ *   moves the counter.
+ * - If several UDP datagrams arrive as one GSO packet, the filter evaluates each datagram separately.
+ * - For a forwarded datagram in fragments, lengths and counters cover the whole datagram only if the rules use `ct`.
  */
 
 import { sumCounters } from '../../base/counters.ts'
