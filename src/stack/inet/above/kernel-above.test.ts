@@ -5,6 +5,7 @@ import { TestLink } from '../../../../test/support/inet/test-link.ts'
 import { formatV4Word } from '../../base/address/address.ts'
 import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.ts'
 import { sourcesOf } from '../ip/addresses/groups.ts'
+import { Multipath } from '../ip/routing/multipath.ts'
 import { InetStack } from '../stack.ts'
 import { KernelAbove } from './kernel-above.ts'
 import { kernelViewOf } from './kernel-view.ts'
@@ -65,6 +66,20 @@ const udp = (source: number[], destination: number[], hopLimit = 64): Uint8Array
   })
 
 describe('a kernel above the stack', () => {
+  it("with equal routes, sends from a link's address only on that link", () => {
+    const eth1 = attach('eth1', ['10.7.0.1/24'])
+    stack.ip.multipath = new Multipath(1, stack.ip.addresses)
+    for (const gateway of ['10.8.0.2', '10.7.0.2']) stack.addRoute({ prefix: 'default', gateway })
+    function linksUsed(source: number[]): boolean[] {
+      for (let host = 1; host <= 32; host++) kernel.bring(udp(source, [192, 0, 2, host]))
+      test.settle()
+      return [eth0, eth1].map(link => link.take().length > 0)
+    }
+    expect(linksUsed(OWN)).toEqual([true, true])
+    expect(linksUsed([10, 8, 0, 1])).toEqual([true, false])
+    expect(linksUsed([10, 7, 0, 1])).toEqual([false, true])
+  })
+
   it("sends as the node, with the packet's own hop limit, and gets what no socket wants", () => {
     expect(bring(kernel, udp(OWN, PEER, 1))).toEqual({ up: [], out: [udp(OWN, PEER, 1)] })
     expect(bring(eth0, udp(PEER, OWN))).toEqual({ up: [udp(PEER, OWN)], out: [] })

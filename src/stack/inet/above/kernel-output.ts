@@ -93,7 +93,7 @@ export class KernelOutput {
     if (kind === KIND_BROADCAST || kind === KIND_MULTICAST || kind === KIND_JOINED_GROUP)
       return this.sendToMany(mp, family, headerBytes, size, at, isCut)
     const shared = ip.destinations.sharedAt(at)
-    const route = shared === null ? null : ip.multipath!.forPacket(shared, mp)
+    const route = shared === null ? null : ip.multipath!.forKernel(shared, mp)
     const out = route === null ? (ip.numbered[table[at + DEST_INTERFACE]!] ?? null) : route.interface
     if (out === null || !out.up || out.leadsUp)
       return this.refuse(mp, 'request-unreachable', ERROR_NET_UNREACHABLE, 0)

@@ -111,6 +111,12 @@ export class Multipath {
     return this.choose(routes, this.hash())
   }
 
+  /** The route of a packet from the kernel above, which has chosen the source. @param mp - borrowed */
+  forKernel(routes: EqualRoutes, mp: Mblk): PlacedRoute {
+    this.flow.readPacket(mp)
+    return this.forOwn(routes)
+  }
+
   /** The route of this node's answer to a packet, or of an ICMP error about it. @param mp - borrowed */
   forAnswer(routes: EqualRoutes, mp: Mblk): PlacedRoute {
     this.flow.readAnswer(mp)
