@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/testing` checks the rules that every module and driver must follow, with any test runner: see
- * docs/reference/testing.md.
+ * docs/guides/write-a-module.md#test-a-module.
  *
  * It also records the operations of your clients, and checks that they were linearizable or serializable: see
  * docs/reference/histories.md.

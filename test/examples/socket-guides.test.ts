@@ -10,7 +10,7 @@ import { ROOT } from '../project/tree.ts'
 it.each([
   ['docs/guides/sockets.md', '# '],
   ['docs/guides/copy-avoidance.md', "## Read the stack's counters"],
-  ['docs/reference/testing.md', '# '],
+  ['docs/guides/write-a-module.md', '## Test a module'],
 ])('the first program of %s after "%s"', async (page, heading) => {
   const guide = readFileSync(join(ROOT, page), 'utf8')
   const [, program, output] = /^```js\n(.*?)^```$.*?^```text\n(.*?)^```$/ms.exec(

@@ -23,7 +23,7 @@ const SEE = {
   guard: '[When a node is killed](node-config.md#when-a-node-is-killed)',
   links: '[Links](node-config.md#links)',
   'links[].silent': '[Direct server return](../distributed/farm.md#nat-or-direct-server-return)',
-  'links[].modules[].onFault': '[When a module fails](modules.md#when-a-module-fails)',
+  'links[].modules[].onFault': '[When a module fails](../guides/write-a-module.md#when-a-module-fails)',
   'links[].mtu': '[When the interface changes](node-config.md#when-the-interface-changes)',
   'links[].joinDatagrams': '[Joined datagrams](../internals/turn.md#joined-datagrams)',
   'links[].memory': '[Shared memory](node-config.md#shared-memory-between-nodes)',
@@ -40,7 +40,7 @@ const SEE = {
     '[Access rules](../operation/trust.md#access-rules) and [the exceptions](../operation/trust.md#services)',
   'modules.trusted': '[Signed modules](../operation/trust.md#signed-modules)',
   audit: '[Audit log](../operation/trust.md#audit-log)',
-  verify: '[Verify packets](modules.md#verify-packets-on-running-links)',
+  verify: '[Verify packets](../guides/write-a-module.md#verify-packets-on-running-links)',
   'limits.reassemblyBytes': '[Threads and memory](node-config.md#threads-and-memory)',
 }
 

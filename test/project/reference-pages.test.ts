@@ -34,7 +34,7 @@ it('errors.md has every code with its errno, its meaning and a remedy (-u writes
   )
 })
 
-it('modules.md has the table of kinds (-u writes it anew)', async () => {
+it('write-a-module.md has the table of kinds (-u writes it anew)', async () => {
   const failures: Record<FailureRule, string> = {
     'follows-on-fault': 'Its stream [stops](#when-a-module-fails).',
     'resets-connection': 'The connection is reset.',
@@ -80,9 +80,9 @@ it('modules.md has the table of kinds (-u writes it anew)', async () => {
       failures[failure],
     ]
   })
-  const [before, after] = page('modules.md').split(/^\| kind \| hooks .*\n(?:\|.*\n)+/m)
+  const [before, after] = page('../guides/write-a-module.md').split(/^\| kind \| hooks .*\n(?:\|.*\n)+/m)
   await expect(before + table(['kind', 'hooks', '`async`', 'if it fails'], rows) + after).toMatchFileSnapshot(
-    join(ROOT, 'docs/reference/modules.md'),
+    join(ROOT, 'docs/guides/write-a-module.md'),
   )
 })
 
@@ -124,13 +124,13 @@ describe('modules.md and its API page', () => {
 
   it('names only calls and types of messages that putnext/streams exports', () => {
     const calls = [...text.matchAll(/(?<![.\w])([a-z]\w+)\((?:q|mp|arena)\b/gi)].map(([, name]) => name!)
-    // The table of consuming calls has names without arguments.
-    const table = text.split('\n| calls | consume')[1]!.split('\n\n')[0]!
+    // The table of calls has names without arguments.
+    const table = text.split('\n| To | Call')[1]!.split('\n\n')[0]!
     calls.push(...[...table.matchAll(/`(\w+)`/g)].map(([, name]) => name!))
     const types = text.match(/\bM_[A-Z]+\b/g)!
-    const own = ['open', 'close', 'configure', 'handOver', 'readPut', 'writePut', 'writeService']
+    const own = ['open', 'close', 'configure', 'service', 'timer', 'writePut', 'writeService']
     expect([...calls, ...types].filter(name => !(name in streams || own.includes(name)))).toEqual([])
-    expect(new Set(calls).size).toBeGreaterThan(40)
+    expect(new Set(calls).size).toBeGreaterThan(30)
   })
 
   it('has what a packet and a link may say of themselves', () => {

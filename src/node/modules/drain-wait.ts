@@ -1,4 +1,22 @@
-/** Lets a module on a connection pass on the data that it holds, before a command removes or changes the module. */
+/**
+ * Lets a module on a connection pass on the data that it holds, before a command removes or changes the module.
+ *
+ * When a module is removed, its service procedures first pass on what they can. On a link, the remaining packets are
+ * freed, and counted as `messages-flushed-by-pop`.
+ *
+ * A connection must not lose bytes, so there the service procedures run even if the next queue is full. If the module
+ * still holds data, for example for a timer, `plumb pop`, `remove` and `reload` hold back new data with two modules
+ * called `drain-gate`. They wait up to 5 s, and then refuse with `ERR_BUSY`. Other changes to the stream are refused
+ * meanwhile. A reload does not wait for queued messages. `plumb set` waits as long, and then changes the settings. A
+ * program's `stream.pop()`, `stream.remove()` and `stream.close()` never wait.
+ *
+ * If your module copies bytes into a buffer of its own, it must also pass them on before the `M_PROTO` that ends the
+ * data. Putnext cannot tell such bytes from bytes that were dropped on purpose. It counts them as held only if one of
+ * the module's timers is armed during a pop or a removal. If the module has changed the size of its data so far,
+ * `close` may then pass on any number of bytes. Otherwise missing bytes only cause the warning `stream.bytes-missing`,
+ * and the connection goes on. The end of the data causes that warning once for each direction, until you reload the
+ * module.
+ */
 import { StackError } from '../../stack/base/errors.ts'
 import { after, milliseconds } from '../../stack/base/time.ts'
 import { Timer } from '../../stack/base/timers.ts'

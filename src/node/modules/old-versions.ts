@@ -1,4 +1,23 @@
-/** Says where a node runs old code of a user's file, or two copies of it. */
+/**
+ * Says where a node runs old code of a user's file, or two copies of it.
+ *
+ * A node loads each file once, so a service or another module that imports your module's file shares the variables at
+ * its top. So do all nodes in one thread of a process.
+ *
+ * A reload loads the module's file again, with each edited file that it imports and the files in between. All other
+ * files stay loaded. So to keep shared variables across reloads, put them in a file of their own that imports none of
+ * your code.
+ *
+ * Other modules keep the versions that they have imported until you reload them too. Services, and installed packages
+ * that a module imports, keep theirs until the node's process restarts. For a shared process, that takes `lab down` and
+ * `lab up`. `plumb reload` warns of each case, and the node logs `module.old-version`.
+ *
+ * A reload follows up to 1,024 files that are imported by a literal name. It misses an ES module that is loaded with
+ * `require`, and an edit made before any node knew of a file that your own program had imported.
+ *
+ * Each signed file has its own copy of all that it imports, and the node logs the same warning if two of them have a
+ * file in common. To share variables, export the module and the service from one signed file.
+ */
 import { basename } from 'node:path'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import { restartAdvice } from './code-owner.ts'

@@ -1,6 +1,11 @@
 /**
  * Errors from a user's modules that were thrown outside their procedures, in timers and promises, and so reach only the
  * process. The module fails, like one that throws in its `put`, and every node keeps running.
+ *
+ * An uncaught error of a Node.js timer, promise or event emitter belongs to the module too, also if it comes from a
+ * file or package that the module imports. All instances of the modules in that module file then fail. If there is
+ * none, the failure is listed under the stream `no-stream`. Where the node runs inside a program of your own, it takes
+ * only the errors whose stack trace lies in the module's files.
  */
 
 import { StackError } from '../../stack/base/errors.ts'

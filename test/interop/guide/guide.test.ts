@@ -11,6 +11,11 @@ import { mismatch, stepsOf } from './text.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const GUIDE = readFileSync(join(ROOT, 'docs/guides/write-a-module.md'), 'utf8')
+const OF_EXAMPLES = stepsOf(readFileSync(new URL('example-modules.md', import.meta.url), 'utf8'))
+/** The guide's steps, and those of the other example modules while its lab is up. */
+const STEPS = stepsOf(GUIDE).flatMap(step =>
+  step.command.includes('lab down') ? [...OF_EXAMPLES, step] : step,
+)
 
 const inUse = spawnSync('ip', ['netns', 'list'], { encoding: 'utf8' }).stdout?.includes('modules-n1') === true
 const reason = [
@@ -65,14 +70,14 @@ describe.skipIf(reason !== '')(titled('docs/guides/write-a-module.md', reason), 
   })
 
   it('quotes the examples as they are', () => {
-    const files = ['templates/packet.ts', 'nat.ts', 'compress.ts']
+    const files = ['templates/packet.ts']
     const quotes = [...GUIDE.matchAll(/^```ts\n(.*?)^```/gms)]
     expect(quotes).toHaveLength(files.length)
     for (const [i, file] of files.entries())
       expect(readFileSync(join(ROOT, 'docs/examples/modules', file), 'utf8')).toContain(quotes[i]![1])
   })
 
-  it.each(stepsOf(GUIDE))('$command', ({ command, expected }) => {
+  it.each(STEPS)('$command', ({ command, expected }) => {
     const { stdout, stderr } = spawnSync('sh', ['-c', `${command} 2>&1`], {
       cwd: directory,
       env,

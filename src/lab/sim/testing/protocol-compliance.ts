@@ -98,6 +98,16 @@ const SOCKET_RULES: PairRules<ProtocolBench> = {
 /**
  * The rules of `putnext module check` for a protocol from `defineProtocol`. It runs on two nodes, whose Ethernet link is
  * `eth0`. Each also has a subnet of its own on `lan0`, which a routing protocol can announce.
+ *
+ * In one outage the link loses its carrier, and in another it silently loses all packets. After the repair, these rules
+ * hold, in virtual time:
+ *
+ * - A protocol that sent at least once a minute must send again within 10 minutes.
+ * - A protocol's routes through a next hop must come back within 10 minutes.
+ * - If such a protocol has learnt routes from its neighbour, it must remove them once that neighbour has been silent
+ *   for 35 minutes.
+ *
+ * For code with very fast timers, the suite shortens each wait to some thousands of timer events.
  * @param options - `open` has the protocol's options, and `ends` further ones for each node
  */
 export const protocolCompliance = (protocol: AnyProtocol, options: TrialEnds = {}): ComplianceCase[] =>

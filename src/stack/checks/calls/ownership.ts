@@ -1,6 +1,34 @@
 /**
  * Checks that the caller holds the message that it uses. In a procedure or timer of a user's module the caller is
  * known, and must be the block's keeper. Elsewhere the caller may be a program, so only certain mistakes are refused.
+ *
+ * A module that breaks the rule fails even if it catches the error. Modules may share the messages that they hold, but
+ * a failure of one frees those too. A module also fails in these cases:
+ *
+ * - It leaves a chain that is a circle, or an `rptr` or `wptr` outside its block.
+ * - It changes `rptr`, `wptr`, `cont` or `type` right after `putnext`.
+ * - It lets the end of a connection, an `M_PROTO` message, overtake data that is queued, or waits for a timer or a
+ *   promise. Other messages that it keeps are noticed only when it passes them on. By then the reader may have seen a
+ *   clean end.
+ * - It leaks. If a module only gains messages for about 8 s, the node logs `module.leak`. The module fails when those
+ *   take half of the blocks of one size, and the arena is three quarters full.
+ *
+ * A node cannot see these mistakes:
+ *
+ * - A write to a shared block through `mp.bytes`, without `unshare`. Found by `module check`; `verify: true` if the
+ *   write is in `put`.
+ * - A write through `mp.bytes` after `putnext`, or through an array that you kept from `bytes(mp)` after any consuming
+ *   call. Found by `module check`; `verify: true` only if the packet is invalid at a later module.
+ * - A read through such an array. Found by nothing.
+ * - A write outside a block, through `bytes(mp)` or `mp.bytes`, which are the whole arena. Found by `module check`.
+ * - Any other assignment to a field of a message that you have passed on. Found by nothing. The peer may get wrong
+ *   bytes, or TCP may reset the connection.
+ * - Passing on the end of a connection while its bytes are in a buffer of your own. Found by nothing. The reader sees a
+ *   clean end after a part of the data.
+ * - An old reference that is used in `setTimeout` or after `await`, when another module holds the message, or 256 other
+ *   blocks have been freed since. Found by nothing. Use `runtime.timer`, where Putnext knows the caller.
+ * - An old reference to a block that is in use again, and that a user's module on another stream now holds. Found by
+ *   nothing.
  */
 import { StackError } from '../../base/errors.ts'
 import { freeb } from '../../streams/mblk/alloc.ts'

@@ -46,6 +46,10 @@ export interface ComplianceCase {
  * When the module changes a packet, the suite also sends a reply and an ICMP error for it, which tests the return path
  * of a NAT or tunnel. It skips the offloads that the module removes from the link, and tries up to 6 addresses of each
  * family and 16 ports.
+ *
+ * The suite compares the memory of its test messages, so it finds writes through a kept view after `putnext` or
+ * `freemsg`. It does not find reads, and can miss writes that only other traffic causes. Use the option `message` to
+ * supply such traffic. It sends no Ethernet frames.
  * @param makeInfo - returns the module's declaration; called for each case
  * @example
  * ```js

@@ -1,4 +1,16 @@
-/** Judges the lengths and checksums of packets as a receiver gets them from a device. It sums every byte anew. */
+/**
+ * Judges the lengths and checksums of packets as a receiver gets them from a device. It sums every byte anew.
+ *
+ * A packet is valid if, once a device has completed its offloads:
+ *
+ * - The length fields of IP and UDP match the actual bytes.
+ * - All checksums are correct. That includes checksums after reassembly, checksums inside ICMP errors, and packets
+ *   marked `OFFLOAD_CSUM_VALID`.
+ * - A UDP checksum of zero is allowed only over IPv4.
+ * - With `OFFLOAD_CSUM_NEEDED`, the checksum field holds a correct partial checksum.
+ * - `csumStart`, `gsoSize` and the `OFFLOAD_GSO` bit agree with the headers.
+ * - A module never writes to a shared block, even with `packets: 'spoils'`.
+ */
 import { putU16, u16 } from '../../base/bytes.ts'
 import { fold, sumBytes } from '../../base/checksum.ts'
 import * as wire from '../../base/wire.ts'

@@ -1,6 +1,21 @@
 /**
  * `verify: true`: judges each packet at each hop of a link, and blames the module that got a right one and passed on a
  * wrong one. It wraps put procedures, so the data path of other stacks has no test for it.
+ *
+ * `putnext lab status` names the node, the link, the module and the reason, and exits with code 3. In JSON, that is
+ * `wrongPackets`. The event `stream.wrong-packet` shows the headers before and after the module, for the 1st, 10th and
+ * 100th invalid packet and so on. `putnext plumb` shows the counter `wrong-packets`, and the verdict has a warning. A
+ * module between two kernel interfaces is listed under the node `fabric`.
+ *
+ * A module is not reported for passing on or unwrapping a packet that was already invalid, for example after `impair`
+ * corrupted it. The check can miss errors in these cases:
+ *
+ * - For each invalid packet that the module drops, one invalid output goes unreported.
+ * - For 10 s after the module receives an invalid packet, invalid packets that it sends from a timer or from `service`
+ *   go unreported.
+ * - Writes to shared blocks are detected only during `put`.
+ * - At each boundary between modules, the check reassembles at most 16 datagrams at a time, each with up to 256
+ *   fragments.
  */
 import { seconds } from '../../base/time.ts'
 import { isLinkStream } from '../../checks/hosted-driver.ts'
