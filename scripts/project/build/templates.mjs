@@ -11,11 +11,7 @@ const EXAMPLES = 'docs/examples/modules'
 export const TEMPLATES = {
   plain: ['templates/plain.ts', 'modules.md', 'give a node `modules: [%NAME%]`'],
   packet: ['templates/packet.ts', 'packet.md', 'give a node `modules: [%NAME%]`'],
-  connection: [
-    'templates/connection.ts',
-    'connection-modules.md',
-    'give a node `autopush: { tcp: [%NAME%] }`',
-  ],
+  connection: ['templates/connection.ts', 'packet.md', 'give a node `autopush: { tcp: [%NAME%] }`'],
   protocol: ['templates/protocol.ts', 'protocols.md', 'every node runs it'],
   transport: [
     'selective-repeat.ts',

@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/connection` builds a module that transforms a byte stream from functions that work on buffers. Such a module
- * is easier to write, but copies the bytes. See docs/reference/connection-modules.md.
+ * is easier to write, but copies the bytes. See docs/reference/packet.md#connection-modules.
  */
 
 import type { Counters } from '../base/counters.ts'
@@ -33,6 +33,24 @@ export type {
  * functions over buffers, and the module handles messages and flow control. In exchange, it copies the data.
  *
  * Pushing the module on a UDP or ICMP stream fails with `ERR_BAD_CONFIG`.
+ *
+ * Every error resets the connection, and the program gets one of these codes:
+ *
+ * - That of a `StackError` which your function throws.
+ * - `ERR_MODULE_FAULT` if your function throws anything else, returns a wrong value, or misuses `send`.
+ * - `ERR_PROTOCOL` if a stream ends while bytes are unconsumed, or the peer's ends during the handshake.
+ * - `ERR_MSG_TOO_LONG` if more than 256 KiB remain unconsumed.
+ *
+ * These rules apply when the module is changed on an open connection:
+ *
+ * - A reload keeps the bytes that were not consumed yet, and does not call `greet` again.
+ * - A pop or a close converts all written data, even if the path is full. If `down` cannot consume the last bytes, the
+ *   connection is reset.
+ * - When the module is popped, received bytes that it has not converted go to the program unchanged.
+ * - Received bytes that you have consumed and keep in the state are lost at a pop. A reload loses the state unless
+ *   `open` takes `former`. In both cases the node logs `stream.bytes-missing`, if the module has sent nothing since it
+ *   last consumed bytes.
+ * - The options cannot be changed.
  * @throws StackError `ERR_BAD_ARGUMENT` if the definition is invalid
  * @example
  * ```js

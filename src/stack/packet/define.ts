@@ -96,6 +96,9 @@ const SOCKET_DRIVERS: readonly string[] = ['tcp', 'udp', 'icmp']
  *
  * Pushing the module on a socket, or above IP, fails with `ERR_BAD_CONFIG`, because those streams carry no IP
  * packets.
+ *
+ * The library parses all headers of a packet, so a plain module that needs only a few fields can be faster if it reads
+ * those bytes directly. In a clone, `node scripts/measure/time-nat.mjs` measures the difference for a NAT.
  */
 // biome-ignore lint/suspicious/noExplicitAny: another version made the former state
 export function definePacketModule<S = undefined, Former = any>(
