@@ -1,7 +1,6 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/transport` lets you write a protocol over IP or UDP. See docs/reference/protocols.md and
- * docs/reference/transports.md.
+ * `putnext/transport` lets you write a protocol over IP or UDP. See docs/reference/protocols.md.
  */
 
 export {

@@ -18,7 +18,7 @@ const SEE = {
   modules: '[Load your own modules](../guides/labs.md#load-your-own-modules)',
   verify: '[Verify packets](../guides/write-a-module.md#verify-packets-on-running-links)',
   expect: '[Warnings and failures](verdict.md#warnings-and-failures)',
-  transport: '[Transports](transports.md#run-the-distributed-layer-over-a-transport)',
+  transport: '[Transports](protocols.md#run-the-distributed-layer-over-a-transport)',
   trust: '[TLS in a lab](../operation/trust.md#tls-in-a-lab)',
   'trust.allow':
     '[Access rules](../operation/trust.md#access-rules) and [the exceptions](../operation/trust.md#services)',

@@ -1,4 +1,4 @@
-/** Types the commands of docs/reference/transports.md: a transport from a lab file, in namespaces. */
+/** Types the commands of docs/reference/protocols.md: a transport from a lab file, in namespaces. */
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,7 +20,7 @@ it.skipIf(reason !== '')(titled('carries node:http and RPC between namespaces', 
     run('putnext lab down transport')
     rmSync(directory, { recursive: true, force: true })
   })
-  const steps = stepsOf(readFileSync('docs/reference/transports.md', 'utf8'))
+  const steps = stepsOf(readFileSync('docs/reference/protocols.md', 'utf8'))
   expect(steps).toHaveLength(3)
   for (const { command, expected } of steps) {
     const { stdout, status } = run(command)

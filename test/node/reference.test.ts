@@ -34,7 +34,7 @@ const SEE = {
   filter: '[Packet filter](../guides/filter.md)',
   power: '[Power control](../operation/centre.md#power-control)',
   centre: '[Managed nodes](../operation/centre.md#add-a-managed-node)',
-  transport: '[Transports](transports.md#run-the-distributed-layer-over-a-transport)',
+  transport: '[Transports](protocols.md#run-the-distributed-layer-over-a-transport)',
   trust: '[Mutual TLS](../operation/trust.md)',
   'trust.allow':
     '[Access rules](../operation/trust.md#access-rules) and [the exceptions](../operation/trust.md#services)',

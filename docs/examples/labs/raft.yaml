@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../reference/lab.schema.json
 # Raft, leases and commits over a transport from a file, on a network that loses 3 % of the packets. n1 and n2 replicate
-# a store. n3 casts the third vote, and has a second store. See docs/reference/transports.md.
+# a store. n3 casts the third vote, and has a second store. See docs/reference/protocols.md#transports.
 #
 #   putnext lab up docs/examples/labs/raft.yaml
 #   putnext cluster found raft/n1 raft/n2

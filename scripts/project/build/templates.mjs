@@ -15,7 +15,7 @@ export const TEMPLATES = {
   protocol: ['templates/protocol.ts', 'protocols.md', 'every node runs it'],
   transport: [
     'selective-repeat.ts',
-    'transports.md',
+    'protocols.md',
     "give sockets `withTransport(node, '%NAME%')` in place of the node",
   ],
   congestion: ['vegas.ts', 'congestion.md', 'give a node `tcp: { congestion: %NAME% }`'],

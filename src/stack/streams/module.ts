@@ -127,6 +127,17 @@ export interface DriverLinkSettings {
 
 /**
  * The bottom end of a stream: its write side receives downstream messages, and its read side originates upstream ones.
+ *
+ * Unlike a driver from `defineDriver`, it must handle all messages itself:
+ *
+ * - It transmits the messages that reach its `write.put`.
+ * - It answers each link query with its MTU, capabilities and carrier, and sends a new `makeLinkInfo` up when they
+ *   change. `driverControl(q, mp, info)` from `putnext/driver` handles all messages but packets.
+ * - Input from outside the stack goes to its read queue with `putq`, which wakes the node. Its read service procedure
+ *   passes that on.
+ * - A multiplexor has the member `lower`, whose procedures replace the head of each lower link.
+ * - Its lower links pass up GSO packets and partial checksums as they are. Only the message's `offload` fields say so,
+ *   and a copy of its bytes loses them.
  */
 export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   readonly driver: true

@@ -1,4 +1,4 @@
-/** The commands of docs/guides/implement-an-rfc.md. */
+/** The commands of docs/reference/drivers.md. */
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { missing, missingProgram } from '../../../src/stack/host/testing/require
 import { ROOT } from '../../project/tree.ts'
 import { testPage } from './shell.ts'
 
-const GUIDE = 'docs/guides/implement-an-rfc.md'
+const GUIDE = 'docs/reference/drivers.md'
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
 const withoutFirstLine = (name: string): string => read(`docs/examples/modules/${name}`).replace(/^.*\n/, '')
 

@@ -100,7 +100,19 @@ export function defineProtocol(
   return installable('protocol', definition, runtime => new DatagramProtocol(runtime, definition))
 }
 
-/** A protocol that carries the connections of sockets. @throws StackError `ERR_BAD_ARGUMENT` */
+/**
+ * A protocol that carries the connections of sockets. @throws StackError `ERR_BAD_ARGUMENT`
+ *
+ * A transport has these limits:
+ *
+ * - It can have 4,096 connections. Beyond that, the oldest half-open or finished one is removed. If there is none, a
+ *   connect fails with `ERR_NO_BUFFERS`, and an incoming opening packet is dropped.
+ * - It can have 256 listeners. Beyond that, listening fails with `ERR_NO_BUFFERS`.
+ * - A connection is reset if its handshake takes 60 s, or after 60 s without progress once it is closed.
+ * - A connection can hold 2,048 messages in each direction. Beyond that, `take` and `keep` return null, and the node
+ *   logs `module.holds-too-many`.
+ * - Incoming packets are dropped while 1 MiB is queued.
+ */
 export function defineTransport<Options = void>(given: TransportDefinition<Options>): CustomTransport {
   const definition = given as TransportDefinition
   check(KINDS.transport, definition)

@@ -1,4 +1,4 @@
-/** The interface between the stack and a user's protocol. See docs/reference/protocols.md and transports.md. */
+/** The interface between the stack and a user's protocol. See docs/reference/protocols.md. */
 import type { StackError } from '../../base/errors.ts'
 import type { PacketModuleOptions } from '../../base/module-options.ts'
 import type { BorrowedMblk } from '../../streams/mblk/mblk.ts'
@@ -138,7 +138,16 @@ export interface ProtocolHandlers {
    * Called for each datagram. Fragments are already reassembled. While 1 MiB is queued, further packets are dropped.
    */
   input(path: ProtocolPath, data: BorrowedMblk): void
-  /** @param quote - the start of the datagram, as ICMP has quoted it; null if this node has refused to send it */
+  /**
+   * Called for an error on a path. Directly over IP, only datagrams of at least 8 bytes cause one. The codes are:
+   *
+   * - `ERR_FRAGMENT_NEEDED`: a packet was too big and has been lost. `payloadMax` is now lower.
+   * - `ERR_NOT_SUPPORTED`: the peer does not support the IP protocol number.
+   * - `ERR_CONN_REFUSED`: the UDP port is closed at the peer.
+   * - `ERR_HOST_UNREACHABLE`, `ERR_NETWORK_UNREACHABLE`, `ERR_ACCESS`: there is no route, or a filter rejected the
+   *   packet.
+   * @param quote - the start of the datagram, as ICMP has quoted it; null if this node has refused to send it
+   */
   pathError?(path: ProtocolPath, error: StackError, quote?: BorrowedMblk | null): void
   /** Called after the start, and whenever the result of `port.links()` has changed. */
   linksChanged?(): void

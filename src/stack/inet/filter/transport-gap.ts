@@ -5,6 +5,11 @@
  * For each way in which TCP can get a verdict, the transport's packets go through the rules under the same conditions.
  * A rule protects them only if those conditions include all of its own. So the check errs towards asking for a rule
  * that is not needed.
+ *
+ * A node checks its main filter and the `filter` modules on its links, for the ports of its servers and clients and all
+ * forwarded ports from 1024 up. In a lab, a router whose rules for forwarded packets name a port, or a protocol other
+ * than ICMP, must have the lab's `transport` too. A router that has not loaded the transport tracks all its connections
+ * between two addresses as one.
  */
 import { ETHERTYPE_IPV4, ETHERTYPE_IPV6, IPPROTO_TCP, IPPROTO_UDP } from '../../base/wire.ts'
 import { EPHEMERAL_FIRST, EPHEMERAL_LAST } from '../../transport/ephemeral-ports.ts'

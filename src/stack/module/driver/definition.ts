@@ -29,6 +29,10 @@ export interface LowerLink {
  *
  * `putnext plumb` shows the streams `tunnels-udp-PORT` or `tunnels-ip-NUMBER`, which receive, and `LINK-outer`, which
  * sends. Outgoing packets pass the modules between UDP and IP, and the node's filter.
+ *
+ * IP counts the packets that no tunnel takes as `tunnel-unclaimed`, and those that a route leads back into the tunnel
+ * as `tunnel-loop`. It also finds loops through several links or nodes. It can miss one if the driver encrypts its
+ * packets, and they pass another node or a queue outside the driver.
  */
 export interface DriverTunnel {
   /** The UDP port at both ends, or the IP protocol number. */
