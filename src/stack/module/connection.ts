@@ -36,7 +36,7 @@ export type {
  *
  * Every error resets the connection, and the program gets one of these codes:
  *
- * - That of a `StackError` which your function throws.
+ * - The code of a `StackError` that your function throws.
  * - `ERR_MODULE_FAULT` if your function throws anything else, returns a wrong value, or misuses `send`.
  * - `ERR_PROTOCOL` if a stream ends while bytes are unconsumed, or the peer's ends during the handshake.
  * - `ERR_MSG_TOO_LONG` if more than 256 KiB remain unconsumed.

@@ -31,7 +31,7 @@ it('the guide shows its examples whole', () => {
 
 testPage({
   path: GUIDE,
-  sections: ['Check it', 'Ping it from Linux', 'Make a mistake', 'Clean up'],
+  sections: ['Implement an RFC: VXLAN'],
   lacks: () => reason,
   lab: [],
   data: [],
