@@ -5,7 +5,6 @@ import { TestLink } from '../../../../test/support/inet/test-link.ts'
 import { formatV4Word } from '../../base/address/address.ts'
 import { makeTestRuntime, type TestRuntime } from '../../checks/testing/runtime.ts'
 import { sourcesOf } from '../ip/addresses/groups.ts'
-import { Multipath } from '../ip/routing/multipath.ts'
 import { InetStack } from '../stack.ts'
 import { KernelAbove } from './kernel-above.ts'
 import { kernelViewOf } from './kernel-view.ts'
@@ -68,7 +67,7 @@ const udp = (source: number[], destination: number[], hopLimit = 64): Uint8Array
 describe('a kernel above the stack', () => {
   it("with equal routes, sends from a link's address only on that link", () => {
     const eth1 = attach('eth1', ['10.7.0.1/24'])
-    stack.ip.multipath = new Multipath(1, stack.ip.addresses)
+    stack.useMultipath(1)
     for (const gateway of ['10.8.0.2', '10.7.0.2']) stack.addRoute({ prefix: 'default', gateway })
     function linksUsed(source: number[]): boolean[] {
       for (let host = 1; host <= 32; host++) kernel.bring(udp(source, [192, 0, 2, host]))
