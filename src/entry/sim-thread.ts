@@ -10,9 +10,7 @@ import { hasImportedFiles } from '../node/modules/module-loader.ts'
 async function simulate(topology: Topology): Promise<void> {
   // The check calls a user's queue, which may change the variables of its file.
   await checkOwnOptions(workerData as string, topology)
-  const { iperf, traffic, flows, total, links, verdict, trace } = await simulateLab(topology, {
-    isStrict: true,
-  })
+  const { iperf, traffic, flows, total, links, verdict, trace } = await simulateLab(topology)
   const reports = { iperf, traffic, flows, total, links, verdict, trace }
   parentPort!.once('message', simulate).postMessage({ ...reports, isSpent: hasImportedFiles() })
 }

@@ -104,8 +104,9 @@ export function labText(lab: DrawnLab, ethernet: boolean): string {
   })
 }
 
+/** Accepts the limits, so that the results can be compared with the verdict. */
 export const playLab = (text: string): Promise<SimulationReport> =>
-  simulateLab(parseLab('drawn.yaml', text, { mode: 'sim' }))
+  simulateLab({ ...parseLab('drawn.yaml', text, { mode: 'sim' }), expect: ['cap', 'overrun', 'memory'] })
 
 const FILTER = 'table inet t { chain c { type filter hook forward priority 0; ct state invalid drop; }; }'
 

@@ -58,13 +58,10 @@ describe('a tiny limit is flagged wherever it changes a result', () => {
   it.each(TINY_LIMITS)('$name', { timeout: 10 * HANG_MS }, async limit => {
     let reached = 0
     for (const text of labs) {
-      const run = await play(limit, text).catch(error => {
-        if (error.code !== 'ERR_DEVIATION') throw error
-        return null
-      })
+      const run = await play(limit, text)
       const usual = await usualRun(text)
       expect(usual.verdict.deviations).toEqual([])
-      if (run === null || run.verdict.deviations.length > 0) reached++
+      if (run.verdict.deviations.length > 0) reached++
       else expect(resultsOf(run) === resultsOf(usual), `changed with a clean verdict: ${text}`).toBe(true)
       if (reached === sized(1, labs.length)) break
     }

@@ -171,7 +171,7 @@ describe('a lab', () => {
       `events:\n  - at 450ms: impair a--b keep=yes queue=${later}`,
       '  - at 0s: ping a b every=100ms for=950ms',
     ]
-    writeFileSync(file, [...lines, modules].join('\n'))
+    writeFileSync(file, [...lines, modules, 'expect: [ignored]'].join('\n'))
     const topology = readLab(file, { mode: 'sim' })
     await checkOwnOptions(file, topology)
     return topology

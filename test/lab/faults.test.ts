@@ -18,6 +18,7 @@ const reason =
   (findProgram(['iperf3']) && findProgram(['ping']) ? '' : 'iperf3 or ping is missing')
 const LAB = `version: 1
 name: pnfault
+expect: [skipped, ignored]
 nodes: { a: { kind: linux }, b: { services: [iperf] }, c: { kind: linux } }
 links:
   - a -- b

@@ -46,6 +46,22 @@ function expectStall({ deviations, stalls }: Verdict, where: object): void {
 const skipped = ({ deviations }: Verdict): string[] =>
   deviations.flatMap(({ kind, node = '', place }) => (kind === 'skipped' ? `${node} ${place}`.trim() : []))
 
+/** The verdict of a play that must fail. */
+const failedVerdict = (played: Promise<unknown>): Promise<Verdict> =>
+  played.then(
+    () => expect.unreachable('the play has passed'),
+    error => {
+      expect(error.code).toBe('ERR_DEVIATION')
+      return error.verdict
+    },
+  )
+
+it('takes the faults with which the program has prepared the lab as asked for', async () => {
+  await using lab = await startLab({ nodes: { a: {}, b: {} }, links: ['a -- b'] }, { mode: 'inproc' })
+  await lab.fault('cut a--b')
+  expect((await lab.play(PINGS)).traffic).toMatchObject([{ answered: 0 }])
+})
+
 it('reports a module that blocks a lab in one process, and a fault of an earlier play', async () => {
   const nodes = { a: {}, b: {}, c: {} }
   const lab = await startLab({ nodes, links: ['a -- b', 'b -- c'] }, { mode: 'inproc' })
@@ -54,7 +70,7 @@ it('reports a module that blocks a lab in one process, and a fault of an earlier
     const first = await lab.play([...PINGS, { 'at 0s': 'cut b--c' }])
     expectStall(first.verdict, { place: 'the process of the lab' })
     expect(skipped(first.verdict)).toEqual([])
-    expect(skipped((await lab.play(PINGS)).verdict)).toEqual(['b--c (cut)'])
+    expect(skipped(await failedVerdict(lab.play(PINGS)))).toEqual(['b--c (cut)'])
   } finally {
     await lab.close()
   }
@@ -66,7 +82,7 @@ it('reports a fault by hand that leaves no trace at the end', async () => {
   const played = lab.play([{ 'at 0s': 'impair a--b loss=100%' }, { 'at 0s': 'flows a b size=1KB' }])
   await until(async () => (await lab.status()).differences.length > 0)
   await lab.fault('clear a--b')
-  expect(skipped((await played).verdict)).toEqual(['the lab'])
+  expect(skipped(await failedVerdict(played))).toEqual(['the lab'])
 })
 
 const reason = missing('namespaces', 'tun')
@@ -82,7 +98,7 @@ describe.skipIf(reason !== '')(titled('in namespaces', reason), () => {
       await lab.push('b', blocker())
       writeFileSync(flag, '')
       await until(async () => (await lab.status()).nodes.some(({ healthy }) => !healthy))
-      const { verdict } = await lab.play(PINGS)
+      const verdict = await failedVerdict(lab.play(PINGS))
       expectStall(verdict, { node: 'b', place: 'process' })
       expect(skipped(verdict)).toEqual(['h health'])
       expect(skipped(await lab.verdict())).toEqual(['h health'])

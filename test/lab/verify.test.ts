@@ -30,6 +30,7 @@ export default { name: 'narrow', hiwat: 65536, lowat: 0, open: () => null, close
 const LAB = `version: 1
 name: pnverify
 verify: true
+expect: [skipped]
 modules: [./narrow.mjs]
 nodes:
   a: { kind: linux }

@@ -503,7 +503,7 @@ describe('a lab file', () => {
   })
 
   it("of the manual runs in one process's virtual time", async () => {
-    const text = `${readFileSync(BOND.replace('.ts', '.yaml'), 'utf8')}events: [at 1s: cut left, at 2s: ping host n2]`
+    const text = `${readFileSync(BOND.replace('.ts', '.yaml'), 'utf8')}expect: [ignored]\nevents: [at 1s: cut left, at 2s: ping host n2]`
     const lab = parseLab('f', text, { mode: 'sim', directory: join(BOND, '..') })
     const [{ sent, answered }] = (await simulateLab(lab, { seconds: 4 })).traffic as never as [
       Record<string, number>,

@@ -219,7 +219,8 @@ describe('two VLANs on one trunk', () => {
 
   it("carry TCP in the manual's lab", async () => {
     const text = readFileSync(VLAN.replace('.ts', '.yaml'), 'utf8').replace('[echo]', '[iperf]')
-    const events = 'defaults: { link: { impair: { rate: 4mbit } } }\nevents: [at 1s: iperf n1 n2 for=1s]'
+    const events =
+      'expect: [ignored]\ndefaults: { link: { impair: { rate: 4mbit } } }\nevents: [at 1s: iperf n1 n2 for=1s]'
     const lab = parseLab('f', text + events, { mode: 'sim', directory: join(VLAN, '..') })
     expect((await simulateLab(lab, { seconds: 4 })).iperf[0]!.bitsPerSecond).toBeGreaterThan(3_000_000)
   })

@@ -23,6 +23,8 @@ const RESTORES = [
 /** These apply an upgrade step, and then run the set's own reader. */
 const READERS: Readonly<Record<string, string>> = {
   '0.3.0/data/locks': join(HERE, 'read-locks.mjs'),
+  '0.6.0/data/recordings': join(HERE, 'read-ignored.mjs'),
+  '0.6.0/data/sweeps': join(HERE, 'read-ignored.mjs'),
   ...Object.fromEntries(RESTORES.map(set => [set, join(HERE, 'read-restores.mjs')])),
 }
 

@@ -22,4 +22,4 @@ links:
 
 events:
   - at 0s: ping a far
-  - at 1s: iperf a far
+  - at 1s: iperf a far rate=50mbit

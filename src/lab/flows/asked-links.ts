@@ -188,7 +188,7 @@ export class AskedLinks {
       readings.push(...(runs ?? []).map(uses => ({ process, uses })))
       if (runs === null)
         this.note({
-          kind: 'skipped',
+          kind: 'late',
           place: process === FABRIC ? 'the cable process' : process,
           count: 1,
           unit: 'reading',

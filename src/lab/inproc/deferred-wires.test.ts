@@ -26,7 +26,6 @@ events:${events.map(event => `\n  - ${event}`).join('') || ' []'}`
 /** @param opensAll - opens every wire before the first packet, as `status` does */
 async function run(topology: Topology, opensAll: boolean): Promise<SimulationReport> {
   const simulation = await Simulation.start(topology, { say: () => {} })
-  simulation.isStrict = true
   if (opensAll) for (const node of simulation.world.nodes) expect(node.links.size).toBeGreaterThan(1)
   await simulation.runToEnd()
   return simulation.end()

@@ -1,6 +1,6 @@
 /** All that makes a lab unhealthy. `lab status` and the verdict of a measurement both read this list. */
 
-import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
+import type { Deviation, DeviationKind, Verdict } from '../../stack/base/verdict.ts'
 import { UNREAD_PLACE } from '../../stack/base/verdict-sum.ts'
 import { FABRIC } from '../topology/topology.ts'
 import type { LabStatus } from './status.ts'
@@ -43,23 +43,28 @@ export function isHealthy(status: LabStatus): boolean {
   return ailmentsOf(status).length === 0
 }
 
+/** A busy machine can keep a process from answering, so that alone fails no measurement. */
+const kindOf = (text: string): DeviationKind => (text.includes('does not answer') ? 'late' : 'skipped')
+
 /** @param when - such as `after the measurement` */
 export const ailmentDeviation = (
   { cause: _, text, ...where }: Ailment,
   when: string,
   lastMs: number,
 ): Deviation => ({
-  ...{ kind: 'skipped', ...where, count: 1, unit: 'problem', lastMs },
+  ...{ kind: kindOf(text), ...where, count: 1, unit: 'problem', lastMs },
   text: `${when}: ${text}`,
   remedy: '"putnext lab status" has the details; repair the lab, and repeat the run',
 })
 
 /** True if the verdict already has a deviation for this problem. */
-export const isTold = ({ node, place, cause }: Ailment, { deviations }: Verdict): boolean =>
+export const isTold = ({ node, place, cause, text }: Ailment, { deviations }: Verdict): boolean =>
   deviations.some(one =>
     cause === 'code'
       ? one.kind === 'code' && (node === undefined || one.node === node)
-      : one.node === node && one.place === (place === 'health' ? UNREAD_PLACE : place),
+      : one.node === node &&
+        one.place === (place === 'health' ? UNREAD_PLACE : place) &&
+        (one.kind !== 'late' || kindOf(text) === 'late'),
   )
 
 /** The ill health that no process has reported in its own verdict, such as a program that has died. */

@@ -5,6 +5,8 @@ import type { LabEvent } from '../topology/topology.ts'
 
 export interface HeldLab {
   play(events: readonly LabEvent[], signal: AbortSignal): Promise<PlayedReports>
+  /** Notes a fault of the caller, which later plays count as a part of the experiment. */
+  noteFault?(event: LabEvent): void
   /** @returns the error for a call of this name, or null if the lab accepts it */
   refusal(call: string): StackError | null
 }

@@ -1,7 +1,7 @@
 /** Holds a lab in namespaces, or in the keeper's own process. Each function resolves to the lab's last verdict. */
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
+import { goneVerdict } from '../../stack/base/verdict-rules.ts'
 import { loadShim, tryShim } from '../../stack/host/shim.ts'
 import type { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LabHandle } from '../kinds/lab-handle.ts'
@@ -11,7 +11,7 @@ import { removeLab } from '../netns/remove.ts'
 import { bringUp } from '../netns/up.ts'
 import type { PlayedLab } from '../play/play.ts'
 import { playedInProcess } from '../play/played-in-process.ts'
-import type { Topology } from '../topology/topology.ts'
+import type { LabEvent, Topology } from '../topology/topology.ts'
 import type { HeldLab, HoldSteps } from './held-lab.ts'
 
 /**
@@ -22,9 +22,10 @@ function playing(
   topology: Topology,
   labFor: (signal: AbortSignal) => PlayedLab,
   playCount = 0,
-): HeldLab['play'] {
+): Pick<HeldLab, 'play' | 'noteFault'> {
   let isPlaying = false
-  return async (events, signal) => {
+  const faults = new Map<string, LabEvent>()
+  const play: HeldLab['play'] = async (events, signal) => {
     const { playableEvents, playEvents } = await import('../play/play.ts')
     const asked = { ...topology, events }
     playableEvents(asked, text => {
@@ -36,11 +37,17 @@ function playing(
       })
     isPlaying = true
     try {
-      return await playEvents(asked, { ...labFor(signal), wasUp: playCount++ > 0 }, () => {}, signal)
+      const lab = { ...labFor(signal), wasUp: playCount++ > 0, ownFaults: [...faults.values()] }
+      return await playEvents(asked, lab, () => {}, signal)
     } finally {
       isPlaying = false
     }
   }
+  const noteFault = (event: LabEvent): void => {
+    if (event.action === 'reset') faults.clear()
+    else faults.set([event.action, ...event.targets].join(' '), event)
+  }
+  return { play, noteFault }
 }
 
 export async function holdInNamespaces(
@@ -72,7 +79,7 @@ export async function holdAttached({ name }: Topology, { use }: HoldSteps): Prom
 
 async function useToEnd(lab: LabHandle, held: HeldLab, use: HoldSteps['use']): Promise<Verdict> {
   await use(held)
-  return held.refusal('verdict') === null ? await lab.verdict() : unreadVerdict(Date.now())
+  return held.refusal('verdict') === null ? await lab.verdict() : goneVerdict(Date.now())
 }
 
 /** For a lab whose nodes run in other processes. */
@@ -98,7 +105,7 @@ function heldAsItIs(lab: LabHandle, playCount: number): HeldLab {
     lab.summary().id === id
       ? null
       : new StackError('ERR_HANGUP', `the lab ${lab.name} was removed by another command`)
-  return { play: playing(lab.topology, labFor, playCount), refusal }
+  return { ...playing(lab.topology, labFor, playCount), refusal }
 }
 
 export async function holdInProcess(topology: Topology, { use }: HoldSteps): Promise<Verdict> {
@@ -106,8 +113,7 @@ export async function holdInProcess(topology: Topology, { use }: HoldSteps): Pro
   let started!: InprocLab
   const onUp = (lab: InprocLab): Promise<void> => {
     started = lab
-    const play = playing(topology, () => playedInProcess(lab))
-    return use({ play, refusal: () => null })
+    return use({ ...playing(topology, () => playedInProcess(lab)), refusal: () => null })
   }
   // A node in this process gets its port for programs only at its start, and the caller may ask for any node's sockets.
   const ipc = tryShim() !== null

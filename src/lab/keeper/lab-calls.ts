@@ -8,7 +8,7 @@ import type { PlayedReports } from '../play/play.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import type { KeeperContext } from './context.ts'
 
-export async function fault({ lab, caller }: KeeperContext, words: string): Promise<void> {
+export async function fault({ lab, held, caller }: KeeperContext, words: string): Promise<void> {
   const asked = readFault(words, lab.topology)
   if (asked.event.forMs !== undefined && !(await lab.accepts(asked.event)))
     throw new StackError('ERR_NOT_SUPPORTED', `"${words}": in real time, only play() takes "for="`, {
@@ -23,6 +23,7 @@ export async function fault({ lab, caller }: KeeperContext, words: string): Prom
       },
     )
   await lab.apply(asked, caller)
+  held.noteFault?.(asked.event)
 }
 
 export async function status({ lab, caller }: KeeperContext, _: null): Promise<LabStatus> {

@@ -116,13 +116,14 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
   }
 
   /**
-   * Plays events, and resolves when they and their workloads have ended. Their times count from this call. An event
-   * that turns out to be impossible is skipped, and appears in the result's verdict.
+   * Plays events, and resolves when they and their workloads have ended. Their times count from this call. Faults
+   * that you have applied with {@link fault} before this call are a part of the experiment.
    *
    * In the mode `sim`, this runs the simulation to its end. After that, only {@link verdict} and {@link close} work.
    * @param events - as in a lab file, such as `[{ 'at 1s': 'cut a--b' }]`. Default: those of the lab's file.
    * @returns the measurements, as in `putnext lab up --play --json`
-   * @throws StackError `ERR_MODULE_FAULT` if a module has failed, `ERR_NOT_SUPPORTED` for an event that the mode lacks
+   * @throws StackError `ERR_MODULE_FAULT` if a module has failed, `ERR_NOT_SUPPORTED` for an event that the mode lacks,
+   * `ERR_DEVIATION` if something was skipped or a limit of Putnext set a result
    */
   play(
     events?: readonly Readonly<Record<string, string>>[],
@@ -306,7 +307,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
     await this.use.close().finally(() => this.keeper.close())
     const verdict = await this.keeper.close()
     if (!this.keeper.ownsLab) return
-    const { failures } = judgeVerdict(verdict, { measures: 'real', expect: this.topology.expect })
+    const { failures } = judgeVerdict(verdict, { measures: 'nothing', expect: this.topology.expect })
     const unnoticed = failures.filter(one => !this.reported.has(placeOf(one)))
     this.report(verdict)
     if (unnoticed.length > 0) throw verdictError(unnoticed, verdict)

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFile
 import { join } from 'node:path'
 import { ControlClient } from '../../node/control/client.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
+import { goneVerdict, unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { verdictAt } from '../../stack/base/verdict-span.ts'
 import { LOST_PLACE, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { JournalSummary } from '../state/journal.ts'
@@ -62,6 +62,9 @@ async function ask(lab: RunningLab, node: string, life: NodeLife, ms: number): P
   return await new ControlClient(lab.directory.socket(node), ms).verdict().catch(() => null)
 }
 
+const missingVerdict = (life: NodeLife, place?: string): Verdict =>
+  (stateOfLife(life) === 'running' ? unreadVerdict : goneVerdict)(Date.now(), place)
+
 /** Saves the verdict of a node or of the cable process, which is about to be ended, paused or replaced. */
 export const saveVerdict = (lab: RunningLab, node: string): Promise<void> =>
   saveVerdicts(lab, [node], SAVE_MS)
@@ -82,7 +85,7 @@ export async function saveVerdicts(
     const last = answer === null ? readSaved(lab, node) : undefined
     const saved = last?.process === process ? last.verdict : undefined
     if (saved !== undefined && isFaulted(summary, node, life)) return
-    const unread = verdictAt({ node }, unreadVerdict(Date.now(), LOST_PLACE))
+    const unread = verdictAt({ node }, missingVerdict(life, LOST_PLACE))
     const verdict = answer === null ? uniteVerdicts([saved ?? {}, unread]) : verdictAt({ node }, answer)
     writeSaved(lab, node, process, verdict)
   }
@@ -104,7 +107,7 @@ export async function askVerdict(lab: RunningLab, silent: readonly string[] = []
     const answer = silent.includes(node) ? null : await ask(lab, node, life, CONTROL_TIMEOUT_MS)
     if (answer !== null) verdicts.delete(life.id)
     else if (isFaulted(summary, node, life) && verdicts.has(life.id)) return []
-    return [verdictAt({ node }, answer ?? unreadVerdict(Date.now()))]
+    return [verdictAt({ node }, answer ?? missingVerdict(life))]
   })
   const answers = (await Promise.all(asked)).flat()
   // One machine speaks for the file.

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import { deviationText, unreadVerdict } from '../../stack/base/verdict-rules.ts'
+import { deviationText, goneVerdict } from '../../stack/base/verdict-rules.ts'
 import { verdictAt } from '../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import { parseLab } from '../file/lab-file.ts'
@@ -57,5 +57,5 @@ it('reports ill health before and after, unless the verdict has it already', () 
   ])
   const dead = ended('c', 'dead', 'it has crashed')
   expect(found({}, dead)).toEqual(['c: health: 1 problem after the measurement: it has crashed'])
-  expect(found({}, dead, verdictAt({ node: 'c' }, unreadVerdict(0)))).toEqual([])
+  expect(found({}, dead, verdictAt({ node: 'c' }, goneVerdict(0)))).toEqual([])
 })

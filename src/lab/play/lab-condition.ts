@@ -5,7 +5,7 @@ import { placeKey } from '../../stack/base/verdict-sum.ts'
 import type { FileDifference } from '../file/events/differences.ts'
 import { ailmentDeviation, ailmentsOf, isTold } from '../inspect/ill-health.ts'
 import type { LabStatus } from '../inspect/status.ts'
-import { findLink, type LabAction, type Topology } from '../topology/topology.ts'
+import { findLink, type LabAction, type LabEvent, type Topology } from '../topology/topology.ts'
 
 /** The events that cause each kind of difference. A node that has died or failed by itself is ill instead. */
 const CAUSES: Readonly<Record<FileDifference['kind'], readonly LabAction[]>> = {
@@ -19,9 +19,13 @@ const CAUSES: Readonly<Record<FileDifference['kind'], readonly LabAction[]>> = {
   partition: ['partition'],
 }
 
-function isAskedFor({ kind, target }: FileDifference, topology: Topology): boolean {
+function isAskedFor(
+  { kind, target }: FileDifference,
+  topology: Topology,
+  events: readonly LabEvent[],
+): boolean {
   const names = (word: string): boolean => word === target || findLink(topology, word)?.name === target
-  return (topology.events ?? []).some(
+  return events.some(
     ({ action, targets }) => CAUSES[kind].includes(action) && (kind === 'partition' || targets.some(names)),
   )
 }
@@ -37,6 +41,7 @@ function faultsOf({ differences, nodes }: LabStatus): FileDifference[] {
  * @param verdict - of the measurement; what it says already is left out
  * @param before - null if it could not be read, and so is `after`
  * @param changes - that faults from outside the play have made in between
+ * @param ownFaults - with which the caller has prepared the lab
  */
 export function conditionDeviations(
   topology: Topology,
@@ -45,10 +50,12 @@ export function conditionDeviations(
   after: LabStatus | null,
   lastMs: number,
   changes = 0,
+  ownFaults: readonly LabEvent[] = [],
 ): Deviation[] {
   const found = new Map<string, Deviation>()
   const add = (one: Deviation): void => {
-    if (!found.has(placeKey(one))) found.set(placeKey(one), one)
+    // A process that was slow before the measurement may be dead after it.
+    if ((found.get(placeKey(one))?.kind ?? 'late') === 'late') found.set(placeKey(one), one)
   }
   const addFault = ({ kind, target, text }: FileDifference, when: string): void =>
     add({
@@ -64,13 +71,15 @@ export function conditionDeviations(
     }
   }
   if (before !== null) {
-    for (const fault of faultsOf(before)) addFault(fault, 'in force from before the measurement')
+    for (const fault of faultsOf(before))
+      if (!isAskedFor(fault, topology, ownFaults)) addFault(fault, 'in force from before the measurement')
     addAilments(before, 'before the measurement')
   }
   if (after !== null) {
     const known = found.size
     for (const fault of faultsOf(after))
-      if (!isAskedFor(fault, topology)) addFault(fault, 'that no event asked for')
+      if (!isAskedFor(fault, topology, [...ownFaults, ...(topology.events ?? [])]))
+        addFault(fault, 'that no event asked for')
     if (changes > 0 && found.size === known)
       add({
         ...{ kind: 'skipped', place: 'the lab', count: changes, unit: 'change', lastMs },

@@ -38,6 +38,8 @@ export interface PlayedLab {
   readonly running: RunningLab | null
   /** True if the lab was up before this command, and may have a past of its own. */
   readonly wasUp?: boolean
+  /** The faults with which the caller has prepared the lab. They are a part of the experiment. */
+  readonly ownFaults?: readonly LabEvent[]
   apply(event: LabEvent): Promise<void>
   /** For a lab in this process: the number of faults so far that did not come through `apply`. */
   otherFaults?(): number
@@ -80,8 +82,8 @@ export function playableEvents(topology: Topology, warn: (text: string) => void)
 }
 
 /**
- * Plays one event after the other. An impossible one is reported and skipped, together with its end.
- * @throws VerdictError `ERR_MODULE_FAULT` if a user's code has failed
+ * Plays one event after the other. An impossible one is skipped, together with its end.
+ * @throws VerdictError `ERR_MODULE_FAULT` if a user's code has failed, `ERR_DEVIATION` for other failures
  */
 export async function playEvents(
   topology: Topology,
@@ -144,8 +146,10 @@ export async function playEvents(
     return stalls.stop()
   })
   const changes = otherFaults() - earlierFaults
-  const last = lab.running?.summary().id === id ? await readStatus() : null
-  const ofLab = verdictOfPlay(topology, lab.wasUp ?? false, first, last, changes)
+  const ofLab =
+    lab.running?.summary().id === id
+      ? verdictOfPlay(topology, lab, first, await readStatus(), changes)
+      : removedVerdict()
   const verdict = stalls.complete(uniteVerdicts([ofLab, noted.read()]))
   // A module that failed before the first event is missing from this verdict, and from the measurement too.
   const fault = topology.expect?.includes('code')
@@ -157,6 +161,16 @@ export async function playEvents(
   checkVerdict(verdict, { measures: 'real', expect: topology.expect })
   return { ...reports, verdict }
 }
+
+const removedVerdict = (): Partial<Verdict> => ({
+  deviations: [
+    {
+      ...{ kind: 'skipped', place: 'the lab', count: 1, unit: 'measurement', lastMs: Date.now() },
+      text: 'cut short, because another command has removed the lab',
+      remedy: 'repeat the run, and leave the lab alone while it measures',
+    },
+  ],
+})
 
 interface PlaySteps {
   readonly clock: PlayClock
@@ -197,7 +211,7 @@ async function askFault(
 /** A status is null if it could not be read. @param changes - by faults from outside the play */
 function verdictOfPlay(
   topology: Topology,
-  wasUp: boolean,
+  { wasUp = false, ownFaults }: PlayedLab,
   first: LabStatus | null,
   last: LabStatus | null,
   changes: number,
@@ -212,8 +226,6 @@ function verdictOfPlay(
   // A lab in namespaces knows only the settings of the command that started it.
   const known = new Set(span.deviations.map(deviationKey))
   const settings = ignoredDeviations(topology, now).filter(one => !known.has(deviationKey(one)))
-  return uniteVerdicts([
-    span,
-    { deviations: [...settings, ...conditionDeviations(topology, span, first, last, now, changes)] },
-  ])
+  const condition = conditionDeviations(topology, span, first, last, now, changes, ownFaults)
+  return uniteVerdicts([span, { deviations: [...settings, ...condition] }])
 }

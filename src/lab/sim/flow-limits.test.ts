@@ -8,7 +8,7 @@ import { simulateLab } from './lab.ts'
 
 function play(impair: string, events: string[], nodes = 'a: , b: ', mtu = 1_500) {
   const links = `links: [{endpoints: [a, b], mtu: ${mtu}, impair: {${impair}}}]`
-  const text = `version: 1\nname: x\nnodes: {${nodes}}\n${links}\nevents:\n${events.map(one => `  - ${one}\n`).join('')}`
+  const text = `version: 1\nname: x\nexpect: [cap]\nnodes: {${nodes}}\n${links}\nevents:\n${events.map(one => `  - ${one}\n`).join('')}`
   return simulateLab(parseLab('f', text, { mode: 'sim' }))
 }
 

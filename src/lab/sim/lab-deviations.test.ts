@@ -6,6 +6,17 @@ import { UnaskedDrops } from '../../stack/streams/health/drops.ts'
 import { parseLab } from '../file/lab-file.ts'
 import { Simulation } from './lab.ts'
 
+/** Ends a simulation, which must fail if and only if it has deviations. */
+async function endedDeviations(simulation: Simulation): Promise<string[]> {
+  const outcome = await simulation.end().then(
+    () => 'passed',
+    error => error.code,
+  )
+  const { deviations } = simulation.verdict()
+  expect(outcome).toBe(deviations.length === 0 ? 'passed' : 'ERR_DEVIATION')
+  return deviations.map(({ kind, place }) => `${kind} ${place}`)
+}
+
 /** @returns the deviations of a lab `a -- r -- b` after some seconds */
 async function deviationsOf(events: readonly string[], seconds: number, a = '{}'): Promise<string[]> {
   const text = `{version: 1, name: lab, nodes: {a: ${a}, r: {}, b: {}}, links: [a -- r, r -- b],
@@ -15,8 +26,7 @@ async function deviationsOf(events: readonly string[], seconds: number, a = '{}'
     isSilent: true,
   })
   await simulation.runTo(1_000 * seconds)
-  await simulation.end()
-  return simulation.verdict().deviations.map(({ kind, place }) => `${kind} ${place}`)
+  return await endedDeviations(simulation)
 }
 
 it('reports a service and an event that are left out, and a sender at its limit', async () => {
@@ -56,13 +66,13 @@ it("reports the connections that a service's HTTP server has no room for", async
   expect(simulation.verdict().deviations).toMatchObject([{ kind: 'cap', node: 'b', place: 'http', count: 2 }])
   for (const client of clients) client.abort()
   server.close()
-  await simulation.end()
+  expect(await endedDeviations(simulation)).toEqual(['cap http'])
 })
 
 it('reports each counter of a limit that the parts of a lab make, also after they have closed', async () => {
   const made = vi.spyOn(UnaskedDrops.prototype, 'counters')
   onTestFinished(() => made.mockRestore())
-  const text = `{version: 1, name: lab, ethernet: true, expect: [memory],
+  const text = `{version: 1, name: lab, ethernet: true, expect: [memory, overrun, cap, skipped],
     links: [{endpoints: [a, b], impair: {rate: 1mbit}}],
     nodes: {a: {filter: 'table inet t {}'}, b: {}}}`
   const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), {
@@ -93,8 +103,7 @@ async function deviationsOfLab(keys: string): Promise<string[]> {
   const lab = parseLab('lab', `{version: 1, name: lab, ${keys}}`, { mode: 'sim' })
   const simulation = await Simulation.start(lab, { say() {}, isSilent: true })
   await simulation.runToEnd()
-  await simulation.end()
-  return simulation.verdict().deviations.map(({ kind, place }) => `${kind} ${place}`)
+  return await endedDeviations(simulation)
 }
 
 it.each([

@@ -132,7 +132,7 @@ describe('lab/flows: flows with a duration', () => {
 
   it('are flagged if only the limit of a simulated sender holds them, also for a part of the time', async () => {
     const events = ['at 0s: iperf a b for=600ms', 'at 400ms: impair a--b delay=1ms rate=1mbit']
-    const { iperf, verdict } = await play('delay: 1ms', events)
+    const { iperf, verdict } = await play('delay: 1ms', events, 'nodes: {a: , b: }\nexpect: [cap]')
     expect(iperf[0]!.isCapped).toBe(true)
     expect(verdict.deviations).toMatchObject([{ kind: 'cap' }])
   })
@@ -195,7 +195,7 @@ describe('lab/flows: data that a module alters', () => {
     play(
       'delay: 5ms',
       [`at 0s: flows a b ${options}`],
-      `modules: [${file}]\nnodes: {a: {autopush: {${protocol}: [{alter-${protocol}: {how: ${how}}}]}}, b: }`,
+      `expect: [skipped]\nmodules: [${file}]\nnodes: {a: {autopush: {${protocol}: [{alter-${protocol}: {how: ${how}}}]}}, b: }`,
     )
 
   it.each([

@@ -15,8 +15,8 @@ it('lab/iperf: a sender keeps its rate, and a rate that is none is refused', asy
   for (const rate of ['fast', '0mbit']) expect(() => withRate(rate)).toThrow(/f:5:\d+.*is not a rate/)
 })
 
-/** Runs events between the stack a and the node b, which has no server. */
-function play(impair: string, events: string[], more = 'nodes: {a: , b: {kind: linux}}', seconds?: number) {
+/** Runs events between the stacks a and b, which has no server. */
+function play(impair: string, events: string[], more = 'nodes: {a: , b: }', seconds?: number) {
   const text = `version: 1\nname: x\n${more}\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
   const lab = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
   return simulateLab(lab, seconds === undefined ? {} : { seconds })

@@ -12,7 +12,7 @@ import { simulateLab } from './lab.ts'
 
 describe('sim/lab', () => {
   it('switches carry frames: neighbours in one subnet reach each other while their switch is there', async () => {
-    const events = 'events: [{ at 10s: kill s1 for=5s }]'
+    const events = 'expect: [ignored]\nevents: [{ at 10s: kill s1 for=5s }]'
     const report = await simulateLab(parseLab('f', `${ETHERNET_LAB}${events}\n`, { mode: 'sim' }))
     const pings = report.traffic.filter(({ kind }) => kind === 'ping')
     const cutOff = pings.filter(({ sent, answered }) => sent - answered === 5)
@@ -34,7 +34,7 @@ describe('sim/lab', () => {
 
   it('iperf: a link without a limit has what a sender may, others what the link lets through; tests share a server node', async () => {
     const run = (impair: string) => {
-      const text = `version: 1\nname: x\nnodes: {a: , b: {services: {iperf: {port: 5000}}}}\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
+      const text = `version: 1\nname: x\nexpect: [cap]\nnodes: {a: , b: {services: {iperf: {port: 5000}}}}\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
       const events = ['at 0s: iperf a b for=2s', 'at 1s: iperf a b']
       return simulateLab(parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' }))
     }
@@ -61,7 +61,8 @@ describe('sim/lab', () => {
       'at 5s: iperf a b',
       'at 7s: iperf a b for=9s',
     ]
-    const text = 'version: 1\nname: x\nnodes: {a: , b: {services: [iperf]}}\nlinks: [a -- b]\n'
+    const links = 'links: [{endpoints: [a, b], impair: {rate: 10mbit}}]'
+    const text = `version: 1\nname: x\nnodes: {a: , b: {services: [iperf]}}\n${links}\n`
     const topology = parseLab('f', `${text}events: [${events.join(', ')}]`, { mode: 'sim' })
     const { iperf } = await simulateLab(topology, { seconds: 8 })
     expect(iperf.map(({ failed }) => failed)).toEqual([

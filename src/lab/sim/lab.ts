@@ -49,8 +49,6 @@ export interface SimulationOptions {
   readonly say?: (text: string) => void
   /** Called after the end with each line of the players' results. */
   readonly onResult?: (text: string) => void
-  /** If true, an event of the file that cannot be played fails the run. By default it is reported and skipped. */
-  readonly isStrict?: boolean
   /** Runs at a pace tied to real time, instead of as fast as possible. */
   readonly pace?: SimPace
 }
@@ -103,7 +101,6 @@ export async function simulateLab(
     say,
     ...(pace === undefined ? {} : { sockets: pace.site.sockets }),
   })
-  simulation.isStrict = options.isStrict ?? false
   const endMs = seconds === undefined ? null : seconds * 1_000
   if (pace === undefined) await (endMs === null ? simulation.runToEnd() : simulation.runTo(endMs))
   else {
@@ -178,8 +175,6 @@ export class Simulation implements LiveLab, WholeStage {
   lab!: InprocLab
   /** Virtual seconds per real second; null unless {@link runAt} runs the lab. */
   pace: number | null = null
-  /** As in {@link SimulationOptions}. */
-  isStrict = false
   private findings!: LabFindings
   readonly say: (text: string) => void
   readonly traffic: LabTraffic
@@ -337,7 +332,6 @@ export class Simulation implements LiveLab, WholeStage {
       // An event may fail because a command already did the same thing, or removed something that the event needs.
       await this.play(event).catch(error => {
         if (!(error instanceof StackError)) throw error
-        if (this.isStrict) throw new StackError(error.code, timed(this.world, error.message))
         this.world.deviations.note(unplayedEvent(eventText(event), error.message))
         this.say(error.message)
       })

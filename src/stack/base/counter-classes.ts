@@ -20,7 +20,7 @@ export type CounterLimit = Pick<Deviation, 'kind' | 'unit' | 'text' | 'remedy'>
 export type CounterClass = typeof TALLY | typeof ASKED | typeof PROTOCOL | typeof SPLIT | CounterLimit
 
 /**
- * @param kind - `memory` fails a simulated run, so a drop that a release did not report gets another kind
+ * @param kind - `cap` fails every measurement, so a limit that a busy machine reaches sooner is `overrun` or `memory`
  * @param remedy - names the key that raises the limit, if there is one
  */
 export const limit = (kind: DeviationKind, text: string, remedy: string, unit = 'packet'): CounterLimit => ({

@@ -12,14 +12,30 @@ export const DEVIATION_KINDS = [
 /** Most deviations that a command prints. */
 const SHOWN_MAX = 12
 
+/** The kinds that fail a lab. In real time, the machine's load can also exhaust memory or fill a queue. */
+const FAILING_KINDS = {
+  nothing: ['code'],
+  real: ['code', 'skipped', 'cap'],
+  virtual: ['code', 'skipped', 'cap', 'memory', 'overrun'],
+} satisfies Record<string, DeviationKind[]>
+
 export interface VerdictRules {
-  /** The time in which a lab takes a measurement. Without it, only `isStrict` makes failures. */
-  readonly measures?: 'real' | 'virtual' | undefined
+  /**
+   * The time in which a lab takes a measurement, or `nothing` for a lab that is only used or watched. Without it, only
+   * `isStrict` makes failures.
+   */
+  readonly measures?: keyof typeof FAILING_KINDS | undefined
   /** The kinds that the lab asks for. They are neither warnings nor failures. */
   readonly expect?: readonly DeviationKind[] | undefined
   /** Turns warnings into failures. */
   readonly isStrict?: boolean | undefined
 }
+
+/** For a simulation that checks a program under random faults. These may collide or reach limits, and it gives no figures. */
+export const faultCheckRules = (expect: readonly DeviationKind[] = []): VerdictRules => ({
+  measures: 'virtual',
+  expect: [...expect, 'skipped', 'cap', 'overrun'],
+})
 
 export interface JudgedVerdict {
   readonly failures: readonly Deviation[]
@@ -28,27 +44,35 @@ export interface JudgedVerdict {
 
 export function judgeVerdict({ deviations }: Verdict, rules: VerdictRules = {}): JudgedVerdict {
   const { measures, expect = [], isStrict = false } = rules
-  const fails = ({ kind }: Deviation): boolean =>
-    isStrict || (kind === 'code' && measures !== undefined) || (kind === 'memory' && measures === 'virtual')
+  const failing: readonly DeviationKind[] = measures === undefined ? [] : FAILING_KINDS[measures]
+  const fails = ({ kind }: Deviation): boolean => isStrict || failing.includes(kind)
   const unexpected = deviations.filter(({ kind }) => !expect.includes(kind))
   return { failures: unexpected.filter(fails), warnings: unexpected.filter(one => !fails(one)) }
 }
 
-/** Stands for the verdict of a process that does not answer, so that its silence is not taken for a clean verdict. */
-export const unreadVerdict = (lastMs: number, place = UNREAD_PLACE): Verdict => ({
-  deviations: [
-    {
-      kind: 'skipped',
-      place,
-      count: 1,
-      unit: 'report',
-      text: 'missing, because the process did not answer',
-      remedy: 'look in its log for the reason, and repeat the run',
-      lastMs,
-    },
-  ],
-  lateness: [],
-})
+const missingVerdict = (
+  fields: Pick<Deviation, 'kind' | 'place' | 'text' | 'remedy' | 'lastMs'>,
+): Verdict => ({ deviations: [{ count: 1, unit: 'report', ...fields }], lateness: [] })
+
+/** Stands for the verdict of a process that no longer runs, so that its absence is not taken for a clean verdict. */
+export const goneVerdict = (lastMs: number, place = UNREAD_PLACE): Verdict =>
+  missingVerdict({
+    kind: 'skipped',
+    place,
+    text: 'missing, because the process does not run',
+    remedy: 'look in its log for the reason, and repeat the run',
+    lastMs,
+  })
+
+/** The same for a process that runs, but has not answered in time. A busy machine can cause that. */
+export const unreadVerdict = (lastMs: number, place = UNREAD_PLACE): Verdict =>
+  missingVerdict({
+    kind: 'late',
+    place,
+    text: 'missing, because the process did not answer',
+    remedy: 'look in its log for the reason, and repeat the run',
+    lastMs,
+  })
 
 /** The place and size of a deviation, in one line. */
 export function deviationText({ machine, node, place, count, unit, text }: Deviation): string {
@@ -79,16 +103,24 @@ export class VerdictError extends StackError {
   }
 }
 
-export function verdictError(failures: readonly Deviation[], verdict: Verdict): VerdictError {
+/** @param isOfMeasurement - true if the lab's key `expect` would accept the failures */
+export function verdictError(
+  failures: readonly Deviation[],
+  verdict: Verdict,
+  isOfMeasurement = false,
+): VerdictError {
   const first = failures.find(({ kind }) => kind === 'code') ?? failures[0]!
   const more = failures.length === 1 ? '' : ` (and ${counted(failures.length - 1, 'more deviation')})`
   const code = first.kind === 'code' ? 'ERR_MODULE_FAULT' : 'ERR_DEVIATION'
-  return new VerdictError(verdict, code, deviationText(first) + more, { hint: first.remedy })
+  // The remedy of an ignored setting names a narrower way to accept it.
+  const namesExpect = isOfMeasurement && first.kind !== 'code' && !first.remedy.includes('"expect: ')
+  const hint = `${first.remedy}${namesExpect ? `. If this is intended, add "expect: [${first.kind}]" to the lab` : ''}`
+  return new VerdictError(verdict, code, deviationText(first) + more, { hint })
 }
 
 /** @returns the warnings @throws VerdictError if the verdict has failures */
 export function checkVerdict(verdict: Verdict, rules: VerdictRules): readonly Deviation[] {
   const { failures, warnings } = judgeVerdict(verdict, rules)
-  if (failures.length > 0) throw verdictError(failures, verdict)
+  if (failures.length > 0) throw verdictError(failures, verdict, rules.measures !== undefined)
   return warnings
 }

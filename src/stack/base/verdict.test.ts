@@ -3,6 +3,7 @@ import type { Deviation, DeviationKind, Verdict } from './verdict.ts'
 import {
   DEVIATION_KINDS,
   deviationTexts,
+  goneVerdict,
   judgeVerdict,
   unreadVerdict,
   type VerdictRules,
@@ -66,14 +67,21 @@ describe('the rules of a verdict', () => {
 
   it.each<[VerdictRules, DeviationKind[], number]>([
     [{}, [], 8],
-    [{ measures: 'real' }, ['code'], 7],
-    [{ measures: 'virtual' }, ['memory', 'code'], 6],
-    [{ measures: 'virtual', expect: ['memory', 'cap'] }, ['code'], 5],
+    [{ measures: 'nothing' }, ['code'], 7],
+    [{ measures: 'real' }, ['code', 'cap', 'skipped'], 5],
+    [{ measures: 'virtual' }, ['memory', 'overrun', 'code', 'cap', 'skipped'], 3],
+    [{ measures: 'virtual', expect: ['memory', 'cap'] }, ['overrun', 'code', 'skipped'], 3],
     [{ isStrict: true, expect: ['cap'] }, DEVIATION_KINDS.filter(kind => kind !== 'cap'), 0],
   ])('%j fails %j, and has %i warnings', (rules, kinds, count) => {
     const { failures, warnings } = judgeVerdict(all, rules)
     expect(failures.map(({ kind }) => kind)).toEqual(kinds)
     expect(warnings).toHaveLength(count)
+  })
+
+  it('fails a measurement for a process that has gone, but not for one that is slow to answer', () => {
+    const failuresOf = (verdict: Verdict): number =>
+      judgeVerdict(verdict, { measures: 'real' }).failures.length
+    expect([goneVerdict(0), unreadVerdict(0)].map(failuresOf)).toEqual([1, 0])
   })
 
   it('names failed code first', () => {

@@ -127,7 +127,7 @@ describe('driver/bypass', () => {
     expect([room.slots, test.runtime.deviations.read().deviations]).toEqual([1, []])
     burst(4, 5, 6, 7)
     expect(countersOf(a)).toMatchObject({ 'frames-out': 5, 'no-slot': 2 })
-    expect(test.runtime.deviations.read().deviations).toMatchObject([{ kind: 'skipped', count: 1 }])
+    expect(test.runtime.deviations.read().deviations).toMatchObject([{ kind: 'cpu', count: 1 }])
     room.slots = 2
     test.advance(milliseconds(1_000))
     burst(8, 9, 10, 11)
@@ -140,7 +140,7 @@ describe('driver/bypass', () => {
     test.settle()
     expect(ends.map(takeAll)).toEqual([[5], [5]])
     expect(ends.map(end => countersOf(end)['frames-out'])).toEqual([files, 0])
-    expect(test.runtime.deviations.read().deviations[0]).toMatchObject({ kind: 'skipped' })
+    expect(test.runtime.deviations.read().deviations[0]).toMatchObject({ kind: 'cpu' })
   })
 
   it('sends by the device when no slot is free', () => {

@@ -204,7 +204,7 @@ export class Bypass {
 
   private reportRefusal(): void {
     this.stream.runtime.deviations.note({
-      kind: 'skipped',
+      kind: 'cpu',
       place: `${this.stream.name}/bypass`,
       count: 1,
       unit: 'request',

@@ -73,7 +73,7 @@ export interface TunHost {
 
 const OFFLOAD_LIMITS = declareCounters({
   refused: limit(
-    'skipped',
+    'cpu',
     'refused by the kernel, so offload was turned off',
     'set "offload: off" for the link, and repeat the run',
     'GSO packet',

@@ -40,7 +40,7 @@ const env = { PUTNEXT_STATE_DIR: at('state') }
 writeFileSync(at('noting.mjs'), MODULE)
 writeFileSync(at('lab.yaml'), lab(`events: [${PING}]`))
 writeFileSync(at('killed.yaml'), lab(`events: [${PING}, at 1s: restart a]`))
-writeFileSync(at('asking.yaml'), lab(`events: [${PING}]\nexpect: [memory, code]`))
+writeFileSync(at('asking.yaml'), lab(`events: [${PING}]\nexpect: [memory, overrun, cap, skipped, code]`))
 writeFileSync(at('typo.yaml'), lab('expect: [memroy]'))
 vi.stubEnv('PUTNEXT_STATE_DIR', env.PUTNEXT_STATE_DIR)
 vi.stubEnv('PUTNEXT_EXPECT', '')
@@ -70,29 +70,44 @@ describe('a simulated lab', () => {
 
   it.each([
     ['memory', 'ERR_DEVIATION'],
+    ['overrun', 'ERR_DEVIATION'],
+    ['cap', 'ERR_DEVIATION'],
+    ['skipped', 'ERR_DEVIATION'],
     ['code', 'ERR_MODULE_FAULT'],
   ])('fails for %s, also of a node that was killed, unless it asks for that', async (kind, code) => {
     const failed = await putnext(`lab up @killed.yaml --set noted=${kind} --json`)
-    expect(JSON.parse(failed.stdout)).toMatchObject({ exitCode: 1, error: { code, hint: 'try less' } })
+    const hint =
+      kind === 'code' ? 'try less' : `try less. If this is intended, add "expect: [${kind}]" to the lab`
+    expect(JSON.parse(failed.stdout)).toMatchObject({ exitCode: 1, error: { code, hint } })
+    expect(Object.keys(resultOf(failed))).toEqual(['name', 'mode', 'verdict'])
     expect(placesOf(resultOf(failed).verdict)).toEqual([`${kind} a`])
     const asked = await putnext(`lab up @asking.yaml --set noted=${kind} --json --strict -q`)
     expect([asked.code, asked.stderr, placesOf(resultOf(asked).verdict)]).toEqual([0, '', [`${kind} a`]])
   })
 
-  it('warns of a cap on stderr, and fails for it with --strict', async () => {
-    const warned = await putnext('lab up @lab.yaml --set noted=cap')
+  it('warns of lateness on stderr, and fails for it with --strict', async () => {
+    const warned = await putnext('lab up @lab.yaml --set noted=late')
     expect(warned).toMatchObject({ code: 0, stderr: expect.stringMatching(WARNING) })
     expect(warned.stdout).not.toContain('noted')
-    const failed = await putnext('lab up @lab.yaml --set noted=cap --strict --json')
+    const failed = await putnext('lab up @lab.yaml --set noted=late --strict --json')
     expect(JSON.parse(failed.stdout)).toMatchObject({ exitCode: 3, error: { code: 'ERR_DEVIATION' } })
   })
 
+  it('leaves no time series of a run that a limit has failed', async () => {
+    const said = await putnext('lab record @lab.yaml --set noted=cap -o @capped.csv')
+    expect([said.code, readFileSync(at('capped.csv'), 'utf8')]).toEqual([1, ''])
+  })
+
   it('keeps its deviations in a recording', async () => {
-    const said = await putnext('lab record @lab.yaml --set noted=cap -o @lab.jsonl')
+    const said = await putnext('lab record @lab.yaml --set noted=late -o @lab.jsonl')
     expect(said).toMatchObject({ code: 0, stderr: expect.stringMatching(WARNING) })
     const entries = readFileSync(at('lab.jsonl'), 'utf8').split('\n').map(readEntry)
     const last = entries.findLast(entry => entry?.type === 'finding' && entry.deviation)
-    expect(last).toMatchObject({ isWarning: true, key: 'cap a probe', deviation: { kind: 'cap', node: 'a' } })
+    expect(last).toMatchObject({
+      isWarning: true,
+      key: 'late a probe',
+      deviation: { kind: 'late', node: 'a' },
+    })
   })
 
   it.each(['--mode sim', '--mode inproc --seconds 1'])(
@@ -127,7 +142,7 @@ it('lets the environment accept only the kinds that depend on the load', async (
 })
 
 it('marks the rows and points of a sweep, and judges finished runs again with --strict', async () => {
-  const line = 'lab sweep @lab.yaml --set noted=none,cap,memory --seeds 1 --jobs 1 -o @out --json'
+  const line = 'lab sweep @lab.yaml --set noted=none,late,cap --seeds 1 --jobs 1 -o @out --json'
   const cells = (): unknown[] =>
     parseCsv('', readFileSync(at('out/results.csv'), 'utf8')).map(row => [
       String(row['verdict']).split(':')[0],
@@ -136,18 +151,24 @@ it('marks the rows and points of a sweep, and judges finished runs again with --
     ])
   const said = await putnext(line)
   expect(resultOf(said)).toMatchObject({ failed: 1, deviating: 1 })
-  expect(placesOf(resultOf(said).verdict)).toEqual(['cap a', 'memory a'])
-  expect(said.stderr).toMatch(WARNING)
+  expect(placesOf(resultOf(said).verdict)).toEqual(['late a', 'cap a'])
+  expect(said.stderr).toMatch(/^warning: (a: probe: \d+ packets? noted\n {2}){2}hint: try less$/m)
   expect(cells()).toEqual([
     ['ok', true, false],
-    ['cap', true, false],
-    ['memory', false, true],
+    ['late', true, false],
+    ['cap', false, true],
   ])
   const plot = readFileSync(at('out/ping-meanMs.svg'), 'utf8')
   expect(plot.match(/>!</g)).toHaveLength(1)
   expect(plot).toContain('1 of 3 runs deviated')
   expect(resultOf(await putnext(`${line} --strict`))).toMatchObject({ failed: 2, deviating: 0 })
-  expect(cells()[1]).toEqual(['cap', false, true])
+  expect(cells()[1]).toEqual(['late', false, true])
+})
+
+it('gives no figure of a play in real time in which something was skipped', async () => {
+  const said = await putnext('lab up @lab.yaml --mode inproc --set noted=skipped --play')
+  expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('"expect: [skipped]"') })
+  expect(said.stdout).not.toContain('ping a -> b:')
 })
 
 it('shows the verdict of a lab in real time, which lack of memory does not fail', async () => {

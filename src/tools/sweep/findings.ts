@@ -1,6 +1,6 @@
 /** The facts that a sweep reports beside its figures: failures, deviations, unfinished flows, and equal runs. */
 import { counted } from '../../stack/base/text/counted.ts'
-import type { Verdict } from '../../stack/base/verdict.ts'
+import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'
 import { deviationTexts } from '../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { combinationText, type SweepPlan } from './plan.ts'
@@ -36,10 +36,10 @@ export class SweepFindings {
   /** The combinations for which all seeds gave the same figures. */
   readonly identical: string[] = []
   private readonly plan: SweepPlan
-  private readonly capped = new Set<unknown>()
   private readonly withUnfinished = new Set<string>()
   private flows = 0
-  private warned = CLEAN_VERDICT
+  private readonly warnedKinds = new Set<DeviationKind>()
+  private unexpected = CLEAN_VERDICT
   /** The latest figures, and the number of runs in a row that had them. They include the values of the variables. */
   private streak = { figures: '', runs: 0 }
 
@@ -48,7 +48,7 @@ export class SweepFindings {
   }
 
   /** The runs must come in the order of the plan. */
-  add({ rows, warnings: deviations }: JudgedRun, verdict: Verdict | undefined): void {
+  add({ rows, warnings, unexpected }: JudgedRun, verdict: Verdict | undefined): void {
     const textOf = (names: readonly string[]): string =>
       combinationText(Object.fromEntries(names.map(name => [name, String(rows[0]![name])])))
     const variables = Object.keys(this.plan.values)
@@ -58,10 +58,10 @@ export class SweepFindings {
       sinceMs: this.verdict.stalls?.[0]?.sinceMs ?? one.sinceMs,
     }))
     this.verdict = uniteVerdicts([this.verdict, { ...verdict, stalls }])
-    this.warned = uniteVerdicts([this.warned, { deviations }])
-    if (deviations.length > 0) this.deviating++
+    this.unexpected = uniteVerdicts([this.unexpected, { deviations: unexpected }])
+    for (const { kind } of warnings) this.warnedKinds.add(kind)
+    if (warnings.length > 0) this.deviating++
     for (const row of rows) {
-      if (row['isCapped'] === 'true') this.capped.add(row['flow'])
       if (row['kind'] !== 'flows' || 'failed' in row) continue
       const unfinished = Number(fieldOf(row, 'unfinished'))
       this.flows += Number(fieldOf(row, 'flows'))
@@ -82,11 +82,8 @@ export class SweepFindings {
 
   /** The warnings that every plot repeats. */
   get warnings(): string[] {
-    const warnings = [...this.capped].map(
-      flow =>
-        `The limit of a simulated sender set the throughput of ${flow}: give a link or the event a rate.`,
-    )
-    const kinds = [...new Set(this.warned.deviations.map(({ kind }) => kind))].join(', ')
+    const warnings: string[] = []
+    const kinds = [...this.warnedKinds].join(', ')
     if (this.deviating > 0)
       warnings.push(
         `${this.deviating} of ${counted(this.plan.runs, 'run')} deviated from the lab's settings (${kinds}); see the column verdict of results.csv.`,
@@ -103,10 +100,8 @@ export class SweepFindings {
     return warnings
   }
 
-  /** The deviations in full. A capped flow has its own warning. */
+  /** The deviations in full, with their remedies. */
   get details(): string[] {
-    return deviationTexts(
-      this.warned.deviations.filter(({ kind, unit }) => kind !== 'cap' || unit !== 'flow'),
-    )
+    return deviationTexts(this.unexpected.deviations)
   }
 }

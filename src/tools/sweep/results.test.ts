@@ -1,6 +1,14 @@
 // @module-tag long
 /** The tables, plots and warnings of sweeps whose runs give reports that the tests make up. */
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -245,7 +253,7 @@ describe('a sweep of iperf and ping', () => {
     expect(found('iperf-bitsPerSecond.svg', /"M(\S+) \S+m-4 0h8/g)).toEqual(['350', '595', '360', '605'])
   })
 
-  it('warns of a variable whose values gave the same runs, which deviate only if it is overridden', async () => {
+  it('warns of a variable whose values gave the same runs, which fail only if it is overridden', async () => {
     const lists = { same: '1,2', packets: '1,2', figures: '1,2' }
     const reportsOf = ({ packets, figures }: Combination, seed: number) => ({
       flows: [workload('a', [seed + Number(figures)])],
@@ -256,7 +264,8 @@ describe('a sweep of iperf and ping', () => {
     expect(deviating).toBe(0)
     expect(read('index.html')).toContain(`<p class="warning">${warnings[0]}`)
     const again = await sweep(lists, reportsOf, { overridden: 'same' })
-    expect(again).toMatchObject({ deviating: 16, verdict: { deviations: [{ place: '--set same' }] } })
+    expect(again).toMatchObject({ failed: 16, plots: [], verdict: { deviations: [{ place: '--set same' }] } })
+    expect(readdirSync(path).filter(name => name.endsWith('.svg'))).toEqual([])
     expect(again.warnings).not.toContain(warnings[0])
   })
 

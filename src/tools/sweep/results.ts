@@ -1,5 +1,6 @@
 /** Writes the tables, the plots and their page from the runs in a sweep's folder. */
 
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type IgnoredSetting, ignoredSetting } from '../../stack/base/ignored-setting.ts'
 import { counted } from '../../stack/base/text/counted.ts'
@@ -107,6 +108,15 @@ function withIgnored(run: SweepRun, settings: readonly IgnoredSetting[]): SweepR
   return { ...run, verdict: { ...run.verdict, deviations: [...run.verdict.deviations, ...added] } }
 }
 
+/** An earlier call may have plotted runs that fail now, and a plot without any other run would not be replaced. */
+function removePlots(folder: SweepFolder, plan: SweepPlan): void {
+  const plots = new SweepPlots(plan)
+  for (const { rows, totals = [], links = [] } of folder.runs())
+    for (const row of [...rows, ...totals, ...links]) plots.add(row, false)
+  for (const name of [...plots.plots.keys(), CDF_NAME])
+    rmSync(join(folder.path, `${name}.svg`), { force: true })
+}
+
 const sameRunsNote = (name: string): string =>
   `All values of ${name} gave the same runs, packet for packet. Either another setting overrides it, or it never comes into play.`
 
@@ -119,13 +129,15 @@ export async function writeResults(
   plan: SweepPlan,
   record: SweepRecord,
   besides: ReadonlyMap<string, readonly SweepRow[]>,
-  rules: VerdictRules,
+  askedRules: VerdictRules,
   overridden: ReadonlyMap<string, IgnoredSetting> = new Map(),
 ): Promise<SweepSummary> {
   const variables = Object.keys(plan.values)
   const ofVerdict = columnOf('verdict', variables)
   const same = variablesWithSameRuns(plan, folder.runs())
   const ignored = same.flatMap(name => overridden.get(name) ?? [])
+  // Each run was judged when it ended, but an overridden variable shows only in the comparison of all runs.
+  const rules: VerdictRules = ignored.length > 0 ? { measures: 'real', ...askedRules } : askedRules
   function* finished(): Generator<SweepRun> {
     for (const run of folder.runs()) yield withIgnored(run, ignored)
   }
@@ -177,6 +189,7 @@ export async function writeResults(
     notes.push(...notesOnBeside(file, rows, ofVerdict))
   }
   const drawn = drawPlots(gathered, record, notes)
+  if (failed > 0) removePlots(folder, plan)
   for (const { file, svg } of drawn) replaceFile(join(folder.path, file), svg)
   replaceFile(join(folder.path, 'index.html'), pageOf(record, [...notes, ...failures, ...details], drawn))
   const files = { tables: [...tables], plots: drawn.map(({ file }) => file) }

@@ -36,6 +36,8 @@ export interface JudgedRun {
   readonly flowsAt: FlowsPlace | undefined
   /** Empty for a run that has failed as a whole. */
   readonly warnings: readonly Deviation[]
+  /** All deviations that the lab has not asked for, also those of a failed run. */
+  readonly unexpected: readonly Deviation[]
 }
 
 function cellOf(deviations: readonly Deviation[]): string {
@@ -50,12 +52,13 @@ export function judgeRun(
   rules: VerdictRules,
   column: string,
 ): JudgedRun {
-  if (verdict === undefined) return { rows, links, totals, flowsAt, warnings: [] }
+  if (verdict === undefined) return { rows, links, totals, flowsAt, warnings: [], unexpected: [] }
   const { failures, warnings } = judgeVerdict(verdict, {
     ...rules,
     expect: [...expect, ...(rules.expect ?? [])],
   })
-  const cell = { [column]: cellOf([...failures, ...warnings]) }
+  const unexpected = [...failures, ...warnings]
+  const cell = { [column]: cellOf(unexpected) }
   const failed = failures.length > 0 && verdictError(failures, verdict).message
   const judge = (row: SweepRow): SweepRow => ({
     ...(failed ? { failed, ...withoutFigures(row) } : row),
@@ -68,5 +71,6 @@ export function judgeRun(
     totals: totals.map(judge),
     flowsAt: failed ? undefined : flowsAt,
     warnings: judged.every(row => 'failed' in row) ? [] : warnings,
+    unexpected,
   }
 }

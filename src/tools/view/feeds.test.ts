@@ -42,7 +42,7 @@ async function up(mode: 'sim' | 'inproc') {
 describe('a simulation as fast as possible', () => {
   it('has each fault before its effects, none that failed, and plumbing for each second', async () => {
     const events = '[at 0s: ping a b every=250ms, at 1100ms: kill b for=1s, at 1500ms: kill b]'
-    const feed = new FollowedFeed(fastSimFeed(chain('sim', events), 4))
+    const feed = new FollowedFeed(fastSimFeed({ ...chain('sim', events), expect: ['skipped'] }, 4))
     await feed.ended
     expect(feed.faults).toEqual(['ping a b every=250ms', 'kill b', 'start b'])
     expect(feed.all('fault').map(({ us }) => us)).toEqual([0, 1_100_000, 2_100_000])

@@ -6,6 +6,7 @@ import { outlineOf } from '../../lab/inspect/outline.ts'
 import { Simulation, type SimulationReport } from '../../lab/sim/lab.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
+import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
 import type { Feed } from './feed.ts'
 import { OwnControls } from './own-controls.ts'
@@ -32,11 +33,20 @@ function start(
   topology: Topology,
   sink: EntrySink,
   say: (text: string) => void,
-  { site, hasPackets }: { site?: LabSite | undefined; hasPackets?: boolean | undefined },
+  {
+    site,
+    hasPackets,
+    rules,
+  }: { site?: LabSite | undefined; hasPackets?: boolean | undefined; rules?: VerdictRules },
 ): Promise<Simulation> {
   const watch = new LabWatch(topology)
   watch.follow(sink, hasPackets)
-  return Simulation.start(topology, { say, watch, ...(site && { sockets: site.sockets }) })
+  return Simulation.start(topology, {
+    say,
+    watch,
+    ...(rules && { rules }),
+    ...(site && { sockets: site.sockets }),
+  })
 }
 
 /** The lab runs until the signal aborts. Its results are summed up when `lab up` would end it. */
@@ -44,7 +54,8 @@ export function simFeed(topology: Topology, options: SimFeedOptions = {}): Feed 
   const { pace = 1, state, say = () => {} } = options
   const controls = new OwnControls('sim', pace)
   const run = async (sink: EntrySink, signal: AbortSignal, site?: LabSite): Promise<void> => {
-    const simulation = await start(topology, sink, say, { site })
+    const rules: VerdictRules = { measures: 'nothing', expect: topology.expect }
+    const simulation = await start(topology, sink, say, { site, rules })
     await site?.up(simulation)
     simulation.concludeAtEnd()
     controls.attach(simulation, simulation.lab)

@@ -27,7 +27,7 @@ export async function followVerdict(
   signal: AbortSignal,
   first?: Verdict,
 ): Promise<void> {
-  const findings = new VerdictFindings({ measures: 'real', expect: expectedKinds(feed.expect) })
+  const findings = new VerdictFindings({ measures: 'nothing', expect: expectedKinds(feed.expect) })
   let before = first
   let isOver = false
   const look = async (isLast: boolean): Promise<void> => {

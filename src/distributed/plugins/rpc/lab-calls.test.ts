@@ -26,7 +26,7 @@ it('storm.yaml: five nodes with 200 calls a second through cuts, a death and a p
 
 it('without events all neighbours ping and call each other; another seed is another run', async () => {
   const text =
-    'version: 1\nname: x\nnodes: {a: , b: {services: {echo: true, iperf: true, files: {directory: d}}}}\nlinks: [a -- b]\n'
+    'version: 1\nname: x\nnodes: {a: , b: {services: {echo: true, iperf: true, files: {directory: d}}}}\nlinks: [a -- b]\nexpect: [skipped]\n'
   const said: string[] = []
   const run = (seed: number) =>
     simulateLab(parseLab('f', text, { mode: 'sim', seed }), { seconds: 3, say: line => said.push(line) })

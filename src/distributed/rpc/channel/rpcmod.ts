@@ -51,7 +51,7 @@ const COUNTERS = declareCounters({
   ...allAs(RECORD_FAULTS, PROTOCOL),
   'record-no-buffers': NO_MEMORY,
   'record-memory': limit(
-    'cap',
+    'memory',
     'closed, because unfinished records held all the memory that they may',
     'send fewer large calls at once; in a node file, raise "arena: {size}"',
     'connection',

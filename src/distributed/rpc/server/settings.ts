@@ -242,7 +242,7 @@ export const SERVER_COUNTERS = declareCounters({
   'connections-stalled': ASKED,
   /** Connections closed when memory was low, because they held the most unread replies. */
   'connections-late': limit(
-    'cap',
+    'memory',
     'with unread replies closed, as memory was short',
     'read replies sooner; in a node file, raise "arena: {size}"',
     'connection',

@@ -11,6 +11,7 @@ import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
+import { faultCheckRules } from '../../../stack/base/verdict-rules.ts'
 import { CheckCallers } from './callers.ts'
 import { groupMistake } from './judge.ts'
 import { type Closing, LedgeredMachine } from './ledger.ts'
@@ -76,6 +77,7 @@ export async function runGroup(subject: Subject, seed: number): Promise<GroupRun
       world,
       say: () => {},
       isSilent: true,
+      rules: faultCheckRules(lab.expect),
       onStarted: node => void (MEMBERS.includes(node.name) ? members.begin(node) : callers.begin(node)),
     },
   )

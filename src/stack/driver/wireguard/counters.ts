@@ -66,7 +66,7 @@ export const TUNNEL_COUNTERS = declareCounters({
   'tx-staged-dropped': SPLIT,
   // Those of `tx-staged-dropped` at the bound for all peers. The bound for one peer is that of Linux.
   'tx-staged-full': limit(
-    'cap',
+    'overrun',
     'dropped, because too many waited for handshakes',
     'let the peers meet first, as with PersistentKeepalive',
   ),

@@ -55,7 +55,7 @@ export const ETHER_COUNTERS = declareCounters({
   'waiting-dropped': SPLIT,
   // Those of `waiting-dropped` whose neighbour then answered.
   'waiting-overflow': limit(
-    'cap',
+    'overrun',
     'dropped by the full queue for ARP or neighbour discovery',
     'let the neighbours meet first, as with a ping before the traffic starts',
   ),

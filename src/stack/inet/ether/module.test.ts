@@ -184,7 +184,7 @@ describe('ether: packets down', () => {
     expect([lost, overflow('192.0.2.77'), found()]).toEqual([3, 3, []])
     f.bring(ETHERTYPE_ARP, arp(ARP_REPLY, PEER, OURS))
     f.frames()
-    expect(found()).toEqual([['cap', lost]])
+    expect(found()).toEqual([['overrun', lost]])
     f.eth.stream.remove(f.eth.stream.find('ether'))
   })
 

@@ -22,7 +22,7 @@ export const TCP_SHORTAGES = declareCounters({
     MORE_SEGMENTS,
     'segment',
   ),
-  'window-no-memory': limit('cap', 'kept small, as memory was short', MORE_MEMORY, 'window'),
+  'window-no-memory': limit('memory', 'kept small, as memory was short', MORE_MEMORY, 'window'),
   'connect-table-full': limit(
     'cap',
     "not opened, because TCP's table was full",
@@ -30,13 +30,13 @@ export const TCP_SHORTAGES = declareCounters({
     'connection',
   ),
   'half-open-too-many': limit(
-    'cap',
+    'overrun',
     'answered by a cookie or dropped, because too many connections were half open',
     'raise "tcp: {synBacklog}"',
     'SYN',
   ),
   'backlog-at-most': limit(
-    'cap',
+    'overrun',
     'dropped, because an accept queue of the largest size was full',
     'start fewer connections in one instant, as with "every=" or a "rate" for the link',
     'segment',
@@ -60,7 +60,7 @@ export const TCP_SHORTAGES = declareCounters({
     'D-SACK',
   ),
   'growth-no-memory': limit(
-    'cap',
+    'memory',
     'to enlarge a buffer refused, as memory was short',
     MORE_MEMORY,
     'request',

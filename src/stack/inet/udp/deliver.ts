@@ -29,7 +29,7 @@ const READ_BYTES = READ_PACKETS * (FRAME_BLOCK_BYTES + UNITDATA_BYTES)
 const LINUX_OVERHEAD_BYTES = 768
 const LIMITS = declareCounters({
   'too-many': limit(
-    'cap',
+    'overrun',
     `dropped, because a socket holds ${QUEUE_MESSAGES_MAX} at most, however large its buffer`,
     'read sooner, or send fewer and larger datagrams',
     'datagram',

@@ -292,7 +292,7 @@ describe('inet/udp/input', () => {
     for (let i = 0; i < 5_000; i++) t.receive({ port: 1 })
     expect(s.top.zero.messages).toBe(4_096)
     expect(t.counters['receive-full']).toBe(5_000 - 4_096)
-    expect(t.runtime.deviations.read().deviations).toMatchObject([{ kind: 'cap', count: 5_000 - 4_096 }])
+    expect(t.runtime.deviations.read().deviations).toMatchObject([{ kind: 'overrun', count: 5_000 - 4_096 }])
     t.finish()
   })
 

@@ -151,7 +151,8 @@ describe('lab sweep', () => {
     ).result.traffic
     expect(alone.answered).toBeLessThan(alone.sent)
     expect([first!['answered'], second!['answered']].map(Number)).toEqual([alone.answered, alone.answered])
-    expect(third).toEqual({ victim: 'c', seed: '1', failed: expect.stringMatching(/^4\.000 s: .*\bc\b/) })
+    const failed = expect.stringMatching(/^at 4000ms: kill c: 1 event skipped/)
+    expect(third).toEqual({ victim: 'c', seed: '1', verdict: expect.stringMatching(/^skipped: /), failed })
   })
 
   it('refuses modules in mode inproc', async () => {

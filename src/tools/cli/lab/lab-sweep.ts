@@ -78,7 +78,7 @@ export const labSweep: CommandRun = async invocation => {
         ? Array.from({ length: jobs }, () => new SimRunner(args.required('FILE')))
         : [realTimeRunner(path, out)]
     await runSweep({ plan, inputs, folder, runners, signal, onFinished: showProgress(plan, folder, out) })
-    const overridden = inputs.findOverriddenVariables(plan.values)
+    const overridden = first.acceptsIgnored ? undefined : inputs.findOverriddenVariables(plan.values)
     return report(await writeResults(folder, plan, record, besides, rules, overridden), path, out)
   } finally {
     await folder.close()

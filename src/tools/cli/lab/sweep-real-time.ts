@@ -8,7 +8,7 @@ import { isInside } from '../../../lab/netns/privileges.ts'
 import { removeLab } from '../../../lab/netns/remove.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
-import { type PlayedLab, playableEvents, playEvents } from '../../../lab/play/play.ts'
+import { playableEvents, playEvents } from '../../../lab/play/play.ts'
 import { playedInProcess } from '../../../lab/play/played-in-process.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
@@ -29,15 +29,6 @@ export function checkPlayable(topology: Topology): void {
     refuse('the lab measures nothing: it has no event flows, iperf or ping')
 }
 
-/** @throws the error of the first event that could not be played */
-async function play(topology: Topology, lab: PlayedLab, say: Say, signal: AbortSignal): Promise<FlowReports> {
-  const errors: unknown[] = []
-  const apply: PlayedLab['apply'] = event => lab.apply(event).catch(error => void errors.push(error))
-  const reports = await playEvents(topology, { ...lab, apply }, say, signal)
-  if (errors.length > 0) throw errors[0]
-  return reports
-}
-
 async function inNamespaces(
   topology: Topology,
   say: Say,
@@ -47,7 +38,7 @@ async function inNamespaces(
   const shim = loadShim()
   await bringUp(topology, { shim, inUserNamespace: isInside(), say, warn, signal })
   const running = new RunningLab(topology.name, shim)
-  const reports = await play(
+  const reports = await playEvents(
     topology,
     { running, apply: event => applyEvent(running, event, signal) },
     say,
@@ -64,7 +55,7 @@ async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal):
     // The lab is to stay only until `onUp` has ended.
     signal: AbortSignal.abort(),
     onUp: async lab => {
-      reports = await play(topology, playedInProcess(lab), say, signal)
+      reports = await playEvents(topology, playedInProcess(lab), say, signal)
     },
   })
   return reports!

@@ -1,10 +1,12 @@
 /** `putnext lab record`. */
 
+import { truncate } from 'node:fs/promises'
 import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { CUT_SHORT } from '../../../lab/sim/cut-short.ts'
 import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { EntrySink, TimelineEntry } from '../../../node/watch/entries.ts'
 import type { Deviation } from '../../../stack/base/verdict.ts'
+import { VerdictError } from '../../../stack/base/verdict-rules.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, deviationKey } from '../../../stack/base/verdict-sum.ts'
 import { isSeriesFile, RecordingFile } from '../../view/recording-file.ts'
@@ -81,17 +83,22 @@ export const labRecord: CommandRun = async invocation => {
     `${file.entries} ${isSeries ? 'samples' : 'entries'} in ${file.seconds.toFixed(1)} s`
   const progress = setInterval(() => void (file.entries > 0 && out.progress(sum())), PROGRESS_MS)
   out.note(`recording ${feed.outline.name} to ${path}${isLive ? '; press Ctrl-C to stop' : ''}`)
-  let isCutShort = false
+  let [isCutShort, hasDeviated] = [false, false]
   try {
     await feed.run(take, AbortSignal.any([signal, over.signal, file.failed]))
     // Only a live lab without a limit is recorded until Ctrl-C.
     isCutShort = signal.aborted && !over.signal.aborted && (!isLive || seconds !== undefined)
     if (isCutShort) file.take([{ type: 'finding', us: lastUs, text: CUT_SHORT_TEXT, isProblem: true }])
+  } catch (error) {
+    hasDeviated = error instanceof VerdictError && error.code === 'ERR_DEVIATION'
+    throw error
   } finally {
     clearTimeout(limit)
     clearInterval(progress)
     out.progressDone()
     await file.close()
+    // A recording shows the deviation on its timeline, but a time series has only figures. A pipe cannot be emptied.
+    if (isSeries && hasDeviated) await truncate(path).catch(() => {})
   }
   if (isSeries && file.entries === 0)
     out.warn('nothing was sampled: no TCP connection was open, and no link has a rate')

@@ -50,7 +50,7 @@ function outlineOf(node: SelfViewedNode): Outline {
 
 /** Shows the deviations from now on. */
 function watchVerdict(node: SelfViewedNode, timeline: Timeline): NodeJS.Timeout {
-  const findings = new VerdictFindings({ measures: 'real', expect: expectedKinds() })
+  const findings = new VerdictFindings({ measures: 'nothing', expect: expectedKinds() })
   const read = (): Verdict => node.verdict?.() ?? node.runtime.deviations.read()
   const before = read()
   const look = (): void => {

@@ -12,6 +12,7 @@ import { World } from '../../../../lab/sim/world.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
 import type { Node } from '../../../../node/node.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
+import { faultCheckRules } from '../../../../stack/base/verdict-rules.ts'
 import { membersOn } from '../rot.ts'
 import { Clients, TIMEOUT_MS } from './clients.ts'
 import { faultsOfRun } from './faults.ts'
@@ -103,6 +104,7 @@ export async function runCampaign(
       say,
       watch,
       isSilent: true,
+      rules: faultCheckRules(topology.expect),
       onStarted: node => {
         if (isClient(node))
           survivors.set(node.name, survivorsOn(node, clients.begin(node), LEASE_CALLS * timeoutMs))
