@@ -79,11 +79,24 @@ static napi_value call_forget(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
+static napi_value call_traced_bytes(napi_env env, napi_callback_info info) {
+  (void)info;
+  return number(env, table == NULL ? 0 : table->traced_bytes);
+}
+
+static napi_value call_mark_relay(napi_env env, napi_callback_info info) {
+  int64_t fd;
+  if (napi_get_value_int64(env, argument(env, info, 0), &fd) == napi_ok) mark_relay(fd);
+  return NULL;
+}
+
+uint32_t other_program_row;
+
 /* Without Node-API, this process is not Node.js. */
 void note_if_other_program(void) {
   char key[512];
   snprintf(key, sizeof key, "unseen\nprograms\n%s", program_invocation_short_name);
-  if (napi_create_int64 == NULL) add_to_row(row_of(key), 0);
+  if (napi_create_int64 == NULL) add_to_row(other_program_row = row_of(key), 0);
 }
 
 static napi_value call_demangle(napi_env env, napi_callback_info info) {
@@ -101,6 +114,8 @@ EXPORT napi_value napi_register_module_v1(napi_env env, napi_value exports) {
       {.utf8name = "resume", .method = call_resume}, {.utf8name = "rowOf", .method = call_row_of},
       {.utf8name = "add", .method = call_add},       {.utf8name = "demangle", .method = call_demangle},
       {.utf8name = "forget", .method = call_forget}, {.utf8name = "takeBack", .method = call_take_back},
+      {.utf8name = "tracedBytes", .method = call_traced_bytes},
+      {.utf8name = "markRelay", .method = call_mark_relay},
   };
   return napi_define_properties(env, exports, sizeof methods / sizeof *methods, methods) == napi_ok ? exports : NULL;
 }

@@ -19,7 +19,9 @@
 /* src/tools/copies/table.ts has the same layout, and explains the keys. */
 #define ROW_COUNT 16384
 #define KEYS_BYTES (16 << 20)
-#define OPTION_BYTES 4088
+#define OPTION_BYTES 4084
+/* The copies of a caller that are shorter than this have a row of their own. */
+#define SHORT_BYTES 256
 
 struct row {
   /* Hash of the key; 0 in a free row. */
@@ -32,6 +34,8 @@ struct row {
 struct table {
   /* Length of the shortest copy that is counted. */
   uint32_t shortest_bytes;
+  /* Length of the shortest copy that always gets its line. */
+  uint32_t traced_bytes;
   _Atomic uint32_t used_key_bytes;
   /* The words in NODE_OPTIONS that load preload.ts. */
   char option[OPTION_BYTES];
@@ -59,6 +63,10 @@ uint32_t find_row(const char *key);
 void add_to_row(uint32_t row, int64_t bytes);
 /* Adds the rows of the kernel's copies, which must not be lost in a full table. */
 void add_kernel_rows(void);
+/* Marks one end of a socket pair as the relay's of "putnext run". The mark follows the socket into other processes. */
+void mark_relay(int fd);
+/* In a program other than Node.js: the row that names it, and that sums the bytes of its standard streams. */
+extern uint32_t other_program_row;
 void note_if_other_program(void);
 
 #endif

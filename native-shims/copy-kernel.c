@@ -16,7 +16,7 @@
 #define TUN_DEVICE 0xac8
 #define CALL_IO_URING_SETUP 425
 
-enum channel { NETWORK, UNIX, DEVICE, OTHER };
+enum channel { NETWORK, UNIX, DEVICE, RELAY, OTHER };
 enum direction { RECEIVED, SENT };
 
 #define KEY_BYTES 160
@@ -30,7 +30,7 @@ union name {
   struct sockaddr_un un;
 };
 
-static const char *const channels[] = {"network", "unix", "device"};
+static const char *const channels[] = {"network", "unix", "device", "relay"};
 /* All traffic, and the part of it on sockets that Putnext has marked as carriers. */
 static uint32_t rows[OTHER][2], carried_rows[OTHER][2];
 static uint32_t files_row;
@@ -130,6 +130,9 @@ static bool is_socket_pair(int fd) {
          own == sizeof name.sa_family;
 }
 
+/* The sticky bit has no meaning for a socket, and needs no row of the table for each connection. */
+void mark_relay(int fd) { fchmod(fd, S_ISVTX | ACCESSPERMS); }
+
 static enum channel channel_of(int fd, ino_t *inode) {
   struct stat status;
   int domain = AF_UNSPEC;
@@ -137,6 +140,7 @@ static enum channel channel_of(int fd, ino_t *inode) {
   if (REAL(syscall)(SYS_fstat, fd, &status) != 0) return OTHER;
   *inode = status.st_ino;
   if (S_ISCHR(status.st_mode) && status.st_rdev == TUN_DEVICE) return DEVICE;
+  if (S_ISSOCK(status.st_mode) && status.st_mode & S_ISVTX && is_socket_pair(fd)) return RELAY;
   if (S_ISSOCK(status.st_mode)) getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &(socklen_t){sizeof domain});
   if (domain == AF_UNIX) return fd <= STDERR_FILENO || is_socket_pair(fd) ? OTHER : UNIX;
   return domain == AF_INET || domain == AF_INET6 ? NETWORK : domain == AF_PACKET ? DEVICE : OTHER;
@@ -144,6 +148,7 @@ static enum channel channel_of(int fd, ino_t *inode) {
 
 /* @param peer - the destination that the call names, or NULL */
 static ssize_t counted(int fd, enum direction direction, ssize_t bytes, const void *peer) {
+  if (other_program_row != 0 && fd <= STDOUT_FILENO && bytes > 0) add_to_row(other_program_row, bytes);
   if (!is_counting || bytes <= 0) return bytes;
   int before = errno;
   ino_t inode;
@@ -153,7 +158,7 @@ static ssize_t counted(int fd, enum direction direction, ssize_t bytes, const vo
     if (is_carrier(inode)) add_to_row(carried_rows[channel][direction], bytes);
     else count_call(fd, direction, bytes, peer);
   }
-  if (channel == OTHER && bytes >= table->shortest_bytes) add_to_row(files_row, bytes);
+  if (channel == OTHER) add_to_row(files_row, bytes);
   /* Older copies cannot be of the data that has just arrived. */
   if (direction == RECEIVED) forget_copies();
   errno = before;

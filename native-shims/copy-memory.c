@@ -4,18 +4,20 @@
 #include <errno.h>
 #include <limits.h>
 #include <link.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CALLER_COUNT 8191
+#define CALLER_COUNT 65521
+#define PROBES_MAX 8
 #define RECENT_MAX 1024
 #define ROW_BITS 14
 _Static_assert(ROW_COUNT == 1 << ROW_BITS, "a row must fit beside an address");
 
 PER_THREAD int64_t diverted_bytes = -1;
 
-/* A cache. One word holds a caller's address and its row, so that threads need no lock. */
+/* A cache. One word holds a caller's address, whether its copy is short, and its row, so that threads need no lock. */
 static _Atomic uint64_t callers[CALLER_COUNT];
 /* A ring of the thread's latest copies. One word holds a copy's length and its row. */
 static PER_THREAD uint64_t *recent;
@@ -23,13 +25,18 @@ static PER_THREAD uint64_t recent_count;
 static char program_path[PATH_MAX];
 static __typeof__(memmove) *real_move;
 
+/* After a fork, the lock of dl_iterate_phdr may belong to a thread that is gone. */
+static void stop_counting(void) { is_counting = false; }
+
 __attribute__((constructor)) static void find_real_move(void) {
+  pthread_atfork(NULL, NULL, stop_counting);
   real_move = REAL(memmove);
   if (readlink("/proc/self/exe", program_path, sizeof program_path - 1) < 0) errno = 0;
 }
 
 struct search {
   uintptr_t address;
+  bool is_short;
   char key[1024];
 };
 
@@ -40,21 +47,36 @@ static int describe_caller(struct dl_phdr_info *object, size_t size, void *data)
   for (const ElfW(Phdr) *part = object->dlpi_phdr; part < object->dlpi_phdr + object->dlpi_phnum; part++) {
     if (part->p_type != PT_LOAD || offset - part->p_vaddr >= part->p_memsz) continue;
     const char *path = *object->dlpi_name != 0 ? object->dlpi_name : program_path;
-    return snprintf(search->key, sizeof search->key, "native\n%lu\n%.990s", (unsigned long)offset, path);
+    return snprintf(search->key, sizeof search->key, "%s\n%lu\n%.990s", search->is_short ? "short" : "native",
+                    (unsigned long)offset, path);
   }
   return 0;
 }
 
-static __attribute__((noinline)) void count_for(uintptr_t caller, size_t bytes) {
-  uint64_t known = callers[caller % CALLER_COUNT];
-  if (known >> ROW_BITS != caller) {
-    /* Code that V8 generated belongs to no file. */
-    struct search search = {caller, "unattributed\n"};
-    dl_iterate_phdr(describe_caller, &search);
-    callers[caller % CALLER_COUNT] = known = (uint64_t)caller << ROW_BITS | row_of(search.key);
+static __attribute__((noinline)) uint32_t find_caller(uintptr_t caller, bool is_short) {
+  /* Code that V8 generated belongs to no file. */
+  struct search search = {caller, is_short, "unattributed\n"};
+  dl_iterate_phdr(describe_caller, &search);
+  return row_of(search.key);
+}
+
+static uint32_t row_of_caller(uintptr_t caller, bool is_short) {
+  uint64_t name = (uint64_t)caller << 1 | is_short;
+  _Atomic uint64_t *slot;
+  for (int probe = 0; probe < PROBES_MAX; probe++) {
+    uint64_t known = *(slot = callers + (name + probe) % CALLER_COUNT);
+    if (known >> ROW_BITS == name) return known % ROW_COUNT;
+    if (known == 0) break;
   }
-  add_to_row(known % ROW_COUNT, bytes);
-  if (recent != NULL) recent[recent_count++ % RECENT_MAX] = (uint64_t)bytes << ROW_BITS | known % ROW_COUNT;
+  uint32_t row = find_caller(caller, is_short);
+  *slot = name << ROW_BITS | row;
+  return row;
+}
+
+static __attribute__((noinline)) void count_for(uintptr_t caller, size_t bytes) {
+  uint32_t row = row_of_caller(caller, bytes < SHORT_BYTES);
+  add_to_row(row, bytes);
+  if (recent != NULL && bytes >= table->traced_bytes) recent[recent_count++ % RECENT_MAX] = (uint64_t)bytes << ROW_BITS | row;
 }
 
 void remember_copies(void) {

@@ -50,10 +50,10 @@ describe.skipIf(reason !== '')(titled('putnext copies with a program', reason), 
     await until(() => !existsSync(printed.stdout.trim()))
   })
 
-  it('counts shorter copies on request', async () => {
+  it('counts the copies below --shortest too', async () => {
     const program = script('Buffer.from(Buffer.alloc(64)); Buffer.from(Buffer.alloc(63))')
     const { places } = await profile(['--shortest', '64', ...program])
-    expect(places.filter(one => one.kind === 'program')).toMatchObject([{ bytes: 64, calls: 1 }])
+    expect(places.filter(one => one.kind === 'program')).toMatchObject([{ bytes: 127, calls: 2 }])
   })
 
   const hidden = `child_process.spawnSync(process.execPath, ['-v'], { env: {} })`
@@ -70,6 +70,32 @@ describe.skipIf(reason !== '')(titled('putnext copies with a program', reason), 
     expect(stderr).toContain(text)
     expect(code).toBe(3)
   })
+
+  const WASM =
+    'new WebAssembly.Instance(new WebAssembly.Module(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0))).exports'
+  it.each([
+    ['copies within WebAssembly', [NODE, 'main.cjs'], WASM, 3],
+    [
+      'programs other than Node.js',
+      [NODE, 'main.cjs'],
+      `require('child_process').execSync('cat', { input: Buffer.alloc(4e6), maxBuffer: 5e6 })`,
+      3,
+    ],
+    ['a shell', ['sh', '-c', `"${NODE}" main.cjs; :`], '', 0],
+  ])(
+    'says "at least", and fails a limit, only if copies may be missing: %s',
+    async (gap, words, text, exitCode) => {
+      const { ended } = startCopies(['--limit', '99', '--bytes', '10MB', '--', ...words], {
+        'main.cjs': text,
+      })
+      const { code, stderr } = await ended
+      expect(code, stderr).toBe(exitCode)
+      expect([stderr.includes('copied at least'), stderr.includes(`leaves out ${gap}`)]).toEqual([
+        code === 3,
+        code === 3,
+      ])
+    },
+  )
 
   it.each([
     // To the preloaded script, this is how a static Node looks.

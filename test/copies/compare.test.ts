@@ -41,6 +41,19 @@ describe.skipIf(reason !== '')(titled('a timed run', reason), () => {
     [`"${NODE}" -e 'throw 1' & wait`, /process that crashed/],
   ])('refuses %s', (command, message) => expect(run(command)).rejects.toThrow(message))
 
+  it.skipIf(findProgram(['perl'], process.env['PATH']) === null).each([
+    ['ignores SIGCHLD', '$SIG{CHLD} = "IGNORE"'],
+    [
+      'sets SA_NOCLDWAIT',
+      'use POSIX; sigaction(SIGCHLD, POSIX::SigAction->new("DEFAULT", POSIX::SigSet->new, 2))',
+    ],
+  ])('refuses a parent that %s', (_, setting) => {
+    const child = 'until ((times)[0] > 0.3) { $n++ for 1..1e4 } sleep 1'
+    return expect(run(`perl -e '${setting}; if (fork) { wait } else { ${child} }'`)).rejects.toThrow(
+      /hid the CPU time/,
+    )
+  })
+
   it('gives up a command that does not end', () =>
     expect(run('sleep 1000', 50)).rejects.toThrow(/did not end/))
 })

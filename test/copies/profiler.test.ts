@@ -19,6 +19,7 @@ const ownLines = ({ places }: CopyProfile): Record<string, number> =>
 
 describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
   it.each([
+    [16, 1 << 8],
     [1_024, 1 << 20],
     [1 << 20, 8 << 20],
   ])('counts copies of %i bytes at their lines, and none twice', async (size, bytes) => {
@@ -67,6 +68,7 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
         require('child_process').spawn(process.execPath, ['child.cjs'], { env })`,
       'node_modules/library/index.js': `module.exports = () => ${COPY}`,
       'out.cjs': transformSync(source, { loader: 'ts', sourcefile: 'source.ts', sourcemap: 'inline' }).code,
+      'source.ts': source,
       'thread.cjs': 'const data = Buffer.alloc(1e4)\nfor (let i = 0; i < 1e3; i++) Buffer.from(data)',
       'child.cjs': `Error.stackTraceLimit = 0\n${COPY}\nconsole.log('no payload')\nprocess.kill(process.pid, 'SIGKILL')`,
     })
@@ -79,6 +81,15 @@ describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
     expect(found.places.find(one => one.file?.includes('library'))?.calledFrom).toBe('main.cjs:1')
     expect(found).toMatchObject({ processes: 2, uncounted: [], payload: null, perByte: null })
   })
+
+  it.each([[[]], [['--enable-source-maps']]])(
+    'names the built file if its source is missing: %j',
+    async flags => {
+      const built = transformSync(`\n\n\n${COPY}`, { sourcefile: 'gone.ts', sourcemap: 'inline' }).code
+      const found = await profile(['--', NODE, ...flags, 'out.cjs'], { 'out.cjs': built })
+      expect(ownLines(found)).toEqual({ 'out.cjs:1': 1e7 })
+    },
+  )
 
   it('counts text that a socket encodes, ASCII or not', async () => {
     const found = await profile(['--', NODE, 'main.cjs'], {

@@ -1,12 +1,12 @@
 /** Counts calls of JavaScript that copy, by their stack trace. Runs in each thread of the program. */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { runInNewContext } from 'node:vm'
 import { type CopySize, runsProgramCode } from './copying-calls.ts'
 import type { CountingLibrary } from './library.ts'
+import { LineSampler } from './line-sampler.ts'
 import { type AnyFunction, disguised } from './replace.ts'
 import type { UnseenKind } from './table.ts'
+import { FRAME_COUNT, Tracer } from './tracer.ts'
 
-const FRAME_COUNT = 16
 /** The parts of Node that work for an earlier caller. Other code may inherit that caller's context by chance. */
 const WORKS_LATER = /node:internal\/(deps\/undici|fs\/read)/
 /** Number of traces whose row a thread remembers. */
@@ -34,39 +34,13 @@ function remembered<Key, Value>(known: Map<Key, Value>, key: Key, compute: () =>
   return known.get(key)!
 }
 
-/** The `Error` of another context gives a cheap identity of a trace, whatever the program does to its own. */
-const TRACE_IDENTITY = `
-  Error.stackTraceLimit = ${FRAME_COUNT}
-  Error.prepareStackTrace = (_, frames) => frames.map(frame => frame.getFileName() + ':' + frame.getPosition()).join()
-  below => {
-    const holder = {}
-    Error.captureStackTrace(holder, below)
-    return holder.stack
-  }`
-
-/** The trace as the program would print it, so that the source maps of its loader apply. */
-function printedTrace(below: AnyFunction): string {
-  const limit = Error.stackTraceLimit
-  const holder: { stack?: unknown } = new Error()
-  Reflect.set(Error, 'stackTraceLimit', FRAME_COUNT)
-  try {
-    Error.captureStackTrace(holder, below)
-    return Array.isArray(holder.stack)
-      ? holder.stack.map(frame => ` at ${frame}`).join('\n')
-      : `${holder.stack}`
-  } catch {
-    return ''
-  } finally {
-    Reflect.set(Error, 'stackTraceLimit', limit)
-  }
-}
-
 export class CallCounter {
   /** The caller on whose behalf Node is working. Its frames continue the traces of that work. */
   readonly callers = new AsyncLocalStorage<Caller | undefined>()
   private readonly native: CountingLibrary
   private readonly shortestBytes: number
-  private readonly identify: (below: AnyFunction) => string = runInNewContext(TRACE_IDENTITY)
+  private readonly tracedBytes: number
+  private readonly tracer = new Tracer()
   private readonly joined = new WeakMap<Caller, Map<Caller, Caller>>()
   private readonly traces = new Map<string, Caller>()
   /** A counted call is running. The calls that it makes belong to it. */
@@ -75,6 +49,7 @@ export class CallCounter {
   constructor(native: CountingLibrary, shortestBytes: number) {
     this.native = native
     this.shortestBytes = shortestBytes
+    this.tracedBytes = native.tracedBytes()
   }
 
   /** Replaces methods of an object by ones that count. */
@@ -93,7 +68,7 @@ export class CallCounter {
    * @returns false if there was no such copy
    */
   claim(caller: Caller, call: string, bytes: number): boolean {
-    if (!(bytes >= this.shortestBytes) || this.native.takeBack(bytes) === 0) return false
+    if (!(bytes >= this.tracedBytes) || this.native.takeBack(bytes) === 0) return false
     this.uncounted(() => this.native.add(this.rowOf('script', call, caller), bytes))
     return true
   }
@@ -122,8 +97,9 @@ export class CallCounter {
 
   private counting(original: AnyFunction, call: string, size: CopySize): AnyFunction {
     const counter = this
-    const { native, shortestBytes } = this
+    const { native, shortestBytes, tracedBytes } = this
     const withinRow = native.rowOf(`within\n${call}`)
+    const shortOnes = new LineSampler()
     function counted(this: unknown, ...args: unknown[]): unknown {
       if (counter.isInCall || runsProgramCode(call, args)) return Reflect.apply(original, this, args)
       counter.isInCall = true
@@ -134,8 +110,13 @@ export class CallCounter {
         // The copies of the counting itself are left out.
         native.divert()
         const bytes = Math.max(0, size(result, this, args) ?? seen)
-        const caller = bytes >= shortestBytes ? counter.callerBelow(counted) : null
+        const caller = bytes >= tracedBytes ? counter.callerBelow(counted) : null
         if (caller !== null) native.add(counter.rowOf('script', call, caller), bytes)
+        else if (bytes >= shortestBytes) {
+          if (shortOnes.isDue(bytes))
+            shortOnes.hold(bytes, counter.rowOf('script', call, counter.callerBelow(counted)))
+          native.add(shortOnes.rowFor(bytes), bytes)
+        }
         // A small rest is not worth a line of its own.
         const hasLine = caller !== null && seen > 1.5 * bytes
         if (seen > bytes)
@@ -150,7 +131,7 @@ export class CallCounter {
   }
 
   private callerBelow(below: AnyFunction): Caller {
-    const here = remembered(this.traces, this.identify(below), () => callerOf(printedTrace(below)))
+    const here = remembered(this.traces, this.tracer.identity(below), () => callerOf(this.tracer.text(below)))
     const earlier = this.callers.getStore()
     if (earlier === undefined) return here
     const joined = this.joined.get(earlier) ?? new Map<Caller, Caller>()

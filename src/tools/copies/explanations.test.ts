@@ -16,7 +16,7 @@ function report(copies: Readonly<Record<string, number>>): string {
   return profileText(profile, '/', false)
 }
 
-const PARSER = 'v8::internal::LiteralBuffer::ExpandBuffer'
+const NAMES = 'v8::internal::FactoryBase::NewOneByteInternalizedString'
 const COLLECTOR = 'v8::internal::Scavenger::ScavengeObject'
 
 it('explains the large places without a line', () => {
@@ -28,12 +28,18 @@ it('explains the large places without a line', () => {
 })
 
 it.each([
-  [{ [PARSER]: 8, [COLLECTOR]: 3 }, '0.11'],
-  [{ [PARSER]: 2 }, '0.02'],
-  [{ [PARSER]: 2, 'node::Buffer::Copy': 100 }, undefined],
-  [{ [PARSER]: 6, [COLLECTOR]: 100 }, '0.06'],
+  [{ [NAMES]: 8, [COLLECTOR]: 3 }, '0.11'],
+  [{ [NAMES]: 2 }, '0.02'],
+  [{ [NAMES]: 2, 'node::Buffer::Copy': 100 }, undefined],
+  [{ [NAMES]: 6, [COLLECTOR]: 100 }, '0.06'],
 ])("of %j, the program's start has %s copies per byte", (copies, perByte) => {
   expect(/About (\S+) copies per byte .* start.*\nUse a larger payload/.exec(report(copies))?.[1]).toBe(
     perByte,
   )
+})
+
+it("shows the compiler's copies beside the total", () => {
+  const text = report({ 'v8::internal::ZoneVector::Grow': 30, 'node::Buffer::Copy': 100 })
+  expect(text).toContain('copied 1.00 times in user space')
+  expect(text).toMatch(/0\.30 +30\.0 MB +not in the total: housekeeping/)
 })

@@ -9,8 +9,7 @@ const START = { perByte: 0.05, share: 0.2, visible: 0.01 }
 /** Payload below which the copies of a program's start distort the result. */
 const SMALL_PAYLOAD_BYTES = 50_000_000
 
-const COMPILER =
-  /^v8::internal::(compiler::|maglev::|baseline::|interpreter::|wasm::(?!memory_)|Zone|Parser|Scanner|LiteralBuffer|AstValue|Assembler|SourcePosition|.*(Compile|CodeBuilder|Bytecode|Translation|InternalizedString))/
+const NAMES = /^v8::internal::.*InternalizedString/
 const COLLECTOR = /^v8::internal::(Scaveng|Evacuat|Heap::|MarkCompact)/
 const MODULE_LOADER = /^node:internal\/(modules\/|deps\/(amaro|cjs-module-lexer))/
 
@@ -51,23 +50,23 @@ export function meaningLines(
   return lines.length === 0 ? [] : ['Places without a line:', ...new Set(lines)]
 }
 
-function startBytes(places: readonly ProfiledPlace[]): number {
+function startBytes(places: readonly ProfiledPlace[], housekeepingBytes: number): number {
   const sum = (isPart: (place: ProfiledPlace) => boolean): number =>
     places.filter(isPart).reduce((all, { bytes }) => all + bytes, 0)
-  const code = sum(({ name, file }) => COMPILER.test(name) || MODULE_LOADER.test(file ?? ''))
+  const code = sum(({ name, file }) => NAMES.test(name) || MODULE_LOADER.test(file ?? ''))
   const heap = sum(({ name }) => COLLECTOR.test(name))
-  // A collector that moves more than was loaded is working on the program's data.
-  return heap > code ? code : code + heap
+  // A collector that moves more than was loaded and compiled is working on the program's data.
+  return heap > code + housekeepingBytes ? code : code + heap
 }
 
 /** A note if the program's start is a notable part of the copies per byte. */
-export function startLines({ payload, places, copiedBytes }: CopyProfile): string[] {
+export function startLines({ payload, places, copiedBytes, housekeepingBytes = 0 }: CopyProfile): string[] {
   if (payload === null) return []
-  const bytes = startBytes(places)
+  const bytes = startBytes(places, housekeepingBytes)
   const perByte = bytes / payload.bytes
   if (perByte >= START.perByte || (perByte >= START.visible && bytes >= START.share * copiedBytes))
     return [
-      `About ${perByte.toFixed(2)} copies per byte (${decimalBytesText(bytes)}) come from the program's start: loading modules, and V8's compiler and heap.\n` +
+      `About ${perByte.toFixed(2)} copies per byte (${decimalBytesText(bytes)}) come from the program's start: loading modules, and V8's heap.\n` +
         'Use a larger payload to make that part smaller.',
     ]
   return payload.bytes < SMALL_PAYLOAD_BYTES

@@ -4,9 +4,10 @@ import { Socket } from 'node:net'
 import threads from 'node:worker_threads'
 import type { CallCounter } from './call-counter.ts'
 import { ADDON_CALLS, ofTextAt } from './copying-calls.ts'
+import type { CountingLibrary } from './library.ts'
 import { replace } from './replace.ts'
 
-export function countInAddon(counter: CallCounter): void {
+export function countInAddon(counter: CallCounter, library: CountingLibrary): void {
   const { dlopen } = process
   process.dlopen = (...args) => {
     dlopen(...args)
@@ -14,6 +15,12 @@ export function countInAddon(counter: CallCounter): void {
     const addon = args[0] as { exports: object }
     addon.exports = { ...addon.exports }
     counter.wrap(addon.exports, '', ADDON_CALLS)
+    // Only the relay of `putnext run` makes such pairs.
+    replace(addon.exports, 'unixPair', (makePair, self, [ends]) => {
+      const status = makePair.call(self, ends)
+      if (status === 0) for (const fd of (ends as Int32Array).subarray(0, 2)) library.markRelay(fd)
+      return status
+    })
   }
 }
 
@@ -31,18 +38,22 @@ interface SocketInternals {
  * Node's sockets encode a string in native code, and in a loop unless it is ASCII. This makes that same copy one step
  * earlier, where it is counted. Putnext's sockets already encode with a counted call.
  */
-export function countWrittenText(counter: CallCounter, shortestBytes: number): void {
+export function countWrittenText(counter: CallCounter): void {
   const calls = { write: (text: string, encoding: string) => Buffer.from(text, encoding as BufferEncoding) }
   counter.wrap(calls, 'text for socket.', { write: bytes => bytes.length })
   const encoded = ({ chunk, encoding }: PendingWrite): PendingWrite =>
-    typeof chunk === 'string' && chunk.length >= shortestBytes
+    typeof chunk === 'string' && chunk !== ''
       ? { chunk: calls.write(chunk, encoding), encoding: 'buffer' }
       : { chunk, encoding }
+  // The text of a function is a copy too.
+  const known = new WeakMap<object, boolean>()
+  const isNative = (method: unknown): boolean =>
+    typeof method === 'function' &&
+    known.getOrInsertComputed(method, () => `${method}`.endsWith('{ [native code] }'))
   const prototype = Socket.prototype as unknown as SocketInternals
   const write = prototype._writeGeneric
   prototype._writeGeneric = function (isMany, data, encoding, done) {
-    const isNative = `${this._handle?.writeUtf8String}`.endsWith('{ [native code] }')
-    if (!isNative || (data as { allBuffers?: boolean }).allBuffers)
+    if (!isNative(this._handle?.writeUtf8String) || (data as { allBuffers?: boolean }).allBuffers)
       return write.call(this, isMany, data, encoding, done)
     if (isMany) return write.call(this, true, (data as PendingWrite[]).map(encoded), encoding, done)
     const one = encoded({ chunk: data as string, encoding })

@@ -25,12 +25,12 @@ function partsOf({ stream }: Read, bytes: number): number[] {
  * `read` also runs the program's code, so it cannot be counted as a whole. It may fetch more chunks first, so they are
  * known only when it allocates its result.
  */
-export function followJoinedReads(counter: CallCounter, shortestBytes: number): void {
+export function followJoinedReads(counter: CallCounter, tracedBytes: number): void {
   let running: Read | undefined
   replace(Buffer, 'allocUnsafe', (allocate, self, args) => {
     const buffer = Reflect.apply(allocate, self, args) as Buffer
     const { length } = buffer
-    if (running !== undefined && length >= shortestBytes && length <= running.stream.readableLength) {
+    if (running !== undefined && length >= tracedBytes && length <= running.stream.readableLength) {
       running.joins ??= new WeakMap()
       running.joins.set(buffer, partsOf(running, length))
     }

@@ -19,6 +19,10 @@ export const requireOption = (path: string): string => `--require "${path.replac
 export interface CountingLibrary {
   /** Starts to count in this process. @returns the length of the shortest counted copy, or 0 without a table */
   start(): number
+  /** The length of the shortest copy that always gets its line. */
+  tracedBytes(): number
+  /** Marks one end of a socket pair as the relay's of `putnext run`. */
+  markRelay(fd: number): void
   /** Keeps this thread's copies out of the table, until {@link resume}. */
   divert(): void
   /** @returns the bytes that this thread has copied since {@link divert} */

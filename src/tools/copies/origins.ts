@@ -1,5 +1,6 @@
 /** Names the place of a copy, from a stack trace or from a return address. */
 
+import { existsSync } from 'node:fs'
 import { basename, isAbsolute } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { traceFrames } from '../../stack/base/stack-trace.ts'
@@ -29,6 +30,8 @@ interface Frame {
   readonly name: string
   readonly file: string
   readonly line: number
+  /** For Putnext's own code, the path of its source within the package; else the same as `file`. */
+  readonly source: string
 }
 
 function cached<Value>(compute: (key: string) => Value): (key: string) => Value {
@@ -38,8 +41,8 @@ function cached<Value>(compute: (key: string) => Value): (key: string) => Value 
 
 const pathOf = (name: string): string => (name.startsWith('file:///') ? fileURLToPath(name) : name)
 
-const isHelper = ({ kind, file }: Frame): boolean =>
-  kind === 'putnext' ? HELPERS.test(file) : NODE_HELPERS.test(file)
+const isHelper = ({ kind, source }: Frame): boolean =>
+  (kind === 'putnext' ? HELPERS : NODE_HELPERS).test(source)
 
 /** @param helper - the function that the program called, if that is not `call` itself */
 function nameThrough(helper: Frame | undefined, call: string): string {
@@ -56,6 +59,7 @@ export class CopyOrigins {
   private readonly mapOf = cached(file => (isAbsolute(file) ? readSourceMap(file, readText(file)) : null))
   /** The program may use another copy of Putnext than the profiler's. */
   private readonly isPutnext = cached(root => /"name":\s*"putnext"/.test(readText(`${root}/package.json`)))
+  private readonly exists = cached(existsSync)
   private readonly known = new Map<string, CopyOrigin | null>()
 
   constructor(demangle: (symbol: string) => string) {
@@ -72,7 +76,7 @@ export class CopyOrigins {
 
   private find(key: RowKey): CopyOrigin | null {
     if (key[0] === 'script') return this.inScript(key[1], key.slice(2))
-    if (key[0] === 'native') return this.inBinary(key[2], Number(key[1]))
+    if (key[0] === 'native' || key[0] === 'short') return this.inBinary(key[2], Number(key[1]))
     if (key[0] === 'within') return this.within(key[1], key.slice(2))
     return key[0] === 'unattributed' || key[0] === '' ? UNATTRIBUTED : null
   }
@@ -104,8 +108,8 @@ export class CopyOrigins {
       frames.findIndex(frame => (isReceived ? frame.kind !== 'node' : !isHelper(frame))),
     )
     if (frames[at] === undefined) return UNATTRIBUTED
-    const { kind, name, file, line } = frames[at]
-    if (kind === 'putnext') return { kind, name: `${MODULE.exec(file)?.[1]}: ${name || call}`, file, line }
+    const { kind, name, file, line, source } = frames[at]
+    if (kind === 'putnext') return { kind, name: `${MODULE.exec(source)?.[1]}: ${name || call}`, file, line }
     const origin = { kind, name: isReceived ? call : nameThrough(frames[at - 1], call), file, line }
     const own = frames.find(frame => frame.kind === 'program' && !frame.file.includes('/node_modules/'))
     return own === undefined || own === frames[at]
@@ -118,10 +122,13 @@ export class CopyOrigins {
     if (!frame?.file || frame.file.endsWith(`/dist/${PRELOAD}`) || PASSES_ON.test(frame.file)) return null
     // The bundler appends a number to a name that a chunk has twice.
     const name = frame.name.replace(/^(Object|Module)\.|\$\d+| \[as .*/g, '')
-    const { file, line } = this.inSource(frame.file, frame.line, frame.column)
-    const [, root, path] = SOURCE_PATH.exec(file) ?? []
-    if (root !== undefined && this.isPutnext(root)) return { kind: 'putnext', name, file: path!, line }
-    return { kind: file.startsWith('node:') ? 'node' : 'program', name, file, line }
+    const mapped = this.inSource(frame.file, frame.line, frame.column)
+    // A package may ship source maps without their sources.
+    const { file, line } = this.exists(mapped.file) ? mapped : frame
+    const [, root, path] = SOURCE_PATH.exec(mapped.file) ?? []
+    if (root !== undefined && this.isPutnext(root))
+      return { kind: 'putnext', name, file, line, source: path! }
+    return { kind: file.startsWith('node:') ? 'node' : 'program', name, file, line, source: file }
   }
 
   private inSource(file: string, line: number, column: number): { file: string; line: number } {

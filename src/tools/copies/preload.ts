@@ -37,17 +37,18 @@ function checkThatCopiesAreSeen(library: CountingLibrary, bytes: number): void {
   if (library.resume() < bytes) throw new Error("it does not call the C library's memmove")
 }
 
-function installHooks(counter: CallCounter, library: CountingLibrary, shortestBytes: number): void {
+function installHooks(counter: CallCounter, library: CountingLibrary): void {
+  const tracedBytes = library.tracedBytes()
   for (const [owner, label, methods] of copyingCalls()) counter.wrap(owner, label, methods)
-  countInAddon(counter)
-  countWrittenText(counter, shortestBytes)
+  countInAddon(counter, library)
+  countWrittenText(counter)
   countInCiphers(counter)
   countInWorkers(requireOption(__filename))
   followFetch(counter)
   followReadFile(counter)
   followMessages(counter)
-  followJoinedReads(counter, shortestBytes)
-  noteUnseenUses(counter, shortestBytes)
+  followJoinedReads(counter, tracedBytes)
+  noteUnseenUses(counter, tracedBytes)
   countFileText(counter)
   syncBuiltinESMExports()
   sharedValue('payloadWatcher', () => new PayloadHooks(library))
@@ -55,7 +56,7 @@ function installHooks(counter: CallCounter, library: CountingLibrary, shortestBy
 
 function startCounting(): void {
   const library = openPreloaded()
-  if (!('takeBack' in library)) throw new Error(`${LIBRARY} is out of date; scripts/build-shim compiles it`)
+  if (!('markRelay' in library)) throw new Error(`${LIBRARY} is out of date; scripts/build-shim compiles it`)
   const shortestBytes = library.start()
   if (shortestBytes === 0) {
     writeSync(2, `putnext: process ${process.pid} is not counted: it cannot open the table of counts\n`)
@@ -64,7 +65,7 @@ function startCounting(): void {
   checkThatCopiesAreSeen(library, Math.max(shortestBytes, 4_096))
   library.divert()
   const counter = new CallCounter(library, shortestBytes)
-  counter.uncounted(() => installHooks(counter, library, shortestBytes))
+  counter.uncounted(() => installHooks(counter, library))
   if (isMainThread) library.add(library.rowOf('process'), 0)
 }
 

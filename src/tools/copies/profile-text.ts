@@ -6,7 +6,7 @@ import { meaningLines, startLines } from './explanations.ts'
 import { hasBothEnds, hasSeveralHops, type ProfiledPayload } from './payload.ts'
 import type { CopyProfile, ProfiledPlace } from './profile.ts'
 import type { TrafficChannel } from './table.ts'
-import { unseenLines } from './unseen.ts'
+import { gapsInTotal, unseenLines } from './unseen.ts'
 
 const PLACES_SHOWN = 15
 /** Share of the payload below which a place has no line of its own. */
@@ -21,6 +21,7 @@ const CHANNELS: Readonly<Record<TrafficChannel, string>> = {
   network: "the kernel's TCP and UDP sockets",
   unix: 'Unix sockets',
   device: 'TUN devices and packet sockets',
+  relay: 'the relay of "putnext run"',
   putnext: "Putnext's sockets",
 }
 
@@ -77,19 +78,24 @@ export function payloadLines(profile: CopyProfile): string[] {
 /** Headers, tunnels and retransmissions do not explain so much traffic beside the payload. */
 function mostlyForwards({ payload, kernel }: CopyProfile): boolean {
   if (payload?.source === 'given') return false
-  const most = Math.max(0, ...kernel.map(({ bytes }) => bytes))
+  const most = Math.max(0, ...kernel.map(({ channel, bytes }) => (channel === 'relay' ? 0 : bytes)))
   return most > FORWARDED_BYTES + FORWARDED_TIMES * (payload?.bytes ?? 0)
 }
 
-function answer({ payload, copiedBytes, kernel }: CopyProfile): string {
-  if (payload === null) return `${decimalBytesText(copiedBytes)} were copied in user space.`
-  const times = (bytes: number): string => `${(bytes / payload.bytes).toFixed(2)} times`
-  return `Each byte was copied ${times(copiedBytes)} in user space, and ${times(total(kernel))} by the kernel.`
+function answer(profile: CopyProfile): string {
+  const { payload, copiedBytes, kernel, uncounted, unseen } = profile
+  const isLow = gapsInTotal(profile).length > 0
+  if (payload === null)
+    return `${isLow ? 'At least ' : ''}${decimalBytesText(copiedBytes)} were copied in user space.`
+  const isKernelLow = uncounted.length > 0 || unseen.some(({ bytes }) => bytes !== null)
+  const times = (bytes: number, isLeast: boolean): string =>
+    `${isLeast ? 'at least ' : ''}${(bytes / payload.bytes).toFixed(2)} times`
+  return `Each byte was copied ${times(copiedBytes, isLow)} in user space, and ${times(total(kernel), isKernelLow)} by the kernel.`
 }
 
 /** @param cwd - paths below this folder are shortened @param showsAll - list the small places too */
 export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean): string {
-  const { payload, places, kernel, copiedBytes } = profile
+  const { payload, places, kernel, copiedBytes, housekeepingBytes = 0 } = profile
   const named = places.filter(({ kind }) => kind !== 'unattributed')
   const least = SHARE_SHOWN * (payload?.bytes ?? copiedBytes)
   const shown = showsAll ? named : named.slice(0, PLACES_SHOWN).filter(({ bytes }) => bytes >= least)
@@ -115,6 +121,9 @@ export function profileText(profile: CopyProfile, cwd: string, showsAll: boolean
       : []),
     row(copiedBytes - total(named), 'unattributed'),
     row(copiedBytes, `total in user space, in ${counted(profile.processes, 'process')}`, false),
+    ...(housekeepingBytes > 0
+      ? [row(housekeepingBytes, 'not in the total: housekeeping of V8 and Node, such as compiling', false)]
+      : []),
     ...(kernel.length > 0 ? [''] : []),
     ...kernel.map(({ bytes, channel, direction }) =>
       row(bytes, `kernel: ${direction} on ${CHANNELS[channel].replace("the kernel's ", '')}`),

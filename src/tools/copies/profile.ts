@@ -1,4 +1,5 @@
 /** Adds up the rows of the table to a profile. */
+import { isHousekeeping } from './housekeeping.ts'
 import { type ProfiledPayload, payloadIn } from './payload.ts'
 import type { CountedRow, RowKey, TrafficChannel } from './table.ts'
 import { type UnseenCopies, unseenIn } from './unseen.ts'
@@ -44,6 +45,9 @@ export interface CopyProfile {
   readonly places: readonly ProfiledPlace[]
   /** The kernel's copies at sockets and devices. */
   readonly kernel: readonly ChannelTraffic[]
+  /** Copies of the runtime's own structures, which are not in the total. Absent from profiles of 0.7.0 and before. */
+  readonly housekeepingBytes?: number
+  /** Length of the shortest copy that was counted. */
   readonly shortestBytes: number
   /** Number of Node.js processes that were counted. */
   readonly processes: number
@@ -77,9 +81,14 @@ export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings
   const perByte = (bytes: number): number | null => (payload === null ? null : bytes / payload.bytes)
 
   const byOrigin = new Map<string, ProfiledPlace>()
+  let housekeepingBytes = 0
   for (const row of rows) {
     const origin = settings.originOf(row.key)
     if (origin === null) continue
+    if (origin.kind === 'native' && isHousekeeping(origin.name, row.key[0] === 'short')) {
+      housekeepingBytes += row.bytes
+      continue
+    }
     const identity = JSON.stringify(origin)
     const before = byOrigin.get(identity)
     const bytes = row.bytes + (before?.bytes ?? 0)
@@ -99,6 +108,7 @@ export function profileOf(rows: readonly CountedRow[], settings: ProfileSettings
     perByte: perByte(copiedBytes),
     places,
     kernel: kernel.map(one => ({ ...one, perByte: perByte(one.bytes) })),
+    housekeepingBytes,
     shortestBytes: settings.shortestBytes,
     processes: rows.find(({ key }) => key[0] === 'process')?.calls ?? 0,
     uncounted: rows.flatMap(({ key }) => (key[0] === 'uncounted' ? key[1] : [])).sort(),

@@ -17,13 +17,20 @@ import { CopyOrigins } from './origins.ts'
 import { type CopyProfile, profileOf } from './profile.ts'
 import { emptyTable, readRows } from './table.ts'
 
-const SHORTEST_BYTES = 256
+const TRACED_BYTES = 256
 const NODE_HINT =
   'use a Node.js for Linux that is linked dynamically with glibc, such as those from nodejs.org'
 /** LD_PRELOAD has no way to quote its separators. */
 const SEPARATOR = /[\s:]/
 
 type Environment = Readonly<Record<string, string | undefined>>
+
+interface ProfilerOptions {
+  /** Shorter copies are left out. By default, none is. */
+  readonly shortestBytes?: number
+  /** The lines of shorter copies are sampled. */
+  readonly tracedBytes?: number | undefined
+}
 
 function findLibrary(): string {
   if (process.platform !== 'linux')
@@ -53,7 +60,7 @@ export class CopyProfiler {
   private readonly origins: CopyOrigins
 
   /** @throws StackError where {@link whyNoProfiler} gives a reason */
-  constructor({ shortestBytes = SHORTEST_BYTES }: { readonly shortestBytes?: number | undefined } = {}) {
+  constructor({ shortestBytes = 1, tracedBytes = TRACED_BYTES }: ProfilerOptions = {}) {
     const library = findLibrary()
     this.shortestBytes = shortestBytes
     this.origins = new CopyOrigins(openLibrary(library).demangle)
@@ -63,7 +70,7 @@ export class CopyProfiler {
     try {
       if (this.preloaded !== library) symlinkSync(library, this.preloaded)
       // A sparse file would end the program with SIGBUS on a full disk.
-      writeFileSync(this.table, emptyTable(shortestBytes, this.option))
+      writeFileSync(this.table, emptyTable(shortestBytes, Math.max(shortestBytes, tracedBytes), this.option))
     } catch (error) {
       this.close()
       throw writeError(this.table, error)

@@ -8,6 +8,7 @@ const SYMBOL = { name: 0, info: 4, address: 8, bytes: 16, size: 24 }
 const SHT_SYMTAB = 2
 const SHT_DYNSYM = 11
 const STT_FUNC = 2
+const PAGE_BITS = 16
 
 function readSymbolTable(fd: number): { symbols: Buffer; names: Buffer } {
   const header = readAt(fd, 0n, HEADER.size)
@@ -29,15 +30,22 @@ export function symbolFinder(path: string): (address: number) => string | null {
     fd = openSync(path, 'r')
     const { symbols, names } = readSymbolTable(fd)
     const view = new DataView(symbols.buffer, symbols.byteOffset, symbols.length)
+    // Thousands of addresses are looked up, so each function is listed under the pages that it touches.
+    const pages = new Map<number, number[]>()
+    const startOf = (at: number): number => view.getUint32(at + SYMBOL.address, true)
+    const endOf = (at: number): number => startOf(at) + view.getUint32(at + SYMBOL.bytes, true)
+    for (let at = 0; at + SYMBOL.size <= symbols.length; at += SYMBOL.size) {
+      if ((view.getUint8(at + SYMBOL.info) & 0xf) !== STT_FUNC) continue
+      for (let page = startOf(at) >>> PAGE_BITS; page <= endOf(at) >>> PAGE_BITS; page++)
+        pages.getOrInsertComputed(page, () => []).push(at)
+    }
     return address => {
-      for (let at = 0; at + SYMBOL.size <= symbols.length; at += SYMBOL.size) {
-        const offset = address - view.getUint32(at + SYMBOL.address, true)
-        if (offset < 0 || offset >= view.getUint32(at + SYMBOL.bytes, true)) continue
-        if ((view.getUint8(at + SYMBOL.info) & 0xf) !== STT_FUNC) continue
-        const start = view.getUint32(at + SYMBOL.name, true)
-        return names.toString('latin1', start, names.indexOf(0, start))
-      }
-      return null
+      const found = pages
+        .get(address >>> PAGE_BITS)
+        ?.find(at => startOf(at) <= address && address < endOf(at))
+      if (found === undefined) return null
+      const start = view.getUint32(found + SYMBOL.name, true)
+      return names.toString('latin1', start, names.indexOf(0, start))
     }
   } catch {
     return () => null

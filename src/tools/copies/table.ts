@@ -6,8 +6,9 @@ const ROW_COUNT = 16_384
 const ROW = { bytes: 8, calls: 16, keyOffset: 24, keyBytes: 28, size: 32 }
 const TABLE = {
   shortestBytes: 0,
-  usedKeyBytes: 4,
-  option: 8,
+  tracedBytes: 4,
+  usedKeyBytes: 8,
+  option: 12,
   rows: 4_096,
   keys: 4_096 + ROW_COUNT * ROW.size,
 }
@@ -19,8 +20,8 @@ export type RowKey =
   | readonly ['script', call: string, ...frames: string[]]
   /** Copies that such a call makes in addition to the one that it was asked for. */
   | readonly ['within', call: string, ...frames: string[]]
-  /** A call of memcpy, by its return address in an ELF file. */
-  | readonly ['native', address: string, path: string]
+  /** A call of memcpy, by its return address in an ELF file. A `short` one has less than 256 bytes. */
+  | readonly ['native' | 'short', address: string, path: string]
   | readonly ['unattributed']
   | readonly ['traffic', channel: TrafficChannel | SocketGroup, direction: 'received' | 'sent']
   /** A socket of the kernel that a stack, a driver or a module uses for itself, and the traffic of all such sockets. */
@@ -35,14 +36,14 @@ export type RowKey =
   /** The table had no room for the key. */
   | readonly ['']
 
-/** The kernel's IP sockets, its Unix sockets, TUN devices and packet sockets, and Putnext's own sockets. */
-export type TrafficChannel = 'network' | 'unix' | 'device' | 'putnext'
+/** The kernel's IP sockets, its Unix sockets, TUN devices and packet sockets, the relay of `putnext run`, and Putnext's own sockets. */
+export type TrafficChannel = 'network' | 'unix' | 'device' | 'relay' | 'putnext'
 
 export type UnseenKind =
   'files' | 'file-text' | 'webassembly' | 'shared-memory' | 'addons' | 'http2' | 'programs'
 
 /** The kinds of programs' sockets. `hosted` are Putnext's in an attached process, or on a host without a stack. */
-export type SocketGroup = Exclude<TrafficChannel, 'device'> | 'hosted'
+export type SocketGroup = Exclude<TrafficChannel, 'device' | 'relay'> | 'hosted'
 
 export interface CountedRow {
   readonly key: RowKey
@@ -51,9 +52,10 @@ export interface CountedRow {
 }
 
 /** @param option - the words in NODE_OPTIONS that start the counting */
-export function emptyTable(shortestBytes: number, option: string): Buffer {
+export function emptyTable(shortestBytes: number, tracedBytes: number, option: string): Buffer {
   const table = Buffer.alloc(TABLE.keys + KEYS_BYTES)
   table.writeUInt32LE(shortestBytes, TABLE.shortestBytes)
+  table.writeUInt32LE(tracedBytes, TABLE.tracedBytes)
   table.write(option, TABLE.option, TABLE.rows - TABLE.option - 1)
   return table
 }

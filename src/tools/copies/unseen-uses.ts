@@ -12,12 +12,12 @@ function noteWebAssembly(counter: CallCounter): void {
   })
 }
 
-function noteSharedMemory(counter: CallCounter, shortestBytes: number): void {
+function noteSharedMemory(counter: CallCounter, tracedBytes: number): void {
   const original = SharedArrayBuffer
   const noting: SharedArrayBufferConstructor = new Proxy(original, {
     construct(_, args, target) {
       const memory = Reflect.construct(original, args, target === noting ? original : target)
-      if (memory.byteLength >= shortestBytes) counter.noteUnseen('shared-memory', counter.caller().trace)
+      if (memory.byteLength >= tracedBytes) counter.noteUnseen('shared-memory', counter.caller().trace)
       return memory
     },
   })
@@ -32,8 +32,8 @@ function noteHttp2(counter: CallCounter): void {
   })
 }
 
-export function noteUnseenUses(counter: CallCounter, shortestBytes: number): void {
+export function noteUnseenUses(counter: CallCounter, tracedBytes: number): void {
   noteWebAssembly(counter)
-  noteSharedMemory(counter, shortestBytes)
+  noteSharedMemory(counter, tracedBytes)
   noteHttp2(counter)
 }

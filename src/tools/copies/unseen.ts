@@ -7,11 +7,11 @@ export interface UnseenCopies {
   readonly kind: UnseenKind
   /** The lines that use WebAssembly or shared memory, the files of the addons, or the names of the programs. */
   readonly where: readonly string[]
-  /** The bytes that the kernel has read or written, for the kind `files`. */
+  /** The bytes that the kernel has read or written, for `files`; those that passed the standard streams, for `programs`. */
   readonly bytes: number | null
 }
 
-/** A program reads its own code too. Its files are named from this size, and from this share of the payload. */
+/** A program reads its own code too. Files and streams matter from this size, and from this share of the payload. */
 const FILES_NAMED = { bytes: 1_000_000, share: 0.05 }
 const PLACES_SHOWN = 3
 
@@ -36,17 +36,33 @@ export function unseenIn(rows: readonly CountedRow[], originOf: OriginOf, payloa
     const origin = originOf(['script', kind, ...details])
     return origin?.kind === 'program' ? [`${origin.file}:${origin.line}`] : null
   }
+  const leastBytes = Math.max(FILES_NAMED.bytes, FILES_NAMED.share * payloadBytes)
   const found = new Map<UnseenKind, UnseenCopies>()
   for (const { key, bytes } of rows) {
     if (key[0] !== 'unseen') continue
     const [, kind, ...details] = key
     const place = placeOf(kind, details)
     if (place === null) continue
-    if (kind === 'files' && bytes < Math.max(FILES_NAMED.bytes, FILES_NAMED.share * payloadBytes)) continue
+    if (kind === 'files' && bytes < leastBytes) continue
     const where = [...new Set([...(found.get(kind)?.where ?? []), ...place])].sort()
-    found.set(kind, { kind, where, bytes: kind === 'files' ? bytes : null })
+    const before = found.get(kind)?.bytes ?? null
+    found.set(kind, { kind, where, bytes: bytes < leastBytes ? before : bytes + (before ?? 0) })
   }
   return Object.keys(WORDS).flatMap(kind => found.get(kind as UnseenKind) ?? [])
+}
+
+/**
+ * The reasons why the total in user space may be too low. A shell or a load generator is none, since the figures are
+ * about Node.js processes. Another program is one if the data passes its standard streams.
+ */
+export function gapsInTotal(profile: {
+  uncounted: readonly string[]
+  unseen: readonly UnseenCopies[]
+}): string[] {
+  const gaps = profile.unseen.filter(({ kind, bytes }) =>
+    kind === 'programs' ? bytes !== null : kind !== 'files',
+  )
+  return [...profile.uncounted, ...gaps.map(({ kind }) => WORDS[kind])]
 }
 
 /** The end of a report. */
@@ -62,7 +78,7 @@ export function unseenLines(unseen: readonly UnseenCopies[], shortestBytes: numb
     return `  ${WORDS[kind]}${details.length > 0 ? ` (${details.join(', ')})` : ''}`
   }
   return [
-    `Not counted: copies of less than ${shortestBytes} bytes, and loops that copy byte by byte.`,
+    `Not counted: ${shortestBytes > 1 ? `copies of less than ${shortestBytes} bytes, and ` : ''}loops that copy byte by byte.`,
     ...(unseen.length > 0 ? ['Also not counted, and used by this program:', ...unseen.map(line)] : []),
   ]
 }

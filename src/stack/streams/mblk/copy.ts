@@ -4,6 +4,7 @@
  */
 import { type ReadonlyBytes, sumBytes } from '../../base/checksum.ts'
 import { declareCounters, plainCounters, TALLY } from '../../base/counter-classes.ts'
+import { payloadWatcher } from '../../base/payload.ts'
 
 const COPY_COUNTERS = declareCounters({
   bytes: TALLY,
@@ -46,8 +47,8 @@ export interface Memory {
   sum(bytes: ReadonlyBytes, start: number, end: number, sum: number): number
 }
 
-/** Length in bytes below which a loop is cheaper than creating a view or calling native code. */
-const SHORT_BYTES = 96
+/** Length in bytes below which a loop is cheaper than creating a view or calling native code. The profiler sees no loop. */
+const SHORT_BYTES = payloadWatcher === undefined ? 96 : 0
 
 /** Moves bytes with `copyWithin` inside one buffer; otherwise with a loop if they are few, or with `set`. */
 export const portableMemory: Memory = {

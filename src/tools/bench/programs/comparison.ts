@@ -37,7 +37,7 @@ export interface ProgramComparison extends Readonly<Record<ComparedSide, Compare
 interface ComparisonSettings extends Pick<RunSettings, 'env' | 'timeoutMs' | 'signal'> {
   readonly rounds: number
   readonly payloadBytes: number | undefined
-  readonly shortestBytes: number | undefined
+  readonly tracedBytes: number | undefined
   readonly onProgress: OnProgress
 }
 
@@ -86,7 +86,7 @@ export async function comparePrograms(
 
 async function countCopies(command: string, settings: ComparisonSettings): Promise<CopyProfile> {
   settings.onProgress(`counting the copies of "${command}"`)
-  const profiler = new CopyProfiler({ shortestBytes: settings.shortestBytes })
+  const profiler = new CopyProfiler({ tracedBytes: settings.tracedBytes })
   try {
     const env = profiler.environment(settings.env)
     await timedRun(command, { ...settings, env, when: 'under the profiler' })

@@ -16,6 +16,9 @@ const NAME_CHARACTERS = 40
 const OWN_TIME = 11
 const CHILDREN_TIME = 13
 
+/** SIGCHLD, which is signal 17, in the masks of /proc/PID/status. */
+const SIGCHLD_BIT = 1n << 16n
+
 const timeAt = (fields: readonly string[], at: number): number =>
   (Number(fields[at]) + Number(fields[at + 1])) * TICK_MS
 
@@ -34,6 +37,8 @@ function nameOf(pid: number): string {
 export class ProcessWatch {
   /** The largest sum of the peaks of processes that were alive together. NaN if none lived until a sample. */
   peakBytes = Number.NaN
+  /** The name of a process that ignores SIGCHLD. Linux adds the time of its children to no other process. */
+  carelessParent: string | null = null
   private readonly root: number
   private readonly seen = new Map<number, { readonly name: string; readonly cpuMs: number }>()
   private readonly timer: NodeJS.Timeout
@@ -84,9 +89,12 @@ export class ProcessWatch {
     for (const pid of pids) {
       const name = nameOf(pid)
       const fields = statFields(pid)
-      const peak = /^VmHWM:\s*(\d+)/m.exec(readText(`/proc/${pid}/status`))
+      const status = readText(`/proc/${pid}/status`)
+      const peak = /^VmHWM:\s*(\d+)/m.exec(status)
       // Until it starts its program, a child has the name and the memory of this process.
       if (fields === null || peak === null || name === '' || name === nameOf(this.root)) continue
+      const ignored = BigInt(`0x${/^SigIgn:\s*(\w+)/m.exec(status)?.[1] ?? 0}`)
+      if ((ignored & SIGCHLD_BIT) !== 0n) this.carelessParent ??= name
       const cpuMs = timeAt(fields, OWN_TIME)
       // A process that waits for a CPU or for the disk has work, although its time stands still.
       if (fields[0] === 'R' || fields[0] === 'D' || cpuMs > (this.seen.get(pid)?.cpuMs ?? 0))

@@ -7,12 +7,14 @@ import { GuestHelper, guestShim } from '../../../stack/host/guest/helper.ts'
 import { type GuestExit, startInGuest } from '../../../stack/host/guest/program.ts'
 import { hostError, orThrow } from '../../../stack/host/host-error.ts'
 import { timeText } from '../harness/progress.ts'
-import { endedChildrenMs, ProcessWatch } from './process-watch.ts'
+import { endedChildrenMs, ProcessWatch, TICK_MS } from './process-watch.ts'
 
 /** Time that processes get to finish their work after the command has ended. */
 const SETTLE_MS = 5_000
 /** The samples of a shorter run show a process that is still starting, and not its peak. */
 const SAMPLED_MIN_MS = 100
+/** The total is a difference of two readings, each of two rounded times. */
+const ROUNDING_MS = 4 * TICK_MS
 const STDERR_CHARACTERS = 2_000
 const STDERR_LINES = 20
 /** Only a process that could not be ended keeps stderr open for so long. */
@@ -49,11 +51,14 @@ interface RunEnd {
   readonly hasCrashed: boolean
   readonly isSettled: boolean
   readonly leftRunning: readonly string[]
+  readonly carelessParent: string | null
+  /** The samples showed more CPU time than the total, as under a parent with SA_NOCLDWAIT. */
+  readonly hasLostTime: boolean
 }
 
 /** @returns why a run gives no figure, or null */
 function faultOf(end: RunEnd, timeoutMs: number): { what: string; hint: string } | null {
-  const { exit, hasReadInput, hasCrashed, isSettled, leftRunning } = end
+  const { exit, hasReadInput, hasCrashed, isSettled, leftRunning, carelessParent, hasLostTime } = end
   if (hasReadInput)
     return {
       what: 'read its standard input',
@@ -73,6 +78,11 @@ function faultOf(end: RunEnd, timeoutMs: number): { what: string; hint: string }
     return {
       what: 'started a Node.js process that crashed',
       hint: 'if a server from elsewhere holds the port, stop it; if the crash is intended, add 2>/dev/null',
+    }
+  if (carelessParent !== null || (hasLostTime && isSettled))
+    return {
+      what: `hid the CPU time of child processes${carelessParent === null ? '' : ` (${carelessParent} ignores SIGCHLD)`}`,
+      hint: 'Linux reports the time of a child only if its parent waits for it: start the program without that parent',
     }
   if (isSettled) return null
   return {
@@ -146,12 +156,15 @@ export async function timedRun(command: string, settings: RunSettings): Promise<
 
     const hasReadInput = readSync(input, new Uint8Array(1)) === 0
     const leftRunning = watch.names
-    const fault = faultOf({ exit, hasReadInput, hasCrashed, isSettled, leftRunning }, timeoutMs)
+    const { carelessParent, cpuMsByName } = watch
+    const hasLostTime = Object.values(cpuMsByName).reduce((sum, ms) => sum + ms, 0) > cpuMs + ROUNDING_MS
+    const end = { exit, hasReadInput, hasCrashed, isSettled, leftRunning, carelessParent, hasLostTime }
+    const fault = faultOf(end, timeoutMs)
     if (fault !== null) {
       const message = `"${command}" ${fault.what} ${when}, so nothing is compared${quoted(said)}`
       throw new StackError('ERR_HOST', message, { hint: fault.hint })
     }
-    return { cpuMs, elapsedMs, peakBytes, cpuMsByProcess: watch.cpuMsByName, leftRunning }
+    return { cpuMs, elapsedMs, peakBytes, cpuMsByProcess: cpuMsByName, leftRunning }
   } finally {
     closeSync(input)
     await holder.close()

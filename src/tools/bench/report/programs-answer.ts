@@ -3,7 +3,7 @@ import { counted } from '../../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { meaningLines } from '../../copies/explanations.ts'
 import { payloadLines } from '../../copies/profile-text.ts'
-import { unseenLines } from '../../copies/unseen.ts'
+import { gapsInTotal, unseenLines } from '../../copies/unseen.ts'
 import { type ConfidenceInterval, median, tooFewRounds } from '../harness/statistics.ts'
 import { NOISE_BYTES } from '../programs/changed-places.ts'
 import { type FigureChange, ROUNDS_DECISIVE, ROUNDS_DEFAULT } from '../programs/changes.ts'
@@ -42,7 +42,7 @@ export function programsAnswer(comparison: ProgramComparison, cwd: string): Prog
   const { changes, rounds } = comparison
   const caveat = payloadsDiffer(comparison) ? '; but the payloads differ' : ''
   return {
-    sentence: `${copiesClause(comparison)}; ${cpuClause(changes.cpuMs, rounds)}${caveat}.`,
+    sentence: `${copiesClause(comparison)}${gapsClause(comparison)}; ${cpuClause(changes.cpuMs, rounds)}${caveat}.`,
     advice: changes.cpuMs.verdict === 'unclear' ? adviceOf(comparison) : null,
     notes: notesOf(comparison, cwd),
   }
@@ -60,6 +60,12 @@ function copiesClause({ before: { profile: old }, after: { profile: now } }: Pro
   const size = Math.abs(added)
   if (size < COPIES_NOISE * Math.max(1, old.perByte)) return 'About as many copies per byte'
   return `${size.toFixed(size < 0.95 ? 2 : 1)} ${added < 0 ? 'fewer' : 'more'} copies per byte`
+}
+
+/** The difference of two lower bounds is no bound. */
+function gapsClause({ before: { profile: old }, after: { profile: now } }: ProgramComparison): string {
+  const hasFigure = old.uncounted.length + now.uncounted.length === 0
+  return hasFigure && [old, now].flatMap(gapsInTotal).length > 0 ? ', but not all copies were counted' : ''
 }
 
 function cpuClause({ ratio, interval, verdict }: FigureChange, rounds: number): string {

@@ -2,6 +2,7 @@
 import { counted } from '../../../stack/base/text/counted.ts'
 import { decimalBytesText } from '../../../stack/base/text/size.ts'
 import { placeText } from '../../copies/profile-text.ts'
+import { gapsInTotal } from '../../copies/unseen.ts'
 import { compare } from '../harness/statistics.ts'
 import { amountIn } from '../programs/changed-places.ts'
 import type { RunFigure } from '../programs/changes.ts'
@@ -41,12 +42,15 @@ function tablesOf(comparison: ProgramComparison, cwd: string): ResultTable[] {
   const [old = 0, now = 0] = SIDES.map(side => comparison[side].profile).map(({ copiedBytes, perByte }) =>
     amount({ bytes: copiedBytes, perByte }),
   )
+  const isLow = SIDES.map(side => gapsInTotal(comparison[side].profile).length > 0)
+  const totals = cells(old, now).map((cell, at) => (isLow[at] ? numberCell(`at least ${cell.value}`) : cell))
+  if (isLow.includes(true)) totals[2] = numberCell(verdictText('unclear'))
   const unit = isPerByte ? 'copies per byte' : 'copied'
   const figures: ResultTable = {
     caption: `Medians of ${counted(rounds, 'round')}, with the confidence interval of each change`,
     head: ['', 'before', 'after', 'change'],
     rows: [
-      [unit, ...cells(old, now)],
+      [unit, ...totals],
       ...ROWS.map(([figure, name, text]) => {
         const { ratio, interval, verdict, ...medians } = changes[figure]
         const unclear = interval === null && medians.before > 0 ? 'too few rounds' : verdictText(verdict)

@@ -21,7 +21,7 @@ export async function compareCopies(
   const settings = {
     rounds: args.number('rounds') ?? ROUNDS_DEFAULT,
     timeoutMs: args.number('timeout') ?? TIMEOUT_MS,
-    shortestBytes: args.number('shortest'),
+    tracedBytes: args.number('shortest'),
     payloadBytes,
     env: host.env,
     signal,

@@ -441,7 +441,7 @@ const copies: CommandSpec = {
       value: 'BYTES',
       min: 16,
       max: 1_048_576,
-      summary: 'the shortest copy that is counted',
+      summary: 'the shortest copy that always gets its line; the lines of shorter ones are sampled',
       fallback: '256',
     },
     output: {

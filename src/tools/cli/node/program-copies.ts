@@ -11,6 +11,7 @@ import { hasSeveralHops } from '../../copies/payload.ts'
 import type { CopyProfile } from '../../copies/profile.ts'
 import { profileText } from '../../copies/profile-text.ts'
 import { CopyProfiler } from '../../copies/profiler.ts'
+import { gapsInTotal } from '../../copies/unseen.ts'
 import type { Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, ExitError, UsageError } from '../exit-codes.ts'
 import type { ErrorDocument } from '../output.ts'
@@ -24,7 +25,13 @@ export async function programCopies(invocation: Invocation): Promise<number> {
   const endWith = host.yieldToProgram?.()
   const { exit, profile } = await run(invocation, payloadBytes)
 
-  const document = { ...profile, command: args.rest, exitCode: exit.shellCode, signal: exit.signal }
+  const document = {
+    ...profile,
+    isLowerBound: gapsInTotal(profile).length > 0,
+    command: args.rest,
+    exitCode: exit.shellCode,
+    signal: exit.signal,
+  }
   out.report(document)
   if (!out.json) out.note(`\n${profileText(profile, process.cwd(), out.verbose)}`)
   for (const program of profile.uncounted)
@@ -53,7 +60,7 @@ async function run(
   { args, out, host }: Invocation,
   payloadBytes: number | undefined,
 ): Promise<{ exit: GuestExit; profile: CopyProfile }> {
-  const profiler = new CopyProfiler({ shortestBytes: args.number('shortest') })
+  const profiler = new CopyProfiler({ tracedBytes: args.number('shortest') })
   try {
     return await runInForeground(
       args.rest,
@@ -95,7 +102,8 @@ const passesOnlyByHops = ({ payload, copiedBytes }: CopyProfile, limit = Number.
   payload !== null && hasSeveralHops(payload) && copiedBytes / payload.oneHopBytes > limit
 
 /** A count that may be too low does not pass. */
-function checkLimit({ perByte, uncounted }: CopyProfile, limit: number | undefined): ErrorDocument | null {
+function checkLimit(profile: CopyProfile, limit: number | undefined): ErrorDocument | null {
+  const { perByte, uncounted } = profile
   if (limit === undefined) return null
   const failure = (message: string, hint: string): ErrorDocument => ({
     code: 'ERR_CHECK_FAILED',
@@ -112,9 +120,15 @@ function checkLimit({ perByte, uncounted }: CopyProfile, limit: number | undefin
       `the limit cannot be checked: ${uncounted[0]} was not counted`,
       'start it as the same user, with env: { ...process.env }',
     )
-  if (perByte <= limit) return null
+  if (perByte > limit)
+    return failure(
+      `${perByte.toFixed(3)} copies per byte are above the limit of ${limit}`,
+      'the report lists their places',
+    )
+  const gaps = gapsInTotal(profile)
+  if (gaps.length === 0) return null
   return failure(
-    `${perByte.toFixed(3)} copies per byte are above the limit of ${limit}`,
-    'the report lists their places',
+    `the limit cannot be checked: the count leaves out ${gaps.join(', and ')}`,
+    'the end of the report says where; to check only the counted copies, read perByte from the JSON of -o',
   )
 }

@@ -1,0 +1,54 @@
+// usage: node sized-copies.mjs kernel|node|attach
+// For each size in a line of its input, it copies 4 MiB three times in messages of that size, and sends them to itself.
+// It then prints Linux's count of the bytes that it has read and written, and the stack's count of its own copies.
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+
+const mode = process.argv[2]
+let net = await import('node:net')
+const stacks = []
+if (mode !== 'kernel') {
+  const { checkNodeConfig, Node } = await import('putnext/node')
+  const { netOn } = await import('putnext/net')
+  const { attach } = await import('putnext/ipc')
+  const node = await Node.start(checkNodeConfig({ version: 1, name: 'n2', ipc: { path: 'n2.port' } }))
+  stacks.push(node, ...(mode === 'attach' ? [await attach('n2.port')] : []))
+  net = netOn(stacks.at(-1))
+}
+const server = net.createServer().listen(0, '127.0.0.1')
+await once(server, 'listening')
+const socket = net.connect(server.address().port, '127.0.0.1')
+const [peer] = await once(server, 'connection')
+let left = 0
+let arrived
+peer.on('data', ({ length }) => (left -= length) === 0 && arrived())
+
+const batch = new Uint8Array(1 << 20)
+for await (const line of createInterface(process.stdin)) {
+  const size = Number(line)
+  const [a, b, c] = [0, 1, 2].map(() => Buffer.alloc(size))
+  for (let round = 0; round < 4; round++) {
+    left = batch.length - (batch.length % size)
+    for (let at = 0; at < left; at += size) {
+      b.set(a)
+      b.copy(c)
+      batch.set(c, at)
+    }
+    await new Promise(resolve => {
+      arrived = resolve
+      socket.write(batch.subarray(0, left))
+    })
+  }
+  const [, read, written] = /rchar: (\d+)\nwchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8'))
+  const counts = stacks.flatMap(({ runtime }) =>
+    ['stack', 'edge', 'ipc'].map(place => runtime.arena.copies[place].bytes),
+  )
+  console.log(
+    JSON.stringify({
+      linux: Number(read) + Number(written),
+      stack: counts.reduce((sum, bytes) => sum + bytes, 0),
+    }),
+  )
+}
+process.exit()
