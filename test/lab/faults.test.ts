@@ -18,7 +18,6 @@ const reason =
   (findProgram(['iperf3']) && findProgram(['ping']) ? '' : 'iperf3 or ping is missing')
 const LAB = `version: 1
 name: pnfault
-expect: [skipped, ignored]
 nodes: { a: { kind: linux }, b: { services: [iperf] }, c: { kind: linux } }
 links:
   - a -- b
@@ -33,6 +32,7 @@ events:
   - at 0s: impair a--b from=a delay=1ms for=200ms
   - at 0s: start b
   - at 1s: clock b speed=2
+expect: [skipped, ignored]
 `
 
 let state = NO_STATE

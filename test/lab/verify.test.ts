@@ -30,7 +30,6 @@ export default { name: 'narrow', hiwat: 65536, lowat: 0, open: () => null, close
 const LAB = `version: 1
 name: pnverify
 verify: true
-expect: [skipped]
 modules: [./narrow.mjs]
 nodes:
   a: { kind: linux }
@@ -41,6 +40,7 @@ links:
   - c -- b
 events:
   - at 0s: iperf a b for=1s
+expect: [skipped]
 `
 
 let state = NO_STATE
