@@ -119,6 +119,10 @@ export const iperfRequest = v.variant('role', [
     blockBytes: v.optional(whole(1, BLOCK_BYTES_MAX)),
     /** Rate limit per connection, 0 for none; the default for UDP is 1 Mbit/s. */
     bitsPerSecond: v.optional(whole(0, Number.MAX_SAFE_INTEGER)),
+    /** A second rate limit per connection, kept without bursts. */
+    pacedBitsPerSecond: v.optional(whole(1, Number.MAX_SAFE_INTEGER)),
+    trafficClass: v.optional(whole(0, 255)),
+    wantsServerOutput: v.optional(v.boolean()),
     congestion: v.optional(v.pipe(v.string(), v.maxLength(256))),
     noDelay: v.optional(v.boolean(), false),
     maxSegment: v.optional(whole(0, 65_535), 0),

@@ -3,6 +3,7 @@ import type { TcpSample } from '../../../stack/base/tcp-sample.ts'
 import type { Clock, Duration } from '../../../stack/base/time.ts'
 import type { ProcessorUsage } from '../../../stack/streams/runtime.ts'
 import type { DatagramFigures } from './datagram-header.ts'
+import type { Refusal } from './protocol.ts'
 
 export interface EndName {
   readonly address: string
@@ -74,6 +75,8 @@ export interface BulkConnection {
   congestion?(): string
   /** Datagram statistics, for a UDP stream. */
   readonly datagrams?: DatagramFigures
+  /** Datagrams before counting began anew. */
+  readonly omittedPackets?: number
   /** Starts counting anew: traffic until now is ignored. */
   beginCounting?(): void
   close(): void
@@ -149,7 +152,12 @@ export interface BulkNetwork {
   /** @throws StackError */
   openDatagrams(address: string, port: number, trafficClass?: number, localPort?: number): DatagramFlow
   /** @throws StackError `ERR_ADDR_IN_USE` */
-  listenDatagrams(port: number, address?: string): Promise<DatagramListener>
+  listenDatagrams(port: number, address?: string, trafficClass?: number): Promise<DatagramListener>
+  /**
+   * @param isSender - whether this side sends data
+   * @returns why a connection cannot have these settings; null if it can
+   */
+  refusal?(settings: BulkSettings, isSender: boolean): Refusal | null
   /** Applies settings to an accepted connection. */
   apply(connection: BulkConnection, settings: BulkSettings): void
   /** Random bytes, for a cookie. */

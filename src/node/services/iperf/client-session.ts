@@ -10,6 +10,7 @@ import {
   IPERF_DONE,
   jsonBytes,
   PARAM_EXCHANGE,
+  REFUSED_OPTIONS,
   SERVER_ERROR,
   SERVER_ERROR_BYTES,
   SERVER_TERMINATE,
@@ -149,7 +150,8 @@ export class IperfClientSession {
     const view = new DataView(numbers.buffer, numbers.byteOffset)
     const [iperfError, systemError] = [view.getUint32(0), view.getUint32(4)]
     const system = systemError === 0 ? '' : ` (errno ${systemError})`
-    this.fail(`the server refused the test: error ${iperfError} of iperf3${system}`)
+    const meaning = REFUSED_OPTIONS.has(iperfError) ? `: ${REFUSED_OPTIONS.get(iperfError)}` : ''
+    this.fail(`the server refused the test with error ${iperfError} of iperf3${system}${meaning}`)
     return true
   }
 

@@ -63,22 +63,27 @@ class ClientRun implements ClientHost {
     this.options = options
     this.finish = finish
     const { network, parameters } = options
+    const refusal = parameters.protocol === 'tcp' ? network.refusal?.(parameters, false) : null
+    if (refusal) throw new StackError('ERR_BAD_ARGUMENT', refusal.reason)
     this.settings = parameters
     this.cookie = makeCookie(network.random(64))
     this.session = new IperfClientSession(this, this.cookie, parameters)
     // The control connection names the congestion control too, so an unknown one is refused before the test.
-    this.control = this.connect({ ...parameters, noDelay: true, maxSegment: 0, windowBytes: 0 }, () => {
-      this.link = new ControlLink(
-        this.control,
-        bytes => {
-          this.wait(`no answer in state "${this.session.state}"`)
-          this.session.controlIn(bytes)
-        },
-        () => this.session.controlEnded(),
-      )
-      this.segmentBytes = this.control.segmentBytes?.() ?? null
-      this.session.begin(this.segmentBytes)
-    })
+    this.control = this.connect(
+      { congestion: parameters.congestion, noDelay: true, maxSegment: 0, windowBytes: 0 },
+      () => {
+        this.link = new ControlLink(
+          this.control,
+          bytes => {
+            this.wait(`no answer in state "${this.session.state}"`)
+            this.session.controlIn(bytes)
+          },
+          () => this.session.controlEnded(),
+        )
+        this.segmentBytes = this.control.segmentBytes?.() ?? null
+        this.session.begin(this.segmentBytes)
+      },
+    )
     this.wait('no connection')
   }
 
@@ -133,7 +138,7 @@ class ClientRun implements ClientHost {
   private greet(onConnect: () => void): BulkConnection {
     const { network, address, port, parameters } = this.options
     const connection = new DatagramConnection(
-      network.openDatagrams(address, port),
+      network.openDatagrams(address, port, parameters.trafficClass),
       network.time,
       parameters.wideCounters,
     )

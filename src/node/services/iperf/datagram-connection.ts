@@ -92,6 +92,10 @@ export class DatagramConnection implements BulkConnection {
     return this.meter.figures
   }
 
+  get omittedPackets(): number {
+    return this.meter.packetsBefore
+  }
+
   beginCounting(): void {
     this.meter.beginCounting()
   }

@@ -51,7 +51,8 @@ export class DatagramMeter {
   outOfOrder = 0
   /** Jitter, in seconds. */
   jitter = 0
-  private packetsBefore = 0
+  /** The value of `packets` when counting began anew. */
+  packetsBefore = 0
   private transit = Number.NaN
   private readonly wide: boolean
 

@@ -35,8 +35,10 @@ export interface EndStream extends LineStream {
   readonly receivedSeconds: number
   /** null if the sender does not know. */
   readonly retransmits: number | null
-  /** UDP statistics, as the receiver saw them. */
+  /** UDP statistics, as the receiver saw them, but `packets` is the sender's count. */
   readonly datagrams: DatagramFigures | null
+  /** The receiver's count of datagrams, lost ones too. It lacks those after the last one that arrived. */
+  readonly packetsSeen?: number
 }
 
 /** CPU usage, in percent of one processor. */
@@ -51,6 +53,8 @@ export interface EndLine {
   readonly streams: readonly EndStream[]
   readonly cpu: { readonly own: CpuUse; readonly remote: CpuUse }
   readonly congestion: { readonly own: string; readonly remote: string }
+  /** The server's own report, if the client asked for it. */
+  readonly serverOutput?: string
   /** Reasons to doubt the figures, which a node adds for its client. */
   readonly warnings?: readonly string[]
 }

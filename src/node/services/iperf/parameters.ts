@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import { withoutOptions } from '../../../stack/base/named-options.ts'
 import { DATAGRAM_HEADER_BYTES } from './datagram-header.ts'
 import { BLOCK_BYTES_MAX, OMIT_SECONDS_MAX, SECONDS_MAX, STREAMS_MAX } from './limits.ts'
+import { IE_RECEIVE_PARAMETERS, IE_UNIMPLEMENTED, type Refusal } from './protocol.ts'
 
 type Direction = 'forward' | 'reverse' | 'both'
 
@@ -23,6 +24,16 @@ export interface TestParameters {
   readonly blockBytes: number
   /** Rate limit per connection; 0 for none. */
   readonly bitsPerSecond: number
+  /** A second limit per connection, which is kept with small writes and so without bursts (`--fq-rate`). */
+  readonly pacedBitsPerSecond?: number | undefined
+  /** Blocks that are sent together under a rate limit; by default 1. */
+  readonly burstBlocks?: number | undefined
+  /** How often a sender with a rate limit checks whether it may send; by default {@link PACE_US}. */
+  readonly paceUs?: number | undefined
+  /** The type of service or traffic class of the data's packets. */
+  readonly trafficClass?: number | undefined
+  /** Whether the server adds its own report to its results. */
+  readonly wantsServerOutput?: boolean | undefined
   readonly noDelay: boolean
   /** Congestion control; by default that of each side's node. */
   readonly congestion?: string | undefined
@@ -43,6 +54,8 @@ const UDP_BLOCK_BYTES = 1_448
 /** Default rate of a UDP test, as in iperf3. */
 export const UDP_BITS_PER_SECOND = 1024 * 1024
 export const DATAGRAM_BYTES_MAX = 65_507
+/** iperf3's default `pacing_timer`, and the shortest that a node keeps. */
+export const PACE_US = 1_000
 
 /**
  * Sets the datagram size to the control connection's segment size, as iperf3 does, unless the user chose a size.
@@ -64,7 +77,10 @@ const flag = v.optional(
   false,
 )
 
-/** Other keys (`client_version`, `pacing_timer`, `TOS`, …) are ignored. */
+/**
+ * The other keys of iperf3 are labels (`title`, `extra_data`, `client_version`), or ask for what a node does anyway
+ * (`zerocopy`, `skip_rx_copy`, `gro`). Unknown keys pass, since each new version sends some without being asked.
+ */
 const wireSchema = v.looseObject({
   tcp: flag,
   udp: flag,
@@ -85,27 +101,54 @@ const wireSchema = v.looseObject({
   MSS: integer(0, 65_535),
   window: integer(0, WINDOW_BYTES_MAX),
   udp_counters_64bit: flag,
+  TOS: integer(0, 255),
+  fqrate: integer(0, Number.MAX_SAFE_INTEGER),
+  burst: integer(0, 1_000),
+  pacing_timer: integer(0, 2 ** 31, PACE_US),
+  get_server_output: flag,
+  mptcp: flag,
+  server_affinity: v.optional(v.number()),
+  flowlabel: flag,
+  repeating_payload: flag,
+  dont_fragment: flag,
+  gso: flag,
 })
+
+/** @returns an option of iperf3's client that this server cannot honour. Most concern only the side that sends. */
+function unsupportedOption(wire: v.InferOutput<typeof wireSchema>): string | null {
+  if (wire.sctp) return 'SCTP'
+  if (wire.mptcp) return 'Multipath TCP'
+  if (wire.server_affinity !== undefined) return '--affinity for the server'
+  if (!wire.reverse && !wire.bidirectional) return null
+  if (wire.flowlabel) return 'sending with --flowlabel'
+  if (wire.repeating_payload) return 'sending with --repeating-payload'
+  if (wire.udp && wire.dont_fragment) return 'sending with --dont-fragment'
+  if (wire.udp && wire.gso) return 'sending with --gsro'
+  if (wire.bandwidth > 0 && wire.pacing_timer < PACE_US)
+    return `sending with a --pacing-timer below ${PACE_US}`
+  return null
+}
 
 /** The parameters, or the reason they were refused. */
 type ReadParameters =
   | { readonly kind: 'parameters'; readonly parameters: TestParameters }
-  | { readonly kind: 'refused'; readonly reason: string; readonly unimplemented: boolean }
+  | ({ readonly kind: 'refused' } & Refusal)
 
 /** Reads what a client sent. */
 export function readParameters(value: unknown): ReadParameters {
   const result = v.safeParse(wireSchema, value)
-  const refused = (reason: string, unimplemented = false): ReadParameters => ({
+  const refused = (reason: string, code = IE_RECEIVE_PARAMETERS): ReadParameters => ({
     kind: 'refused',
     reason,
-    unimplemented,
+    code,
   })
   if (!result.success) {
     const [issue] = result.issues
     return refused(`${v.getDotPath(issue) ?? 'parameters'}: ${issue.message}`)
   }
   const wire = result.output
-  if (wire.sctp) return refused('SCTP is not implemented', true)
+  const unsupported = unsupportedOption(wire)
+  if (unsupported !== null) return refused(`${unsupported} is not implemented`, IE_UNIMPLEMENTED)
   if (wire.udp && wire.len > DATAGRAM_BYTES_MAX)
     return refused(`len: a datagram has at most ${DATAGRAM_BYTES_MAX} bytes`)
   if (wire.udp && wire.len < DATAGRAM_HEADER_BYTES)
@@ -122,6 +165,11 @@ export function readParameters(value: unknown): ReadParameters {
       omitSeconds: wire.omit,
       blockBytes: wire.len,
       bitsPerSecond: wire.bandwidth,
+      pacedBitsPerSecond: wire.fqrate || undefined,
+      burstBlocks: wire.burst || undefined,
+      paceUs: wire.pacing_timer > PACE_US ? wire.pacing_timer : undefined,
+      trafficClass: wire.TOS || undefined,
+      wantsServerOutput: wire.get_server_output || undefined,
       noDelay: wire.nodelay,
       congestion: wire.putnext_congestion ?? wire.congestion,
       maxSegment: wire.MSS,
@@ -149,9 +197,13 @@ export function wireParameters(parameters: TestParameters): Record<string, unkno
     ...(windowBytes === 0 ? {} : { window: windowBytes }),
     len: parameters.blockBytes,
     ...(bitsPerSecond === 0 ? {} : { bandwidth: bitsPerSecond }),
-    pacing_timer: 1_000,
+    ...(parameters.pacedBitsPerSecond ? { fqrate: parameters.pacedBitsPerSecond } : {}),
+    pacing_timer: parameters.paceUs ?? PACE_US,
+    ...(parameters.burstBlocks ? { burst: parameters.burstBlocks } : {}),
+    ...(parameters.trafficClass ? { TOS: parameters.trafficClass } : {}),
     ...(parameters.congestion === undefined ? {} : { congestion: withoutOptions(parameters.congestion) }),
     ...(parameters.congestion?.includes(':') ? { putnext_congestion: parameters.congestion } : {}),
+    ...(parameters.wantsServerOutput ? { get_server_output: 1 } : {}),
     ...(wideCounters ? { udp_counters_64bit: 1 } : {}),
     client_version: '3.12',
   }

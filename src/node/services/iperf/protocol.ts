@@ -1,7 +1,7 @@
 /**
  * The iperf3 wire protocol. The control connection starts with a cookie, then carries one-byte states and JSON
  * documents with a four-byte length prefix. Each data connection starts with the same cookie. There is no
- * specification: this follows iperf3 3.12, as recorded in `testdata/`.
+ * specification: this follows iperf3 3.12, with what later versions have added.
  */
 import { parseJson } from '../../../stack/base/text/json.ts'
 
@@ -27,7 +27,25 @@ export const SERVER_ERROR_BYTES = 8
 /** The iperf error numbers that a server may send. */
 export const IE_UNIMPLEMENTED = 13
 export const IE_RECEIVE_PARAMETERS = 114
+export const IE_SET_MSS = 123
+export const IE_SET_CONGESTION = 134
+export const IE_SET_BUFFER = 141
 export const IE_STREAM_LISTEN = 202
+
+/** Why a test cannot run as it was asked for. */
+export interface Refusal {
+  /** The error that iperf3's client shows. */
+  readonly code: number
+  readonly reason: string
+}
+
+/** What the errors mean that a user can mend. */
+export const REFUSED_OPTIONS: ReadonlyMap<number, string> = new Map([
+  [IE_UNIMPLEMENTED, 'it lacks one of the options'],
+  [IE_SET_MSS, 'it cannot use this segment size (-M)'],
+  [IE_SET_CONGESTION, 'it lacks this congestion control (-C)'],
+  [IE_SET_BUFFER, 'it cannot use this size of buffers (-w)'],
+])
 
 /** Maximum size of a JSON document, in bytes. One for 128 streams has about 20 KiB. */
 const JSON_BYTES_MAX = 1024 * 1024

@@ -9,8 +9,9 @@ export function endLine(streams: readonly LineStream[], own: SideResults, remote
     kind: 'end',
     streams: streams.map(({ number, sending }): EndStream => {
       const mine = resultOf(own, number)
-      const theirs = resultOf(remote, number)
+      const theirs = withoutWarmUp(resultOf(remote, number), mine, sending)
       const [sender, receiver] = sending ? [mine, theirs] : [theirs, mine]
+      const datagrams = datagramsOf(sender, receiver)
       return {
         number,
         sending,
@@ -19,19 +20,36 @@ export function endLine(streams: readonly LineStream[], own: SideResults, remote
         received: receiver.bytes,
         receivedSeconds: receiver.seconds,
         retransmits: sender.retransmits < 0 ? null : sender.retransmits,
-        datagrams: datagramsOf(sender, receiver),
+        datagrams,
+        ...(datagrams === null ? {} : { packetsSeen: receiver.packets }),
       }
     }),
     cpu: { own: own.cpu, remote: remote.cpu },
     congestion: { own: own.congestion, remote: remote.congestion },
+    ...(remote.output === undefined ? {} : { serverOutput: remote.output }),
   }
+}
+
+/**
+ * Before 3.14, iperf3 counts the datagrams and losses of the warm-up too, and does not say how many those were. Its
+ * bytes are right, and the rest follows from them.
+ * @param sending - whether `mine` is the sender's result
+ */
+function withoutWarmUp(theirs: StreamResult, mine: StreamResult, sending: boolean): StreamResult {
+  const { omittedPackets = 0, datagramBytes = 0 } = mine
+  if (theirs.omittedPackets !== undefined || omittedPackets === 0) return theirs
+  const counted = Math.round(theirs.bytes / datagramBytes)
+  if (!sending) return { ...theirs, packets: counted }
+  const errors = Math.min(theirs.errors, Math.max(0, theirs.packets - omittedPackets - counted))
+  return { ...theirs, packets: counted + errors, errors }
 }
 
 /** @returns null for a stream without datagrams */
 function datagramsOf(sender: StreamResult, receiver: StreamResult): DatagramFigures | null {
   if (sender.packets === 0 && receiver.packets === 0) return null
   // Use the sender's count: the receiver cannot count packets lost after the last one that arrived.
-  return { packets: sender.packets, lost: receiver.errors, outOfOrder: 0, jitterMs: receiver.jitter * 1_000 }
+  const { errors: lost, outOfOrder = 0, jitter } = receiver
+  return { packets: sender.packets, lost, outOfOrder, jitterMs: jitter * 1_000 }
 }
 
 const NOTHING: StreamResult = {
@@ -61,10 +79,12 @@ export function intervalSum(line: IntervalLine, sending: boolean): Sum {
   return sumOf(own.map(({ bytes, retransmits }) => ({ bytes, seconds: line.end - line.start, retransmits })))
 }
 
+export type Side = 'sent' | 'received'
+
 export function endSum(
-  line: EndLine,
+  line: Pick<EndLine, 'streams'>,
   sending: boolean,
-  side: 'sent' | 'received',
+  side: Side,
 ): Sum & { seconds: number } {
   const own = line.streams.filter(stream => stream.sending === sending)
   const seconds = Math.max(0, ...own.map(stream => stream[`${side}Seconds`]))
@@ -100,6 +120,7 @@ export function iperfDocument(
     start: start === null ? {} : startDocument(version, start),
     intervals: intervals.map(intervalDocument),
     end: end === null ? {} : endDocument(end),
+    ...(end?.serverOutput === undefined ? {} : { server_output_text: end.serverOutput }),
   }
 }
 
@@ -127,7 +148,9 @@ function startDocument(version: string, { parameters, streams }: StartLine): Rec
       blocks: parameters.blocks,
       reverse: parameters.direction === 'reverse' ? 1 : 0,
       bidir: parameters.direction === 'both' ? 1 : 0,
+      tos: parameters.trafficClass ?? 0,
       target_bitrate: parameters.bitsPerSecond,
+      fqrate: parameters.pacedBitsPerSecond ?? 0,
     },
   }
 }
@@ -191,6 +214,19 @@ export function datagramSum(
   }
 }
 
+/** The datagrams of one direction, as one end counted them. A sender sees no loss. @returns null without datagrams */
+export function endDatagrams(
+  streams: readonly EndStream[],
+  sending: boolean,
+  side: Side,
+): DatagramFigures | null {
+  const sum = datagramSum(streams, sending)
+  if (sum === null) return null
+  if (side === 'sent') return { packets: sum.packets, lost: 0, outOfOrder: 0, jitterMs: 0 }
+  const own = streams.filter(stream => stream.sending === sending)
+  return { ...sum, packets: own.reduce((all, { packetsSeen = 0 }) => all + packetsSeen, 0) }
+}
+
 function endDocument(line: EndLine): Record<string, unknown> {
   const part = (bytes: number, seconds: number, sender: boolean): Record<string, unknown> => ({
     start: 0,
@@ -200,15 +236,20 @@ function endDocument(line: EndLine): Record<string, unknown> {
     bits_per_second: rate(bytes, seconds),
     sender,
   })
-  const sumFor = (sending: boolean, side: 'sent' | 'received'): Record<string, unknown> => {
+  const sumFor = (sending: boolean, side: Side): Record<string, unknown> => {
     const { bytes, seconds, retransmits } = endSum(line, sending, side)
     const again = side === 'sent' && retransmits !== null ? { retransmits } : {}
+    const datagrams = endDatagrams(line.streams, sending, side)
+    if (datagrams === null) return { ...part(bytes, seconds, sending), ...again }
+    return { ...part(bytes, seconds, side === 'sent'), ...datagramDocument(datagrams) }
+  }
+  /** UDP has a third sum: what the sender sent, with the receiver's loss and jitter. */
+  const udpSum = (key: string, sending: boolean): Record<string, unknown> => {
     const datagrams = datagramSum(line.streams, sending)
-    return {
-      ...part(bytes, seconds, sending),
-      ...again,
-      ...(datagrams === null ? {} : datagramDocument(datagrams)),
-    }
+    const { bytes, seconds } = endSum(line, sending, 'sent')
+    return datagrams === null
+      ? {}
+      : { [key]: { ...part(bytes, seconds, sending), ...datagramDocument(datagrams) } }
   }
   const first = line.streams[0]?.sending ?? true
   const both = line.streams.some(({ sending }) => sending !== first)
@@ -225,7 +266,7 @@ function endDocument(line: EndLine): Record<string, unknown> {
         : {
             udp: {
               socket: stream.number,
-              ...part(stream.received, stream.receivedSeconds, stream.sending),
+              ...part(stream.sent, stream.sentSeconds, stream.sending),
               ...datagramDocument(stream.datagrams),
             },
           }),
@@ -236,10 +277,12 @@ function endDocument(line: EndLine): Record<string, unknown> {
       },
       receiver: { socket: stream.number, ...part(stream.received, stream.receivedSeconds, stream.sending) },
     })),
+    ...udpSum('sum', first),
     sum_sent: sumFor(first, 'sent'),
     sum_received: sumFor(first, 'received'),
     ...(both
       ? {
+          ...udpSum('sum_bidir_reverse', !first),
           sum_sent_bidir_reverse: sumFor(!first, 'sent'),
           sum_received_bidir_reverse: sumFor(!first, 'received'),
         }

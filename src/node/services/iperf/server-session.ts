@@ -9,10 +9,10 @@ import {
   EXCHANGE_RESULTS,
   IE_RECEIVE_PARAMETERS,
   IE_STREAM_LISTEN,
-  IE_UNIMPLEMENTED,
   IPERF_DONE,
   jsonBytes,
   PARAM_EXCHANGE,
+  type Refusal,
   SERVER_TERMINATE,
   sameBytes,
   serverErrorBytes,
@@ -27,6 +27,8 @@ import { readResults, type SideResults, wireResults } from './results.ts'
 export interface SessionHost {
   /** Sends bytes on the control connection. */
   send(bytes: Uint8Array): void
+  /** @returns null if it can honour the parameters */
+  refusal?(parameters: TestParameters): Refusal | null
   /**
    * Prepares for the test before the client opens connections.
    * @returns null if there is nothing to prepare; else a promise of the reason for failure, or of null on success
@@ -36,6 +38,8 @@ export interface SessionHost {
   begin(parameters: TestParameters): void
   /** Ends the test: stops sending and counting. @returns the measurements */
   measure(): SideResults
+  /** @returns the server's own report, if the client asked for it */
+  output?(own: SideResults, remote: SideResults): string | undefined
   /** Called last. `remote` holds the other side's measurements; null if the test did not get that far. */
   over(outcome: SessionOutcome): void
 }
@@ -142,27 +146,32 @@ export class ServerSession {
     const document = this.intake.json()
     if (document === null) return false
     const read = document === 'invalid' ? null : readParameters(document.value)
-    if (read?.kind !== 'parameters') {
-      this.host.send(
-        serverErrorBytes(read?.unimplemented === true ? IE_UNIMPLEMENTED : IE_RECEIVE_PARAMETERS),
+    if (read?.kind === 'parameters') this.prepare(read.parameters)
+    else
+      this.refuse(
+        read ?? { code: IE_RECEIVE_PARAMETERS, reason: 'the parameters of the client are not JSON' },
       )
-      this.fail(read?.reason ?? 'the parameters of the client are not JSON')
-      return true
-    }
-    this.parameters = read.parameters
+    return true
+  }
+
+  private prepare(parameters: TestParameters): void {
+    const refusal = this.host.refusal?.(parameters) ?? null
+    if (refusal !== null) return this.refuse(refusal)
+    this.parameters = parameters
     this.state = 'preparing'
-    const prepared = this.host.prepare?.(read.parameters) ?? null
+    const prepared = this.host.prepare?.(parameters) ?? null
     if (prepared === null) this.prepared(null)
     else void prepared.then(reason => this.prepared(reason))
-    return true
+  }
+
+  private refuse({ code, reason }: Refusal): void {
+    this.host.send(serverErrorBytes(code))
+    this.fail(reason)
   }
 
   private prepared(reason: string | null): void {
     if (this.state !== 'preparing') return
-    if (reason !== null) {
-      this.host.send(serverErrorBytes(IE_STREAM_LISTEN))
-      return this.fail(reason)
-    }
+    if (reason !== null) return this.refuse({ code: IE_STREAM_LISTEN, reason })
     this.state = 'streams'
     this.host.send(Uint8Array.of(CREATE_STREAMS))
     // Process the input that arrived in the meantime.
@@ -184,7 +193,9 @@ export class ServerSession {
       return true
     }
     this.remote = remote
-    this.host.send(jsonBytes(wireResults(this.own!)))
+    const own = this.own!
+    const output = this.host.output?.(own, remote)
+    this.host.send(jsonBytes(wireResults(output === undefined ? own : { ...own, output })))
     this.host.send(Uint8Array.of(DISPLAY_RESULTS))
     this.state = 'display'
     return true

@@ -15,9 +15,10 @@ import { ControlLink } from './control-link.ts'
 import { DatagramConnection } from './datagram-connection.ts'
 import type { LineReporter } from './lines.ts'
 import type { TestParameters } from './parameters.ts'
-import { ACCESS_DENIED, COOKIE_BYTES } from './protocol.ts'
+import { ACCESS_DENIED, COOKIE_BYTES, type Refusal } from './protocol.ts'
 import { endLine } from './report.ts'
 import type { SideResults } from './results.ts'
+import { ServerOutput } from './server-output.ts'
 import { ServerSession, type SessionHost, type SessionOutcome } from './server-session.ts'
 import { Traffic, type TrafficStream } from './traffic.ts'
 
@@ -195,6 +196,7 @@ class ServedTest implements SessionHost {
   private readonly link: ControlLink
   private readonly streams: TrafficStream[] = []
   private traffic: Traffic | null = null
+  private told: ServerOutput | null = null
   private datagrams: DatagramListener | null = null
   private readonly onOver: () => void
   private readonly time: BulkTime
@@ -238,11 +240,18 @@ class ServedTest implements SessionHost {
     this.link.send(bytes)
   }
 
+  refusal(parameters: TestParameters): Refusal | null {
+    const { protocol, direction } = parameters
+    return protocol === 'udp'
+      ? null
+      : (this.options.network.refusal?.(parameters, direction !== 'forward') ?? null)
+  }
+
   /** Opens the UDP port for a UDP test. The port must be open before the client is asked to continue. */
   prepare(parameters: TestParameters): Promise<string | null> | null {
     if (parameters.protocol === 'tcp') return null
     const { network, port, address } = this.options
-    return network.listenDatagrams(port, address).then(
+    return network.listenDatagrams(port, address, parameters.trafficClass).then(
       listener => {
         this.datagrams = listener
         if (this.session.state === 'over') listener.close()
@@ -265,12 +274,16 @@ class ServedTest implements SessionHost {
   begin(parameters: TestParameters): void {
     const { network, intervalSeconds, report } = this.options
     this.deadline = null
+    if (parameters.wantsServerOutput) this.told = new ServerOutput()
     this.traffic = new Traffic({
       parameters,
       streams: this.streams,
       network,
       intervalSeconds,
-      report,
+      report: line => {
+        this.told?.take(line)
+        report(line)
+      },
       onUsedUp: null,
       onFailed: reason => this.session.streamFailed(reason),
     })
@@ -280,6 +293,10 @@ class ServedTest implements SessionHost {
   measure(): SideResults {
     this.deadline = after(this.time.now(), STEP)
     return this.traffic!.measure()
+  }
+
+  output(own: SideResults, remote: SideResults): string | undefined {
+    return this.told?.finish(endLine(this.streams, own, remote))
   }
 
   over(outcome: SessionOutcome): void {

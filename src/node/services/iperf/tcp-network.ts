@@ -28,6 +28,7 @@ import type {
   PendingBytes,
   SenderFigures,
 } from './bulk.ts'
+import { IE_SET_BUFFER, IE_SET_CONGESTION, IE_SET_MSS, type Refusal } from './protocol.ts'
 import { stackTime } from './stack-time.ts'
 import { listenForUdpFlows, openUdpFlow } from './udp-network.ts'
 
@@ -235,15 +236,29 @@ export class TcpNetwork implements BulkNetwork {
     return openUdpFlow(this.runtime, this.shared(), address, port, trafficClass, localPort)
   }
 
-  async listenDatagrams(port: number, address?: string): Promise<DatagramListener> {
-    return listenForUdpFlows(this.runtime, this.shared(), port, address)
+  async listenDatagrams(port: number, address?: string, trafficClass = 0): Promise<DatagramListener> {
+    return listenForUdpFlows(this.runtime, this.shared(), port, address, trafficClass)
+  }
+
+  refusal(settings: BulkSettings, isSender: boolean): Refusal | null {
+    const { windowBytes, maxSegment, congestion } = settings
+    if (clamp(windowBytes, WINDOW_BYTES_MIN, WINDOW_BYTES_MAX) !== windowBytes)
+      return { code: IE_SET_BUFFER, reason: `a node's buffers (-w) have 4K to 64M bytes, not ${windowBytes}` }
+    if (maxSegment !== 0 && maxSegment < SEGMENT_BYTES_MIN)
+      return { code: IE_SET_MSS, reason: `a segment (-M) has at least ${SEGMENT_BYTES_MIN} bytes` }
+    if (isSender && congestion !== undefined && this.serverSettings(settings).congestion === undefined)
+      return {
+        code: IE_SET_CONGESTION,
+        reason: `this node cannot send with the congestion control ${congestion}`,
+      }
+    return null
   }
 
   apply(connection: BulkConnection, settings: BulkSettings): void {
     if (connection instanceof TcpBulk) connection.connection.set(this.serverSettings(settings))
   }
 
-  /** As in iperf3, a server that lacks the congestion control keeps its own, and names it in its results. */
+  /** A server that only receives may lack the congestion control, and then keeps its own. */
   private serverSettings(settings: BulkSettings): Partial<ConnectionSettings> {
     const controls = congestionControlsOf(this.runtime)
     const isReplaced = protocolHosts.get(this.runtime)?.replace.tcp !== undefined

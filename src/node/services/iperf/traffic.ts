@@ -5,18 +5,18 @@ import {
   type Duration,
   earlier,
   type Instant,
-  milliseconds,
+  microseconds,
   seconds,
 } from '../../../stack/base/time.ts'
 import type { ProcessorUsage } from '../../../stack/streams/runtime.ts'
 import type { BulkConnection, BulkNetwork, BulkTime } from './bulk.ts'
 import type { DatagramFigures } from './datagram-header.ts'
 import type { CpuUse, IntervalStream, LineReporter } from './lines.ts'
-import type { StreamPlan, TestParameters } from './parameters.ts'
+import { PACE_US, type StreamPlan, type TestParameters } from './parameters.ts'
 import type { SideResults } from './results.ts'
 
-/** How often a rate-limited sender checks whether it may send; iperf3's `pacing_timer`. */
-const PACE = milliseconds(1)
+/** The smallest write of a paced TCP sender: about one segment. */
+const PACED_BYTES_MIN = 1_400
 /**
  * Default rate limit in virtual time, for all connections of one side together. Computing takes no time there, so an
  * unlimited sender on unlimited links would send forever without the clock advancing.
@@ -81,6 +81,10 @@ export class Traffic {
   private readonly limitBytes: number
   /** Rate limit per connection; 0 for none. */
   private readonly bitsPerSecond: number
+  /** Size of one write. */
+  private readonly writeBytes: number
+  /** Bytes that leave together under the rate limit. */
+  private readonly burstBytes: number
   /** Functions that cancel the two pending timers. */
   private timer: (() => void) | null = null
   private pacer: (() => void) | null = null
@@ -99,11 +103,23 @@ export class Traffic {
     const { parameters, streams, network } = options
     this.options = options
     this.time = network.time
-    this.limitBytes = parameters.bytes > 0 ? parameters.bytes : parameters.blocks * parameters.blockBytes
+    const { blockBytes, pacedBitsPerSecond: paced = 0, burstBlocks = 0 } = parameters
+    const isDatagram = parameters.protocol === 'udp'
     this.omitting = parameters.omitSeconds > 0
+    // The client ends the test when it has counted enough. It misses lost datagrams, and what arrives in its warm-up.
+    const isOpenEnded = options.onUsedUp === null && (isDatagram || this.omitting)
+    this.limitBytes = isOpenEnded ? 0 : parameters.bytes || parameters.blocks * blockBytes
     const isTimeless = this.time.processorUsage === null
     const senders = streams.filter(({ sending }) => sending).length
-    this.bitsPerSecond = parameters.bitsPerSecond || (isTimeless ? TIMELESS_BITS_PER_SECOND / senders : 0)
+    const asked = Math.min(parameters.bitsPerSecond || paced, paced || parameters.bitsPerSecond)
+    this.bitsPerSecond = asked || (isTimeless ? TIMELESS_BITS_PER_SECOND / senders : 0)
+    const pacedBytes = Math.max(PACED_BYTES_MIN, Math.ceil((paced / 8) * (PACE_US / 1e6)))
+    this.writeBytes = Math.min(
+      blockBytes,
+      network.blockBytes,
+      paced > 0 && !isDatagram ? pacedBytes : blockBytes,
+    )
+    this.burstBytes = paced > 0 ? 1 : burstBlocks * blockBytes || 1
     this.usedBefore = this.time.processorUsage?.() ?? null
     this.beganAt = this.time.now()
     this.countedAt = this.beganAt
@@ -162,12 +178,11 @@ export class Traffic {
   }
 
   private send(flow: Flow): void {
-    const { parameters, network } = this.options
-    const most = Math.min(parameters.blockBytes, network.blockBytes)
-    const isDatagram = parameters.protocol === 'udp'
+    const most = this.writeBytes
+    const isDatagram = this.options.parameters.protocol === 'udp'
     while (this.running) {
       const limited = this.limitBytes > 0 && !this.omitting
-      const left = limited ? this.limitBytes - this.sent : most
+      const left = limited ? this.leftFor(flow) : most
       if (left <= 0) return this.usedUp()
       if (this.bitsPerSecond > 0 && !this.mayGoOn(flow)) return
       // Always send a full datagram, so that its header fits however little is left to send.
@@ -181,10 +196,20 @@ export class Traffic {
     }
   }
 
+  /** A server sends whole blocks: a newer iperf3's client waits for the rest of one. A client stops to the byte. */
+  private leftFor({ bytes }: Flow): number {
+    const { onUsedUp, parameters } = this.options
+    const left = this.limitBytes - this.sent
+    if (onUsedUp !== null) return left
+    const begun = bytes % parameters.blockBytes
+    return begun > 0 || left > 0 ? parameters.blockBytes - begun : 0
+  }
+
   private mayGoOn(flow: Flow): boolean {
     const elapsed = between(this.beganAt, this.time.now()) / 1_000_000
-    if (flow.allBytes * 8 <= elapsed * this.bitsPerSecond) return true
-    this.pacer ??= this.time.after(PACE, () => {
+    const beforeBurst = flow.allBytes - (flow.allBytes % this.burstBytes)
+    if (beforeBurst * 8 <= elapsed * this.bitsPerSecond) return true
+    this.pacer ??= this.time.after(microseconds(this.options.parameters.paceUs ?? PACE_US), () => {
       this.pacer = null
       for (const one of this.flows) if (one.sending) this.send(one)
     })
@@ -303,7 +328,8 @@ export class Traffic {
         ...new Set(this.flows.map(({ connection }) => connection.congestion?.() ?? 'cubic')),
       ].join(),
       streams: this.flows.map(flow => {
-        const datagrams = flow.connection.datagrams ?? NO_DATAGRAMS
+        const { datagrams = NO_DATAGRAMS, omittedPackets } = flow.connection
+        const { outOfOrder } = datagrams
         return {
           number: flow.number,
           bytes: flow.bytes,
@@ -312,6 +338,9 @@ export class Traffic {
           jitter: datagrams.jitterMs / 1_000,
           errors: datagrams.lost,
           packets: datagrams.packets,
+          ...(omittedPackets === undefined
+            ? {}
+            : { omittedPackets, outOfOrder, datagramBytes: this.writeBytes }),
         }
       }),
     }

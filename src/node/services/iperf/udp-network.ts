@@ -135,9 +135,14 @@ export function listenForUdpFlows(
   block: PreparedBlock,
   port: number,
   address: string | undefined,
+  trafficClass: number,
 ): DatagramListener {
   const bind = address === undefined || address === '::' ? { port } : { port, address }
-  const endpoint = UdpEndpoint.open(runtime, { bind, superDatagrams: true, service: null }, 'iperf')
+  const endpoint = UdpEndpoint.open(
+    runtime,
+    { bind, superDatagrams: true, service: null, trafficClass },
+    'iperf',
+  )
   const flows = new Map<string, UdpFlow>()
   const listener: DatagramListener = { onFlow: null, close: () => endpoint.close() }
   const head = new Uint8Array(DATAGRAM_HEADER_BYTES)

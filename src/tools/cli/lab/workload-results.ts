@@ -6,10 +6,10 @@ import { linkLines } from '../../../lab/flows/link-sums.ts'
 import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { flowTitle } from '../../../lab/player/flow-names.ts'
 import { trafficLine } from '../../../lab/sim/lab-traffic.ts'
+import { bytesText, rateText } from '../../../node/services/iperf/text.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
-import { bytesText, rateText } from '../traffic/iperf-text.ts'
 
 export const workloadLines = ({
   traffic,

@@ -170,7 +170,10 @@ describe('cli: congestion controls on a node', () => {
 
   it('iperf reports a fallback, and a reload mends it', async () => {
     await run(`plumb n1 reload ${BAD}`)
-    expect((await iperf('-C bad')).stderr).toContain('the sender used cubic, not bad')
+    expect(await iperf('-C bad')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('the sender used cubic, not bad'),
+    })
     const { stdout } = await run(`plumb n1 reload ${control('bad', '1e6', 'mended.mjs')}`)
     expect(stdout).toContain('bad: new connections get this version')
     expect(await used('-C bad')).toEqual(['bad', 'bad'])

@@ -3,8 +3,10 @@
 import type { IperfOptions } from '../../../node/control/requests.ts'
 import type { EndLine, IntervalLine, IperfLine, StartLine } from '../../../node/services/iperf/lines.ts'
 import { iperfDocument } from '../../../node/services/iperf/report.ts'
+import { endText, intervalText, soFarText, startText } from '../../../node/services/iperf/text.ts'
 import { callName } from '../../../stack/base/call-name.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { printableLines } from '../../../stack/base/text/printable.ts'
 import { parseRate } from '../../../stack/base/text/units.ts'
 import { congestionNamed } from '../../../stack/transport/congestion/controls.ts'
 import type { CommandRun, Invocation } from '../command.ts'
@@ -13,7 +15,6 @@ import { packageVersion } from '../program.ts'
 import { findHost } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
 import { endSoFar, totalsSoFar } from './iperf-so-far.ts'
-import { endText, intervalText, soFarText, startText } from './iperf-text.ts'
 
 const CLIENT_ONLY = [
   'time',
@@ -27,6 +28,14 @@ const CLIENT_ONLY = [
   'bitrate',
   'omit',
   'congestion',
+  'window',
+  'set-mss',
+  'no-delay',
+  'fq-rate',
+  'tos',
+  'dscp',
+  'get-server-output',
+  'connect-timeout',
 ] as const
 
 export const iperf: CommandRun = async invocation => {
@@ -92,7 +101,7 @@ async function* linesOf(invocation: Invocation, options: IperfOptions): AsyncGen
 
 function serverOptions({ args }: Invocation): IperfOptions {
   for (const option of CLIENT_ONLY)
-    if (args.flag(option) || args.string(option) !== undefined)
+    if (args.flag(option) || (args.string(option) ?? args.number(option)) !== undefined)
       throw new UsageError(`--${option} is an option of the client`)
   return { role: 'server', ...common({ args }), once: args.flag('one-off') }
 }
@@ -111,7 +120,10 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
   if (args.flag('one-off')) throw new UsageError('-1 goes with -s')
   if (args.flag('reverse') && args.flag('bidir')) throw new UsageError('one of -R and --bidir')
   const congestion = args.string('congestion')
-  if (congestion !== undefined && args.flag('udp')) throw new UsageError('-C is for TCP, not for -u')
+  const maxSegment = args.number('set-mss')
+  const ofTcp =
+    congestion !== undefined ? '-C' : maxSegment !== undefined ? '-M' : args.flag('no-delay') ? '-N' : null
+  if (ofTcp !== null && args.flag('udp')) throw new UsageError(`${ofTcp} is for TCP, not for -u`)
   const ends = ['time', 'bytes', 'blockcount'].filter(
     option => args.string(option) !== undefined || args.number(option) !== undefined,
   )
@@ -125,7 +137,8 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
   const timeoutMs = args.number('connect-timeout')
   const parallel = args.number('parallel')
   const omit = args.number('omit')
-  const maxSegment = args.number('set-mss')
+  const paced = args.string('fq-rate') ?? '0'
+  const trafficClass = trafficClassOf(invocation)
   return {
     role: 'client',
     address: name,
@@ -138,18 +151,27 @@ function clientOptions(invocation: Invocation, name: string): IperfOptions {
     ...(parallel === undefined ? {} : { parallel }),
     ...(omit === undefined ? {} : { omitSeconds: wholeSeconds('-O', omit) }),
     ...(length === undefined ? {} : { blockBytes: amountOf('-l', length, 1_024) }),
-    ...(bitrate === undefined
-      ? {}
-      : {
-          bitsPerSecond:
-            bitrate === '0' ? 0 : Math.round(parseRate(bitrate)) || amountOf('-b', bitrate, 1_000),
-        }),
+    ...(bitrate === undefined ? {} : { bitsPerSecond: bitrate === '0' ? 0 : rateOf('-b', bitrate) }),
+    ...(paced === '0' ? {} : { pacedBitsPerSecond: rateOf('--fq-rate', paced) }),
+    ...(trafficClass === undefined ? {} : { trafficClass }),
+    ...(args.flag('get-server-output') ? { wantsServerOutput: true } : {}),
     ...(window === undefined ? {} : { windowBytes: amountOf('-w', window, 1_024) }),
     ...(maxSegment === undefined ? {} : { maxSegment }),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(congestion === undefined ? {} : { congestion }),
     noDelay: args.flag('no-delay'),
   }
+}
+
+const rateOf = (option: string, text: string): number =>
+  Math.round(parseRate(text)) || amountOf(option, text, 1_000)
+
+function trafficClassOf({ args }: Invocation): number | undefined {
+  const [tos, dscp] = [args.string('tos'), args.number('dscp')]
+  if (tos === undefined) return dscp === undefined ? undefined : dscp << 2
+  if (dscp !== undefined) throw new UsageError('one of -S and --dscp')
+  if (/^(0|[1-9]\d*|0x[\da-f]+)$/i.test(tos) && Number(tos) <= 255) return Number(tos)
+  throw new UsageError(`-S: "${tos}" is not a number from 0 to 255`, 'write 184 or 0xb8')
 }
 
 function wholeSeconds(option: string, milliseconds: number): number {
@@ -209,8 +231,10 @@ class ShownTest {
         this.intervals.push(line)
         return this.say(intervalText(line))
       case 'end':
+        this.requireControl(line)
         this.say(endText(line))
-        this.warnOfOtherControl(line)
+        if (line.serverOutput !== undefined)
+          this.say(`\nServer output:\n${printableLines(line.serverOutput)}`)
         for (const text of line.warnings ?? []) out.warn(text)
         return this.finish(line)
       case 'failed':
@@ -236,15 +260,22 @@ class ShownTest {
     )
   }
 
-  /** A server may lack the congestion control, and a faulty one falls back to CUBIC. */
-  private warnOfOtherControl({ streams, congestion }: EndLine): void {
+  /** An iperf3 server that lacks the congestion control sends with its own, and a faulty control falls back to CUBIC. */
+  private requireControl({ streams, congestion }: EndLine): void {
     const asked = this.start?.parameters.congestion
     if (asked === undefined) return
-    for (const used of new Set(streams.map(({ sending }) => (sending ? congestion.own : congestion.remote))))
-      if (used !== '' && used !== asked && used !== congestionNamed(asked))
-        this.invocation.out.warn(
-          `the sender used ${used}, not ${asked}: it lacks that control, or the control failed`,
-        )
+    const accepted = ['', asked, congestionNamed(asked)]
+    const used = streams.map(({ sending }) => (sending ? congestion.own : congestion.remote))
+    const other = used.find(name => !accepted.includes(name))
+    if (other === undefined) return
+    this.start = null
+    throw new StackError(
+      'ERR_PROTOCOL',
+      `the sender used ${other}, not ${asked}, so the test has no result`,
+      {
+        hint: 'the sender lacks that control or its options, or the control failed',
+      },
+    )
   }
 
   private finish(end: EndLine | null, more: object = {}): void {

@@ -218,8 +218,8 @@ const iperf: CommandSpec = {
   name: 'iperf',
   summary: 'measure throughput between a node and an iperf3 peer or another node',
   description:
-    'Uses the protocol of iperf3 (versions 3.9 to 3.12), so the other side can be a real iperf3 ' +
-    "client or server. The test runs inside the node's process, so the result includes no overhead " +
+    'Uses the protocol of iperf3, so the other side can be a real iperf3 client or server. The server refuses a test ' +
+    "with an option that it cannot honour. The test runs inside the node's process, so the result includes no overhead " +
     'from passing data to another process.\n\n' +
     'An AMOUNT can have a suffix, as in 64K, 10M or 1G.',
   arguments: [NODE],
@@ -310,6 +310,19 @@ const iperf: CommandSpec = {
       values: async () => (await import('../../../stack/transport/congestion/controls.ts')).CONGESTION_NAMES,
     },
     'no-delay': { type: 'flag', short: 'N', summary: "disable Nagle's algorithm" },
+    'fq-rate': {
+      type: 'string',
+      value: 'AMOUNT',
+      summary: 'highest rate of each connection in bits per second, kept with small writes',
+    },
+    tos: {
+      type: 'string',
+      short: 'S',
+      value: 'N',
+      summary: 'type of service or traffic class of the packets, from 0 to 255, as in 184 or 0xb8',
+    },
+    dscp: { type: 'integer', value: 'N', min: 0, max: 63, summary: 'DSCP of the packets' },
+    'get-server-output': { type: 'flag', summary: "also print the server's own report" },
     interval: {
       type: 'duration',
       short: 'i',

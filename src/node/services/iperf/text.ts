@@ -1,9 +1,9 @@
 /** Formats a throughput test like iperf3. */
 
-import type { DatagramFigures } from '../../../node/services/iperf/datagram-header.ts'
-import type { EndLine, IntervalLine, StartLine } from '../../../node/services/iperf/lines.ts'
-import { datagramSum, endSum, intervalSum, rate } from '../../../node/services/iperf/report.ts'
 import { inUnits } from '../../../stack/base/text/size.ts'
+import type { DatagramFigures } from './datagram-header.ts'
+import type { EndLine, EndStream, IntervalLine, StartLine } from './lines.ts'
+import { datagramSum, endDatagrams, endSum, intervalSum, rate, type Side } from './report.ts'
 
 const RULE = '- - - - - - - - - - - - - - - - - - - - - - - - -'
 
@@ -105,12 +105,7 @@ function intervalRows(line: IntervalLine, note: (sending: boolean) => string): s
   return lines.join('\n')
 }
 
-/** One summary line. `fared` is the text for retransmissions or datagram statistics. */
-interface EndFigures {
-  readonly bytes: number
-  readonly seconds: number
-  readonly fared: string
-}
+const SIDES: readonly Side[] = ['sent', 'received']
 
 export function endText(line: EndLine): string {
   const { streams } = line
@@ -118,31 +113,22 @@ export function endText(line: EndLine): string {
   const isUdp = ofDatagrams(streams)
   const both = isBoth(streams)
   const lines = [endHead(isUdp)]
-  const add = (
-    id: string,
-    sending: boolean,
-    side: 'sent' | 'received',
-    { bytes, seconds, fared }: EndFigures,
-  ): void => {
+  const add = (id: string, sending: boolean, side: Side, summed: readonly EndStream[]): void => {
+    const { bytes, seconds, retransmits } = endSum({ streams: summed }, sending, side)
+    const datagrams = endDatagrams(summed, sending, side)
+    const again = side === 'sent' && retransmits !== null ? String(retransmits).padStart(4) : ''
+    const fared = datagrams === null ? again : datagramText(datagrams)
     const who = side === 'sent' ? 'sender' : 'receiver'
     const rest = `${role(both, sending)}${fared.padEnd(4)}  ${who}`
     lines.push(row(id, 0, seconds, bytes, rate(bytes, seconds), rest))
   }
   for (const stream of streams) {
-    const { number, sending, sent, sentSeconds, received, receivedSeconds, retransmits, datagrams } = stream
-    const reported = datagrams === null ? '' : datagramText(datagrams)
-    const again = retransmits === null || isUdp ? '' : String(retransmits).padStart(4)
-    add(idOf(number), sending, 'sent', { bytes: sent, seconds: sentSeconds, fared: again })
-    add(idOf(number), sending, 'received', { bytes: received, seconds: receivedSeconds, fared: reported })
+    const { number, sending } = stream
+    for (const side of SIDES) add(idOf(number), sending, side, [stream])
   }
   for (const sending of [true, false]) {
     if (streams.filter(stream => stream.sending === sending).length < 2) continue
-    for (const side of ['sent', 'received'] as const) {
-      const { bytes, seconds, retransmits } = endSum(line, sending, side)
-      const sum = side === 'received' ? datagramSum(streams, sending) : null
-      const again = side === 'sent' && retransmits !== null && !isUdp ? String(retransmits).padStart(4) : ''
-      add('SUM', sending, side, { bytes, seconds, fared: sum === null ? again : datagramText(sum) })
-    }
+    for (const side of SIDES) add('SUM', sending, side, streams)
   }
   return lines.join('\n')
 }
