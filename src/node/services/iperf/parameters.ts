@@ -34,6 +34,8 @@ export interface TestParameters {
   readonly trafficClass?: number | undefined
   /** Whether the server adds its own report to its results. */
   readonly wantsServerOutput?: boolean | undefined
+  /** At the server: the client is a newer iperf3, which would wait for ever for the rest of a block. */
+  readonly wantsWholeBlocks?: boolean | undefined
   readonly noDelay: boolean
   /** Congestion control; by default that of each side's node. */
   readonly congestion?: string | undefined
@@ -56,6 +58,8 @@ export const UDP_BITS_PER_SECOND = 1024 * 1024
 export const DATAGRAM_BYTES_MAX = 65_507
 /** iperf3's default `pacing_timer`, and the shortest that a node keeps. */
 export const PACE_US = 1_000
+/** The version of iperf3 that a node's client names. Like that one, it counts every byte as it arrives. */
+const OWN_VERSION = '3.12'
 
 /**
  * Sets the datagram size to the control connection's segment size, as iperf3 does, unless the user chose a size.
@@ -78,7 +82,7 @@ const flag = v.optional(
 )
 
 /**
- * The other keys of iperf3 are labels (`title`, `extra_data`, `client_version`), or ask for what a node does anyway
+ * The other keys of iperf3 are labels (`title`, `extra_data`), or ask for what a node does anyway
  * (`zerocopy`, `skip_rx_copy`, `gro`). Unknown keys pass, since each new version sends some without being asked.
  */
 const wireSchema = v.looseObject({
@@ -112,6 +116,7 @@ const wireSchema = v.looseObject({
   repeating_payload: flag,
   dont_fragment: flag,
   gso: flag,
+  client_version: v.optional(v.string(), OWN_VERSION),
 })
 
 /** @returns an option of iperf3's client that this server cannot honour. Most concern only the side that sends. */
@@ -170,6 +175,7 @@ export function readParameters(value: unknown): ReadParameters {
       paceUs: wire.pacing_timer > PACE_US ? wire.pacing_timer : undefined,
       trafficClass: wire.TOS || undefined,
       wantsServerOutput: wire.get_server_output || undefined,
+      wantsWholeBlocks: wire.client_version !== OWN_VERSION || undefined,
       noDelay: wire.nodelay,
       congestion: wire.putnext_congestion ?? wire.congestion,
       maxSegment: wire.MSS,
@@ -205,7 +211,7 @@ export function wireParameters(parameters: TestParameters): Record<string, unkno
     ...(parameters.congestion?.includes(':') ? { putnext_congestion: parameters.congestion } : {}),
     ...(parameters.wantsServerOutput ? { get_server_output: 1 } : {}),
     ...(wideCounters ? { udp_counters_64bit: 1 } : {}),
-    client_version: '3.12',
+    client_version: OWN_VERSION,
   }
 }
 

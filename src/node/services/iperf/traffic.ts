@@ -196,11 +196,11 @@ export class Traffic {
     }
   }
 
-  /** A server sends whole blocks: a newer iperf3's client waits for the rest of one. A client stops to the byte. */
+  /** The bytes that a flow may still send, in a test that is limited by bytes or blocks. */
   private leftFor({ bytes }: Flow): number {
-    const { onUsedUp, parameters } = this.options
+    const { parameters } = this.options
     const left = this.limitBytes - this.sent
-    if (onUsedUp !== null) return left
+    if (!parameters.wantsWholeBlocks) return left
     const begun = bytes % parameters.blockBytes
     return begun > 0 || left > 0 ? parameters.blockBytes - begun : 0
   }

@@ -368,9 +368,12 @@ describe('cli/iperf', () => {
     expect(rate / ((8 * bytes) / seconds)).toBeCloseTo(1, 2)
   })
 
-  it('windows and segments beyond what a connection can have are brought to it, on both sides', async () => {
-    expect((await run('iperf n1 -c 10.0.0.1 -n 64K -w 1K')).code).toBe(0)
-    expect((await run('iperf n1 -c 10.0.0.1 -n 1M -w 500M -M 65535 -R')).code).toBe(0)
+  it('a window that a connection cannot have is refused, and the largest segment size is only a bound', async () => {
+    for (const size of ['1K', '500M']) {
+      const { code, stderr } = await run(`iperf n1 -c 10.0.0.1 -n 64K -w ${size}`)
+      expect([code === 0, stderr]).toEqual([false, expect.stringContaining('have 4K to 64M bytes')])
+    }
+    expect((await run('iperf n1 -c 10.0.0.1 -n 1M -w 64M -M 65535 -R')).code).toBe(0)
   })
 
   it('-u: what was lost, and the jitter', async () => {
