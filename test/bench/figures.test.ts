@@ -122,8 +122,13 @@ describe('the summary', () => {
 
   it('sorts the alternatives by the interval of their ratio', () => {
     expect(linesOf('Gbit/s', rounds)).toEqual([
-      '| job | 20 | A 2.0× (1.8–2.2) | B 1.0× (0.90–1.1) | C 0.50× (0.45–0.55) |',
+      '| job | 20 | A 2.0× (1.8–2.2) | B 1.0× (0.90–1.1) | C 0.50× (0.45–0.55) | |',
     ])
+  })
+
+  it('cannot tell if a wide interval includes 1', () => {
+    const [line] = linesOf('Gbit/s', { node: [6, 6, 6, 7, 21], b: five(20) })
+    expect(line).toBe('| job | 6.0 | | | | B 0.30× (0.30–1.1) |')
   })
 
   it('takes a shorter time as faster', () => {
@@ -133,7 +138,7 @@ describe('the summary', () => {
   it('says why an alternative has no figure', () => {
     const gap = { scenario: 'bulk', arm: 'a', kind: 'failed', reason: 'exit code 1' } as const
     expect(linesOf('ms', { node: five(1), a: five(Number.NaN), c: [2] }, [gap])).toEqual([
-      '| job | 1.0 | | | |',
+      '| job | 1.0 | | | | |',
       '',
       '- job, A: failed (exit code 1)',
       '- job, B: not measured yet',
@@ -142,7 +147,7 @@ describe('the summary', () => {
   })
 
   it('says that a row has no run', () => {
-    expect(linesOf('ms', {})).toEqual(['| job | not measured yet | | | |'])
+    expect(linesOf('ms', {})).toEqual(['| job | not measured yet | | | | |'])
   })
 })
 
@@ -167,8 +172,9 @@ describe('the speeds of the README', () => {
     [2.84, [2.1, 3], '2.8 times as fast as A'],
     [1.04, [1.01, 1.1], '4 % faster than A'],
     [0.96, [0.86, 1.1], 'about as fast as A'],
-    [1.6, [0.85, 2.3], 'no clear difference from A'],
-    [2, null, 'no clear difference from A'],
+    [1.6, [0.85, 2.3], 'cannot tell: 85 to 230 % as fast as A'],
+    [1, [0.72, 1.01], 'cannot tell: 72 to 101 % as fast as A'],
+    [2, null, 'cannot tell against A'],
     [0.391, [0.3, 0.6], '39 % as fast as A'],
   ] as const)('put %d with the interval %j as "%s"', (value, interval, words) => {
     expect(inWords({ value, interval }, 'A')).toBe(words)

@@ -41,8 +41,20 @@ export function agreementOf(one, other) {
   return isInside ? 'agree' : 'overlap'
 }
 
-/** @param {readonly [number, number]} interval of a ratio @returns {'faster' | 'level' | 'slower'} */
-export const orderOf = ([low, high]) => (low > 1 ? 'faster' : high < 1 ? 'slower' : 'level')
+/** Largest factor between two speeds that are called level. */
+const LEVEL = 1.25
+
+/**
+ * An interval that includes 1 shows that two speeds are alike only if it is narrow.
+ * @param {Estimate} ratio @returns {'faster' | 'level' | 'slower' | 'unclear'}
+ */
+export function orderOf({ interval }) {
+  if (interval === null) return 'unclear'
+  const [low, high] = interval
+  if (low > 1) return 'faster'
+  if (high < 1) return 'slower'
+  return low >= 1 / LEVEL && high <= LEVEL ? 'level' : 'unclear'
+}
 
 /**
  * @param {Bench} bench @param {Row} row @param {Run | undefined} first @param {Run | undefined} second

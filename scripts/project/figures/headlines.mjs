@@ -58,19 +58,20 @@ export const HEADLINES = [
   ],
 ]
 
-/** Largest factor between two speeds that are called about the same. */
+/** A smaller lead is given in per cent. */
 const CLOSE = 1.15
 
 /**
- * Claims an order only if the ratio's confidence interval excludes 1.
+ * Claims only what the ratio's confidence interval supports.
  * @param {import('./estimates.mjs').Estimate} ratio of the speeds @param {string} name of the alternative
  */
 export function inWords({ value, interval }, name) {
-  const order = interval === null ? 'level' : orderOf(interval)
-  if (order === 'level')
-    return Math.max(value, 1 / value) <= CLOSE
-      ? `about as fast as ${name}`
-      : `no clear difference from ${name}`
+  const order = orderOf({ value, interval })
+  if (order === 'level') return `about as fast as ${name}`
+  if (order === 'unclear') {
+    const range = interval?.map(end => Math.round(end * 100)).join(' to ')
+    return range ? `cannot tell: ${range} % as fast as ${name}` : `cannot tell against ${name}`
+  }
   if (order === 'slower') return `${Math.round(value * 100)} % as fast as ${name}`
   return value < CLOSE
     ? `${Math.round((value - 1) * 100)} % faster than ${name}`

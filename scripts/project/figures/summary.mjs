@@ -87,7 +87,7 @@ export const GROUPS = {
 /** @type {readonly Row[]} */
 export const ALL_ROWS = Object.values(GROUPS).flat()
 
-const HEAD = ['job', 'Putnext', 'faster than', 'level with', 'slower than']
+const HEAD = ['job', 'Putnext', 'faster than', 'level with', 'slower than', 'cannot tell']
 const NO_RUN = 'not measured yet'
 
 /** @param {readonly Told[]} saved @param {Row} row @returns {Told | undefined} */
@@ -110,9 +110,9 @@ function describeRow(bench, told, row) {
     return gap === undefined ? [] : [`${title}, ${name}: ${gap.kind} (${gap.reason})`]
   })
   const own = estimateOf(bench, told?.run, row)
-  if (own === null) return { cells: [title, gapOf(arm)?.kind ?? NO_RUN, '', '', ''], notes }
-  /** @type {Record<'faster' | 'level' | 'slower', string[]>} */
-  const columns = { faster: [], level: [], slower: [] }
+  if (own === null) return { cells: [title, gapOf(arm)?.kind ?? NO_RUN, '', '', '', ''], notes }
+  /** @type {Record<'faster' | 'level' | 'slower' | 'unclear', string[]>} */
+  const columns = { faster: [], level: [], slower: [], unclear: [] }
   for (const [rival, name] of Object.entries(rivals)) {
     const ratio = estimateOf(bench, told?.run, row, rival)
     if (ratio === null) {
@@ -121,7 +121,7 @@ function describeRow(bench, told, row) {
     }
     const text = `${name} ${twoDigits(ratio.value)}×`
     if (!ratio.interval) notes.push(`${title}, ${text}: too few rounds to tell`)
-    else columns[orderOf(ratio.interval)].push(`${text} ${intervalText(ratio.interval)}`)
+    else columns[orderOf(ratio)].push(`${text} ${intervalText(ratio.interval)}`)
   }
   const compared = Object.values(columns).map(column => column.join(', '))
   return { cells: [title, twoDigits(own.value) + unit, ...compared], notes }

@@ -7,6 +7,7 @@ import { summarizeSamples } from '../harness/statistics.ts'
 import { answerOf } from './copies-answer.ts'
 import { copiesPage } from './copies-page.ts'
 import { copiesText } from './copies-text.ts'
+import { slowdownPlot, slowdownText } from './slowdowns.ts'
 
 const RUN = {
   machine: describeMachine(),
@@ -52,9 +53,17 @@ function withModule(counted: CountedCopies[], rounds = 5, copies = 0): CopiesRes
   return copiesResult({ ...RUN, counted, figures })
 }
 
+it('a chart draws no difference that is noise, and a range does not pass for an interval', () => {
+  const [chart] = answerOf(withModule(COUNTED)).charts
+  expect(slowdownText(chart!, 200)).toMatch(/sending +1(\.00)? × \([\d.–]+\) +cannot tell *\n.*receiving.*█/)
+  const labels = [...slowdownPlot(chart!, 'id').matchAll(/class="value">([^<]*)/g)].map(([, label]) => label)
+  expect(labels).toEqual(['cannot tell', '1.25 ×'])
+  expect(copiesText(withModule(COUNTED, 4))).toMatch(/receiving +1.25 × \(range [\d.–]+\) +cannot tell/)
+})
+
 it("the terminal and the page open with a module's cost in both directions", () => {
   const answer = [
-    'Sending with your module: 0 copies of each byte (0 without it). No clear change in time (0.909 to 1.11 times as long).',
+    'Sending with your module: 0 copies of each byte (0 without it). This run cannot tell whether the time changes (0.909 to 1.11 times as long).',
     'Receiving with your module: 2 copies of each byte (0 without it). The transfer takes 1.25 times as long.',
   ]
   const text = copiesText(withModule(COUNTED))

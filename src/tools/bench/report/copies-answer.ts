@@ -121,7 +121,7 @@ function timeSentence(load: ComparedLoad): string {
   const { medianOfRatios, samples, interval, min, max } = slowdownOf(load)
   if (samples.length < ROUNDS_MIN) return `As for the time, ${tooFewRounds(samples.length)}.`
   if (load.verdict === 'unclear')
-    return `No clear change in time (${rangeText(...(interval ?? [min, max]))} times as long).`
+    return `This run cannot tell whether the time changes (${rangeText(...(interval ?? [min, max]))} times as long).`
   return `The transfer takes ${digits(medianOfRatios)} times as long.`
 }
 

@@ -11,6 +11,8 @@ import { digits } from './numbers.ts'
 export interface DotRow {
   readonly label: string
   readonly rounds: readonly number[]
+  /** Words that stand in place of the median, whose mark is then left out too. */
+  readonly verdict?: string
 }
 
 interface DotPlot {
@@ -48,7 +50,7 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
       rounds,
       lines,
       middle,
-      number: digits(middle) + (isRatio ? ' ×' : ''),
+      number: row.verdict ?? digits(middle) + (isRatio ? ' ×' : ''),
       y: bottom - height / 2,
     }
   })
@@ -80,7 +82,7 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
           : [
               line(Math.min(...places), row.y, Math.max(...places), row.y, 'whisker t0'),
               ...places.map(x => dot(x, row.y)),
-              mark(axis.place(row.middle), row.y, PLAIN),
+              ...(row.verdict === undefined ? [mark(axis.place(row.middle), row.y, PLAIN)] : []),
             ]
       return [...label, textAt(WIDTH, row.y + 4, row.number, 'end', 'value'), ...drawn]
     }),

@@ -2,10 +2,11 @@
  * The chart of how much longer a transfer takes than with a baseline. Its rows cannot have different baselines: callers
  * name variants, and only this file divides.
  */
+import { orderOf } from '../copies/copies-report.ts'
 import type { CopiesArm } from '../copies/copies-result.ts'
 import { compareCommon, type Ratio } from '../harness/statistics.ts'
 import { dotPlot } from './dot-plot.ts'
-import { ratioCell, textTable } from './tables.ts'
+import { ratioCell, textTable, verdictText } from './tables.ts'
 
 type Measured = Pick<CopiesArm, 'id' | 'figures'>
 
@@ -38,6 +39,10 @@ export function slowdownChart(
   return { baseline, rows }
 }
 
+/** Whether the rounds leave open which of the two takes longer. */
+const isNoise = ({ samples }: Ratio): boolean => orderOf(samples) === 'unclear'
+const CANNOT_TELL = verdictText('unclear')
+
 /** @param id - unique in the page */
 export const slowdownPlot = ({ baseline, rows }: SlowdownChart, id: string): string =>
   dotPlot({
@@ -46,21 +51,24 @@ export const slowdownPlot = ({ baseline, rows }: SlowdownChart, id: string): str
     axis: 'times as long as the baseline',
     better: 'less',
     baseline: baseline.label,
-    rows: rows.map(({ label, ratio }) => ({ label, rounds: ratio.samples })),
+    rows: rows.map(({ label, ratio }) => ({
+      label,
+      rounds: ratio.samples,
+      ...(isNoise(ratio) && { verdict: CANNOT_TELL }),
+    })),
   })
 
 export function slowdownText({ baseline, rows }: SlowdownChart, columns: number): string {
   if (rows.length === 0) return ''
-  const most = Math.max(1, ...rows.map(({ ratio }) => ratio.medianOfRatios || 0))
+  const most = Math.max(1, ...rows.map(({ ratio }) => (isNoise(ratio) ? 1 : ratio.medianOfRatios)))
   // With whole characters for the baseline, rounding cannot hide what a row adds to it.
   const unit = Math.floor(BAR_CHARACTERS / most) || BAR_CHARACTERS / most
   const width = (times: number): number => Math.max(1, Math.round(times * unit))
   const cells = rows.map(({ label, ratio }) => {
     const bar = '░'.repeat(width(Math.min(1, ratio.medianOfRatios))).padEnd(width(ratio.medianOfRatios), '█')
-    return [label, ratioCell(ratio), bar.padEnd(BAR_CHARACTERS)]
+    return [label, ratioCell(ratio), (isNoise(ratio) ? CANNOT_TELL : bar).padEnd(BAR_CHARACTERS)]
   })
-  const isRange = rows.some(({ ratio }) => ratio.interval == null)
-  const brackets = `( ) ${isRange ? 'the range of the rounds' : 'the 95 % confidence interval'}`
+  const brackets = rows.some(({ ratio }) => ratio.interval) ? '   ( ) the 95 % confidence interval' : ''
   const table = textTable({ head: ['', '', ''], rows: cells }, columns)
-  return `Baseline: ${baseline.label}\n${MEANING}:${table}\n░ the baseline's time   █ the time added   ${brackets}`
+  return `Baseline: ${baseline.label}\n${MEANING}:${table}\n░ the baseline's time   █ the time added${brackets}`
 }

@@ -5,7 +5,14 @@ import { tableText } from '../../../stack/base/text/table.ts'
 import { figureInfo, figureName, roundsOf } from '../harness/figures.ts'
 import { gapOf, gapText } from '../harness/gaps.ts'
 import type { BenchRequirement } from '../harness/requirements.ts'
-import { judge, type Ratio, ROUNDS_MIN, type Summary, summarizeSamples } from '../harness/statistics.ts'
+import {
+  intervalOf,
+  judge,
+  type Ratio,
+  ROUNDS_MIN,
+  type Summary,
+  summarizeSamples,
+} from '../harness/statistics.ts'
 import { digits, narrowRange } from './numbers.ts'
 import type { BenchRun, ScenarioTable } from './run.ts'
 
@@ -21,7 +28,9 @@ export interface ResultTable {
   readonly notes?: readonly string[]
 }
 
-function valueCell(value: number, unit: string, range: readonly [number, number] | null): Cell {
+type Range = readonly [number, number]
+
+function valueCell(value: number, unit: string, range: Range | null): Cell {
   if (!Number.isFinite(value)) return 'missing'
   return { value: `${digits(value)} ${unit}`.trim(), range: range === null ? '' : narrowRange(...range) }
 }
@@ -32,8 +41,22 @@ export const cellOf = ({ median, min, max }: Pick<Summary, 'median' | 'min' | 'm
 /** The cell of a figure that does not apply to an arm, such as a rival's copies inside Putnext. */
 export const NOT_APPLICABLE = 'n/a'
 
-export const ratioCell = ({ medianOfRatios, min, max, interval }: Ratio): Cell =>
-  valueCell(medianOfRatios, '×', interval ?? [min, max])
+/** Without an interval, the cell says that its brackets hold only the range of the rounds. */
+function estimateCell(
+  value: number,
+  unit: string,
+  interval: Range | null | undefined,
+  range: Range | null,
+): Cell {
+  const cell = valueCell(value, unit, interval ?? range)
+  return interval || typeof cell === 'string' || cell.range === ''
+    ? cell
+    : { ...cell, range: `range ${cell.range}` }
+}
+
+/** Saved runs of earlier releases have no interval, but the rounds for it. */
+export const ratioCell = ({ medianOfRatios, min, max, interval, samples }: Ratio): Cell =>
+  estimateCell(medianOfRatios, '×', interval ?? intervalOf(samples), [min, max])
 
 /** Shows an inconclusive verdict as `cannot tell`. */
 export const verdictText = (verdict: string): string => (verdict === 'unclear' ? 'cannot tell' : verdict)
@@ -121,7 +144,7 @@ export const requirementsTable = (requirements: readonly BenchRequirement[]): Re
   head: ['required', 'measured', 'limit', 'verdict'],
   rows: requirements.map(({ name, unit, measured, range, interval, limit, verdict }) => [
     name,
-    valueCell(measured, unit, interval ?? range),
+    estimateCell(measured, unit, interval, range),
     limitText({ limit }),
     verdict === 'missed' ? 'MISSED' : verdictText(verdict),
   ]),
@@ -154,7 +177,9 @@ export function runText(run: BenchRun, width = Infinity, first: readonly ResultT
   const head =
     `${processor}, ${counted(processors, 'processor')}, Linux ${kernel}, Node ${node}, putnext ${putnext}, load ${load.toFixed(1)}\n` +
     `${most > rounds ? `${rounds} to ` : ''}${counted(most, 'round')}, loads of ${seconds} s; medians and ranges; ${setting}` +
-    (most < ROUNDS_MIN ? '' : '\nRatios and limits have the 95 % confidence interval of their median.')
+    (most < ROUNDS_MIN
+      ? ''
+      : '\nRatios and limits have the 95 % confidence interval of their median. With too few rounds for one, they say "range".')
   const tables = [
     ...first,
     ...scenarios.map(scenario => scenarioTable(run, scenario)),
