@@ -1,15 +1,23 @@
-/** Runs the `putnext` command: passes this process's arguments, streams and signals to {@link runCli}. */
+/**
+ * Runs the `putnext` command: passes this process's arguments, streams and signals to {@link runCli}. A signal and a
+ * failed write both abort the command's one abort signal, so that it ends its waits and cleans up.
+ */
 import { setMaxListeners } from 'node:events'
 import { createReadStream, fstatSync } from 'node:fs'
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import './tool-plugins.ts'
+import { anyAborted } from '../stack/base/abort.ts'
+import { Interruption, interruptionOf } from '../stack/host/process/interruption.ts'
 import { claimProcess, reportStalls } from '../stack/host/process/own-process.ts'
 import type { CommandHost, MessageLog } from '../tools/cli/command-host.ts'
-import { EXIT_FAILED, EXIT_INTERRUPTED } from '../tools/cli/exit-codes.ts'
+import { EXIT_DONE } from '../tools/cli/exit-codes.ts'
 import { runCli } from '../tools/cli/program.ts'
 import { programFor } from '../tools/cli/program-for.ts'
 
-/** Longest time for which a daemon that ends waits for the reader of its log, in ms. */
+/** Longest time for which a daemon or an interrupted command waits for the reader of its output, in ms. */
 const FLUSH_MS = 5_000
+/** A SIGTERM within this many ms of the first is the same request: timeout(1) signals a process and then its group. */
+const ECHO_MS = 500
 
 claimProcess()
 
@@ -17,15 +25,33 @@ const controller = new AbortController()
 // Each of the command's connections listens on this signal.
 setMaxListeners(0, controller.signal)
 
+let signalledMs: number | null = null
+
 // The first signal requests a clean shutdown. The second exits immediately.
-function interrupted(): void {
-  if (controller.signal.aborted) process.exit(EXIT_INTERRUPTED)
-  controller.abort(new DOMException('interrupted', 'AbortError'))
+function onSignal(name: NodeJS.Signals): void {
+  const reason = new Interruption(name)
+  const isEcho = name === 'SIGTERM' && performance.now() - (signalledMs ?? 0) < ECHO_MS
+  if (signalledMs !== null && !isEcho) process.exit(reason.exitCode)
+  signalledMs ??= performance.now()
+  controller.abort(reason)
 }
-process.on('SIGINT', interrupted)
-process.on('SIGTERM', interrupted)
+process.on('SIGINT', onSignal)
+process.on('SIGTERM', onSignal)
 let ignoresHangup = false
-process.on('SIGHUP', () => ignoresHangup || interrupted())
+process.on('SIGHUP', name => ignoresHangup || onSignal(name))
+
+/** The first failure to write the command's output. */
+let lostOutput: Interruption | null = null
+
+function noteLostOutput({ code, message }: NodeJS.ErrnoException): Interruption {
+  if (lostOutput !== null) return lostOutput
+  // As with other Unix tools, a reader that has left, such as `head`, needs no message.
+  const isClosed = code === 'EPIPE' || code === 'ECONNRESET'
+  const text = `cannot write the output: ${isClosed ? 'its reader has left' : code === 'ENOSPC' ? 'the disk is full' : message}`
+  lostOutput = new Interruption(isClosed ? 'SIGPIPE' : null, text)
+  if (!isClosed) process.stderr.write(`putnext: ${text}\n`)
+  return lostOutput
+}
 
 let log: Pick<CommandHost, 'stdout' | 'stderr'> | null = null
 
@@ -36,14 +62,13 @@ async function beginDaemon(isJson: boolean, hasProgram: boolean): Promise<Messag
   ]
   // Without a terminal that could be gone, SIGHUP comes from a tool such as logrotate.
   ignoresHangup = !hasProgram && ![0, 1, 2].some(isatty)
-  log ??= keepLog(isJson)
+  log ??= keepLog(isJson, noteLostOutput)
   reportStalls(isJson)
   Object.assign(host, log)
   return isJson ? (level, text) => host.stderr.write(logLine(level, 'command', text)) : null
 }
 
 let hasYielded = false
-const mayBreak = new Set<NodeJS.WritableStream>()
 let stdin: NodeJS.ReadableStream | null = null
 
 /** Node gives an empty stream for a directory or a block device, which would pass for an empty file. */
@@ -66,9 +91,6 @@ const host: CommandHost = {
   loadPlugins: () => import('./with-plugins.ts'),
   loadNodePlugins: () => import('./with-node-plugins.ts'),
   beginDaemon,
-  ignoreBrokenPipes(streams) {
-    for (const name of streams) mayBreak.add(process[name])
-  },
   yieldToProgram() {
     hasYielded = true
     reportStalls()
@@ -78,29 +100,42 @@ const host: CommandHost = {
   },
 }
 
-// Exit silently if our output's reader quits, as in `putnext capture n1 -w - | head`: there is nowhere to report it.
 for (const stream of [process.stdout, process.stderr]) {
-  stream.on('error', (error: NodeJS.ErrnoException) => {
-    // The terminal may be gone during a shutdown, and a daemon counts its lost lines.
-    if (controller.signal.aborted || log !== null || hasYielded) return
-    if (error.code !== 'EPIPE') process.exit(EXIT_FAILED)
-    if (!mayBreak.has(stream)) process.exit(0)
+  stream.on('error', error => {
+    // A daemon goes on, and counts the lost lines of its log.
+    if (log !== null) return
+    const reason = noteLostOutput(error)
+    if (!hasYielded) controller.abort(reason)
   })
 }
 
-const written = (stream: NodeJS.WritableStream): Promise<void> =>
-  new Promise(resolve => {
-    stream.write('', () => resolve())
-  })
+/** Writes to a pipe are asynchronous, so exiting at once would truncate the output. */
+async function flush(stream: NodeJS.WriteStream): Promise<void> {
+  // Even an empty write fails on a full device, although nothing is lost.
+  if (stream.writableLength > 0) await new Promise(resolve => stream.write('', resolve))
+  // A failed write is reported in a later tick.
+  await nextTurn()
+}
+
+async function runCommand(argv: readonly string[]): Promise<number> {
+  const { signal } = controller
+  const onHost = process.env['PUTNEXT_OWN_RUN'] ? await import('../tools/cli/from-kernel-host.ts') : null
+  const again = onHost?.runWithState(argv, signal)
+  if (!again) return await runCli(await programFor(argv), argv, host, signal)
+  return await again.catch(error => (error instanceof Interruption ? error.exitCode : Promise.reject(error)))
+}
 
 async function run(): Promise<void> {
-  const argv = process.argv.slice(2)
-  const onHost = process.env['PUTNEXT_OWN_RUN'] ? await import('../tools/cli/from-kernel-host.ts') : null
-  const again = onHost?.runWithState(argv, controller.signal)
-  const code = await (again ?? runCli(await programFor(argv), argv, host, controller.signal))
-  if (log !== null) setTimeout(() => process.exit(code), FLUSH_MS)
-  // Writes to a pipe are asynchronous, so exiting now would truncate the output.
-  await Promise.all([written(host.stdout), written(host.stderr)])
+  const code = await runCommand(process.argv.slice(2))
+  const { signal } = controller
+  const wasAborted = signal.aborted
+  const flushed = Promise.all([process.stdout, process.stderr].map(flush))
+  if (log === null) await Promise.race([flushed, anyAborted(signal)])
+  await Promise.race([flushed, delay(FLUSH_MS)])
+  // A command that never yields to the event loop learns of a signal only now.
+  const isCutShort = signal.aborted && log === null && (!wasAborted || process.stdout.writableLength > 0)
+  const failure = lostOutput ?? (isCutShort ? interruptionOf(signal) : null)
+  if (code === EXIT_DONE && failure !== null) process.exit(failure.exitCode)
   exit(code)
 }
 

@@ -13,7 +13,7 @@ import { ERRNO } from '../../stack/host/host-error.ts'
 import { NETNS_DIRECTORY } from '../../stack/host/namespace.ts'
 import { explainNamespaceFailure, requireOwnProc } from '../../stack/host/namespace-failure.ts'
 import { linuxHint } from '../../stack/host/other-system.ts'
-import { runInForeground } from '../../stack/host/process/foreground.ts'
+import { rerunInForeground } from '../../stack/host/process/foreground.ts'
 import { sshSettings } from '../../stack/host/ssh-settings.ts'
 import { needsCable } from '../file/impairments.ts'
 import { spawnWithHostPorts } from '../state/host-ports.ts'
@@ -122,7 +122,7 @@ function runAgain(
   const words = [...before, process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const start = (): ChildProcess =>
     spawnWithHostPorts(words, environmentInside(stateDirectory()), descriptors)
-  return runInForeground(start, signal, 'SIGTERM')
+  return rerunInForeground(start, signal)
 }
 
 /** Linux takes no longer argument than 128 KiB. */

@@ -44,6 +44,8 @@ const NO_SERVER_NAME = { servername: '' }
 const RELEASE_PATH = '/status?only=version'
 /** Default timeout in ms. A node answers at once unless it is stopped or hung. */
 const ANSWER_MS = 5_000
+/** Time that a pending request still gets after an interruption, in ms. */
+const LAST_ANSWER_MS = 1_000
 /** The changes that wait for a module's data. */
 const DRAINING: readonly PlumbingRequest['op'][] = ['pop', 'remove', 'configure', 'reload']
 /** Further time for those, in ms. A reload has two steps, and in each the first thread waits before the others do. */
@@ -118,6 +120,7 @@ export class ControlClient {
   private readonly env: UserEnvironment
   private answeredMs = Number.NEGATIVE_INFINITY
   private mustCheckRelease = false
+  private interrupt: AbortSignal | null = null
 
   /**
    * Creates a client for the control socket at `path`.
@@ -149,6 +152,16 @@ export class ControlClient {
   /** Makes the first request check the node's release before it is sent. @internal */
   refusingOld(): this {
     this.mustCheckRelease = true
+    return this
+  }
+
+  /**
+   * Gives up on the requests that are pending when `signal` is aborted, unless they are answered in a moment. Later
+   * requests clean up, and keep their usual time limit.
+   * @internal
+   */
+  interruptedBy(signal: AbortSignal): this {
+    this.interrupt = signal
     return this
   }
 
@@ -473,11 +486,17 @@ export class ControlClient {
   /** Sends one request and parses the JSON response. @throws StackError from the node; `ERR_TIMED_OUT` on timeout */
   async json<T>(method: string, path: string, body?: unknown, limitMs: number = this.answerMs): Promise<T> {
     const late = AbortSignal.timeout(limitMs)
+    const givenUp = new AbortController()
+    const giveUp = (): void =>
+      void setTimeout(() => givenUp.abort(this.interrupt?.reason), LAST_ANSWER_MS).unref()
+    this.interrupt?.addEventListener('abort', giveUp)
     try {
-      const answer = JSON.parse(await textOf(await this.send(method, path, body, late))) as T
+      const ends = AbortSignal.any([late, givenUp.signal])
+      const answer = JSON.parse(await textOf(await this.send(method, path, body, ends))) as T
       this.answeredMs = performance.now()
       return answer
     } catch (error) {
+      givenUp.signal.throwIfAborted()
       if (!late.aborted) throw error
       throw new Unanswered('ERR_TIMED_OUT', `the node at ${this.path} does not answer`, {
         cause: error,
@@ -485,6 +504,8 @@ export class ControlClient {
           'is it paused? "putnext lab status" shows that, "putnext lab fault continue NODE" resumes it. ' +
           'If it is at a breakpoint or in an endless loop of a module, its log names the line, and Ctrl-C, SIGTERM or "putnext lab down" ends it',
       })
+    } finally {
+      this.interrupt?.removeEventListener('abort', giveUp)
     }
   }
 

@@ -17,8 +17,6 @@ export interface CommandHost {
   loadNodePlugins?(): Promise<unknown>
   /** See `Output.beginDaemon`. @returns with `isJson`, the log for the command's messages */
   beginDaemon?(isJson: boolean, hasProgram: boolean): Promise<MessageLog | null>
-  /** Lets the command go on if the reader of these streams quits. By default the process then exits with 0. */
-  ignoreBrokenPipes?(streams: readonly ('stdout' | 'stderr')[]): void
-  /** Leaves signals and broken pipes to a user's program. @returns a function that sets how this process ends */
+  /** Leaves signals to a user's program, which a failed write does not end either. @returns a function that sets how this process ends */
   yieldToProgram?(): (exit: () => never) => void
 }

@@ -77,14 +77,18 @@ interface Example {
 export interface Invocation {
   readonly args: Arguments
   readonly out: Output
-  /** Aborted by the first SIGINT, SIGTERM or SIGHUP, to request a clean shutdown. A second signal ends the process. */
+  /**
+   * Aborted by the first SIGINT, SIGTERM or SIGHUP, or by a failed write to stdout or stderr. The command must then end
+   * its waits and clean up. A second signal ends the process.
+   */
   readonly signal: AbortSignal
   readonly host: CommandHost
 }
 
 /**
- * @returns an exit code (`EXIT_CODES`); undefined means success. After a signal the code is 130, unless the command had
- * reported its result by then, or declares `runsUntilStopped` or `runsProgram` and returns a code.
+ * @returns an exit code (`EXIT_CODES`); undefined means success. After a signal the code is that of the
+ * signal, unless the command had reported a failure by then, or declares `runsUntilStopped` or `runsProgram` and returns
+ * a code. So such a command returns undefined if it has not done all that it was asked.
  * @throws StackError or UsageError, which become an exit code and a message with a hint
  */
 export type CommandRun = (invocation: Invocation) => Promise<number | undefined> | Promise<void>

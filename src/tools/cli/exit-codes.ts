@@ -14,6 +14,9 @@ export const EXIT_BAD_CERTIFICATE = 60
 export const EXIT_NOT_PERMITTED = 77
 export const EXIT_BAD_CONFIG = 78
 export const EXIT_INTERRUPTED = 130
+const EXIT_HUNG_UP = 129
+const EXIT_CLOSED_PIPE = 141
+export const EXIT_TERMINATED = 143
 
 /** Every code with its meaning, for help and the manual. */
 export const EXIT_CODES: readonly (readonly [number, string])[] = [
@@ -25,7 +28,10 @@ export const EXIT_CODES: readonly (readonly [number, string])[] = [
   [EXIT_BAD_CERTIFICATE, "curl: the server's certificate is not trusted, or is for another host"],
   [EXIT_NOT_PERMITTED, 'not permitted: a privilege is missing'],
   [EXIT_BAD_CONFIG, 'bad configuration'],
+  [EXIT_HUNG_UP, 'ended by SIGHUP'],
   [EXIT_INTERRUPTED, 'interrupted'],
+  [EXIT_CLOSED_PIPE, 'the reader of the output has left'],
+  [EXIT_TERMINATED, 'ended by SIGTERM'],
 ]
 
 const BY_ERROR_CODE: Partial<Record<ErrorCode, number>> = {

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { enterWords } from '../../stack/host/enter.ts'
-import { runInForeground } from '../../stack/host/process/foreground.ts'
+import { rerunInForeground } from '../../stack/host/process/foreground.ts'
 
 const WRITERS = ['node', 'view', 'doctor', 'sim']
 
@@ -19,5 +19,5 @@ export function runWithState(argv: readonly string[], signal: AbortSignal): Prom
   )
   const command = [...words, process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const env = { ...process.env, PUTNEXT_OWN_RUN: group === 'lab' ? undefined : 'writable' }
-  return runInForeground(() => spawn(helper, command, { stdio: 'inherit', env }), signal, 'SIGTERM')
+  return rerunInForeground(() => spawn(helper, command, { stdio: 'inherit', env }), signal)
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { runLine } from '../../../test/support/cli/run-line.ts'
 import { COMMANDS, GROUPS } from '../../entry/commands.ts'
+import { Interruption } from '../../stack/host/process/interruption.ts'
 import type { CommandSpec, Invocation } from './command.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 import { expectsSignal } from './program.ts'
@@ -17,10 +18,10 @@ describe('cli/interruption: the rule', () => {
     out.report('part')
   }
 
-  function run(work: Work, code: number | undefined, more: Partial<CommandSpec> = {}) {
+  function run(work: Work, code: number | undefined, more: Partial<CommandSpec> = {}, reason?: Interruption) {
     const stop = new AbortController()
     const command = async ({ out }: Invocation): Promise<number | undefined> => {
-      work(out, () => stop.abort())
+      work(out, () => stop.abort(reason))
       return code
     }
     const commands = [{ name: 'try', summary: '', examples: [], load: async () => command, ...more }]
@@ -40,17 +41,31 @@ describe('cli/interruption: the rule', () => {
     },
   )
 
-  it('a result from before the signal stands, unless another one follows', async () => {
+  it('a failure from before the signal stands, unless another one follows', async () => {
     const early: Work = (out, interrupt) => {
       out.report('whole')
       interrupt()
     }
-    expect(await run(early, undefined)).toMatchObject({ code: 0, stderr: '' })
+    expect(await run(early, 3)).toMatchObject({ code: 3, stderr: '' })
+    expect(await run(early, 0)).toMatchObject({ code: 130, stderr: 'putnext: interrupted\n' })
     const twice: Work = (out, interrupt) => {
       out.report('first')
       late(out, interrupt)
     }
-    expect((await run(twice, 0)).code).toBe(130)
+    expect((await run(twice, 3)).code).toBe(130)
+  })
+
+  it.each([
+    ['SIGINT', 130, 0],
+    ['SIGTERM', 143, 0],
+    ['SIGHUP', 129, 0],
+    ['SIGPIPE', 141, 141],
+    [null, 1, 1],
+  ] as const)('%s gives %i, and %i at the regular end of a server', async (signal, code, ofServer) => {
+    const reason = new Interruption(signal)
+    const said = await run(late, 0, {}, reason)
+    expect([said.code, JSON.parse(said.stdout).exitCode]).toEqual([code, code])
+    expect((await run(late, 0, { runsUntilStopped: true }, reason)).code).toBe(ofServer)
   })
 
   it('a command that expects the signal keeps its code', async () => {
@@ -130,15 +145,18 @@ describe('cli/interruption: labs whose file decides whether they end', () => {
     return { folder, file, env: { PUTNEXT_STATE_DIR: folder } }
   }
 
-  it('a lab in one process keeps its code, and warns of events that are left', async () => {
-    const { file, env } = labIn('inproc')
+  it.each([
+    ['inproc', '--play'],
+    ['sim', '--pace 1'],
+  ])('a lab in mode %s with %s fails if events are left', async (mode, flag) => {
+    const { file, env } = labIn(mode)
     const stop = new AbortController()
-    const said = await runLine(PROGRAM, `lab up ${file} --play`, {
+    const said = await runLine(PROGRAM, `lab up ${file} ${flag}`, {
       env,
       signal: stop.signal,
       onOutput: () => stop.abort(),
     })
-    expect(said).toMatchObject({ code: 0, stderr: expect.stringContaining('the play was cut short') })
+    expect(said).toMatchObject({ code: 130, stderr: expect.stringContaining('was cut short') })
   })
 
   it('a recording of a simulation says where it was cut short', async () => {

@@ -85,7 +85,7 @@ export class Output {
 
   /**
    * For a command that serves until it is stopped. From now on neither a failed write ends it, nor SIGHUP without a
-   * terminal. With `--json`, each line on stderr is JSON.
+   * terminal. If it loses data on stdout, it fails when it ends. With `--json`, each line on stderr is JSON.
    * @param hasProgram - it runs a user's program, to which it passes SIGHUP on
    */
   async beginDaemon(hasProgram = false): Promise<void> {
@@ -109,7 +109,7 @@ export class Output {
   }
 
   /**
-   * Reports the command's result. Its work counts as done: a later signal does not make it fail, unless it reports again.
+   * Reports the command's result. A failure keeps its exit code after a later signal, unless it reports again.
    * @param value - the result as a JSON document
    * @param text - the result as human-readable text
    */
@@ -247,6 +247,10 @@ export class Output {
 
   get isHandedOver(): boolean {
     return this.handedOver
+  }
+
+  get hasResult(): boolean {
+    return this.document !== null
   }
 
   /** Whether the last result was reported before any signal. */

@@ -88,7 +88,7 @@ describe.skipIf(!compiled)(titled('cli as a process', why), () => {
     expect(await second.ended).toBe(0)
   })
 
-  it('a reader that stops reading is no error', () => {
+  it('a reader that stops reading causes no message', () => {
     const { stdout, stderr } = spawnSync('sh', ['-c', `"${process.execPath}" "${MAIN}" --help | head -n 1`], {
       encoding: 'utf8',
     })

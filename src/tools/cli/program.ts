@@ -3,10 +3,18 @@
 import { readFileSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import { PACKAGE_ROOT } from '../../stack/host/package-path.ts'
+import { interruptionOf } from '../../stack/host/process/interruption.ts'
 import type { Arguments } from './arguments.ts'
 import { type CommandSpec, type GroupSpec, PROGRAM_OPTIONS } from './command.ts'
 import type { CommandHost } from './command-host.ts'
-import { EXIT_DONE, EXIT_INTERRUPTED, EXIT_USAGE, exitCodeOfError, UsageError } from './exit-codes.ts'
+import {
+  EXIT_DONE,
+  EXIT_INTERRUPTED,
+  EXIT_TERMINATED,
+  EXIT_USAGE,
+  exitCodeOfError,
+  UsageError,
+} from './exit-codes.ts'
 import { type ErrorDocument, Output } from './output.ts'
 import { parseArguments, resolveCommand } from './parse.ts'
 
@@ -92,13 +100,14 @@ export async function runCli(
     else if (!command.isLight) await host.loadPlugins?.()
     const run = await command.load()
     const returned = (await run({ args, out, signal, host })) ?? undefined
-    if (!isSignalExpected && isCutShort(returned, out, signal)) return interrupted(command, out, false)
-    const code = returned ?? (isSignalExpected && signal.aborted ? EXIT_INTERRUPTED : EXIT_DONE)
+    if (signal.aborted && !keepsCode(returned, out, signal, isSignalExpected))
+      return interrupted(command, out, signal, isSignalExpected || out.isHandedOver)
+    const code = returned ?? EXIT_DONE
     out.finish(command.name, code, command.streams === true)
     return code
   } catch (error) {
-    if (signal.aborted && (error === signal.reason || (error as Error | null)?.name === 'AbortError'))
-      return interrupted(command, out, isSignalExpected)
+    if (signal.aborted && isCausedBy(signal, error))
+      return interrupted(command, out, signal, isSignalExpected)
     const explained = await blameEndedLab(await blameMissingNode(error, command, words, host), words, host)
     return fail(explained, command, out)
   }
@@ -129,14 +138,7 @@ async function blameMissingNode(
     : new UsageError('NODE is missing', hint)
 }
 
-/** The exit code of a process that SIGTERM has ended before it could handle signals. */
-const KILLED_BY_SIGTERM = 143
-
-const CUT_SHORT: ErrorDocument = {
-  code: 'ERR_INTERRUPTED',
-  message: 'interrupted',
-  hint: 'the command was cut short: results may be incomplete, and changes may have been made',
-}
+const CUT_SHORT_HINT = 'the command was cut short: results may be incomplete, and changes may have been made'
 
 /** Whether the declaration says that a signal is a normal end of this command line, or is left to its program. */
 export function expectsSignal({ runsUntilStopped, runsProgram }: CommandSpec, args: Arguments): boolean {
@@ -144,26 +146,39 @@ export function expectsSignal({ runsUntilStopped, runsProgram }: CommandSpec, ar
 }
 
 /**
- * Whether a signal has cut short a command that does not expect one. Then it fails, whatever it has returned.
- * @param code - what the command returned
+ * Whether the code that an interrupted command has returned is its exit code. Success is so only at a regular end.
+ * @param isExpected - see {@link expectsSignal}
  */
-function isCutShort(code: number | undefined, out: Output, signal: AbortSignal): boolean {
-  if (!signal.aborted) return false
-  // The other process applies this rule itself.
-  if (out.isHandedOver) return code === KILLED_BY_SIGTERM
-  return !out.hadResultBeforeSignal
+function keepsCode(code: number | undefined, out: Output, signal: AbortSignal, isExpected: boolean): boolean {
+  if (code === undefined) return false
+  // The other process has applied this rule itself, but may have got another signal than this one.
+  if (out.isHandedOver && (code === EXIT_INTERRUPTED || code === EXIT_TERMINATED)) return false
+  const isRegular = (isExpected || out.isHandedOver) && !interruptionOf(signal).isOfOutput
+  return isRegular || (code !== EXIT_DONE && out.hadResultBeforeSignal)
 }
 
-function interrupted(command: CommandSpec | null, out: Output, isExpected: boolean): number {
-  const { code, message } = CUT_SHORT
-  if (!isExpected) out.error(CUT_SHORT)
-  out.finish(
-    command?.name ?? '',
-    EXIT_INTERRUPTED,
-    command?.streams === true,
-    isExpected ? { code, message } : CUT_SHORT,
-  )
-  return EXIT_INTERRUPTED
+/** A failed write also reaches its writer, as an error of any kind. */
+const isCausedBy = (signal: AbortSignal, error: unknown): boolean =>
+  error === signal.reason ||
+  (error as Error | null)?.name === 'AbortError' ||
+  interruptionOf(signal).isOfOutput
+
+/** @param isSilent - no message is needed. A failed write has had its own */
+function interrupted(
+  command: CommandSpec | null,
+  out: Output,
+  signal: AbortSignal,
+  isSilent: boolean,
+): number {
+  const { exitCode, message, isOfOutput } = interruptionOf(signal)
+  const isWhole = isSilent || out.hadResultBeforeSignal
+  const document = { code: 'ERR_INTERRUPTED', message, ...(!isWhole && { hint: CUT_SHORT_HINT }) }
+  if (!isSilent && !isOfOutput) out.error(document)
+  const streams = command?.streams === true
+  // A stream of JSON lines that ends as expected gets no document behind it.
+  if (isSilent && streams && !out.hasResult) out.progressDone()
+  else out.finish(command?.name ?? '', exitCode, streams, document)
+  return exitCode
 }
 
 function fail(error: unknown, command: CommandSpec | null, out: Output): number {

@@ -55,19 +55,30 @@ If \`ok\` is false, the document has an \`error\`. [Errors](errors.md) explains 
 
 ## Signals
 
-SIGINT (Ctrl-C) or SIGTERM shuts a command down gracefully. A second signal ends the command immediately. One signal is enough for a command that is [stuck in a module](node-config.md#when-a-module-never-returns).
+A signal, a closed pipe and a full disk all end a command in the same way. It stops waiting, removes what it has half made, and exits with a code other than 0:
 
-A command that is cut short says so, and exits with 130. A measurement such as \`iperf\` or \`ping\` first prints what it has. With \`--json\`, that is the \`result\`, and \`ok\` is false. A command that changes something, such as \`kv put\`, may have made its change. \`curl\` renames an unfinished download to \`FILE.partial\`.
+| Cause | Exit code |
+| --- | --- |
+| SIGINT (Ctrl-C) | 130 |
+| SIGTERM | 143 |
+| SIGHUP | 129 |
+| the reader of stdout or stderr has left, as in \`putnext ... \\| head\` | 141, without a message |
+| the output cannot be written, for example to a full disk | 1, with a message |
 
-These commands are not cut short by a signal:
+A command that has already failed keeps its own code. A second signal ends a command immediately. One signal is enough for a command that is [stuck in a module](node-config.md#when-a-module-never-returns).
+
+A measurement such as \`iperf\` or \`ping\` first prints what it has. With \`--json\`, that is the \`result\`, and \`ok\` is false. A command that changes something, such as \`kv put\`, may have made its change. \`lab down\` finishes its work. \`curl\` renames an unfinished download to \`FILE.partial\`.
+
+For these commands, a signal is the regular end, once they are ready:
 
 | Command | Exit code |
 | --- | --- |
-| one that has its result already | as without the signal |
-| \`node run\`, \`node boot\`, \`serve\`, \`view\`, \`course start\`, \`sim replay --view\`, \`iperf -s\` without \`-1\`, \`nc -l\` | 0, but 130 if \`nc -l\` without \`-k\` has a TCP connection |
-| \`lab record\` of a running lab, and \`lab up\` in mode inproc or with \`--pace\`, both without \`--seconds\` | 0, unless the run has failed or \`--play\` is still measuring |
-| others that run until Ctrl-C, such as \`kv watch\`, or \`capture\` without a limit | 130 |
-| one that runs your program, such as \`exec\` or \`lab exec\` | that of the program |`
+| \`node run\`, \`node boot\`, \`serve\`, \`view\`, \`course start\`, \`sim replay --view\`, \`iperf -s\` without \`-1\` | 0 |
+| \`nc -l\` | 0, unless it has a TCP connection and no \`-k\` |
+| \`lab record\` of a running lab, and \`lab up\` in mode inproc or with \`--pace\`, both without \`--seconds\` | 0, unless the run has failed, or events or measurements are left |
+| one that runs your program, such as \`exec\` or \`lab exec\` | that of the program |
+
+A node, a server or a lab in one process keeps running if it cannot write its log. If it has lost results on stdout, it exits with 141 or 1 when it ends.`
 
 /** An argument or option is described once for its page if at least this many of the page's commands have it. */
 const SHARED_FROM = 3

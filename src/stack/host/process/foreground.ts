@@ -1,5 +1,6 @@
 /** Runs programs in a command's foreground. They share its terminal and receive each Ctrl-C exactly once. */
 import { type ChildProcess, spawn } from 'node:child_process'
+import { interruptionOf } from './interruption.ts'
 import { processGroupOf, shellExitCode } from './processes.ts'
 
 /**
@@ -33,15 +34,15 @@ export class SignalWitness {
 
 /**
  * @param start - starts the program in this process's group
- * @param interrupt - aborted when this process receives a signal; the program is then sent `signal`, unless it received
- * the original too
+ * @param interrupt - aborted when this process receives a signal; the program is then sent `signalOf()`, unless it
+ * received the original too
  * @returns the program's exit code, as a shell reports it
  * @throws the error of `spawn`
  */
 export async function runInForeground(
   start: () => ChildProcess,
   interrupt: AbortSignal | undefined,
-  signal: NodeJS.Signals = 'SIGINT',
+  signalOf: () => NodeJS.Signals = () => 'SIGINT',
 ): Promise<number> {
   interrupt?.throwIfAborted()
   const witness = new SignalWitness()
@@ -49,7 +50,7 @@ export async function runInForeground(
   try {
     const child = start()
     const pass = async (): Promise<void> => {
-      if (child.pid !== undefined && !(await witness.reached(child.pid))) child.kill(signal)
+      if (child.pid !== undefined && !(await witness.reached(child.pid))) child.kill(signalOf())
     }
     interrupt?.addEventListener('abort', pass, { signal: over.signal })
     return await new Promise((resolve, reject) => {
@@ -59,4 +60,17 @@ export async function runInForeground(
     over.abort()
     witness.close()
   }
+}
+
+/**
+ * Runs this command again, in a process that cleans up and reports an interruption itself.
+ * @throws the reason of `interrupt`, if that process was killed before it could do so
+ */
+export async function rerunInForeground(start: () => ChildProcess, interrupt: AbortSignal): Promise<number> {
+  let child: ChildProcess | undefined
+  const signalOf = (): NodeJS.Signals =>
+    interruptionOf(interrupt).signal === 'SIGINT' ? 'SIGINT' : 'SIGTERM'
+  const code = await runInForeground(() => (child = start()), interrupt, signalOf)
+  if (child?.signalCode) interrupt.throwIfAborted()
+  return code
 }

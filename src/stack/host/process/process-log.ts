@@ -17,7 +17,7 @@ const STATE_KEY = 'putnext.log.1'
 type LogState = { readonly isJson: boolean; readonly lost: Int32Array }
 export type LogLevel = 'info' | 'warn' | 'error'
 /** Writes bytes, and calls back in a later tick. @returns false if the writer should wait for `drain` */
-type LogSink = (bytes: Buffer, done: (isLost: boolean) => void) => boolean
+type LogSink = (bytes: Buffer, done: (failure: Error | null) => void) => boolean
 
 const sharedNumber = (): Int32Array => new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
 const inherited = () => getEnvironmentData(STATE_KEY) as LogState | undefined
@@ -33,9 +33,13 @@ export function logLine(level: LogLevel, name: string, text: string, isJson = tr
 /**
  * Takes over `process.stdout` and `process.stderr` of this thread.
  * @param isJson - send all that is written to either to stderr, as lines of JSON
+ * @param onLost - called if a write to the returned stdout fails. It carries a command's results, which are no log
  * @returns streams that write their text unchanged
  */
-export function keepLog(isJson = inherited()?.isJson ?? false): Pick<typeof process, 'stdout' | 'stderr'> {
+export function keepLog(
+  isJson = inherited()?.isJson ?? false,
+  onLost?: (failure: Error) => void,
+): Pick<typeof process, 'stdout' | 'stderr'> {
   const state = { isJson, lost: inherited()?.lost ?? sharedNumber() }
   setEnvironmentData(STATE_KEY, state)
   const { stdout, stderr } = process
@@ -47,7 +51,12 @@ export function keepLog(isJson = inherited()?.isJson ?? false): Pick<typeof proc
   stderr.write = writeOf(isJson ? asJson(err, 'warn', 'stderr') : err)
   const unchanged = (stream: object, sink: LogSink) =>
     Object.create(stream, { write: { value: writeOf(sink) } })
-  return { stdout: unchanged(stdout, out), stderr: unchanged(stderr, err) }
+  const results: LogSink = (bytes, done) =>
+    out(bytes, failure => {
+      if (failure !== null) onLost?.(failure)
+      done(failure)
+    })
+  return { stdout: unchanged(stdout, results), stderr: unchanged(stderr, err) }
 }
 
 /** A log in a file, for a process that has several. */
@@ -65,10 +74,10 @@ const writeOf =
 function socketSink(stream: Socket): LogSink {
   const write = stream.on('error', () => {}).write.bind(stream)
   return (bytes, done) => {
-    if (stream.writableLength > BACKLOG_BYTES) process.nextTick(done, true)
+    if (stream.writableLength > BACKLOG_BYTES) process.nextTick(done, new Error('its reader is too slow'))
     else
       write(bytes, error => {
-        done(Boolean(error))
+        done(error ?? null)
         if (error) stream.emit('drain')
       })
     return !stream.writableNeedDrain
@@ -80,28 +89,29 @@ function descriptorSink(fd: number): LogSink {
   /** The end of a write that filled the disk. It goes first, so that its line becomes whole. */
   let rest: Buffer = Buffer.alloc(0)
   let isLost = false
+  let failure: Error | null = null
+  /** Writes as much as it can. @returns the remainder */
+  const unwritten = (bytes: Buffer, waitMs: number): Buffer => {
+    let at = 0
+    for (let waitedMs = 0; at < bytes.length;)
+      try {
+        at += writeSync(fd, bytes, at)
+      } catch (error) {
+        failure = error as Error
+        if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || waitedMs++ >= waitMs) break
+        Atomics.wait(sharedNumber(), 0, 0, 1)
+      }
+    return bytes.subarray(at)
+  }
   return (bytes, done) => {
     const waitMs = isLost ? 0 : FULL_MS
-    rest = unwritten(fd, rest, waitMs)
-    const left = rest.length > 0 ? bytes : unwritten(fd, bytes, waitMs)
+    rest = unwritten(rest, waitMs)
+    const left = rest.length > 0 ? bytes : unwritten(bytes, waitMs)
     isLost = left.length > 0 && left.length === bytes.length
     if (!isLost && left.length > 0) rest = left
-    process.nextTick(done, isLost)
+    process.nextTick(done, isLost ? failure : null)
     return true
   }
-}
-
-/** Writes as much as it can. @returns the remainder */
-function unwritten(fd: number, bytes: Buffer, waitMs: number): Buffer {
-  let at = 0
-  for (let waitedMs = 0; at < bytes.length;)
-    try {
-      at += writeSync(fd, bytes, at)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || waitedMs++ >= waitMs) break
-      Atomics.wait(sharedNumber(), 0, 0, 1)
-    }
-  return bytes.subarray(at)
 }
 
 /** @param reports - put the number of lost lines in front of the next line */
@@ -111,11 +121,12 @@ function counting(sink: LogSink, { isJson, lost }: LogState, reports: boolean): 
     const missed = reports ? unreported : 0
     const notice = missed === 0 ? '' : logLine('warn', 'log.lost', `lines not written: ${missed}`, isJson)
     unreported = 0
-    return sink(Buffer.concat([Buffer.from(notice), bytes]), isLost => {
+    return sink(Buffer.concat([Buffer.from(notice), bytes]), failure => {
+      const isLost = failure !== null
       const lines = isLost ? bytes.toString('latin1').split('\n').length - 1 : 0
       Atomics.add(lost, 0, lines)
       if (isLost) unreported += missed + lines
-      done(isLost)
+      done(failure)
     })
   }
 }

@@ -21,9 +21,8 @@ import { workData } from '../end/work-data.ts'
 import { requireSameDigest } from '../harness/arrival.ts'
 import type { Arm, LoadTimes } from '../harness/harness.ts'
 import { describeMachine } from '../harness/machine.ts'
-import { buildPeers } from '../harness/peers.ts'
+import { buildPeers, type PeerBuild } from '../harness/peers.ts'
 import { describePlacement } from '../harness/placement.ts'
-import type { OnProgress } from '../harness/progress.ts'
 import { measure, type PlannedScenario, type RoundOptions, type SharedArm } from '../harness/rounds.ts'
 import { BenchSite, requirePrivileges } from '../harness/site.ts'
 import { ROUNDS_MIN } from '../harness/statistics.ts'
@@ -199,7 +198,7 @@ export async function run(options: CopiesBenchOptions = {}): Promise<CopiesResul
   try {
     const file = join(directory, 'records')
     writeFileSync(file, workData())
-    const noPeers = isModuleOnly && site === null ? null : await peersOrWhyNot(onProgress)
+    const noPeers = isModuleOnly && site === null ? null : await peersOrWhyNot(options)
     if (noPeers !== null && site !== null) warnings.add(`${NODE_PEER}: ${noPeers}`)
     // First, so that the estimate of the time left covers all that follows.
     const modules = pair ? null : await timeModules(plan, options)
@@ -326,9 +325,9 @@ function openSite(warnings: Set<string>): BenchSite | null {
 }
 
 /** @returns the reason the peers are unavailable, or null if they were built */
-async function peersOrWhyNot(onProgress: OnProgress | undefined): Promise<string | null> {
+async function peersOrWhyNot(options: PeerBuild): Promise<string | null> {
   try {
-    await buildPeers(onProgress)
+    await buildPeers(options)
     return null
   } catch (error) {
     if (!(error instanceof StackError)) throw error

@@ -48,7 +48,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
     const hasCurl = findProgram(['curl']) !== null
     const chosen = chooseScenarios('exec', scenarios(host, site.directory, hasCurl), options.only)
     const needsCurl = chosen.some(({ name }) => name === 'start')
-    await buildPeers(options.onProgress)
+    await buildPeers(options)
     for (const [name, port] of Object.entries(PORT)) {
       const mode = name === 'brief' ? ['--bytes=64', 'sink'] : [name]
       servers.push(new PeerProcess(host, 'tcp-load', [...mode, SERVER, port, UNTIL_STOPPED]))

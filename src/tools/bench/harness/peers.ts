@@ -30,16 +30,23 @@ export type PeerProgram = (typeof PEERS)[number] | 'rpc-load' | 'sqlite-load' | 
 
 export const peerPath = (name: PeerProgram): string => `${PACKAGE_ROOT}build/peers-bin/${name}`
 
+export interface PeerBuild {
+  readonly onProgress?: OnProgress | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
 /**
  * Compiles the peers if a source is newer, and reports progress if that will be slow.
  * @throws StackError `ERR_NOT_FOUND` if a peer is missing and cannot be built, or its newer source does not compile
  */
-export async function buildPeers(onProgress?: OnProgress): Promise<void> {
+export async function buildPeers({ onProgress, signal }: PeerBuild = {}): Promise<void> {
+  signal?.throwIfAborted()
   if (!PEERS.every(name => existsSync(peerPath(name))))
     onProgress?.("compiling the benchmark's C programs (only on the first run)")
   try {
-    await promisify(execFile)(`${PACKAGE_ROOT}${BUILD_SCRIPT}`)
+    await promisify(execFile)(`${PACKAGE_ROOT}${BUILD_SCRIPT}`, { signal })
   } catch (cause) {
+    signal?.throwIfAborted()
     const { stderr = '' } = cause as { stderr?: string }
     const isBroken = stderr.includes('does not compile')
     if (!isBroken && PEERS.every(name => existsSync(peerPath(name)))) return

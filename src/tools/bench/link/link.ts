@@ -52,7 +52,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
     options.only,
   )
   const shim = requirePrivileges()
-  if (chosen.some(({ name }) => name === 'delay' || name === 'packets')) await buildPeers(options.onProgress)
+  if (chosen.some(({ name }) => name === 'delay' || name === 'packets')) await buildPeers(options)
   const name = `bench-${process.pid}`
   await bringUp(parseLab(name, JSON.stringify({ ...LAB, name })), { shim })
   const lab: RunningLab = new RunningLab(name, shim)

@@ -161,7 +161,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   if (chosen.some(({ name }) => name !== 'compute')) requireWrk()
   const site = new BenchSite(requirePrivileges())
   try {
-    await buildPeers(options.onProgress)
+    await buildPeers(options)
     const measured = chosen.map(scenario => ({ ...scenario, keep: true, arms: scenario.arms(site) }))
     const times = { rounds: 5, seconds: 1, warmupSeconds: 0.05, ...options }
     return await reportScenarios(

@@ -23,7 +23,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('tcp', SCENARIOS, options.only)
   requirePrivileges()
   if (chosen.some(({ needsCubic }) => needsCubic === true)) requireCubic()
-  await buildPeers(options.onProgress)
+  await buildPeers(options)
   const hasRivals = chosen.some(({ demands }) => demands.some(({ against }) => against === 'gvisor'))
   const { rivals, absent } = hasRivals ? await findRivals(options) : { rivals: [], absent: [] }
   const times = { rounds: 5, seconds: 1, warmupSeconds: 0.1, ...options }

@@ -78,7 +78,7 @@ export async function run(options: UdpBenchOptions = {}): Promise<UdpReport> {
   const plan = planOf(options)
   if (options.inproc === true) return runInproc(plan)
   const shim = requirePrivileges()
-  await buildPeers(options.onProgress)
+  await buildPeers(options)
   const { rivals, absent } = await findRivals(options)
   const machine = describeMachine()
   const site = new BenchSite(shim)

@@ -37,7 +37,7 @@ const SCENARIO: BenchScenario = {
 /** @throws StackError as {@link runScenarios} */
 export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
   requirePrivileges()
-  await buildPeers(options.onProgress)
+  await buildPeers(options)
   return runScenarios('watch', [SCENARIO], 2, { ...TIMES, ...options })
 }
 

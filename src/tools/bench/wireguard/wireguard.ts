@@ -115,6 +115,6 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
       throw new StackError('ERR_NOT_FOUND', `this measurement needs ${program}`, {
         hint: 'apt-get install wireguard-go wireguard-tools',
       })
-  await buildPeers(options.onProgress)
+  await buildPeers(options)
   return runScenarios('wireguard', [BULK], 2, { rounds: 5, seconds: 2, warmupSeconds: 1, ...options })
 }

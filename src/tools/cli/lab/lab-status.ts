@@ -13,6 +13,7 @@ import { portText } from '../../../lab/state/published-ports.ts'
 import { labNameOf } from '../../../lab/state/targets.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
+import { unlessAborted } from '../../../stack/base/abort.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import { wrapLine } from '../../../stack/base/text/wrap-line.ts'
 import { TooOld } from '../../../stack/base/too-old.ts'
@@ -124,7 +125,11 @@ export const labStatusCommand: CommandRun = async invocation => {
       continue
     }
     const asked = lab.status(invocation)
-    const status = await reportIfSlow(text => out.note(text), `the nodes of ${name} to answer`, asked)
+    const status = await reportIfSlow(
+      text => out.note(text),
+      `the nodes of ${name} to answer`,
+      unlessAborted(asked, invocation.signal),
+    )
     if ('problem' in status) {
       labs.push({ name, condition, ...status })
       texts.push(`${out.style('bold', name)}${condition === 'damaged' ? ': damaged,' : ''} ${status.problem}`)

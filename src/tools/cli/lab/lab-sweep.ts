@@ -24,7 +24,7 @@ import type { SweepRow } from '../../sweep/rows.ts'
 import { runSweep } from '../../sweep/run-sweep.ts'
 import { SimRunner } from '../../sweep/sim-runner.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import { tryStartAll } from '../node/try-start.ts'
 import type { Output } from '../output.ts'
 import { verdictRules } from '../verdict.ts'
@@ -156,5 +156,5 @@ function report(summary: SweepSummary, path: string, out: Output): number {
   out.report({ ...summary, table, page }, [...lines, `plots: ${page}`].join('\n'))
   if (finished === runs) return failed > 0 ? EXIT_CHECK_FAILED : EXIT_DONE
   out.note('repeat the command to continue')
-  return EXIT_INTERRUPTED
+  return EXIT_FAILED
 }

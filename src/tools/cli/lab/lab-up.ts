@@ -20,6 +20,7 @@ import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { withIgnored } from '../../../lab/topology/notices.ts'
 import { machineOf } from '../../../lab/topology/placement.ts'
 import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
+import { unlessAborted } from '../../../stack/base/abort.ts'
 import { type IgnoredSetting, isIgnoredSetting } from '../../../stack/base/ignored-setting.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
@@ -28,7 +29,7 @@ import { VerdictError } from '../../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT } from '../../../stack/base/verdict-sum.ts'
 import { loadShim } from '../../../stack/host/shim.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
+import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { showVerdict, verdictRules } from '../verdict.ts'
 import { variablesOf } from './set-option.ts'
@@ -202,7 +203,7 @@ async function upOrRun(topology: Topology, invocation: Invocation): Promise<numb
   out.report({ ...describe(topology), result, ...played.reports })
   if (running.directory.exists)
     say(`the lab stays up: "lab fault reset" undoes its faults, "lab down ${topology.name}" removes it`)
-  return signal.aborted ? EXIT_INTERRUPTED : exitCodeOf(played, out)
+  return signal.aborted ? undefined : exitCodeOf(played, out)
 }
 
 /** Names the faults of a lab that was up before. @returns whether it is healthy */
@@ -272,11 +273,16 @@ async function dryRun(topology: Topology, { args, out }: Invocation): Promise<un
       out.note(`dry run: ${line}`)
 }
 
-async function runHere(topology: Topology, play: PlayFile | null, invocation: Invocation): Promise<number> {
+async function runHere(
+  topology: Topology,
+  play: PlayFile | null,
+  invocation: Invocation,
+): Promise<number | undefined> {
   const { out, signal } = invocation
   await out.beginDaemon()
   const { runInForeground } = await import('../../../lab/inproc/inproc-foreground.ts')
   let played: JudgedReports | undefined
+  let isCutShort = false
   let readVerdict = (): Verdict => CLEAN_VERDICT
   await runInForeground(topology, {
     say: timed(out),
@@ -284,10 +290,12 @@ async function runHere(topology: Topology, play: PlayFile | null, invocation: In
     onUp: async lab => {
       readVerdict = () => lab.verdict()
       played = await play?.(playedInProcess(lab))
+      isCutShort = signal.aborted
     },
   })
   const verdict = readVerdict()
   out.report({ ...describe(topology), result: 'ended', verdict, ...played?.reports })
+  if (isCutShort) return
   if (played !== undefined) return exitCodeOf(played, out)
   return passes(topology, verdict, invocation) ? EXIT_DONE : EXIT_CHECK_FAILED
 }
@@ -298,7 +306,7 @@ const eventPrinter =
   (text: string): void =>
     out.json || out.quiet ? out.note(text) : out.line(text)
 
-async function simulate(topology: Topology, invocation: Invocation): Promise<number> {
+async function simulate(topology: Topology, invocation: Invocation): Promise<number | undefined> {
   const { args, out, signal } = invocation
   const { simulateLab } = await import('../../../lab/sim/lab.ts')
   const { withSite } = await import('../../../lab/inproc/inproc-foreground.ts')
@@ -311,7 +319,7 @@ async function simulate(topology: Topology, invocation: Invocation): Promise<num
   const options = { say, onResult, ...(seconds === undefined ? {} : { seconds }) }
   const report =
     secondsPerSecond === undefined
-      ? await simulateLab(topology, options)
+      ? await unlessAborted(simulateLab(topology, options), signal)
       : await withSite(topology, { say }, site =>
           simulateLab(topology, { ...options, pace: { secondsPerSecond, signal, site } }),
         )
@@ -322,5 +330,9 @@ async function simulate(topology: Topology, invocation: Invocation): Promise<num
     { name: topology.name, mode: topology.mode, ...report },
     [...lines, `${report.packets} packets in ${report.seconds} s, trace ${report.trace}`].join('\n'),
   )
+  if (signal.aborted && topology.events?.some(({ atMs }) => atMs > report.seconds * 1_000)) {
+    out.warn('the simulation was cut short before its last event, so its results are incomplete')
+    return
+  }
   return exitCodeOf({ reports: report, hasPassed: passes(topology, report.verdict, invocation) }, out)
 }

@@ -102,12 +102,13 @@ const dnsText = ({ servers, search }: NodeStatus['dns']): string =>
   servers.join(', ') + (search.length === 0 ? '' : `; search ${search.join(', ')}`)
 
 async function allNodes(invocation: Invocation): Promise<number | undefined> {
-  const { out, host } = invocation
+  const { out, host, signal } = invocation
   const asked = knownNodes(host.env).map(async name => {
     try {
-      const status = await new ControlClient(resolveNode(name, host.env)).status()
+      const status = await new ControlClient(resolveNode(name, host.env)).interruptedBy(signal).status()
       return { name, alive: true, status, trouble: null }
     } catch (error) {
+      signal.throwIfAborted()
       // The node may be busy, paused, or owned by another user. It is dead only if nothing listens on its socket.
       const alive = !DEAD.includes((error as StackError).code)
       return { name, alive, status: null, trouble: (error as Error).message }
@@ -139,7 +140,11 @@ async function allNodes(invocation: Invocation): Promise<number | undefined> {
 export const nodeStop: CommandRun = async invocation => {
   const { args, host, out, signal } = invocation
   // A node of any release can be stopped.
-  const client = new ControlClient(resolveNode(args.required('NODE'), host.env), undefined, host.env)
+  const client = new ControlClient(
+    resolveNode(args.required('NODE'), host.env),
+    undefined,
+    host.env,
+  ).interruptedBy(signal)
   const { name } = await client.json<NodeStatus>('GET', '/status')
   await client.shutdown()
   await out.waitFor(`waiting for ${name} to end`, ended(client, name, signal))

@@ -10,8 +10,10 @@ import type { Output } from '../output.ts'
  * @param node - defaults to the NODE argument
  * @throws StackError `ERR_NOT_FOUND` if no node has that name
  */
-export function nodeClient({ args, host }: Invocation, node = args.required('NODE')): ControlClient {
-  return new ControlClient(resolveNode(node, host.env), undefined, host.env).refusingOld()
+export function nodeClient({ args, host, signal }: Invocation, node = args.required('NODE')): ControlClient {
+  return new ControlClient(resolveNode(node, host.env), undefined, host.env)
+    .refusingOld()
+    .interruptedBy(signal)
 }
 
 /** Call it before a node gets a path. A node on another machine may find another file there, or none. */

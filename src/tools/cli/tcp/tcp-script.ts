@@ -21,7 +21,7 @@ export const tcpScript: CommandRun = async ({ args, host, out, signal }) => {
   for await (const chunk of chunksOf(host, signal)) {
     const answered = Number(splitter.isMidLine)
     for (const line of splitter.pieces(Buffer.from(chunk).toString('latin1')).slice(answered)) take(line)
-    if (full) await once(host.stdout, 'drain')
+    if (full) await once(host.stdout, 'drain', { signal })
   }
   if (splitter.rest !== '' && !splitter.isMidLine) take(splitter.rest)
   const leaked = session.end()

@@ -5,7 +5,7 @@ import type { ControlClient } from '../../../node/control/client.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import type { CommandRun, Invocation } from '../command.ts'
-import { EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, UsageError } from '../exit-codes.ts'
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import { dialNode } from '../remote/dial.ts'
 import { type FoundHost, findHost, parsePort, portsOf } from '../remote/host-port.ts'
 import { nodeClient } from '../remote/node-target.ts'
@@ -49,18 +49,20 @@ async function connect(invocation: Invocation, to: FoundHost, toPort: number): P
   return EXIT_DONE
 }
 
-async function listen(invocation: Invocation, port: number): Promise<number> {
+async function listen(invocation: Invocation, port: number): Promise<number | undefined> {
   const { args, out, signal } = invocation
   const client: ControlClient = nodeClient(invocation)
   const keep = args.flag('keep')
   const options = { port, ...(args.flag('ipv6') ? { address: '::' } : {}), ...(keep ? {} : { count: 1 }) }
   const connections: unknown[] = []
   let stopWaiting = (): void => {}
+  let isListening = false
   let isCutShort = false
   try {
     for await (const line of client.listenStreams(options, signal)) {
       stopWaiting()
       if (line.kind === 'listening') {
+        isListening = true
         stopWaiting = out.waiting(`waiting for a connection to port ${line.port}; press Ctrl-C to stop`)
         out.detail(`listening on port ${line.port}`)
         continue
@@ -73,13 +75,13 @@ async function listen(invocation: Invocation, port: number): Promise<number> {
       isCutShort = signal.aborted
     }
   } catch (error) {
-    if (!signal.aborted) throw error
+    if (!signal.aborted || !isListening) throw error
   } finally {
     stopWaiting()
   }
   out.report({ port, connections })
   if (isCutShort) out.warn('the connection was cut short, so its data may be incomplete')
-  return isCutShort && !keep ? EXIT_INTERRUPTED : EXIT_DONE
+  return isCutShort && !keep ? undefined : EXIT_DONE
 }
 
 interface Counts {

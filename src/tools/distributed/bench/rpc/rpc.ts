@@ -43,7 +43,7 @@ const QUICK = { rounds: 2, seconds: 0.6, warmupSeconds: 0.4 }
 export async function run(options: RpcBenchOptions = {}): Promise<SuiteReport> {
   const chosen = chooseScenarios('rpc', scenarios(await hasGrpc()), options.only)
   requirePrivileges()
-  await buildPeers(options.onProgress)
+  await buildPeers(options)
   return runScenarios('rpc', chosen, 1.3, { ...(options.quick === true ? QUICK : LONG), ...options })
 }
 

@@ -78,7 +78,7 @@ export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
       hint: 'set TMPDIR to a folder on a disk',
     })
   requirePrivileges()
-  await buildPeers(options.onProgress)
+  await buildPeers(options)
   return runScenarios('store', chosen, 2, { ...TIMES, ...options })
 }
 

@@ -125,6 +125,7 @@ async function joinThrough({ args, host, signal }: Invocation, request: JoinRequ
   if (node !== undefined)
     return new ControlClient(resolveNode(node, host.env), JOIN_MS)
       .refusingOld()
+      .interruptedBy(signal)
       .json('POST', '/join', request)
   const sockets = machineSockets()
   try {

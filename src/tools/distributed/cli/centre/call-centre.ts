@@ -158,7 +158,9 @@ const labOf = (node: string): string => node.slice(0, node.indexOf('/') + 1)
 async function byNode(invocation: Invocation, node: string): Promise<Route | null> {
   const { env } = invocation.host
   const socket = resolveNode(node, env)
-  const { centre } = await new ControlClient(socket, STATUS_MS, env).services()
+  const { centre } = await new ControlClient(socket, STATUS_MS, env)
+    .interruptedBy(invocation.signal)
+    .services()
   if (!centre) return null
   const known = knownNodes(env)
   const lab = labOf(known.find(name => name.endsWith(node) && resolveNode(name, env) === socket) ?? '')
@@ -190,6 +192,7 @@ async function localCentres(invocation: Invocation): Promise<Route[]> {
       }),
     ),
   )
+  invocation.signal.throwIfAborted()
   const names = nodes.filter((_, index) => routes[index] !== null)
   if (names.length === 0) throw (await import('./no-centre.ts')).noCentreError(failures, invocation.host.env)
   // The centres of one lab stand in for each other.

@@ -20,7 +20,7 @@ export const fsCopy: CommandRun = invocation => {
   const [from, to] = [args.list('FROM'), args.required('TO')]
   if (!from.every(isFilesPlace) && !isFilesPlace(to))
     throw new UsageError('neither FROM nor TO is on a server', 'write nfs://HOST/EXPORT/PATH for one of them')
-  return FileServers.change(invocation, async servers => {
+  return FileServers.use(invocation, async servers => {
     const placeOf = async (text: string): Promise<CopyPlace> =>
       isFilesPlace(text) ? servers.files(text) : text
     const sources: CopyPlace[] = []

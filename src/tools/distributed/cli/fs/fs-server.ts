@@ -38,7 +38,6 @@ export class FileServers {
     invocation: Invocation,
     act: (servers: FileServers) => Promise<R>,
   ): Promise<R | undefined> {
-    invocation.host.ignoreBrokenPipes?.(['stderr'])
     const node = invocation.args.string('node')
     const servers = new FileServers(
       invocation,
@@ -54,15 +53,6 @@ export class FileServers {
       for (const files of servers.open.values()) files.close()
       await servers.host.close()
     }
-  }
-
-  /** As {@link use}, for a command that changes files. It goes on if the reader of its messages quits. */
-  static change<R>(
-    invocation: Invocation,
-    act: (servers: FileServers) => Promise<R>,
-  ): Promise<R | undefined> {
-    invocation.host.ignoreBrokenPipes?.(['stdout', 'stderr'])
-    return FileServers.use(invocation, act)
   }
 
   /** @param url - `nfs://HOST/EXPORT/PATH` */

@@ -100,7 +100,7 @@ export const fsCat: CommandRun = invocation =>
   })
 
 export const fsPut: CommandRun = invocation =>
-  FileServers.change(invocation, async servers => {
+  FileServers.use(invocation, async servers => {
     const { args, out, host } = invocation
     const url = args.required('URL')
     const { files, path } = await servers.files(url)
@@ -117,7 +117,7 @@ export const fsPut: CommandRun = invocation =>
   })
 
 export const fsMakeDirectory: CommandRun = invocation =>
-  FileServers.change(invocation, async servers => {
+  FileServers.use(invocation, async servers => {
     const { args, out } = invocation
     const urls = args.list('URL')
     const made: string[] = []
@@ -156,7 +156,7 @@ async function makeWithParents(files: Files, path: string, made: string[]): Prom
 }
 
 export const fsRemove: CommandRun = invocation =>
-  FileServers.change(invocation, async servers => {
+  FileServers.use(invocation, async servers => {
     const { args, out } = invocation
     const url = args.required('URL')
     const { files, path } = await servers.files(url)
