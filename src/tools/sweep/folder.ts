@@ -39,6 +39,8 @@ export interface SweepRecord {
   readonly version: number
   readonly formats: Readonly<Record<string, number>>
   readonly putnext: string
+  /** Hash of Putnext's compiled files. */
+  readonly build?: string
   readonly node: string
   readonly kernel: string
   readonly mode: string
@@ -51,6 +53,7 @@ export interface SweepRecord {
 const FIELD_NAMES: Readonly<Record<keyof SweepRecord, string>> = {
   version: 'the version of the format',
   putnext: 'the version of Putnext',
+  build: 'the build of Putnext',
   formats: 'the version of a format',
   node: 'the version of Node',
   kernel: 'the version of the kernel',
@@ -78,12 +81,14 @@ function differenceOf(old: Partial<SweepRecord>, record: SweepRecord): string | 
   return (field === 'files' && file) || FIELD_NAMES[field]
 }
 
+export function refuseFolder(path: string, problem: string): never {
+  throw new StackError('ERR_BAD_ARGUMENT', `${path} ${problem}`, {
+    hint: 'name another folder with -o, or remove this one to start again',
+  })
+}
+
 function claim(path: string, record: SweepRecord): void {
-  const refuse = (problem: string): never => {
-    throw new StackError('ERR_BAD_ARGUMENT', `${path} ${problem}`, {
-      hint: 'name another folder with -o, or remove this one to start again',
-    })
-  }
+  const refuse = (problem: string): never => refuseFolder(path, problem)
   const file = join(path, 'sweep.json')
   if (existsSync(file)) {
     const old = jsonOf<Partial<SweepRecord>>(readTextFile(file)) ?? refuse('has a damaged sweep.json')
@@ -91,8 +96,8 @@ function claim(path: string, record: SweepRecord): void {
     if (difference !== null) refuse(`has the results of another sweep: ${difference} has changed`)
     return
   }
-  const foreign = ['runs.jsonl', 'results.csv', 'index.html', ...Object.keys(FORMATS)].find(name =>
-    existsSync(join(path, name)),
+  const foreign = ['runs.jsonl', 'results.csv', 'index.html', 'inputs.json', ...Object.keys(FORMATS)].find(
+    name => existsSync(join(path, name)),
   )
   if (foreign !== undefined) refuse(`has a file ${foreign}, but no sweep.json`)
   replaceFile(file, `${JSON.stringify(record, null, 2)}\n`)

@@ -1,23 +1,22 @@
 /** The labs of a sweep, and hashes of the files from which they come, so that results of two versions never mix. */
 
-import { createHash } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { type LabFileOptions, parseLab } from '../../lab/file/lab-file.ts'
 import { withIgnored } from '../../lab/topology/notices.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
-import { StackError } from '../../stack/base/errors.ts'
 import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
 import { importedNames } from '../../stack/base/text/imports.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
+import { type RunInput, sha256 } from './input-state.ts'
+import { namedInputs } from './named-inputs.ts'
 import { OVERRIDING_OPTIONS, splitOverridden } from './overridden.ts'
 import { type Combination, changesNothing, type SweepPlan } from './plan.ts'
+import { changedDuringSweep } from './saved-inputs.ts'
 
 const SCRIPT_IN_JSON = /"([^"]+\.[cm]?[jt]s)"/g
 /** Endings that `require` tries. */
 const ENDINGS = ['', '.js', '.json', '/index.js']
-
-const sha256 = (content: string | Buffer): string => createHash('sha256').update(content).digest('hex')
 
 function hashOfFile(path: string): string | null {
   try {
@@ -31,7 +30,7 @@ export class SweepInputs {
   private readonly file: string
   private readonly text: string
   private readonly fileHash: string | null
-  private readonly directory: string
+  readonly directory: string
   private readonly options: LabFileOptions
   /** Hashes of modules and of the files that they import, by path. */
   private readonly scripts = new Map<string, string>()
@@ -47,6 +46,7 @@ export class SweepInputs {
     replaced: new Map<Combination, string>(),
     rest: new Map<Combination, string>(),
   }))
+  private readonly named = new Map<string, RunInput>()
   private idle: readonly IgnoredSetting[] = []
   private latest: readonly [Combination, Topology] | null = null
 
@@ -65,12 +65,17 @@ export class SweepInputs {
     const json = JSON.stringify(topology)
     // Without the folder, so that a sweep can go on after its files have moved.
     const hash = sha256(json.replaceAll(`"${this.directory}`, '"'))
-    if ((this.labs.get(variables) ?? hash) !== hash) throw changed(`a file that ${this.file} names`)
+    if ((this.labs.get(variables) ?? hash) !== hash)
+      throw changedDuringSweep(`a file that ${this.file} names`)
     this.labs.set(variables, hash)
     for (const [, path] of json.matchAll(SCRIPT_IN_JSON)) this.addScript(resolve(this.directory, path!))
     for (const { sizes, options } of topology.events ?? [])
       if (sizes !== undefined) this.addTable(resolve(this.directory, options['sizes']!))
-    if (!this.experiments.has(variables)) this.addExperiment(variables, topology)
+    if (!this.experiments.has(variables)) {
+      this.addExperiment(variables, topology)
+      for (const input of namedInputs(topology, this.directory, this.hasScripts))
+        this.named.set(input.join(), input)
+    }
     this.latest = [variables, topology]
     return withIgnored(topology, this.idle)
   }
@@ -123,15 +128,20 @@ export class SweepInputs {
         this.addScript(resolve(dirname(path), name))
   }
 
+  /** The files and programs that the labs read so far name. */
+  get namedInputs(): RunInput[] {
+    return [...this.named.values()]
+  }
+
   get hasScripts(): boolean {
     return this.scripts.size > 0
   }
 
   /** Each run reads these files anew. @throws StackError if one was edited */
   checkFiles(): void {
-    if (hashOfFile(this.file) !== this.fileHash) throw changed(this.file)
+    if (hashOfFile(this.file) !== this.fileHash) throw changedDuringSweep(this.file)
     for (const [path, hash] of [...this.scripts, ...this.tables])
-      if (hashOfFile(path) !== hash) throw changed(path)
+      if (hashOfFile(path) !== hash) throw changedDuringSweep(path)
   }
 
   /** The hashes of all labs that were read so far. */
@@ -143,8 +153,3 @@ export class SweepInputs {
     }
   }
 }
-
-const changed = (file: string): StackError =>
-  new StackError('ERR_BAD_CONFIG', `${file} has changed during the sweep`, {
-    hint: 'undo the change and repeat the command to continue, or start again in another folder',
-  })

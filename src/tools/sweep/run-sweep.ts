@@ -13,6 +13,7 @@ import {
   totalRows,
   withRun,
 } from './rows.ts'
+import type { SavedInputs } from './saved-inputs.ts'
 import type { LabRunner } from './sim-runner.ts'
 import type { SweepRun } from './verdicts.ts'
 
@@ -20,6 +21,7 @@ export interface SweepWork {
   readonly plan: SweepPlan
   readonly inputs: SweepInputs
   readonly folder: SweepFolder
+  readonly saved?: SavedInputs
   /** They work in parallel, and are closed at the end. */
   readonly runners: readonly LabRunner[]
   readonly signal: AbortSignal
@@ -61,6 +63,7 @@ export async function runSweep(work: SweepWork): Promise<void> {
           .then(measuredRun, failedRun)
         if (signal.aborted) return
         inputs.checkFiles()
+        work.saved?.add(runner.takeInputs?.() ?? [])
         const named = (some: readonly SweepRow[] = []): SweepRow[] =>
           some.map(row => withRun(row, combination, seed))
         const tables = { rows: named(rows), links: named(links), totals: named(totals) }

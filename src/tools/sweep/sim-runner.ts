@@ -1,7 +1,9 @@
 /** Runs simulations in a thread, which is replaced after one that failed or ran a user's code. */
-import { Worker } from 'node:worker_threads'
+import { dirname, resolve } from 'node:path'
+import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { compiledFile } from '../../lab/base/compiled-file.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import type { RunInput } from './input-state.ts'
 import type { FlowReports } from './rows.ts'
 
 /** With a limit of 2 GiB or more, V8 lets garbage grow to four times the live heap before it collects. */
@@ -11,6 +13,8 @@ const resourceLimits = { maxYoungGenerationSizeMb: 12, maxOldGenerationSizeMb: 2
 export interface LabRunner {
   /** Ends early if `signal` aborts. @throws the reason why the run failed */
   run(topology: Topology, signal: AbortSignal): Promise<FlowReports>
+  /** Returns what its runs have loaded or read since the last call, even if they have failed. */
+  takeInputs?(): RunInput[]
   close?(): Promise<void>
 }
 
@@ -22,6 +26,8 @@ interface ThreadAnswer extends FlowReports {
 export class SimRunner implements LabRunner {
   private readonly file: string
   private thread: Worker | null = null
+  /** Receives the inputs of the latest thread. They outlast it there. */
+  private inputs: MessagePort | null = null
   private pending: { resolve(answer: ThreadAnswer): void; reject(error: unknown): void } | null = null
 
   constructor(file: string) {
@@ -29,8 +35,12 @@ export class SimRunner implements LabRunner {
   }
 
   private start(): Worker {
+    const { port1, port2 } = new MessageChannel()
+    this.inputs?.close()
+    this.inputs = port1
     const thread = new Worker(compiledFile('sweep/sim-thread.js'), {
-      workerData: this.file,
+      workerData: { file: this.file, directory: resolve(dirname(this.file)), inputs: port2 },
+      transferList: [port2],
       execArgv: [],
       stdout: true,
       resourceLimits,
@@ -62,6 +72,15 @@ export class SimRunner implements LabRunner {
       return answer
     } finally {
       signal.removeEventListener('abort', stop)
+    }
+  }
+
+  takeInputs(): RunInput[] {
+    const inputs: RunInput[] = []
+    for (;;) {
+      const next = this.inputs && receiveMessageOnPort(this.inputs)
+      if (!next) return inputs
+      inputs.push(next.message)
     }
   }
 

@@ -17,11 +17,13 @@ import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { grantedCpus } from '../../../stack/host/process/granted.ts'
 import { FORMATS, RECORD_VERSION, SweepFolder, type SweepRecord } from '../../sweep/folder.ts'
 import { SweepInputs } from '../../sweep/inputs.ts'
+import { hashOfBuild } from '../../sweep/named-inputs.ts'
 import { combinationText, planSweep, type SweepPlan } from '../../sweep/plan.ts'
 import { SweepPlots } from '../../sweep/plots.ts'
 import { type SweepSummary, writeResults } from '../../sweep/results.ts'
 import type { SweepRow } from '../../sweep/rows.ts'
 import { runSweep } from '../../sweep/run-sweep.ts'
+import { SavedInputs } from '../../sweep/saved-inputs.ts'
 import { SimRunner } from '../../sweep/sim-runner.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
@@ -65,6 +67,7 @@ export const labSweep: CommandRun = async invocation => {
     version: RECORD_VERSION,
     formats: FORMATS,
     ...versions,
+    build: hashOfBuild(),
     mode,
     seeds,
     values,
@@ -72,12 +75,22 @@ export const labSweep: CommandRun = async invocation => {
   }
   const folder = await SweepFolder.open(path, record, plan.runs)
   try {
+    const saved = new SavedInputs(folder, inputs.directory)
+    saved.add(inputs.namedInputs)
     const jobs = args.number('jobs') ?? grantedCpus()
     const runners =
       mode === 'sim'
         ? Array.from({ length: jobs }, () => new SimRunner(args.required('FILE')))
         : [realTimeRunner(path, out)]
-    await runSweep({ plan, inputs, folder, runners, signal, onFinished: showProgress(plan, folder, out) })
+    await runSweep({
+      plan,
+      inputs,
+      folder,
+      saved,
+      runners,
+      signal,
+      onFinished: showProgress(plan, folder, out),
+    })
     const overridden = first.acceptsIgnored ? undefined : inputs.findOverriddenVariables(plan.values)
     return report(await writeResults(folder, plan, record, besides, rules, overridden), path, out)
   } finally {

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { textOfFile, withImports } from '../../../node/modules/imported-paths.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { replaceFile } from '../../../stack/host/file/replace-file.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
@@ -50,10 +51,11 @@ export class StudentFolder {
     return passed === this.fingerprint(part) ? 'passed' : 'changed since'
   }
 
-  /** A hash of the student's text, which does not depend on its encoding or its line ends. */
+  /** A hash of the student's text and of the files that it imports, which does not depend on their line ends. */
   fingerprint(part: PartName): string {
-    const text = readTextFile(this.exercisePath(part)).replaceAll('\r\n', '\n')
-    return createHash('sha256').update(text).digest('hex')
+    const path = this.exercisePath(part)
+    const texts = [readTextFile(path), ...withImports([path]).slice(1).map(textOfFile)]
+    return createHash('sha256').update(texts.join('\0').replaceAll('\r\n', '\n')).digest('hex')
   }
 
   /** @param fingerprint - taken before the checks ran, since the student may save the file meanwhile */

@@ -1,0 +1,73 @@
+/** The file `inputs.json` of a sweep: what its finished runs have depended on, beyond what `sweep.json` records. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { StackError } from '../../stack/base/errors.ts'
+import { replaceFile } from '../../stack/host/file/replace-file.ts'
+import { readTextFile } from '../../stack/host/file/text-file.ts'
+import { refuseFolder, type SweepFolder } from './folder.ts'
+import { type RunInput, readInput } from './input-state.ts'
+
+const INPUTS_MAX = 100_000
+
+const keyOf = ([kind, name]: RunInput): string => `${kind} ${name}`
+const nameOf = ([kind, name]: RunInput): string => (kind === 'variable' ? `the variable ${name}` : name)
+
+export const changedDuringSweep = (what: string): StackError =>
+  new StackError('ERR_BAD_CONFIG', `${what} has changed during the sweep`, {
+    hint: 'undo the change and repeat the command to continue, or start again in another folder',
+  })
+
+export class SavedInputs {
+  private readonly file: string
+  private readonly inputs = new Map<string, RunInput>()
+  private isSaved = false
+  private hasUnknown = false
+
+  /**
+   * @param directory - the lab's folder
+   * @throws StackError if the folder has runs whose inputs have changed, or are not all known
+   */
+  constructor({ path, finished }: Pick<SweepFolder, 'path' | 'finished'>, directory: string) {
+    this.file = join(path, 'inputs.json')
+    if (finished === 0) return
+    for (const input of this.read() ?? refuseFolder(path, 'has a damaged inputs.json')) {
+      const [kind, name, state] = input
+      if (kind === 'unknown')
+        refuseFolder(
+          path,
+          `has results that cannot be reused: ${name}, so Putnext cannot tell what has changed`,
+        )
+      if (readInput(kind, name, directory)[2] !== state)
+        refuseFolder(path, `has the results of another sweep: ${nameOf(input)} has changed`)
+      this.inputs.set(keyOf(input), input)
+    }
+  }
+
+  private read(): RunInput[] | null {
+    try {
+      const inputs: RunInput[] = existsSync(this.file) ? JSON.parse(readTextFile(this.file)) : []
+      return inputs.every(input => input.length === 3) ? inputs : null
+    } catch {
+      return null
+    }
+  }
+
+  /** Call it before the run that had these inputs is saved. @throws StackError if an earlier run saw another state */
+  add(seen: readonly RunInput[]): void {
+    const before = this.inputs.size
+    // Such a run may have changed its inputs itself.
+    this.hasUnknown ||= seen.some(([kind]) => kind === 'unknown')
+    for (const input of seen) {
+      const kept: RunInput =
+        this.inputs.size < INPUTS_MAX ? input : ['unknown', 'its runs read too many files', '']
+      if (this.inputs.getOrInsert(keyOf(kept), kept)[2] !== kept[2] && !this.hasUnknown)
+        throw changedDuringSweep(nameOf(kept))
+    }
+    if (this.isSaved && this.inputs.size === before) return
+    this.isSaved = true
+    replaceFile(
+      this.file,
+      `[\n${[...this.inputs.values()].map(input => JSON.stringify(input)).join(',\n')}\n]\n`,
+    )
+  }
+}
