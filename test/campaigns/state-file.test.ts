@@ -1,11 +1,11 @@
-/** Drawn faults find the usual mistakes in saving a file, under the options `workTime` and `loseUnsynced`. */
+/** Drawn faults find the usual mistakes in saving a file. */
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { type Sim, type SimulateOptions, simulate } from '../../src/entry/simulate.ts'
 import { sized } from '../support/run-size.ts'
 
 const COUNTER = join(import.meta.dirname, '../simulate/programs/counter.mjs')
-const BOTH = { workTime: '5ms', loseUnsynced: true }
+const SLOW = { workTime: '5ms' }
 
 describe('a program that keeps a count in a file', () => {
   async function count(sim: Sim, way: string, kind: 'crash' | 'power-off'): Promise<string[]> {
@@ -35,18 +35,18 @@ describe('a program that keeps a count in a file', () => {
     ['no sync of the file', /JSON.*state.json lost writes/s],
     ['no sync of the folder', /went back.*state.json is (an earlier file again|gone)/s],
   ])('(%s) is found by power-offs', (way, report) =>
-    expect(check({ loseUnsynced: true }, way, 'power-off')).rejects.toThrow(report),
+    expect(check({}, way, 'power-off')).rejects.toThrow(report),
   )
 
   it('never has a torn file with the steps of write-file-atomic, and loses nothing in a crash', async () => {
     const seeds = sized(3, 100)
-    await simulate({ ...BOTH, seeds }, sim => count(sim, 'no sync of the folder', 'power-off'))
-    await check({ ...BOTH, seeds }, 'no sync of the folder', 'crash')
+    await simulate({ ...SLOW, seeds }, sim => count(sim, 'no sync of the folder', 'power-off'))
+    await check({ ...SLOW, seeds }, 'no sync of the folder', 'crash')
   })
 
   it('survives if it syncs the file and the folder, and each seed repeats', async () => {
-    const results = await check({ ...BOTH, seeds: sized(10, 1_000) }, 'correct', 'power-off')
+    const results = await check({ ...SLOW, seeds: sized(10, 1_000) }, 'correct', 'power-off')
     expect(results.flatMap(({ value }) => value).join()).toContain('after the power-off, state.json')
-    expect(await check({ ...BOTH, seeds: 3 }, 'correct', 'power-off')).toEqual(results.slice(0, 3))
+    expect(await check({ ...SLOW, seeds: 3 }, 'correct', 'power-off')).toEqual(results.slice(0, 3))
   }, 900_000)
 })

@@ -46,6 +46,10 @@ const BREAKS: readonly Break[] = [
       'StreamSocket.(extends EventEmitter)<0> no longer accepts tuple',
     ],
   },
+  {
+    step: 'Remove the option `loseUnsynced`',
+    losses: ['SimulateOptions.loseUnsynced is gone', 'PrepareServer(options).loseUnsynced is gone'],
+  },
   { step: '`signedCode.prepare` takes only the path', losses: ['CodeGate.prepare(strip) is gone'] },
   {
     step: 'Write `lab.address(node)` for `lab.kernelAddress(node)`',

@@ -1,4 +1,4 @@
-/** The options `workTime` and `loseUnsynced`. */
+/** The option `workTime`, and the data that a power-off loses. */
 import { pbkdf2, randomBytes } from 'node:crypto'
 import dns from 'node:dns/promises'
 import fs from 'node:fs'
@@ -77,7 +77,7 @@ describe('workTime', () => {
     expect(simulate({ workTime: '2min' }, () => {})).rejects.toThrow('workTime: must be at most 1min'))
 })
 
-describe('loseUnsynced', () => {
+describe('a power-off', () => {
   const OLD = 'old text'
   const NEW = 'the new text'
   /** Number of folders in which a change is made. Each has its own luck. */
@@ -104,7 +104,7 @@ describe('loseUnsynced', () => {
 
   /** Makes each change in folders that hold `START`. @returns their trees before and after a crash and a power-off */
   async function outcomes(changes: Record<string, Change>, copies: number, inBody?: Change) {
-    const [all] = await onHost({ loseUnsynced: true }, async (host, sim) => {
+    const [all] = await onHost({}, async (host, sim) => {
       const folders = Object.keys(changes).map(name =>
         Array.from({ length: copies }, (_, i) => join(host.folder, `${name} ${i}`)),
       )
@@ -188,7 +188,7 @@ describe('loseUnsynced', () => {
   })
 
   it('treats the names of a file as one after an earlier power-off, and says what was lost', () =>
-    onHost({ loseUnsynced: true }, async host => {
+    onHost({}, async host => {
       const [a, b] = [join(host.folder, 'a'), join(host.folder, 'b')]
       fs.writeFileSync(a, OLD)
       fs.linkSync(a, b)
@@ -291,7 +291,7 @@ describe('loseUnsynced', () => {
   })
 
   it('keeps writes that it cannot see, and the folders that hold them', () =>
-    onHost({ loseUnsynced: true }, async (host, sim) => {
+    onHost({}, async (host, sim) => {
       const folders = Array.from({ length: COPIES }, (_, i) => join(host.folder, `${i}`))
       for (const folder of folders) {
         await host.run(() => {
@@ -310,7 +310,7 @@ describe('loseUnsynced', () => {
     }))
 
   it('syncs all after 32 MiB of changes, and refuses more than 128 MiB of files', async () => {
-    const work = onHost({ loseUnsynced: true }, async host => {
+    const work = onHost({}, async host => {
       const small = Array.from({ length: COPIES }, (_, i) => join(host.folder, `${i}`))
       const large = join(host.folder, 'large')
       await host.run(() => {
@@ -322,18 +322,25 @@ describe('loseUnsynced', () => {
       expect(small.map(file => fs.readFileSync(file, 'utf8'))).toEqual(small.map(() => NEW))
       await host.restart()
       await host.run(() => fs.truncateSync(small[0]!, 129 * 2 ** 20))
+      await host.powerOff()
     })
-    await expect(work).rejects.toThrow('host a: loseUnsynced: it changes files of more than 128 MiB')
+    await expect(work).rejects.toThrow(/host a: a power-off cannot .* files of more than 128 MiB/)
   })
 
   it("fails for a write outside the host's folder, unless that is allowed", async () => {
     const folder = fs.mkdtempSync(join(tmpdir(), 'putnext-outside-'))
     onTestFinished(() => fs.rmSync(folder, { recursive: true }))
-    const write = (path: string) => (host: SimHost) => host.run(() => fs.promises.writeFile(path, NEW))
-    await expect(onHost({ loseUnsynced: true }, write(join(folder, 'f')))).rejects.toThrow(
-      `it changes ${folder}/f, where a power-off loses nothing`,
+    const write =
+      (path: string, end: 'crash' | 'powerOff' = 'powerOff') =>
+      async (host: SimHost) => {
+        await host.run(() => fs.promises.writeFile(path, NEW))
+        await host[end]()
+      }
+    await expect(onHost({}, write(join(folder, 'f')))).rejects.toThrow(
+      `it has changed ${folder}/f, which is outside its folder`,
     )
-    await onHost({ loseUnsynced: true }, write('/dev/null'))
-    await onHost({ loseUnsynced: 'folder-only' }, write(join(folder, 'f')))
+    await onHost({}, write('/dev/null'))
+    await onHost({}, write(join(folder, 'f'), 'crash'))
+    await onHost({ expect: ['untracked'] }, write(join(folder, 'f')))
   })
 })

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { simulate } from '../../src/entry/simulate.ts'
 import { sized } from '../support/run-size.ts'
 
-const OPTIONS = { loseUnsynced: true, record: false }
+const OPTIONS = { record: false }
 
 describe('a power-off that the test places', () => {
   const SAVERS = join(import.meta.dirname, 'programs/savers.mjs')

@@ -201,13 +201,13 @@ describe('the options for files', () => {
     fs.closeSync(fd)
   }
 
-  it('need a power-off, and work', async () => {
-    const idle = await idleFaults({ loseUnsynced: true, workTime: '5ms' }, async (_, a) => {
+  it('need work', async () => {
+    const idle = await idleFaults({ workTime: '5ms' }, async (_, a) => {
       writeSynced(a.folder)
       await a.run(() => fs.readFileSync(join(a.folder, 'safe')))
       await a.crash()
     })
-    expect(idle).toEqual(['loseUnsynced met no power-off of a program', 'workTime met no operation'])
+    expect(idle).toEqual(['workTime met no operation'])
   })
 
   it('count a synchronous change and an asynchronous read as work', async () => {
@@ -219,31 +219,26 @@ describe('the options for files', () => {
     expect(results.map(({ faults }) => faults[0]!.count)).toEqual([1, 1])
   })
 
-  it('need a file that the host itself has changed before it lost its power', async () => {
-    vi.stubEnv('NODE_ENV', 'test')
-    const [warning, ...others] = await warningsOf({ loseUnsynced: true }, async (_, a, b) => {
+  it('count only files that the host itself has changed before it lost its power', async () => {
+    const [result] = await withPair({ strict: true }, async (_, a, b) => {
       writeSynced(a.folder)
       await a.run(() => fs.readFileSync(join(a.folder, 'safe')))
       await a.run(() => fs.mkdirSync(join(a.folder, 'empty')))
       await b.run(() => writeSynced(b.folder))
       await a.powerOff()
     })
-    expect(warning).toMatch(/loseUnsynced met no changed file in the only seed\n.*node:sqlite.*NODE_ENV=test/)
-    expect(others).toEqual([])
+    expect(result!.faults.map(({ kind }) => kind)).toEqual(['power-off'])
   })
 
   it('have tested a writer that syncs everything, and count the files at risk', async () => {
-    const results = await withPair(
-      { seeds: 2, loseUnsynced: true, workTime: 5, strict: true },
-      async (sim, a) => {
-        await a.run(() => writeSynced(a.folder))
-        if (sim.seed === 2) await a.run(() => fs.promises.writeFile(join(a.folder, 'unsafe'), 'tea'))
-        await a.powerOff()
-      },
-    )
-    expect(results.map(({ faults }) => faults[0])).toMatchObject([
-      { kind: 'loseUnsynced', times: 1, count: 1, atRisk: 0, damaged: 0 },
-      { kind: 'loseUnsynced', times: 1, count: 2, atRisk: 1 },
+    const results = await withPair({ seeds: 2, workTime: 5, strict: true }, async (sim, a) => {
+      await a.run(() => writeSynced(a.folder))
+      if (sim.seed === 2) await a.run(() => fs.promises.writeFile(join(a.folder, 'unsafe'), 'tea'))
+      await a.powerOff()
+    })
+    expect(results.map(({ faults }) => faults.at(-1))).toMatchObject([
+      { kind: 'data-loss', times: 1, count: 1, atRisk: 0, damaged: 0 },
+      { kind: 'data-loss', times: 1, count: 2, atRisk: 1 },
     ])
   })
 })

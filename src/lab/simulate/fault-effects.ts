@@ -23,7 +23,7 @@ const EFFECTS_MAX = 256
  * - `pause`: pauses in which a packet, a timer or a call of `run` had to wait.
  * - `clock`: faults during which the host was running while time passed, or read the time of day.
  * - The event `disk`: operations that failed or stalled. With `full=yes`, any operation counts.
- * - `loseUnsynced`: files that a program had changed or opened for writing before a power-off, even if synced.
+ * - `data-loss`: files that a program had changed or opened for writing before a power-off. It is never idle.
  * - `workTime`: operations of background work or PostgreSQL that took time, and synchronous changes to files.
  *
  * Repairs, planned stops and workloads are not faults. Neither is an impairment such as `loss: '0%'`.
@@ -37,7 +37,7 @@ const EFFECTS_MAX = 256
  *   of the network, one of those must act too.
  */
 export interface SimFaultEffect {
-  /** The kind of fault, such as `partition`, `loss`, `crash` or `loseUnsynced`. */
+  /** The kind of fault, such as `partition`, `loss`, `crash` or `data-loss`. */
   readonly kind: string
   /** The hosts or the link, such as `a--b from=a`. Empty for options, random faults, and after a run's first 256. */
   readonly target: string
@@ -45,13 +45,13 @@ export interface SimFaultEffect {
   readonly by: 'call' | 'random' | 'option'
   /** The file, line and column of the call, or of `simulate` for an option. It is empty if the stack lacks them. */
   readonly place: string
-  /** Number of times that the fault was injected. For `loseUnsynced`, these are the power-offs of programs. */
+  /** Number of times that the fault was injected. For `data-loss`, these are the power-offs of programs. */
   readonly times: number
   /** Number of things on which the fault acted, such as packets or files. */
   readonly count: number
-  /** Number of files with unsynced changes at a power-off. Only `loseUnsynced` has it. */
+  /** Number of files with unsynced changes at a power-off. Only `data-loss` has it. */
   readonly atRisk?: number
-  /** Number of files and folders that a power-off changed. Only `loseUnsynced` has it. */
+  /** Number of files and folders that a power-off changed. Only `data-loss` has it. */
   readonly damaged?: number
 }
 

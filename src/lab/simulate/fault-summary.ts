@@ -48,11 +48,7 @@ const WORDS: Readonly<Record<string, readonly [verb: string, unit: string, hint:
     'operation',
     'let a host change a file or do background work, or remove the option. Timers and packets are not affected by it',
   ],
-  loseUnsynced: [
-    'met',
-    'changed file',
-    'let the program write in PUTNEXT_DATA before the power-off. The files of real servers, node:sqlite and addons are not tracked',
-  ],
+  'data-loss': ['met', 'changed file', ''],
 }
 
 const wordsOf = (kind: string) => WORDS[kind] ?? (['ended', 'running host', DOWN_HINT] as const)
@@ -94,7 +90,7 @@ function sumsOf(runs: readonly SummedRun[], varying: ReadonlySet<string>): Fault
 }
 
 function nameOf({ kind, target, by, place }: SimFaultEffect, name = kind): string {
-  const isOfLink = by === 'option' && !['loseUnsynced', 'workTime'].includes(kind)
+  const isOfLink = by === 'option' && kind !== 'workTime'
   const link = kind === 'impair' ? 'the option link' : `${kind} of the option link`
   const text = by === 'random' ? `random ${name}` : isOfLink ? link : `${name} ${target}`.trimEnd()
   return place ? `${place}: ${text}` : text
@@ -103,15 +99,9 @@ function nameOf({ kind, target, by, place }: SimFaultEffect, name = kind): strin
 function complaintOf(sum: FaultSum, name?: string): [text: string, hint: string] {
   const [verb, unit, hint] = wordsOf(sum.kind)
   const subject = nameOf(sum, name)
-  if (sum.kind === 'loseUnsynced' && sum.times === 0)
-    return [`${subject} met no power-off of a program`, 'call host.powerOff(): a crash loses no data']
   if (sum.times === 0)
     return [`${subject} was not injected`, 'await sim.faults(), shorten its "every", or run more seeds']
-  const inherited = sum.kind === 'loseUnsynced' && process.env['NODE_ENV'] === 'test'
-  const more = inherited
-    ? ". Hosts inherit NODE_ENV=test, with which some packages keep their data in memory: pass env: { NODE_ENV: 'production' } to sim.host()"
-    : ''
-  return [`${subject} ${verb} no ${unit}`, hint + more]
+  return [`${subject} ${verb} no ${unit}`, hint]
 }
 
 /** Default or varying `kinds` do not ask for each kind. But crashes must not hide an idle network. */
@@ -152,7 +142,7 @@ function rowOf(sum: FaultSum, runs: number): string {
   const [verb, unit] = wordsOf(sum.kind)
   const files = `, ${sum.atRisk} at risk, ${sum.damaged} damaged, in ${counted(sum.times, 'power-off')}`
   const times = sum.by === 'option' ? '' : `, injected ${counted(sum.times, 'time')}`
-  const effect = `${verb} ${counted(sum.count, unit)}${sum.kind === 'loseUnsynced' ? files : times}`
+  const effect = `${verb} ${counted(sum.count, unit)}${sum.kind === 'data-loss' ? files : times}`
   return `  ${nameOf(sum)} acted in ${sum.seeds} of ${counted(runs, 'seed')}: ${effect}`
 }
 

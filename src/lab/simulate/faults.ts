@@ -40,15 +40,18 @@ function draw({ stage: { topology, world }, drawn }: SeedRun, plan: FaultPlan): 
 
 /** Moves every second crash or power-off into a call that changes files, if one comes. The fault's end stays. */
 async function aim(
-  { stage: { world }, crashPoints }: SeedRun,
+  { stage: { world }, crashPoints, workUs }: SeedRun,
   fault: LabEvent,
   number: number,
 ): Promise<LabEvent> {
   if (!['kill', 'power-off'].includes(fault.action)) return fault
+  const host = fault.targets[0]!
+  if (workUs === 0 && !crashPoints.writers.has(host)) return fault
   const random = new Prng(~(world.seed * FAULTS_MAX + number))
   if (chance(random, 0.5)) return fault
   // A host that changes no file is still down for a while.
-  await crashPoints!.wait(fault.targets[0]!, random, world.delay(Math.floor(fault.forMs! * 0.75)))
+  const how = fault.action === 'kill' ? 'crash' : 'power-off'
+  await crashPoints.wait(host, how, random, world.delay(Math.floor(fault.forMs! * 0.75)))
   const atMs = Math.floor(world.nowMs)
   return { ...fault, atMs, forMs: Math.max(0, fault.atMs + fault.forMs! - Math.ceil(world.nowMs)) }
 }
@@ -63,7 +66,7 @@ export async function playFaults(run: SeedRun, plan: FaultPlan, only?: readonly 
     const number = run.drawn.push(fault)
     if (only?.includes(number) === false) return
     await world.delay(fault.atMs - world.nowMs)
-    const actual = run.crashPoints ? await aim(run, fault, number) : fault
+    const actual = await aim(run, fault, number)
     run.drawn[number - 1] = actual
     await run.play(actual, origin)
     await run.undoLater(actual)

@@ -20,10 +20,16 @@ export interface LifeOwner {
   readonly workUs?: number
   /** Counts one operation on which `workTime` has acted. A test with none gets a warning. */
   noteWork?(): void
-  /** Called at the start of each call of Node's binding for files, under the option `loseUnsynced`. */
-  readonly disks?: { begin(life: Life, name: string, args: unknown[]): CallEnd | undefined } | undefined
-  /** Receives each call that changes files, under the options `workTime` and `loseUnsynced`. */
-  readonly crashPoints?: { meet(life: Life, isSynchronous: boolean): void } | undefined
+  /** True if `localhost` resolves to its IPv6 address first, as on many machines. */
+  readonly listsIpv6First?: boolean
+  readonly disks?: {
+    /** Called at the start of each call of Node's binding for files. */
+    begin(life: Life, name: string, args: unknown[]): CallEnd | undefined
+    /** Records that the host has data which a real power-off can lose, but a simulated one cannot. */
+    noteUntracked(host: string, reason: string): void
+  }
+  /** Receives each call that changes files. */
+  readonly crashPoints?: { meet(life: Life, isSynchronous: boolean): void }
 }
 
 const lives = new AsyncLocalStorage<Life | undefined>()
@@ -50,6 +56,8 @@ export class Life {
   /** Functions that list the things for which the program waits, as "a connection to port 80". */
   readonly waits: (() => string[])[] = [() => (this.workCount > 0 ? ['background work'] : [])]
   isDead = false
+  /** True once the program has ended itself. Its `catch` and `finally` blocks still run, but must change no file. */
+  hasExited = false
   /** Counts the immediates and the pieces of background work that the program has begun. */
   activity = 0
   /** Receives errors that the program did not catch. */

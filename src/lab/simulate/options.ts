@@ -60,8 +60,11 @@ export const simulateSchema = v.strictObject({
    * these are warnings, with the codes `PUTNEXT_DEVIATION` and `PUTNEXT_UNMATCHED`.
    */
   strict: v.optional(v.boolean()),
-  /** The kinds of deviation that the test asks for. They cause no warning. `unmatched` accepts idle faults. */
-  expect: v.optional(v.array(v.picklist([...DEVIATION_KINDS, 'unmatched']))),
+  /**
+   * The kinds of deviation that the test asks for. They cause no warning. `unmatched` accepts idle faults,
+   * and `untracked` accepts data that a simulated power-off cannot lose.
+   */
+  expect: v.optional(v.array(v.picklist([...DEVIATION_KINDS, 'unmatched', 'untracked']))),
   /**
    * Maximum virtual duration of a file operation or other background work. Synchronous calls, `opendir` and calls from
    * the test function take no time. A crash during `copyFile` leaves a partial copy. Without this option, file
@@ -73,10 +76,6 @@ export const simulateSchema = v.strictObject({
       v.minValue(0.01, 'must be at least 10us'),
       v.maxValue(6e4, 'must be at most 1min'),
     ),
-  ),
-  /** Makes a power-off lose data that has not been synced to disk. */
-  loseUnsynced: v.optional(
-    v.union([v.boolean(), v.literal('folder-only')], "must be true, false or 'folder-only'"),
   ),
 })
 
@@ -166,7 +165,7 @@ export type HostOrName = string | { readonly name: string }
 /**
  * The options of `simulate`. docs/reference/simulate.md describes each option and its default.
  *
- * With `loseUnsynced`, half of the power-offs leave a file exactly as it was at some moment since its last sync. In the
+ * Half of the power-offs leave a file exactly as it was at some moment since its last sync. In the
  * other half, its sectors reach the disk in any order, or not at all.
  *
  * A write with `O_SYNC` or `O_DSYNC` (`'as'`, `'rs+'`) is durable at once, but protects only its own sectors.
@@ -178,8 +177,8 @@ export type HostOrName = string | { readonly name: string }
  * and up to 32 MiB of the data that they replaced. A power-off does not return to an older version, but a file that has
  * only grown can still end anywhere.
  *
- * After every 32 MiB of changes, all files count as synced. Creating, renaming or removing a name counts as 1 KiB. The
- * test fails if the changed files are larger than 128 MiB in total at that point.
+ * After every 32 MiB of changes, all files count as synced. Creating, renaming or removing a name counts as 1 KiB. If
+ * the changed files are larger than 128 MiB in total at that point, a later power-off fails the test.
  *
  * `limit`, `realLimit`, `grace`, and the times of `sim.sleep` and `sim.faults` also accept a number of milliseconds.
  */
@@ -204,9 +203,9 @@ export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
  * interval. `partition`, `cut` and `impair` need at least two hosts. `clock` sets clocks wrong by up to a day, and
  * makes them drift by up to 0.5%.
  *
- * With `workTime` or `loseUnsynced`, half of the crashes and power-offs are timed to interrupt a change to a file. They
- * can even interrupt a synchronous call such as `writeFileSync`, which then throws as `process.exit()` does. In that
- * case peers get a FIN or a reset, even from a power-off.
+ * Once a host has changed a file, or with `workTime`, half of its crashes and power-offs are timed to interrupt a
+ * change to a file. They can even interrupt a synchronous call such as `writeFileSync`, which then throws as
+ * `process.exit()` does.
  */
 export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
 

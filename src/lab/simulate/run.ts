@@ -46,7 +46,7 @@ const usesRealFiles = ({ services }: LabNode): boolean =>
 
 export const rulesOfTest = ({ strict, expect }: SimulateSettings): VerdictRules => ({
   isStrict: strict,
-  expect: expect?.filter(kind => kind !== 'unmatched'),
+  expect: expect?.filter(kind => kind !== 'unmatched' && kind !== 'untracked'),
 })
 
 export class SeedRun {
@@ -61,8 +61,9 @@ export class SeedRun {
   readonly calls = new TestCalls()
   readonly effects: FaultEffects
   readonly workUs: number
-  readonly disks: HostDisks | undefined
-  readonly crashPoints: CrashPoints | undefined
+  readonly disks: HostDisks = new HostDisks()
+  readonly crashPoints: CrashPoints = new CrashPoints()
+  readonly listsIpv6First: boolean
   /** Work that frees real resources, once all lives have ended. */
   readonly closings: (() => Promise<void>)[] = []
   isOver = false
@@ -113,10 +114,8 @@ export class SeedRun {
     this.nodes = settings.lab.nodes ?? {}
     this.seeds = new Prng(stage.world.seed)
     this.driver = driver
-    const { workTime = 0, loseUnsynced } = settings
-    this.workUs = Math.round(workTime * 1_000)
-    this.disks = loseUnsynced ? new HostDisks(loseUnsynced === 'folder-only') : undefined
-    this.crashPoints = workTime || loseUnsynced ? new CrashPoints() : undefined
+    this.workUs = Math.round((settings.workTime ?? 0) * 1_000)
+    this.listsIpv6First = stage.world.seed % 2 === 0
     this.effects = new FaultEffects(this, settings.link, settings.place)
     this.body = this.newLife('the test', null)
     this.body.waits.push(() => [...this.calls.running.values()])
@@ -142,11 +141,12 @@ export class SeedRun {
   /** Lists the effects of the run's faults so far, with those of the options for files. */
   faultEffects(): SimFaultEffect[] {
     const { place, workTime } = this.settings
+    const { effect } = this.disks
     const option = { target: '', by: 'option', place } as const
     return [
-      ...(this.disks ? [{ kind: 'loseUnsynced', ...option, ...this.disks.effect }] : []),
       ...(workTime ? [{ kind: 'workTime', ...option, times: 1, count: this.workCount }] : []),
       ...this.effects.list(),
+      ...(effect.count > 0 ? [{ kind: 'data-loss', target: '', by: 'call' as const, place, ...effect }] : []),
     ]
   }
 
@@ -172,7 +172,7 @@ export class SeedRun {
       mkdirSync(join(this.folder, name))
       await this.stage.grow(topology)
       if (program !== undefined) this.programs.set(name, program)
-      if (program !== undefined) this.disks?.add(name, join(this.folder, name))
+      if (program !== undefined) this.disks.add(name, join(this.folder, name))
       await this.start(name)
     })
     await program?.loaded
@@ -198,7 +198,7 @@ export class SeedRun {
 
   canCrash(name: string): boolean {
     const life = this.programs.get(name)?.life
-    return this.isRunning(name) || Boolean(life && this.crashPoints?.struck.has(life))
+    return this.isRunning(name) || Boolean(life && this.crashPoints.struck.has(life))
   }
 
   async happen(text: string): Promise<void> {
@@ -293,8 +293,10 @@ export class SeedRun {
     if (action === 'start') return this.isRunning(name) || this.start(name)
     if (life && action === 'power-off') {
       life.end(action)
+      const refusal = this.disks.refusalFor(name)
+      if (refusal && !this.settings.expect?.includes('untracked')) this.driver.fail(refusal)
       // The files that are written back get virtual dates only from a life.
-      const loss = this.body.run(() => this.disks?.losePower(life))
+      const loss = this.body.run(() => this.disks.losePower(life))
       if (loss) this.programs.get(name)!.print(loss)
     }
     if (['kill', 'power-off', 'pause', 'stop'].includes(action) && !lab.names.includes(name)) return

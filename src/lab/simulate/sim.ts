@@ -78,8 +78,8 @@ export type Sim = Readonly<ReturnType<typeof simOf>>
  * - Immediates may run between two timers that are due at the same time.
  * - An event that Node creates gets its `timeStamp` when that property is first read. There are no performance entries
  *   for `gc`.
- * - SQLite keeps `trusted_schema` on, and accepts `'now'` in a `CHECK`, an index or a generated column. Both cause a
- *   warning.
+ * - SQLite keeps `trusted_schema` on, with a warning. `'now'` in a `CHECK`, an index or a generated column fails the
+ *   test, since Node refuses the rows of such a table.
  * - A stopped program's memory is released, unless a shared object still refers to the program, or it had an open
  *   HTTP/2 stream. Starting a host fails if the heap is 75% full.
  *

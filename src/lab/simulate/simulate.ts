@@ -125,7 +125,7 @@ const commandOf = ({ faults, command }: SimulatedTest, seed: number): string =>
 
 const lastLinesOf = ({ programs, disks }: SeedRun): string[] =>
   [...programs].flatMap(([name, { log }]) => {
-    const loss = disks?.losses.get(name)
+    const loss = disks.losses.get(name)
     const last = lastWordsOf(log)
     return (loss && !last.includes(loss) ? [loss, ...last] : last).map(line => `${name}| ${line}`)
   })

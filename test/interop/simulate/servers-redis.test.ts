@@ -93,6 +93,15 @@ describe.skipIf(reason)(titled('Redis as a host', reason), { timeout: 300_000 },
     })
   })
 
+  it('fails a power-off if it syncs only once a second', async () => {
+    const work = simulate(OPTIONS, async sim => {
+      const server = await sim.server('cache', redis({ settings: { appendfsync: 'everysec' } }))
+      await server.restart()
+      await server.powerOff()
+    })
+    await expect(work).rejects.toThrow('host cache: a power-off cannot be simulated')
+  })
+
   it('keeps acknowledged data through a rewrite, a crash and a power-off, with chance from the seed', async () => {
     const [first, again, other] = await simulate({ ...OPTIONS, seeds: [1, 1, 2] }, async sim => {
       const { server, call } = await start(sim)

@@ -17,6 +17,7 @@ const reason = missing('shim') || (existsSync(PYTHON) ? '' : 'there is no python
 
 const notes: ServerDescription = {
   programs: [PYTHON],
+  isDurable: true,
   packages: 'python3',
   port: 7000,
   socket: 'notes.sock',

@@ -1,6 +1,7 @@
-/** The disks of a run's programs under the option `loseUnsynced`. They follow the calls of Node's binding for files. */
+/** The disks of a run's programs. They follow the calls of Node's binding for files. */
 import fs from 'node:fs'
 import { basename, dirname, join, sep } from 'node:path'
+import { StackError } from '../../../stack/base/errors.ts'
 import { type CallEnd, type Life, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 import { type BindingCall, type PathChange, readFileCall } from './file-calls.ts'
@@ -31,14 +32,26 @@ export class HostDisks {
   readonly effect = { times: 0, count: 0, atRisk: 0, damaged: 0 }
   private readonly mirrors = new Map<string, FolderMirror>()
   private readonly files = new Map<number, MirroredFile>()
-  private readonly allowsOutside: boolean
+  /** For each host, the first reason why a power-off would spare data that a real one can lose. */
+  private readonly blindSpots = new Map<string, string>()
 
-  constructor(allowsOutside: boolean) {
-    this.allowsOutside = allowsOutside
+  /** @param reason - continues "a power-off cannot be simulated, because", and says what to do */
+  noteUntracked(host: string, reason: string): void {
+    this.blindSpots.getOrInsert(host, reason)
+  }
+
+  /** Returns the error for a power-off of this host, if it would be kinder than a real one. */
+  refusalFor(host: string): Error | undefined {
+    const reason = this.blindSpots.get(host)
+    if (reason === undefined) return undefined
+    return new StackError(
+      'ERR_NOT_SUPPORTED',
+      `host ${host}: a power-off cannot be simulated, because ${reason}. To let this data survive, set expect: ['untracked']`,
+    )
   }
 
   add(host: string, folder: string): void {
-    this.mirrors.set(host, new FolderMirror(realpath(folder)))
+    this.mirrors.set(host, new FolderMirror(host, realpath(folder)))
   }
 
   /** @returns a line for the host's log, if something was lost */
@@ -65,13 +78,21 @@ export class HostDisks {
       try {
         return outsideLives(work)
       } catch (cause) {
-        life.fail(new Error(`loseUnsynced: ${(cause as Error).message}`, { cause }))
+        this.abandon(life.name, (cause as Error).message)
         return undefined
       }
     }
     const call = readFileCall(name, args)
     const end = call && guarded(() => this.follow(this.mirrors.get(life.name), call))
     return end && (outcome => guarded(() => end(outcome)))
+  }
+
+  /** Stops following a host's files. That matters only if its power fails later. */
+  private abandon(host: string, reason: string): void {
+    const mirror = this.mirrors.get(host)
+    this.noteUntracked(host, reason)
+    this.mirrors.delete(host)
+    for (const [fd, file] of this.files) if (file.mirror === mirror) this.files.delete(fd)
   }
 
   /** @param mirror - that of the caller; none for the test's body */
@@ -129,8 +150,8 @@ export class HostDisks {
       const kind = statOf(real)?.kind
       if (outcome && mirror === undefined) {
         for (const other of this.mirrors.values()) if (isIn(other, real)) other.leave(real)
-      } else if (outcome && (kind !== kindBefore || (what !== 'name' && kind === 'file')))
-        this.refuseOutside(path)
+      } else if (outcome && mirror && (kind !== kindBefore || (what !== 'name' && kind === 'file')))
+        this.noteOutside(mirror, path)
     }
   }
 
@@ -157,11 +178,12 @@ export class HostDisks {
     }
   }
 
-  private refuseOutside(path: string): void {
+  private noteOutside({ host }: FolderMirror, path: string): void {
     // The standard streams may be redirected to files.
-    if (this.allowsOutside || /^\/(dev\/(std|fd\/)|proc\/)/.test(path)) return
-    throw new Error(
-      `it changes ${path}, where a power-off loses nothing. Keep its files in PUTNEXT_DATA, or allow this with loseUnsynced: 'folder-only'`,
+    if (/^\/(dev\/(std|fd\/)|proc\/)/.test(path)) return
+    this.noteUntracked(
+      host,
+      `it has changed ${path}, which is outside its folder. Keep its files in PUTNEXT_DATA`,
     )
   }
 }

@@ -82,6 +82,7 @@ export function isSameFile(a: string, b: string): boolean {
 
 /** All paths are real ones: absolute, at or below `root`, and without symbolic links among their folders. */
 export class FolderMirror {
+  readonly host: string
   readonly root: string
   /** Number of files that the host has opened for writing, or changed in another way. */
   changedFiles = 0
@@ -90,7 +91,8 @@ export class FolderMirror {
   private folders = 0
   private changedBytes = 0
 
-  constructor(root: string) {
+  constructor(host: string, root: string) {
+    this.host = host
     this.root = root
     this.platter.makeFolder(this.top.place)
   }

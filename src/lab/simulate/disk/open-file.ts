@@ -8,7 +8,7 @@ const { O_APPEND, O_DSYNC, O_RDWR, O_SYNC } = fs.constants
 export class MirroredFile {
   /** The descriptor's offset, which Node cannot ask the kernel for. */
   position = 0
-  private readonly mirror: FolderMirror
+  readonly mirror: FolderMirror
   private readonly entry: MirrorEntry
   private readonly fd: number
   private readonly flags: number

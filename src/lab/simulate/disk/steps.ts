@@ -10,13 +10,10 @@ const { open } = fs.promises
 /** The arguments of the `writeFile` that is being called. */
 let writing: { path: Untyped; data: Untyped; options: Untyped } | undefined
 
-/** Returns true if the life's calls take time, or a disk follows them. */
-const hasFileSteps = (life: Life): boolean => life.hasWorkTime || life.owner.disks !== undefined
-
 export function patchFileSteps(patches: Patches): void {
-  patches.swap(fsBinding.calls, 'writeFileUtf8', (life, args, original) => {
+  patches.swap(fsBinding.calls, 'writeFileUtf8', (_, args, original) => {
     const [path, text, flags, mode] = args
-    if (typeof path === 'number' || !hasFileSteps(life)) return original(...args)
+    if (typeof path === 'number') return original(...args)
     const fd = fsBinding.calls.open(path, flags, mode)
     try {
       return original(fd, text, flags, mode)
@@ -43,8 +40,7 @@ export function patchFileSteps(patches: Patches): void {
     })
   // With a filter, Node copies a tree file by file.
   for (const owner of [fs, fs.promises])
-    patches.swap(owner, 'cp', (life, args, original) => {
-      if (!hasFileSteps(life)) return original(...args)
+    patches.swap(owner, 'cp', (_, args, original) => {
       const [from, to, ...rest] = args
       const options = typeof rest[0] === 'function' ? {} : rest.shift()
       return original(from, to, { ...options, filter: options?.filter ?? (() => true) }, ...rest)
@@ -53,10 +49,11 @@ export function patchFileSteps(patches: Patches): void {
 
 /** Does the work of the job with which Node opens, writes and closes a file. @returns false for other jobs */
 export function writeInSteps(life: Life, job: object, done: (error: unknown) => void): boolean {
-  if (job.constructor.name !== 'WriteFileJob' || !hasFileSteps(life)) return false
+  if (job.constructor.name !== 'WriteFileJob') return false
   if (writing === undefined) {
-    if (life.node)
-      life.fail(new Error("it calls a writeFile from before simulate(). Import it in the host's files"))
+    const problem = "it calls a writeFile from before simulate(). Import it in the host's files"
+    if (life.hasWorkTime) life.fail(new Error(problem))
+    else life.owner.disks?.noteUntracked(life.name, problem)
     return false
   }
   const { path, data, options } = writing

@@ -17,10 +17,13 @@ function lookup(life: Life, args: Untyped[], original: Untyped, isInstant = fals
   const family = Number(String(given?.family ?? given).replace('IPv', '')) || 0
   const hints: number = given?.hints ?? 0
   const mapsV4 = family === 6 && (hints & dns.V4MAPPED) !== 0
-  const order = given?.order ?? (given?.verbatim == null ? dns.getDefaultResultOrder() : 'ipv4first')
+  const order =
+    given?.order ??
+    (given?.verbatim == null ? dns.getDefaultResultOrder() : given.verbatim ? 'verbatim' : 'ipv4first')
+  const isMachineOrder = order === 'verbatim' && /^localhost\.?$/i.test(name)
   const answer = (error: unknown, found: unknown): void => {
     if (error) return callback(error)
-    const sign = order === 'ipv6first' ? -1 : 1
+    const sign = order === 'ipv6first' || (isMachineOrder && life.owner.listsIpv6First) ? -1 : 1
     const sorted = (found as dns.LookupAddress[]).toSorted((a, b) => sign * (a.family - b.family))
     const all = mapsV4 ? asV6(sorted, (hints & dns.ALL) !== 0) : sorted
     return given?.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)

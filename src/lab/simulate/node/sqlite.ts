@@ -3,6 +3,7 @@
  * put the life's time in for "now", and let a second connection compute the result.
  */
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { closeWithHost, noteUnsyncedCommits } from '../disk/databases.ts'
 import { currentLife, type Life, outsideLives } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { spareBytes } from './random.ts'
@@ -12,7 +13,8 @@ import { warn } from './warnings.ts'
 const TIME_AT = { date: 0, time: 0, datetime: 0, julianday: 0, unixepoch: 0, strftime: 1 }
 const KEYWORDS = { current_date: 'date', current_time: 'time', current_timestamp: 'datetime' }
 const NOW = /^(?:now|(subsec(?:ond)?))$/i
-const CALL_FOR_NOW = /'now'|\b(?:date|time|datetime|julianday|unixepoch)\s*\(\s*\)/i
+const CALL_FOR_NOW =
+  /\b(?:(?:date|time|datetime|julianday|unixepoch)\s*\(\s*(?:\)|'now')|(?:strftime|timediff)\s*\((?:[^()]*,)?\s*'now')/i
 /** Beginnings of the expressions in which SQLite forbids "now": constraints, generated columns and indexes. */
 const PURE_EXPRESSION =
   /\bcheck\s*\(|\bas\s*\((?!\s*(?:select|with|values)\b)|\bindex\b[^;(]*\bon\b[^;(]*\(/gi
@@ -28,8 +30,7 @@ const adapted = new WeakSet<DatabaseSync>()
 
 function preparePlain(sql: string): StatementSync {
   plain ??= outsideLives(() => new sqlite.DatabaseSync(':memory:', { readBigInts: true }))
-  adapted.add(plain)
-  return plain.prepare(sql)
+  return outsideLives(() => plain!.prepare(sql))
 }
 
 /** Calls SQLite's own function. */
@@ -80,10 +81,10 @@ function untilClosed(text: string): string {
 function checkedSql(life: Life, sql: string): string {
   for (const { 0: start, index } of /\b(?:create|alter)\b/i.test(sql) ? sql.matchAll(PURE_EXPRESSION) : [])
     if (CALL_FOR_NOW.test(untilClosed(sql.slice(index + start.length))))
-      warn(
-        life,
-        "'now' in a CHECK, index or generated column",
-        'Outside a simulation, SQLite refuses its rows.',
+      life.fail(
+        new Error(
+          "SQLite refuses the rows of a table with 'now' in a CHECK, an index or a generated column. Pass the time as a value",
+        ),
       )
   return sql.replace(DISTRUST_OF_SCHEMA, (text, start) => {
     if (start === undefined) return text
@@ -98,6 +99,8 @@ export function patchSqlite(patches: Patches): void {
   // The program's own functions must come after ours, to replace them.
   for (const name of ['exec', 'prepare', 'createTagStore', 'function', 'aggregate'])
     patches.swap(prototype, name, function (life, args, original) {
+      // Node does not update the named imports of this module, so a test file may have the real constructor.
+      closeWithHost(life, this)
       if (!adapted.has(this) && this.isOpen) adapt(this)
       if (typeof args[0] === 'string') args[0] = checkedSql(life, args[0])
       return original.apply(this, args)
@@ -106,10 +109,14 @@ export function patchSqlite(patches: Patches): void {
     original.apply(this, args)
     adapted.delete(this)
   })
-  // The locks and the open transaction of a host end with it.
+  for (const name of ['close', Symbol.dispose])
+    patches.swap(prototype, name, function (life, args, original) {
+      noteUnsyncedCommits(life, this, 'close')
+      return original.apply(this, args)
+    })
   patches.swapClass([sqlite], ['DatabaseSync', 'Database'], (life, args, construct) => {
     const database = construct(args)
-    if (life.node) life.onEnd(() => database.isOpen && database.close())
+    closeWithHost(life, database)
     return database
   })
 }

@@ -47,7 +47,9 @@ export function addExits(life: Life, own: Untyped): void {
   const end = (status: ExitStatus, isByTest = false): void => {
     if (!life.isDead) ending.isEndedByCall = isByTest
     ending.exit(status, () => errorOf(status))
-    if (!isByTest) throw new Error(`${life.name} has exited`)
+    if (isByTest) return
+    life.hasExited = true
+    throw new Error(`${life.name} has exited`)
   }
   const exit = (code: unknown, isByTest = false): void => {
     own.exitCode = code

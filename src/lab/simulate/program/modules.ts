@@ -5,6 +5,7 @@ import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { CODE_URL } from '../../../stack/host/package-path.ts'
 import { coded } from '../../../stack/socket/coded-error.ts'
+import { loadAddon } from '../disk/addons.ts'
 import { currentLife, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
 import { loadBuiltIn } from './built-ins.ts'
@@ -53,7 +54,7 @@ export class LifeModules {
 
   require(file: string, parent: Module | null = null): Untyped {
     if (file === 'node:process' || file === 'node:console') return this.global[file.slice('node:'.length)]
-    if (isNative(file)) return isBuiltin(file) ? loadBuiltIn(file, nodeRequire) : nodeRequire(file)
+    if (isNative(file)) return isBuiltin(file) ? loadBuiltIn(file, nodeRequire) : loadAddon(file, nodeRequire)
     if (file in this.cache) return this.cache[file].exports
     if (this.sources.scriptOf(file).links) return this.requireModule(file)
     const module = Object.defineProperty(new Module(file), 'parent', { value: parent, writable: true })

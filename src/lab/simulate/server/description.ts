@@ -88,6 +88,8 @@ export interface ServerDescription {
   url(host: string): string
   /** Variables of the server, beside `PATH` and `TZ=UTC`. It inherits no others. */
   readonly env?: Readonly<Record<string, string>>
+  /** True if the server syncs each write before it acknowledges it. Otherwise a power-off fails the test. */
+  readonly isDurable?: boolean
   /** True if the server refuses to run as root. A test that runs as root then starts it as another user. */
   readonly refusesRoot?: boolean
   /** Keep-alive of the simulated connections, in seconds and probes. A value of 0 stands for the host's default. */
@@ -144,6 +146,7 @@ const descriptionSchema = v.strictObject({
   url: v.function(),
   env: v.optional(v.record(v.string(), v.string())),
   refusesRoot: v.optional(v.boolean()),
+  isDurable: v.optional(v.boolean()),
   keepAlive: v.optional(v.strictObject({ idle: count, interval: count, count })),
   overlaps: v.optional(v.boolean()),
   startMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(START_MS_MAX))),

@@ -124,7 +124,11 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
     return typeof value === 'number' ? value : refuse(`postgres: tcp_keepalives_${part} must be a number`)
   }
   if ('tcp_user_timeout' in settings) refuse('postgres: tcp_user_timeout is not simulated: leave it out')
-  if (startTime && /^(of|f|n|0)/i.test(String(settings['fsync'])))
+  const isOff = (name: string): boolean =>
+    Object.entries(settings).some(
+      ([key, value]) => key.toLowerCase() === name && /^(of|f|n|0)/i.test(`${value}`),
+    )
+  if (startTime && isOff('fsync'))
     refuse('postgres: "startTime" delays the syncs of a start: leave out the setting fsync')
   checkLogging(settings)
   return {
@@ -144,6 +148,7 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
     },
     ready: /database system is ready to accept connections/,
     url: host => `postgres://${user}@${host}:5432/${database}`,
+    isDurable: !['fsync', 'synchronous_commit', 'full_page_writes'].some(isOff),
     refusesRoot: true,
     overlaps: true,
     startMs: startTime,

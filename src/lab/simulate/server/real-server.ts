@@ -22,6 +22,11 @@ export class RealServer {
     this.run = run
     this.name = name
     this.server = outsideLives(() => findServer(name, description, run.settings.directory))
+    if (!description.isDurable)
+      run.disks.noteUntracked(
+        name,
+        'the server may acknowledge writes before it syncs them. Keep fsync and synchronous_commit on in PostgreSQL, and appendfsync at always in Redis. For another server that syncs first, set isDurable in its description',
+      )
   }
 
   /** Folder of the server's data. */

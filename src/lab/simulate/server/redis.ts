@@ -73,6 +73,13 @@ function snapshotOf(settings: Readonly<Record<string, RedisValue>>): ServerDescr
   }
 }
 
+/** Without the append-only file, a crash loses as much as a power-off, since Redis syncs its snapshots. */
+function isDurable(settings: Parameters<typeof snapshotOf>[0]): boolean {
+  const last = (key: string): string | undefined => linesOf(key, settings[key]).at(-1)?.[0]?.toLowerCase()
+  if (last('appendonly') === 'no') return true
+  return (last('appendfsync') ?? 'always') === 'always' && last('no-appendfsync-on-rewrite') !== 'yes'
+}
+
 /**
  * Describes a real Redis or Valkey server that a simulation can run as one of its hosts. The server must be installed.
  *
@@ -121,6 +128,7 @@ export function redis(options: RedisOptions = {}): ServerDescription {
       })
       return all.flatMap(([key, value]) => linesOf(key, value).flatMap(words => [`--${key}`, ...words]))
     },
+    isDurable: isDurable(settings),
     ready: /ready to accept connections/i,
     ...(hiddenLines && { hiddenLines }),
     ...(snapshot && { snapshot }),
