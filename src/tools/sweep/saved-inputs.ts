@@ -30,13 +30,15 @@ export class SavedInputs {
   constructor({ path, finished }: Pick<SweepFolder, 'path' | 'finished'>, directory: string) {
     this.file = join(path, 'inputs.json')
     if (finished === 0) return
-    for (const input of this.read() ?? refuseFolder(path, 'has a damaged inputs.json')) {
+    const saved = this.read() ?? refuseFolder(path, 'has a damaged inputs.json')
+    const [, reason] = saved.find(([kind]) => kind === 'unknown') ?? []
+    if (reason !== undefined)
+      refuseFolder(
+        path,
+        `has results that cannot be reused: ${reason}, so Putnext cannot tell what has changed`,
+      )
+    for (const input of saved) {
       const [kind, name, state] = input
-      if (kind === 'unknown')
-        refuseFolder(
-          path,
-          `has results that cannot be reused: ${name}, so Putnext cannot tell what has changed`,
-        )
       if (readInput(kind, name, directory)[2] !== state)
         refuseFolder(path, `has the results of another sweep: ${nameOf(input)} has changed`)
       this.inputs.set(keyOf(input), input)
