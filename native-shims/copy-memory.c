@@ -76,7 +76,7 @@ static uint32_t row_of_caller(uintptr_t caller, bool is_short) {
 static __attribute__((noinline)) void count_for(uintptr_t caller, size_t bytes) {
   uint32_t row = row_of_caller(caller, bytes < SHORT_BYTES);
   add_to_row(row, bytes);
-  if (recent != NULL && bytes >= table->traced_bytes) recent[recent_count++ % RECENT_MAX] = (uint64_t)bytes << ROW_BITS | row;
+  if (recent != NULL && bytes >= SHORT_BYTES) recent[recent_count++ % RECENT_MAX] = (uint64_t)bytes << ROW_BITS | row;
 }
 
 void remember_copies(void) {

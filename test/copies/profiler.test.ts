@@ -20,7 +20,7 @@ const ownLines = ({ places }: CopyProfile): Record<string, number> =>
 describe.skipIf(reason !== '')(titled('the copy profiler', reason), () => {
   it.each([
     [16, 1 << 8],
-    [1_024, 1 << 20],
+    [4_096, 1 << 20],
     [1 << 20, 8 << 20],
   ])('counts copies of %i bytes at their lines, and none twice', async (size, bytes) => {
     const text = readFileSync(join(ROOT, 'test/copies/programs/known-copies.mjs'), 'utf8')

@@ -1,7 +1,7 @@
 /** Counts calls of JavaScript that copy, by their stack trace. Runs in each thread of the program. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { type CopySize, runsProgramCode } from './copying-calls.ts'
-import type { CountingLibrary } from './library.ts'
+import { type CountingLibrary, SHORT_BYTES } from './library.ts'
 import { LineSampler } from './line-sampler.ts'
 import { type AnyFunction, disguised } from './replace.ts'
 import type { UnseenKind } from './table.ts'
@@ -68,7 +68,7 @@ export class CallCounter {
    * @returns false if there was no such copy
    */
   claim(caller: Caller, call: string, bytes: number): boolean {
-    if (!(bytes >= this.tracedBytes) || this.native.takeBack(bytes) === 0) return false
+    if (!(bytes >= SHORT_BYTES) || this.native.takeBack(bytes) === 0) return false
     this.uncounted(() => this.native.add(this.rowOf('script', call, caller), bytes))
     return true
   }

@@ -1,6 +1,7 @@
 /** Gives a line to the copy by which a stream's `read` joins the chunks that have waited. */
 import { Readable } from 'node:stream'
 import type { CallCounter } from './call-counter.ts'
+import { SHORT_BYTES } from './library.ts'
 import { replace } from './replace.ts'
 
 interface Read {
@@ -25,12 +26,12 @@ function partsOf({ stream }: Read, bytes: number): number[] {
  * `read` also runs the program's code, so it cannot be counted as a whole. It may fetch more chunks first, so they are
  * known only when it allocates its result.
  */
-export function followJoinedReads(counter: CallCounter, tracedBytes: number): void {
+export function followJoinedReads(counter: CallCounter): void {
   let running: Read | undefined
   replace(Buffer, 'allocUnsafe', (allocate, self, args) => {
     const buffer = Reflect.apply(allocate, self, args) as Buffer
     const { length } = buffer
-    if (running !== undefined && length >= tracedBytes && length <= running.stream.readableLength) {
+    if (running !== undefined && length >= SHORT_BYTES && length <= running.stream.readableLength) {
       running.joins ??= new WeakMap()
       running.joins.set(buffer, partsOf(running, length))
     }

@@ -13,6 +13,9 @@ export const PRELOAD = 'copies/preload.cjs'
 /** The name of the copy that decodes a message from another thread. */
 export const RECEIVED_MESSAGE = 'received message'
 
+/** The shortest copy that `takeBack` can find. native-shims/copy-count.h has the same value. */
+export const SHORT_BYTES = 256
+
 /** The words in NODE_OPTIONS that load a script. */
 export const requireOption = (path: string): string => `--require "${path.replace(/["\\]/g, '\\$&')}"`
 

@@ -38,7 +38,6 @@ function checkThatCopiesAreSeen(library: CountingLibrary, bytes: number): void {
 }
 
 function installHooks(counter: CallCounter, library: CountingLibrary): void {
-  const tracedBytes = library.tracedBytes()
   for (const [owner, label, methods] of copyingCalls()) counter.wrap(owner, label, methods)
   countInAddon(counter, library)
   countWrittenText(counter)
@@ -47,8 +46,8 @@ function installHooks(counter: CallCounter, library: CountingLibrary): void {
   followFetch(counter)
   followReadFile(counter)
   followMessages(counter)
-  followJoinedReads(counter, tracedBytes)
-  noteUnseenUses(counter, tracedBytes)
+  followJoinedReads(counter)
+  noteUnseenUses(counter)
   countFileText(counter)
   syncBuiltinESMExports()
   sharedValue('payloadWatcher', () => new PayloadHooks(library))

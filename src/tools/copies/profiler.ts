@@ -17,7 +17,8 @@ import { CopyOrigins } from './origins.ts'
 import { type CopyProfile, profileOf } from './profile.ts'
 import { emptyTable, readRows } from './table.ts'
 
-const TRACED_BYTES = 256
+/** A stack trace for each shorter copy would double the CPU time of a server with small messages. */
+const TRACED_BYTES = 4_096
 const NODE_HINT =
   'use a Node.js for Linux that is linked dynamically with glibc, such as those from nodejs.org'
 /** LD_PRELOAD has no way to quote its separators. */

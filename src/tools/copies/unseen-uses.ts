@@ -1,6 +1,7 @@
 /** Notes the program's uses of things whose copies cannot be seen. unseen.ts names them in the report. */
 import { Socket } from 'node:net'
 import type { CallCounter } from './call-counter.ts'
+import { SHORT_BYTES } from './library.ts'
 import { replace, watchGetter } from './replace.ts'
 
 /** Every user of an instance reads its exports, however the instance was made. */
@@ -12,12 +13,12 @@ function noteWebAssembly(counter: CallCounter): void {
   })
 }
 
-function noteSharedMemory(counter: CallCounter, tracedBytes: number): void {
+function noteSharedMemory(counter: CallCounter): void {
   const original = SharedArrayBuffer
   const noting: SharedArrayBufferConstructor = new Proxy(original, {
     construct(_, args, target) {
       const memory = Reflect.construct(original, args, target === noting ? original : target)
-      if (memory.byteLength >= tracedBytes) counter.noteUnseen('shared-memory', counter.caller().trace)
+      if (memory.byteLength >= SHORT_BYTES) counter.noteUnseen('shared-memory', counter.caller().trace)
       return memory
     },
   })
@@ -32,8 +33,8 @@ function noteHttp2(counter: CallCounter): void {
   })
 }
 
-export function noteUnseenUses(counter: CallCounter, tracedBytes: number): void {
+export function noteUnseenUses(counter: CallCounter): void {
   noteWebAssembly(counter)
-  noteSharedMemory(counter, tracedBytes)
+  noteSharedMemory(counter)
   noteHttp2(counter)
 }

@@ -442,7 +442,7 @@ const copies: CommandSpec = {
       min: 16,
       max: 1_048_576,
       summary: 'the shortest copy that always gets its line; the lines of shorter ones are sampled',
-      fallback: '256',
+      fallback: '4096',
     },
     output: {
       type: 'string',
