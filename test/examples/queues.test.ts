@@ -166,7 +166,7 @@ describe('a lab', () => {
   async function labWith(queue: string, later: string, modules = 'modules: [./sieve.mjs]') {
     const file = join(directory, 'lab.yaml')
     const lines = [
-      'version: 1\nname: t\nnodes: { a: {}, b: { kind: linux } }',
+      'version: 1\nname: t\nnodes: { a: {}, b: {} }',
       `links: [{ endpoints: [a, b], impair: { rate: 1mbit, queue: ${queue} } }]`,
       `events:\n  - at 450ms: impair a--b keep=yes queue=${later}`,
       '  - at 0s: ping a b every=100ms for=950ms',

@@ -52,6 +52,7 @@ const KINDS: readonly TestedKind[] = [
 /** On two machines, a and h1 are on the first. */
 const labFile = (more = ''): string => `version: 1
 name: kinds
+expect: [ignored]
 nodes:
   a: {}
   h1: { kind: linux }

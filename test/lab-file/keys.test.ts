@@ -1,43 +1,26 @@
 // @module-tag short
-/** No key of a lab file is ignored: each has an effect, or is refused or named. */
+/** No key of a lab file is ignored: each has an effect, or is refused. */
 
-import { toJsonSchema } from '@valibot/to-json-schema'
 import { expect, it } from 'vitest'
 import { KEY_SUPPORT } from '../../src/lab/file/key-support.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { declaredNodeKeys, labSchema, passedIn } from '../../src/lab/file/plugin-settings.ts'
+import { declaredNodeKeys, passedIn } from '../../src/lab/file/plugin-settings.ts'
 import { labPlugins } from '../../src/lab/plugin.ts'
-
-interface Shape {
-  readonly properties?: Record<string, Shape>
-  readonly anyOf?: Shape[]
-  readonly items?: Shape
-  readonly additionalProperties?: Shape
-}
-
-const keysOf = ({ properties = {}, anyOf = [] }: Shape = {}): string[] => [
-  ...Object.keys(properties),
-  ...anyOf.flatMap(keysOf),
-]
+import { schemaKeys } from './schema-keys.ts'
 
 it('the table and the plug-ins have exactly the keys of the schema', () => {
-  const lab = toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }) as Shape
-  const { nodes, links, defaults } = lab.properties!
-  const { node, link } = defaults!.properties!
+  const { lab, node, link } = schemaKeys()
   const atTop = labPlugins().flatMap(({ labKeys }) => Object.keys(labKeys?.keys ?? {}))
   const onNodes = declaredNodeKeys().flatMap(({ keys = {} }) => Object.keys(keys))
   const passedOn = labPlugins().flatMap(({ keys }) => Object.keys(passedIn(keys)))
-  expect(new Set([...KEY_SUPPORT.lab.keys(), ...atTop])).toEqual(new Set(keysOf(lab)))
-  expect(new Set([...KEY_SUPPORT.node.keys(), ...onNodes, ...passedOn])).toEqual(
-    new Set([nodes!.additionalProperties, node].flatMap(keysOf)),
-  )
-  expect(new Set(KEY_SUPPORT.link.keys())).toEqual(new Set([links!.items, link].flatMap(keysOf)))
+  expect(new Set([...KEY_SUPPORT.lab.keys(), ...atTop])).toEqual(lab)
+  expect(new Set([...KEY_SUPPORT.node.keys(), ...onNodes, ...passedOn])).toEqual(node)
+  expect(new Set(KEY_SUPPORT.link.keys())).toEqual(link)
 })
 
-function notices(text: string, mode: string): string[] {
-  const said: string[] = []
-  parseLab('f', `version: 1\nname: x\n${text}`, { mode, warn: line => said.push(line) })
-  return said
+function refusals(text: string, mode: string): string[] {
+  const { ignored = [] } = parseLab('f', `version: 1\nname: x\n${text}`, { mode })
+  return ignored.filter(one => !one.onlyInPlay).map(one => `${one.position}: ${one.place}: ${one.text}`)
 }
 
 it.each([
@@ -61,18 +44,18 @@ it.each([
   ['nodes: {a: {autopush: {wire: [impair]}}}', 'netns'],
   ['ethernet: true\nnodes: {a: {congestion: reno}}', 'inproc sim'],
   ['ethernet: true\ndefaults: {node: {congestion: reno}}\nnodes: {a: , b: {kind: linux}}', 'inproc sim'],
-])('%j loads, with a notice in the modes: %s', (text, modes) => {
-  expect(['netns', 'inproc', 'sim'].filter(mode => notices(text, mode).length > 0).join(' ')).toBe(modes)
+])('%j loads, and cannot start in the modes: %s', (text, modes) => {
+  expect(['netns', 'inproc', 'sim'].filter(mode => refusals(text, mode).length > 0).join(' ')).toBe(modes)
 })
 
 it('joinDatagrams is refused without offload', () => {
   const text = 'defaults: {node: {joinDatagrams: true}}\nnodes: {a: {offload: false}}'
-  expect(() => notices(text, 'netns')).toThrow('"joinDatagrams" needs "offload"')
+  expect(() => refusals(text, 'netns')).toThrow('"joinDatagrams" needs "offload"')
 })
 
 it('names a key once, with its line and column', () => {
   expect(
-    notices('nodes:\n  a1..3: {kind: linux, exec: [ls]}\n  b: {kind: linux, exec: [ls]}', 'sim'),
+    refusals('nodes:\n  a1..3: {kind: linux, exec: [ls]}\n  b: {kind: linux, exec: [ls]}', 'sim'),
   ).toEqual(['f:4:30: nodes.a1..3.exec: has no effect in mode sim; it needs --mode netns (and in 1 more)'])
 })
 

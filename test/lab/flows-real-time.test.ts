@@ -178,5 +178,5 @@ it.each([
   ['iperf a k for=500ms', /whole seconds: change "for=", or use the event flows/],
 ])('refuses "%s" before the start', (event, message) => {
   const text = `{version: 1, name: x, nodes: {a: {}, a2: {}, k: {kind: linux}}, links: [a -- k, a -- a2], events: [{at 0s: "${event}"}, {at 1s: pause k}]}`
-  expect(() => playableEvents(parseLab('lab.yaml', text, { mode: 'netns' }), () => {})).toThrow(message)
+  expect(() => playableEvents(parseLab('lab.yaml', text, { mode: 'netns' }))).toThrow(message)
 })

@@ -181,7 +181,7 @@ describe('a service that is written once', () => {
     const text = labOf('/store')
       .replace(/ethernet: true|switch: .*|addresses: \[[^\]]*\],?/g, '')
       .replace(/links: .*/, 'links: [{ segment: lan, members: [keeper, a, b, caller] }]')
-    const topology = parseLab('f', text, { mode: 'sim' })
+    const topology = parseLab('f', `${text}\nexpect: [ignored]`, { mode: 'sim' })
     const lab = await Simulation.start(topology, { say: () => {}, isSilent: true })
     const address = lab.lab.node('keeper').config.links[0]!.addresses[0]!.split('/')[0]!
     expect(await lab.world.until(seen(lab.lab.node('caller'), address))).toEqual(EXPECTED)

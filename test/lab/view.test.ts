@@ -158,7 +158,10 @@ nodes: { a: , r: , b: , lone: { exec: ["sh -c 'echo $$ > ${folder.path}/pid; exe
 
     process.kill(Number(readFileSync(join(folder.path, 'pid'), 'utf8')), 'SIGKILL')
     await feed.one('mark', ({ node, role }) => node === 'lone' && role?.[1] === 'unhealthy')
-    expect(await feed.controls.happen('impair a--r burst=15000')).toEqual(['burst does nothing without rate'])
+    await expect(feed.controls.happen('impair a--r burst=15000')).rejects.toThrow(
+      'burst does nothing without rate',
+    )
+    expect(await feed.controls.happen('impair a--r delay=1')).toEqual(['delay: 1 is 1ms; write 1ms'])
 
     for (const what of PORT_FAULTS) await applyEvent(lab, readFault(what, lab.topology).event)
     const late = new FollowedFeed(new NamespaceFeed(lab))

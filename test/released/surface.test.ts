@@ -50,6 +50,7 @@ const BREAKS: readonly Break[] = [
     step: 'Remove the option `loseUnsynced`',
     losses: ['SimulateOptions.loseUnsynced is gone', 'PrepareServer(options).loseUnsynced is gone'],
   },
+  { step: 'A filter rule that cannot see its traffic is refused', losses: ['RuleFilter.unseen is gone'] },
   { step: '`signedCode.prepare` takes only the path', losses: ['CodeGate.prepare(strip) is gone'] },
   {
     step: 'Write `lab.address(node)` for `lab.kernelAddress(node)`',

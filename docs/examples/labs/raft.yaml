@@ -7,6 +7,7 @@
 #   putnext cluster witness raft/n1 raft/n3
 version: 1
 name: raft
+expect: [ignored] # a simulation has no ipc
 variables: { DATA: raft-data, TRANSPORT: sr }
 
 modules: [../modules/selective-repeat.ts]

@@ -1,13 +1,12 @@
 /**
- * Where each key of a lab file has an effect. Elsewhere it gets a notice, so that one file still runs in every mode,
- * unless a check has refused it before. A test fails for a key of the schema that is missing here.
+ * Where each key of a lab file has an effect. Elsewhere the lab does not run, unless its file
+ * has `expect: [ignored]`. A test fails for a key of the schema that is missing here.
  * Plug-ins declare where their own keys act.
  */
 
 import type { LabNodeKeys } from '../plugin.ts'
-import type { LabKeyPath } from '../topology/complaints.ts'
+import type { Complaint, LabKeyPath } from '../topology/complaints.ts'
 import { LINK_KEYS } from '../topology/link-keys.ts'
-import type { FileNotice } from '../topology/notices.ts'
 import type { LabInput } from '../topology/schema.ts'
 import type { LabMode, NodeKind } from '../topology/topology.ts'
 import { linkDrivers } from './link-autopush.ts'
@@ -29,7 +28,9 @@ type KeyRow = readonly [keys: string, ...needs: KeyNeed[]]
 
 function inModes(modes: readonly LabMode[]): KeyNeed {
   const choice = modes.toSorted().join(' or ')
-  return ({ mode }) => !modes.includes(mode) && `in mode ${mode}; it needs --mode ${choice}`
+  // A mode that lacks a feature honours the wish to switch it off.
+  return ({ mode, value }) =>
+    value !== false && !modes.includes(mode) && `in mode ${mode}; it needs --mode ${choice}`
 }
 
 const namespaces = inModes(['netns'])
@@ -54,7 +55,7 @@ const usedDriver: KeyNeed = ({ mode, ethernet, value }) => {
 const table = (...rows: KeyRow[]): ReadonlyMap<string, readonly KeyNeed[]> =>
   new Map(rows.flatMap(([keys, ...needs]) => keys.split(' ').map(key => [key, needs] as const)))
 
-/** Single `events` and `services` are named by the code that leaves them out. */
+/** Single `events` and `services` are checked in `ignored-settings.ts`. */
 export const KEY_SUPPORT = {
   lab: table(
     [
@@ -113,13 +114,21 @@ export function suitsKind(key: string, kind: NodeKind): boolean {
   return ![stack, kernelHost, noSwitch, programs].some(need => needs.includes(need) && need(use))
 }
 
-/** These keys only let in programs from outside the lab. A run without such programs is the same without them. */
-const ENTRANCES = ['ipc', 'ports']
+/** Keeps the first of the complaints that say the same about the same key, and counts the others in it. */
+export function namedOnce(
+  complaints: readonly Complaint[],
+  keyOf: (path: LabKeyPath) => unknown = path => path.at(-1),
+): Complaint[] {
+  const groups = Map.groupBy(complaints, ({ path, message }) => `${keyOf(path)} ${message}`)
+  return [...groups.values()].map(({ 0: first, length }) =>
+    length === 1 ? first! : { ...first!, message: `${first!.message} (and in ${length - 1} more)` },
+  )
+}
 
 /** Names each key without an effect once, at its first place. @param input - as it is written */
-export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): FileNotice[] {
+export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): Complaint[] {
   const ethernet = input.ethernet === true
-  const found = new Map<string, FileNotice[]>()
+  const found: Complaint[] = []
   const look = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
     for (const [key, value] of Object.entries(keys)) {
       const needs = value === undefined ? [] : (needsOf(level, key) ?? [])
@@ -129,9 +138,7 @@ export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): Fi
           .find(Boolean),
       )
       if (lacks.includes(undefined)) continue
-      const message = `has no effect ${lacks[0]}`
-      const notice = { path: [...path, key], message, isIgnored: !ENTRANCES.includes(key) }
-      found.set(key + message, [...(found.get(key + message) ?? []), notice])
+      found.push({ path: [...path, key], message: `has no effect ${lacks[0]}` })
     }
   }
   const usual = input.defaults?.node?.kind ?? 'stack'
@@ -142,7 +149,5 @@ export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): Fi
     look('node', node ?? {}, ['nodes', name], [node?.kind ?? usual])
   look('link', input.defaults?.link ?? {}, ['defaults', 'link'], ['stack'])
   for (const [i, link] of (input.links ?? []).entries()) look('link', Object(link), ['links', i], ['stack'])
-  return [...found.values()].map(([first, ...more]) =>
-    more.length === 0 ? first! : { ...first!, message: `${first!.message} (and in ${more.length} more)` },
-  )
+  return namedOnce(found)
 }

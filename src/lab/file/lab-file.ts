@@ -2,7 +2,7 @@
 
 import { dirname } from 'node:path'
 import * as v from 'valibot'
-import { loneImpairKeys, tinyBursts } from '../../node/config/impair-places.ts'
+import { tinyBursts } from '../../node/config/impair-places.ts'
 import { unitlessNumbers } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
 import { TraceFiles } from '../../node/config/trace-file.ts'
@@ -10,8 +10,8 @@ import { type ConfigFile, problemText } from '../../node/config/yaml-reader.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import type { Complain, Complaint } from '../topology/complaints.ts'
+import { withIgnored } from '../topology/ignored.ts'
 import { hostField } from '../topology/kernel-host.ts'
-import { advice, type FileNotice, ignored, withIgnored } from '../topology/notices.ts'
 import type { LabInput } from '../topology/schema.ts'
 import type { LabMode, Topology } from '../topology/topology.ts'
 import { asCopy } from './copies.ts'
@@ -20,7 +20,7 @@ import { expandLab } from './expand/expand.ts'
 import { chargeEvents, chargeFlows, chargeNodesAndLinks, copiesIn } from './expand/extent.ts'
 import { applyDefaults } from './expand/node-defaults.ts'
 import { spellOutRanges } from './expand/ranges.ts'
-import { idleKeys } from './key-support.ts'
+import { ignoredSettings } from './ignored-settings.ts'
 import { migrateLab } from './migrate/migrate.ts'
 import { placeLinkModules, placeModules } from './modules.ts'
 import { checkNodes } from './node-check.ts'
@@ -28,11 +28,6 @@ import { labSchema } from './plugin-settings.ts'
 import { queueComplaints } from './queues.ts'
 import { placeServices } from './service-places.ts'
 import { readWithVariables, type Variables } from './variables.ts'
-
-const LONE_SHARE_MODULES = {
-  path: ['shareModules'],
-  message: 'has no effect without "shareProcesses" or --share-processes',
-}
 
 /** The places of services, whose options are checked with the file of each node. */
 function servicesInLab(): v.GenericSchema {
@@ -54,7 +49,7 @@ export interface LabFileOptions {
   readonly name?: string | undefined
   /** Number that is added to each port of the host under `ports`. Default: that of the running lab. */
   readonly portOffset?: number | undefined
-  /** True if the lab will run on several machines. Otherwise the key `machine` gets a notice. */
+  /** True if the lab will run on several machines. Otherwise the key `machine` cannot act. */
   readonly onMachines?: boolean
   /** Base directory for paths in the file; the working directory by default. */
   readonly directory?: string
@@ -65,7 +60,8 @@ export interface LabFileOptions {
 }
 
 /**
- * Parses and validates the text of a lab file, and returns the lab's topology.
+ * Parses and validates the text of a lab file, and returns the lab's topology. Settings that cannot act in its mode
+ * are listed in `ignored`, and a start refuses them.
  * @param name - the file's name, for error messages
  * @throws {@link ConfigError} if the file is invalid
  */
@@ -121,23 +117,20 @@ export function parseLab(name: string, text: string, options: LabFileOptions = {
   // Node files can be built and checked only for a consistent lab.
   refuse(checkNodes(placed))
   if (input.modules === undefined) refuse(queueComplaints(input))
-  const notices: FileNotice[] = [
-    ...advice(
-      unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
-    ),
-    ...advice(distinct((migrated?.remarks ?? []).map(asWritten))),
-    ...advice(unitlessNumbers(file.value)),
-    ...ignored(loneImpairKeys(file.value)),
-    ...advice(tinyBursts(file.value)),
-    ...advice(droppedByEvents(input, placed)),
-    ...ignored(mode === 'netns' && input.shareModules && !shareProcesses ? [LONE_SHARE_MODULES] : []),
-    ...idleKeys(file.value as LabInput, mode, options.onMachines),
+  const advice: Complaint[] = [
+    ...unused.map(key => ({ path: ['variables', key], message: `is not used: write $${key} somewhere` })),
+    ...distinct((migrated?.remarks ?? []).map(asWritten)),
+    ...unitlessNumbers(file.value),
+    ...tinyBursts(file.value),
+    ...droppedByEvents(input, placed),
   ]
-  for (const { path, message } of notices) options.warn?.(problemText(name, file.problem(path, message)))
-  // Without line numbers, so that a new comment does not make it another lab.
-  const settings = notices.flatMap(({ path, message, isIgnored }) =>
-    isIgnored && !placed.acceptsIgnored ? { place: path.join('.'), text: message } : [],
-  )
+  for (const { path, message } of advice) options.warn?.(problemText(name, file.problem(path, message)))
+  const settings = ignoredSettings(placed, {
+    file,
+    input,
+    asWritten,
+    onMachines: options.onMachines ?? false,
+  })
   return withIgnored(options.seed === undefined ? placed : { ...placed, seed: options.seed }, settings)
 }
 

@@ -66,10 +66,9 @@ it("reads a trace for a node's own file, and not for a configuration or an event
     )
 })
 
-it('warns of released keys that do nothing', () => {
-  const warnings: string[] = []
-  labWith('jitterReorder: true, gap: 2, burst: 1kb, rate: 1 Mbit/s', '', text => void warnings.push(text))
-  expect(warnings).toEqual([
+it('reads released keys that do nothing, and lists them as ignored', () => {
+  const { ignored } = labWith('jitterReorder: true, gap: 2, burst: 1kb, rate: 1 Mbit/s')
+  expect(ignored!.map(({ position, text }) => `${position}: ${text}`)).toEqual([
     expect.stringMatching(/:6:30: .*jitterReorder does nothing without jitter/),
     expect.stringContaining('gap does nothing without reorder'),
   ])

@@ -68,14 +68,12 @@ describe('lab/inproc-lab: one process', () => {
     expect(down()).toEqual([])
   })
 
-  it('runs nodes that ask for several processors with one, and says so once', async () => {
+  it('runs nodes that ask for several processors with one', async () => {
     const pair = readLab(PAIR, { mode: 'inproc' })
-    const said: string[] = []
     const nodes = pair.nodes.map(node => ({ ...node, processors: 2 }))
-    const lab = await InprocLab.start({ ...pair, nodes }, { say: text => said.push(text) })
+    const lab = await InprocLab.start({ ...pair, nodes })
     expect(lab.node('n1').processors).toBe(null)
     await lab.close()
-    expect(said.filter(text => text.includes('"processors"'))).toHaveLength(1)
   })
 
   it('pair.yaml: every node reaches every other, both families, and no memory is lost', async () => {

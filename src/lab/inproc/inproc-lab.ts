@@ -31,7 +31,7 @@ import { hostsOf } from '../file/hosts.ts'
 import { inprocConfigOf, type PlannedWire, wiresOf } from '../file/inproc-wiring.ts'
 import { supervisorOf } from '../file/plugin-settings.ts'
 import { type InprocCertifier, type LifeListener, labCertifier, labPlugins } from '../plugin.ts'
-import { HOST_REPLACED, ignoredDeviations } from '../topology/notices.ts'
+import { HOST_REPLACED, refuseIgnored } from '../topology/ignored.ts'
 import type { ImpairInput } from '../topology/schema.ts'
 import { type LabEvent, type LabLink, type LabNode, nodeOf, type Topology } from '../topology/topology.ts'
 import { DeferredWires } from './deferred-wires.ts'
@@ -139,8 +139,6 @@ export class InprocLab {
     this.verdicts =
       this.place.verdicts ?? new LabVerdicts(this.place.virtualMs ?? (() => new HostMachine(null).wallMs()))
     this.deviations = this.verdicts.own
-    const nowMs = this.place.virtualMs?.() ?? new HostMachine(null).wallMs()
-    for (const one of ignoredDeviations(topology, nowMs)) this.deviations.note(one)
     this.wires = wiresOf(topology)
     this.hosts = hostsOf(topology)
     this.faults = new WireFaults(topology, this.wires, name => this.running.get(name)?.node ?? null)
@@ -157,18 +155,14 @@ export class InprocLab {
 
   /**
    * Starts all nodes. Cleans up on failure.
-   * @throws StackError from the node that failed to start
+   * @throws StackError for a setting that cannot act in this mode, or from the node that failed to start
    */
   static async start(topology: Topology, options: InprocOptions = {}): Promise<InprocLab> {
+    refuseIgnored(topology, false)
     const lab = new InprocLab(topology, options)
     const say = options.say ?? (() => {})
     lab.certifier = await labCertifier()?.inProcess(topology, lab.place.virtualMs)
     Object.assign(lab, lab.certifier?.members)
-    const several = topology.nodes.filter(({ processors }) => processors !== undefined).length
-    if (several > 0)
-      say(
-        `${counted(several, 'node')} with "processors": in a single-process lab, each node runs on one thread`,
-      )
     try {
       for (const node of startingWaves(topology.nodes).flat()) {
         if (node.kind === 'linux') say(`${node.name} is a kernel host: ${HOST_REPLACED}`)

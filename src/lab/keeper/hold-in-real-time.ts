@@ -11,6 +11,7 @@ import { removeLab } from '../netns/remove.ts'
 import { bringUp } from '../netns/up.ts'
 import type { PlayedLab } from '../play/play.ts'
 import { playedInProcess } from '../play/played-in-process.ts'
+import { withEvents } from '../topology/ignored.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 import type { HeldLab, HoldSteps } from './held-lab.ts'
 
@@ -27,10 +28,8 @@ function playing(
   const faults = new Map<string, LabEvent>()
   const play: HeldLab['play'] = async (events, signal) => {
     const { playableEvents, playEvents } = await import('../play/play.ts')
-    const asked = { ...topology, events }
-    playableEvents(asked, text => {
-      throw new StackError('ERR_NOT_SUPPORTED', text.replace('is left out', 'cannot be played'))
-    })
+    const asked = withEvents(topology, events)
+    playableEvents(asked)
     if (isPlaying)
       throw new StackError('ERR_BUSY', `the lab ${topology.name} is playing events already`, {
         hint: 'give all events to one play(), or await the first',

@@ -4,6 +4,7 @@ import type { Verdict } from '../../stack/base/verdict.ts'
 import { VerdictError } from '../../stack/base/verdict-rules.ts'
 import { withSite } from '../inproc/inproc-foreground.ts'
 import { Simulation } from '../sim/lab.ts'
+import { refuseIgnored, withEvents } from '../topology/ignored.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { HeldLab, HoldSteps } from './held-lab.ts'
 
@@ -37,6 +38,7 @@ export function holdSimulation(topology: Topology, { use }: HoldSteps): Promise<
       })
     const play: HeldLab['play'] = (events, signal) => {
       if (played !== null) throw hasPlayed()
+      refuseIgnored(withEvents(topology, events))
       const report = run(events, signal)
       played = report.catch(SILENT)
       return report

@@ -13,6 +13,7 @@ import { checkHolder, findAccess } from '../netns/privileges.ts'
 import { requireRedirects } from '../netns/redirects.ts'
 import { notUp } from '../netns/running-lab.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
+import { refuseIgnored } from '../topology/ignored.ts'
 import { isName, type LabFileInput } from '../topology/schema.ts'
 import type { LabMode } from '../topology/topology.ts'
 import { LabKeeper } from './client.ts'
@@ -95,6 +96,7 @@ export async function startLab<Keys extends string = string>(
     ...(mode !== undefined && { mode }),
     ...(seed !== undefined && { seed }),
   })
+  refuseIgnored(topology, false)
   const keeper = await LabKeeper.start({ source, topology, isTemporary: options.name === undefined }, signal)
   keeper.warnings.unshift(...warnings)
   for (const text of keeper.warnings) process.emitWarning(text, 'PutnextWarning')

@@ -73,7 +73,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
   }
 
   /**
-   * The notices that `putnext lab up` would print, such as for a key that has no effect in this mode. The start emits
+   * The warnings that `putnext lab up` would print, such as for a number without a unit. The start emits
    * them as warnings of the process too.
    */
   get warnings(): readonly string[] {

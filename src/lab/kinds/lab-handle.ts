@@ -120,7 +120,7 @@ export abstract class LabHandle {
 
   /** Returns false for a fault that needs virtual time. */
   async accepts({ action, forMs }: LabEvent): Promise<boolean> {
-    const { canApply } = await import('../netns/apply-event.ts')
+    const { canApply } = await import('../file/events/real-time-actions.ts')
     return canApply(action, this.topology.mode) && forMs === undefined
   }
 

@@ -1,16 +1,19 @@
 import { StackError } from '../../stack/base/errors.ts'
 import { actionWord, readEvent } from '../file/events/events.ts'
+import { refuseLoneValues } from '../file/events/lone-values.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { LabFault } from './lab-handle.ts'
 
 /**
  * @param text - an event as in a lab file. Like `lab fault`, it may say `down` and `up` for `cut` and `join`.
- * @throws StackError `ERR_BAD_ARGUMENT`
+ * @throws StackError `ERR_BAD_ARGUMENT`, or `ERR_BAD_CONFIG` for a value that cannot act
  */
 export function readFault(text: string, topology: Topology): LabFault {
   const words = text.trim().replace(/^\S+/, actionWord)
   try {
-    return { event: readEvent('at 0s', words, topology), words }
+    const event = readEvent('at 0s', words, topology)
+    if (event.action === 'impair' && !('keep' in event.options)) refuseLoneValues(event)
+    return { event, words }
   } catch (error) {
     throw error instanceof RangeError ? new StackError('ERR_BAD_ARGUMENT', error.message) : error
   }

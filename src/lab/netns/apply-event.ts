@@ -3,11 +3,12 @@
 import { rulesOf } from '../file/events/actions.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import { plainEvents } from '../file/events/plain-events.ts'
+import type { RealTimeFault } from '../file/events/real-time-actions.ts'
 import { readTraffic, trafficOfEvent } from '../file/events/traffic.ts'
 import { impairedNow } from '../file/impairments.ts'
 import { startedBy, startSpawned } from '../state/spawned-programs.ts'
 import { isHere, nodesHere } from '../topology/placement.ts'
-import type { LabAction, LabEvent, LabMode } from '../topology/topology.ts'
+import type { LabAction, LabEvent } from '../topology/topology.ts'
 import { updateCable } from './cable.ts'
 import { withCarrier } from './carrier-return.ts'
 import { programProblem } from './hosts/state.ts'
@@ -74,16 +75,12 @@ const FAULTS: Partial<Record<LabAction, ApplyFault>> = {
     continueNode(lab, node)
     await catchUp(lab, node)
   },
-}
+} satisfies Record<RealTimeFault, ApplyFault>
 
 function playerOf({ topology }: RunningLab, event: LabEvent): ApplyFault {
   const traffic = trafficOfEvent(topology, event)
   return traffic === null ? FAULTS[event.action]! : lab => changeTraffic(lab, traffic, event)
 }
-
-/** Returns true if a lab in real time accepts the action. The events of plug-ins need the nodes in their own process. */
-export const canApply = (action: LabAction, mode: LabMode): boolean =>
-  action in FAULTS || action === 'reset' || (mode !== 'netns' && rulesOf(action).load !== undefined)
 
 /** In a lab on several machines, the result has all links, but only the nodes of this machine. */
 export function faultState(lab: RunningLab): FaultState {
@@ -152,7 +149,7 @@ async function reset(lab: RunningLab, event: LabEvent, signal: AbortSignal | und
 /**
  * Events that are given at the same time take turns. In a lab on several machines, each machine must get every event,
  * and applies it to its own nodes and ends of links.
- * @param event - one that {@link canApply} accepts
+ * @param event - one that `canApply` accepts
  * @throws StackError if it is impossible now
  */
 export async function applyEvent(lab: RunningLab, event: LabEvent, signal?: AbortSignal): Promise<void> {

@@ -8,7 +8,6 @@ import { verdictAt } from '../../stack/base/verdict-span.ts'
 import { LOST_PLACE, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import type { JournalSummary } from '../state/journal.ts'
 import { lifeOf, lifeOfProcess, type NodeLife, stateOfLife } from '../state/node-life.ts'
-import { ignoredDeviations } from '../topology/notices.ts'
 import { nodesHere } from '../topology/placement.ts'
 import { FABRIC } from '../topology/topology.ts'
 import { CONTROL_TIMEOUT_MS } from './health.ts'
@@ -110,12 +109,5 @@ export async function askVerdict(lab: RunningLab, silent: readonly string[] = []
     return [verdictAt({ node }, answer ?? missingVerdict(life))]
   })
   const answers = (await Promise.all(asked)).flat()
-  // One machine speaks for the file.
-  const deviations = lab.topology.machines?.here ? [] : ignoredDeviations(lab.topology, Date.now())
-  return uniteVerdicts([
-    { deviations },
-    ...saved.map(({ earlier }) => earlier),
-    ...verdicts.values(),
-    ...answers,
-  ])
+  return uniteVerdicts([...saved.map(({ earlier }) => earlier), ...verdicts.values(), ...answers])
 }

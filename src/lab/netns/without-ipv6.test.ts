@@ -23,12 +23,12 @@ describe('lab/without-ipv6', () => {
     ])
   })
 
-  it('only addresses that the file asks for count as an ignored setting', () => {
-    const ignored = (rest: string) => withoutIpv6(parse(`${rest}\nlinks: [a -- b]`)).ignored
-    expect(ignored('nodes: {a: , b: }')).toBeUndefined()
-    expect(ignored('nodes: {a: {addresses: [10.9.0.2/24, "fd99::2/64"]}, b: }')).toEqual([
-      { place: 'IPv6', text: expect.stringContaining('lacks fd99::2/64') },
-    ])
+  it('only addresses that the file asks for are refused', () => {
+    const restricted = (rest: string) => withoutIpv6(parse(`${rest}\nlinks: [a -- b]`))
+    const own = 'nodes: {a: {addresses: [10.9.0.2/24, "fd99::2/64"]}, b: }'
+    expect(restricted('nodes: {a: , b: }').ignored).toBeUndefined()
+    expect(() => restricted(own)).toThrow('would lack fd99::2/64')
+    expect(restricted(`${own}\nexpect: [ignored]`).ignored).toBeUndefined()
   })
 
   it('a node that has nothing else is refused, with a way out', () => {

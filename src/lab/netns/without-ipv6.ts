@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import { hasIpv6Sockets } from '../../stack/kernel/ipv6.ts'
 import { contains, DEFAULT_POOLS, familyOf, numberPrefix } from '../topology/addressing.ts'
-import { withIgnored } from '../topology/notices.ts'
+import { refuseIgnored, withIgnored } from '../topology/ignored.ts'
 import type { Topology } from '../topology/topology.ts'
 
 /**
@@ -26,7 +26,7 @@ function writtenIpv6({ nodes, links, routes = [] }: Topology): string[] {
   ].filter(cidr => !isV4(cidr) && !pools.some(pool => contains(pool, numberPrefix(cidr))))
 }
 
-/** @throws StackError `ERR_NOT_SUPPORTED` for a node that has IPv6 addresses only */
+/** @throws StackError `ERR_NOT_SUPPORTED` for a node that has IPv6 addresses only, or as {@link refuseIgnored} */
 export function withoutIpv6(topology: Topology): Topology {
   const nodes = topology.nodes.map(node => {
     const addresses = node.addresses.filter(isV4)
@@ -48,14 +48,17 @@ export function withoutIpv6(topology: Topology): Topology {
     ends: link.ends.map(end => ({ ...end, addresses: end.addresses.filter(isV4) })),
   }))
   const routes = topology.routes?.filter(({ route }) => isV4(route.via ?? route.to))
-  const [first] = topology.acceptsIgnored ? [] : writtenIpv6(topology)
-  const text = `the kernel has no IPv6, so the lab lacks ${first} and all other IPv6 addresses`
+  const [first] = writtenIpv6(topology)
+  const text = `the kernel has no IPv6, so the lab would lack ${first} and all other IPv6 addresses`
   const settings = first === undefined ? [] : [{ place: 'IPv6', text }]
-  return withIgnored({ ...topology, nodes, links, ...(routes && { routes }) }, settings)
+  const restricted = withIgnored({ ...topology, nodes, links, ...(routes && { routes }) }, settings)
+  refuseIgnored(restricted)
+  return restricted
 }
 
-/** @throws StackError as {@link withoutIpv6} */
+/** The lab as this kernel runs it. @throws StackError as {@link withoutIpv6} */
 export function forThisKernel(topology: Topology, say?: (text: string) => void): Topology {
+  refuseIgnored(topology)
   if (kernelHasIpv6()) return topology
   say?.('this kernel has no IPv6: the lab has IPv4 only')
   return withoutIpv6(topology)

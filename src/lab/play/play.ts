@@ -1,32 +1,32 @@
 /** Plays the events of a lab file in real time. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { isIgnoredSetting } from '../../stack/base/ignored-setting.ts'
+import { SETTING_UNIT } from '../../stack/base/ignored-setting.ts'
 import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { checkVerdict, unreadVerdict, VerdictError } from '../../stack/base/verdict-rules.ts'
 import { verdictBetween } from '../../stack/base/verdict-span.ts'
-import { CLEAN_VERDICT, deviationKey, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
+import { CLEAN_VERDICT, uniteVerdicts } from '../../stack/base/verdict-sum.ts'
 import { shownImpair } from '../../stack/module/impair/impair-keys.ts'
 import { Deviations } from '../../stack/streams/health/deviations.ts'
 import { eventText, eventWords } from '../file/events/events.ts'
 import { endingEvents, traceRestarts } from '../file/events/plain-events.ts'
+import { canPlay } from '../file/events/real-time-actions.ts'
 import { isWorkload, planOf } from '../file/events/workload-plan.ts'
 import { askFailedModules, labFailureText } from '../inspect/failed-modules.ts'
 import { askQueueFaults } from '../inspect/queue-faults.ts'
 import { inprocStatus, type LabStatus, labStatus } from '../inspect/status.ts'
-import { canApply } from '../netns/apply-event.ts'
 import { kernelObstacle, pauseObstacle } from '../netns/flows/obstacles.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
-import { ignoredDeviations } from '../topology/notices.ts'
+import { acceptsIgnored, refuseIgnored } from '../topology/ignored.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 import { conditionDeviations } from './lab-condition.ts'
 import { OtherFaults } from './other-faults.ts'
 import { PlayClock } from './play-clock.ts'
 import { iperf3Obstacle, usesIperf3 } from './played-iperf.ts'
 import { PlayedStalls } from './played-stalls.ts'
-import { measures, type WorkloadReports, Workloads } from './workloads.ts'
+import { type WorkloadReports, Workloads } from './workloads.ts'
 
 /** Time for which pings without an end go on after the last event, in ms, as in a simulation. */
 const PINGS_GO_ON_MS = 5_000
@@ -53,8 +53,7 @@ export interface PlayedReports extends WorkloadReports {
 
 const shown = (event: LabEvent): string => eventWords({ ...event, options: shownImpair(event.options) })
 
-const isPlayable = (event: LabEvent, { mode }: Topology): boolean =>
-  measures(event) || canApply(event.action, mode)
+const isPlayable = ({ action }: LabEvent, { mode }: Topology): boolean => canPlay(action, mode)
 
 function obstacleOf(event: LabEvent, topology: Topology): string | null {
   if (!isWorkload(event)) return null
@@ -67,17 +66,17 @@ function obstacleOf(event: LabEvent, topology: Topology): string | null {
 }
 
 /**
- * Picks the events that the lab's mode can play, and names the others.
- * @throws StackError `ERR_NOT_SUPPORTED` for a workload that it cannot play
+ * Picks the events that the lab's mode can play. There are others only if the lab accepts that.
+ * @throws StackError `ERR_NOT_SUPPORTED` for an event that it cannot play, or as {@link refuseIgnored}
  */
-export function playableEvents(topology: Topology, warn: (text: string) => void): LabEvent[] {
-  if (topology.events === undefined) warn(`${topology.name} has no events to play`)
+export function playableEvents(topology: Topology): LabEvent[] {
+  refuseIgnored(topology, true)
   return (topology.events ?? []).filter(event => {
+    const isRefused = !isPlayable(event, topology) && !acceptsIgnored(topology)
+    const obstacle = isRefused ? 'it needs --mode sim' : obstacleOf(event, topology)
+    if (obstacle === null) return isPlayable(event, topology)
     const words = `"at ${event.atMs / 1_000}s: ${shown(event)}"`
-    const obstacle = obstacleOf(event, topology)
-    if (obstacle !== null) throw new StackError('ERR_NOT_SUPPORTED', `${words} cannot be played: ${obstacle}`)
-    if (!isPlayable(event, topology)) warn(`${words} is left out: it needs --mode sim`)
-    return isPlayable(event, topology)
+    throw new StackError('ERR_NOT_SUPPORTED', `${words} cannot be played: ${obstacle}`)
   })
 }
 
@@ -91,12 +90,10 @@ export async function playEvents(
   say: (text: string) => void,
   signal: AbortSignal,
 ): Promise<PlayedReports> {
-  const { events = [] } = topology
-  const due = events.filter(event => isPlayable(event, topology))
+  const due = playableEvents(topology)
   const noted = new Deviations(Date.now)
   const skip = (event: LabEvent, why: string): void =>
     noted.note(unplayedEvent(eventText({ ...event, options: shownImpair(event.options) }), why))
-  for (const event of events) if (!isPlayable(event, topology)) skip(event, 'it needs --mode sim')
   const directory = lab.running?.directory ?? new LabDirectory(topology.name)
   // A lab that cannot be read gets a verdict that says so.
   const readStatus = (): Promise<LabStatus | null> =>
@@ -219,13 +216,10 @@ function verdictOfPlay(
   const now = Date.now()
   // Code that failed or was skipped while a lab started for a measurement belongs to that measurement.
   const isPast = (one: Deviation): boolean =>
-    !isIgnoredSetting(one) && (wasUp || (one.kind !== 'code' && one.kind !== 'skipped'))
+    one.unit !== SETTING_UNIT && (wasUp || (one.kind !== 'code' && one.kind !== 'skipped'))
   const start = first?.verdict ?? CLEAN_VERDICT
   const before = { ...start, deviations: start.deviations.filter(isPast) }
   const span = verdictBetween(before, last?.verdict ?? unreadVerdict(now))
-  // A lab in namespaces knows only the settings of the command that started it.
-  const known = new Set(span.deviations.map(deviationKey))
-  const settings = ignoredDeviations(topology, now).filter(one => !known.has(deviationKey(one)))
-  const condition = conditionDeviations(topology, span, first, last, now, changes, ownFaults)
-  return uniteVerdicts([span, { deviations: [...settings, ...condition] }])
+  const deviations = conditionDeviations(topology, span, first, last, now, changes, ownFaults)
+  return uniteVerdicts([span, { deviations }])
 }

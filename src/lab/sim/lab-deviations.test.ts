@@ -18,8 +18,8 @@ async function endedDeviations(simulation: Simulation): Promise<string[]> {
 }
 
 /** @returns the deviations of a lab `a -- r -- b` after some seconds */
-async function deviationsOf(events: readonly string[], seconds: number, a = '{}'): Promise<string[]> {
-  const text = `{version: 1, name: lab, nodes: {a: ${a}, r: {}, b: {}}, links: [a -- r, r -- b],
+async function deviationsOf(events: readonly string[], seconds: number): Promise<string[]> {
+  const text = `{version: 1, name: lab, nodes: {a: {}, r: {}, b: {}}, links: [a -- r, r -- b],
     events: [${events.map(event => `{${event}}`).join(', ')}]}`
   const simulation = await Simulation.start(parseLab('lab', text, { mode: 'sim' }), {
     say() {},
@@ -29,13 +29,9 @@ async function deviationsOf(events: readonly string[], seconds: number, a = '{}'
   return await endedDeviations(simulation)
 }
 
-it('reports a service and an event that are left out, and a sender at its limit', async () => {
+it('reports an event that is left out, and a sender at its limit', async () => {
   const events = ['at 0s: start r', 'at 0s: iperf a r for=1s']
-  expect(await deviationsOf(events, 2, '{services: {files: {directory: .}}}')).toEqual([
-    'skipped a/files',
-    'skipped at 0ms: start r',
-    'cap iperf a r',
-  ])
+  expect(await deviationsOf(events, 2)).toEqual(['skipped at 0ms: start r', 'cap iperf a r'])
 })
 
 it('does not report the packets that a router drops in front of a paused node', async () => {

@@ -27,6 +27,7 @@ import { FlowNames } from '../player/flow-names.ts'
 import { type Player, type PlayerReports, timed } from '../player/player.ts'
 import type { StoredFiles } from '../player/stage.ts'
 import { type InprocCertifier, labPlugins } from '../plugin.ts'
+import { refuseIgnored } from '../topology/ignored.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 import { reserveArenas } from './arenas.ts'
 import { LabFindings } from './lab-findings.ts'
@@ -114,22 +115,10 @@ export async function simulateLab(
 }
 
 /** Adapts a node for simulation. */
-function simulated(node: LabNode, world: World, say: (text: string) => void): LabNode {
+function simulated(node: LabNode): LabNode {
   if (node.kind === 'switch') return node
   const services = { ...node.services }
-  for (const name of notSimulated()) {
-    if (services[name] === undefined) continue
-    say(`${node.name}: the service "${name}" is not simulated`)
-    world.deviations.note({
-      kind: 'skipped',
-      place: `${node.name}/${name}`,
-      count: 1,
-      unit: 'service',
-      text: 'left out, because it needs real time',
-      remedy: 'run the lab in another mode, or remove the service',
-    })
-    delete services[name]
-  }
+  for (const name of notSimulated()) delete services[name]
   const everywhere = labPlugins().map(({ simServices }) => simServices)
   return { ...node, ipc: false, services: Object.assign({}, ...everywhere, services) }
 }
@@ -199,6 +188,7 @@ export class Simulation implements LiveLab, WholeStage {
 
   /** @throws StackError of a node that cannot be started */
   static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
+    refuseIgnored(topology, topology.events !== undefined && !options.isHeld)
     const brought = await Promise.all(labPlugins().map(plugin => plugin.players?.() ?? []))
     const simulation = new Simulation(topology, options, [LabFlows, LabMachines, ...brought.flat()])
     for (const player of simulation.players) await player.prepare?.()
@@ -222,7 +212,7 @@ export class Simulation implements LiveLab, WholeStage {
     this.say = say
     // At the end all nodes are stopped one after the other: what they log then is not worth reporting.
     this.world = world ?? loggingWorld(topology.seed, text => void (this.ending || say(text)))
-    this.topology = { ...topology, nodes: topology.nodes.map(node => simulated(node, this.world, say)) }
+    this.topology = { ...topology, nodes: topology.nodes.map(simulated) }
     this.addMachines()
     this.random = new Prng(~this.world.seed)
     this.events = [...(topology.events ?? [])].sort((a, b) => a.atMs - b.atMs)

@@ -1,5 +1,5 @@
 /**
- * The keys that set up a link, each declared once. The schema of lab files, the notice about a key without effect, the
+ * The keys that set up a link, each declared once. The schema of lab files, the refusal of a key without effect, the
  * fields of `LabLink` and the comparison for `--reconfigure` follow from here. docs/internals/recipes.md has the recipe.
  */
 
@@ -11,7 +11,7 @@ import { impairSchema } from './impair-schema.ts'
 interface LinkKey {
   /** The schema of a value, without `v.optional`. Editors show its description. */
   readonly schema: v.GenericSchema
-  /** The modes in which the key acts. In the others it gets a notice. */
+  /** The modes in which the key acts. In the others it is refused. */
   readonly modes: readonly string[]
   /** The value of a link that has none. With `undefined`, such a link lacks the field. */
   readonly default: unknown

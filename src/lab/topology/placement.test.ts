@@ -31,14 +31,11 @@ it.each(['0', '1.5', '""', '[1]'])('refuses machine: %s', value => {
   expect(() => read(`nodes: {n: {machine: ${value}}}`)).toThrow('nodes.n.machine')
 })
 
-it('gives the key a notice only on one machine', () => {
-  const said: string[] = []
-  for (const onMachines of [true, false])
-    parseLab('f', '{version: 1, name: x, nodes: {n: {machine: 2}}}', {
-      onMachines,
-      warn: line => said.push(line),
-    })
-  expect(said).toEqual([expect.stringContaining('has no effect on one machine; it needs "lab up --on"')])
+it('ignores the key only on one machine', () => {
+  const ignored = (onMachines: boolean) =>
+    parseLab('f', '{version: 1, name: x, nodes: {n: {machine: 2}}}', { onMachines }).ignored
+  expect(ignored(true)).toBeUndefined()
+  expect(ignored(false)).toMatchObject([{ text: 'has no effect on one machine; it needs "lab up --on"' }])
 })
 
 it('gives each machine its nodes and ends, and the launcher none', () => {

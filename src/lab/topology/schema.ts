@@ -472,7 +472,7 @@ const labEntries = {
     v.optional(v.array(v.picklist([...DEVIATION_KINDS, 'ignored']))),
     v.description(
       'Kinds of deviation that the lab asks for, such as [memory] in a test of exhausted memory. They ' +
-        'neither fail a run nor cause a warning. "ignored" accepts only the keys that have no effect in this mode',
+        'neither fail a run nor cause a warning. "ignored" lets the lab run with settings that cannot act in this mode',
     ),
   ),
 }

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
+import type { RuleFilter } from '../../stack/inet/filter/filter.ts'
 import type { InetStack } from '../../stack/inet/stack.ts'
 
 type FilteringNetwork = Partial<Pick<InetStack, 'filter'>>
@@ -58,11 +59,12 @@ export async function startFilter(
   network: FilteringNetwork,
   config: FilterConfig,
   directory?: string,
-): Promise<void> {
+): Promise<RuleFilter> {
   if (network.filter === undefined)
     throw new StackError('ERR_NOT_SUPPORTED', 'the network of this node has no filter')
   const filter = await network.filter(config.connections)
   filter.change(...rulesOf(config, directory), true)
+  return filter
 }
 
 /** Checks the rules without a node. @throws StackError as {@link startFilter} */

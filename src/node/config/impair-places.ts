@@ -29,17 +29,21 @@ const isBelowPacket = (bytes: number): boolean => bytes > 0 && bytes < 68
 /** The link or module whose directions are laid over each other. */
 const ownerOf = (path: ConfigPath): string => path.join(' ').replace(/ (from \S+ )?impair( in| out)?$/, '')
 
-/** Finds the keys that are ignored, because the key that they modify is missing. */
-export function loneImpairKeys(content: unknown): ImpairRemark[] {
+/**
+ * Finds the keys that are ignored, because the key that they modify is missing.
+ * @param lenders - gives the places elsewhere whose values join those at a path
+ */
+export function loneImpairKeys(
+  content: unknown,
+  lenders: (path: ConfigPath) => readonly ImpairPlace[] = () => [],
+): ImpairRemark[] {
   const places = impairPlaces(content)
-  const has = (owner: string, key: string): boolean =>
-    places.some(
-      ([path, values]) =>
-        (values[key] ?? (key === 'rate' ? values['preset'] : undefined)) !== undefined &&
-        ownerOf(path) === owner,
+  const has = (at: ConfigPath, key: string): boolean =>
+    [...places.filter(([path]) => ownerOf(path) === ownerOf(at)), ...lenders(at)].some(
+      ([, values]) => (values[key] ?? (key === 'rate' ? values['preset'] : undefined)) !== undefined,
     )
   return places.flatMap(([path, values]) =>
-    MODIFIERS.filter(([key, needed]) => values[key] && !has(ownerOf(path), needed)).map(([key, needed]) => ({
+    MODIFIERS.filter(([key, needed]) => values[key] && !has(path, needed)).map(([key, needed]) => ({
       path: [...path, key],
       message: `${key} does nothing without ${needed}`,
     })),

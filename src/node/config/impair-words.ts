@@ -8,13 +8,21 @@ const SPACE_BEFORE_UNIT =
 
 export const splitWords = (text: string): string[] => text.replace(SPACE_BEFORE_UNIT, '').match(/\S+/g) ?? []
 
+/** In the words of `impair`, a name behind the link is a preset. */
+export function withPresetKey(words: readonly string[]): string[] {
+  const [, at] = words.flatMap((word, i) => (word.includes('=') ? [] : i))
+  return words.map((word, i) => (i === at ? `preset=${word}` : word))
+}
+
 /** Finds the `impair` events in the content of a lab file, each with its values. */
 export function eventPlaces(content: unknown): ImpairPlace[] {
   const { events = [] } = content as { events?: Record<string, string>[] }
   return events.flatMap((event, i) =>
     Object.entries(event).flatMap(([when, what]): ImpairPlace[] => {
       const [action, ...words] = splitWords(what)
-      const pairs = words.filter(word => word.includes('=')).map(word => word.split(/=(.*)/s))
+      const pairs = withPresetKey(words)
+        .filter(word => word.includes('='))
+        .map(word => word.split(/=(.*)/s))
       return action === 'impair' ? [[['events', i, when], Object.fromEntries(pairs)]] : []
     }),
   )

@@ -61,8 +61,7 @@ export async function postFilter({ node, body }: ControlContext): Promise<Change
   else await node.whole.changeFilter(request)
   const what = source === 'command' || isShort(commands) ? oneLine(commands) : `the commands of ${source}`
   node.events.add('info', 'filter.changed', link === undefined ? what : `${link}: ${what}`)
-  const warnings = [filter.gap()?.text, filter.unseen].filter(Boolean)
-  return { chains: filter.chains(), warning: warnings.join('\n') || undefined }
+  return { chains: filter.chains(), warning: filter.gap()?.text }
 }
 
 export async function postFilterTrace({ node, body, response, signal }: ControlContext): Promise<void> {

@@ -1,4 +1,4 @@
-/** Settings that a run ignores or replaces, as a part of its verdict. */
+/** Settings that cannot act. A lab refuses them; a node or a gateway has them in its verdict. */
 import type { Deviation } from './verdict.ts'
 
 /** A setting that is valid, but does not act as it is written. @sealed */
@@ -7,17 +7,19 @@ export interface IgnoredSetting {
   readonly place: string
   /** Says how the setting was treated, such as `has no effect in mode sim`. */
   readonly text: string
+  /** The file, line and column, such as `lab.yaml:4:22`. */
+  readonly position?: string
+  /** True if it matters only when events are played, as does a kernel host that a stack replaces. */
+  readonly onlyInPlay?: boolean
 }
 
-const UNIT = 'setting'
+export const SETTING_UNIT = 'setting'
 
 export const ignoredSetting = ({ place, text }: IgnoredSetting): Omit<Deviation, 'lastMs'> => ({
   kind: 'skipped',
   place,
   count: 1,
-  unit: UNIT,
+  unit: SETTING_UNIT,
   text: `not honoured: ${text}`,
   remedy: 'change or remove the setting',
 })
-
-export const isIgnoredSetting = ({ kind, unit }: Deviation): boolean => kind === 'skipped' && unit === UNIT

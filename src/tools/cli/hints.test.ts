@@ -34,7 +34,6 @@ it.each([
   [49, '', /^(?!.*share-processes)/s],
   [50, '', /50 stacks get a process each; with --share-processes they start faster/],
   [50, ' --share-processes', /^(?!.*share-processes)/s],
-  [2, ' --share-processes --mode sim', /--share-processes has no effect without --mode netns/],
 ])('advice on shared processes for %i stacks with "lab up%s"', async (count, flags, advice) => {
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`)
   const nodes = Object.fromEntries(names.map(name => [name, {}]))
@@ -42,6 +41,28 @@ it.each([
   const { code, stderr } = await run(`lab up --dry-run ${file('many.yaml', JSON.stringify(lab))}${flags}`)
   expect([code, stderr]).toEqual([0, expect.stringMatching(advice)])
 })
+
+it.each([
+  ['--share-processes --mode sim', '--share-processes has no effect in mode sim'],
+  ['--seconds 1 --mode inproc', '--seconds has no effect in mode inproc'],
+  ['--play', 'has no events to play'],
+])('"lab up %s" is refused', async (flags, text) => {
+  const lab = file('idle.yaml', '{version: 1, name: idle, nodes: {a: {}}}')
+  const said = await run(`lab up --dry-run ${lab} ${flags}`)
+  expect(said).toMatchObject({ code: 2, stderr: expect.stringContaining(text) })
+})
+
+it.each(['lab up --dry-run', 'lab up', 'lab sweep --seeds 1 -o build/refused-sweep', 'view', 'sim run'])(
+  '"%s" refuses a key that cannot act, with its line',
+  async command => {
+    const text = 'version: 1\nname: idle\nmode: sim\nnodes: {a: {congestion: bbr}}\n'
+    const { code, stderr } = await run(`${command} ${file('idle.yaml', text)}`)
+    expect([code, stderr]).toEqual([
+      78,
+      expect.stringMatching(/idle.yaml:4:\d+: nodes.a.congestion: .*netns/),
+    ])
+  },
+)
 
 describe('the commands of other tools', () => {
   it('"version" is "--version", and "lab help" is "lab --help"', async () => {

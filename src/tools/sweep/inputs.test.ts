@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { SweepInputs } from './inputs.ts'
 import { planSweep } from './plan.ts'
 
-it('marks each run if all values of a variable give the same lab', () => {
+it('finds a variable whose values all give the same lab', () => {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-inputs-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(
@@ -17,9 +17,7 @@ it('marks each run if all values of a variable give the same lab', () => {
   const plan = planSweep({ near: '1ms,2ms', usual: '3ms,4ms', one: '2mbit' }, [1])
   const inputs = new SweepInputs(join(folder, 'l.yaml'), { mode: 'sim' })
   for (const combination of plan.combinations) inputs.labOf(combination)
-  inputs.findIdleVariables(plan.values)
-  for (const combination of plan.combinations)
-    expect(inputs.labOf(combination).ignored).toMatchObject([{ place: '--set usual' }])
+  expect(inputs.findIdleVariables(plan.values)).toMatchObject([{ place: '--set usual' }])
 })
 
 it.each([

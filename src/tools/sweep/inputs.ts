@@ -3,7 +3,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { type LabFileOptions, parseLab } from '../../lab/file/lab-file.ts'
-import { withIgnored } from '../../lab/topology/notices.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
 import { importedNames } from '../../stack/base/text/imports.ts'
@@ -47,7 +46,6 @@ export class SweepInputs {
     rest: new Map<Combination, string>(),
   }))
   private readonly named = new Map<string, RunInput>()
-  private idle: readonly IgnoredSetting[] = []
   private latest: readonly [Combination, Topology] | null = null
 
   constructor(file: string, options: LabFileOptions) {
@@ -60,7 +58,7 @@ export class SweepInputs {
 
   /** @throws ConfigError for a wrong lab; StackError if it differs from that of an earlier call */
   labOf(variables: Combination): Topology {
-    if (this.latest?.[0] === variables) return withIgnored(this.latest[1], this.idle)
+    if (this.latest?.[0] === variables) return this.latest[1]
     const topology = parseLab(this.file, this.text, { ...this.options, directory: this.directory, variables })
     const json = JSON.stringify(topology)
     // Without the folder, so that a sweep can go on after its files have moved.
@@ -77,18 +75,17 @@ export class SweepInputs {
         this.named.set(input.join(), input)
     }
     this.latest = [variables, topology]
-    return withIgnored(topology, this.idle)
+    return topology
   }
 
   /**
-   * Finds the variables whose values all give the same lab. Each later lab lists them as ignored.
+   * Finds the variables whose values all give the same lab.
    * Call it when all combinations have been read.
    */
   findIdleVariables(values: SweepPlan['values']): readonly IgnoredSetting[] {
-    this.idle = Object.keys(values)
+    return Object.keys(values)
       .filter(name => values[name]!.length > 1 && changesNothing(name, this.experiments))
       .map(name => ({ place: `--set ${name}`, text: 'has no effect: all its values give the same lab' }))
-    return this.idle
   }
 
   /** The variables that change only settings which the workloads replace. Other traffic may still use these. */

@@ -200,9 +200,10 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
         controls.plumb({ op: 'insert', at, module: 'impair', options: { loss } })
       expect(await push(0.5)).toEqual(['loss: 0.5 is 50%; write 50%'])
       expect(await push('1%')).toEqual([])
-      expect(await controls.happen('impair b--a keep=yes burst=15000')).toEqual([
+      await expect(controls.happen('impair b--a keep=yes burst=15000')).rejects.toThrow(
         'burst does nothing without rate',
-      ])
+      )
+      expect(await controls.happen('impair b--a keep=yes loss=0.5')).toEqual(['loss: 0.5 is 50%; write 50%'])
       expect(await controls.happen('reset a--b')).toEqual([])
     }
   })

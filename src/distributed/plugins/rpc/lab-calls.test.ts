@@ -26,10 +26,8 @@ it('storm.yaml: five nodes with 200 calls a second through cuts, a death and a p
 
 it('without events all neighbours ping and call each other; another seed is another run', async () => {
   const text =
-    'version: 1\nname: x\nnodes: {a: , b: {services: {echo: true, iperf: true, files: {directory: d}}}}\nlinks: [a -- b]\nexpect: [skipped]\n'
-  const said: string[] = []
-  const run = (seed: number) =>
-    simulateLab(parseLab('f', text, { mode: 'sim', seed }), { seconds: 3, say: line => said.push(line) })
+    'version: 1\nname: x\nnodes: {a: , b: {services: {echo: true, iperf: true, files: {directory: d}}}}\nlinks: [a -- b]\nexpect: [ignored]\n'
+  const run = (seed: number) => simulateLab(parseLab('f', text, { mode: 'sim', seed }), { seconds: 3 })
   const report = await run(1)
   expect(report.traffic.map(({ kind, from, sent, answered }) => [kind, from, sent, answered])).toEqual([
     ['ping', 'a', 4, 4],
@@ -37,7 +35,6 @@ it('without events all neighbours ping and call each other; another seed is anot
     ['ping', 'b', 4, 4],
     ['call', 'b', 4, 4],
   ])
-  expect(said.join('\n')).toContain('b: the service "files" is not simulated')
   expect((await run(2)).trace).not.toBe(report.trace)
 })
 

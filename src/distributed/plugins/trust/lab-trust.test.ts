@@ -6,6 +6,7 @@ import { parseCertificates } from '../../trust/certificates/certificate.ts'
 const LAB = `version: 1
 name: shop
 mode: sim
+expect: [ignored]
 trust: { allow: { echo: [node:a], store: [node:*] } }
 audit: { directory: audit }
 nodes:

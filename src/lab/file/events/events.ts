@@ -1,6 +1,6 @@
 /** A lab's events and their times, as its file gives them: `at 5s: cut n1--n2`. */
 
-import { splitWords } from '../../../node/config/impair-words.ts'
+import { splitWords, withPresetKey } from '../../../node/config/impair-words.ts'
 import type { SizeTable } from '../../../node/flows/orders.ts'
 import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts'
 import { parseBytes } from '../../../stack/base/text/size.ts'
@@ -34,12 +34,6 @@ export const actionWord = (word: string): string => (word === 'down' ? 'cut' : w
 export function readTimeMs(text: string): number | null {
   const ms = parseTimeMs(text)
   return Number.isNaN(ms) ? null : ms
-}
-
-/** In the words of `impair`, a name behind the link is a preset. */
-export function withPresetKey(words: readonly string[]): string[] {
-  const [, at] = words.flatMap((word, i) => (word.includes('=') ? [] : i))
-  return words.map((word, i) => (i === at ? `preset=${word}` : word))
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   type UntimedEvent,
   undoDifference,
 } from './differences.ts'
+import { refuseLoneValues } from './lone-values.ts'
 import { type NodeTraffic, trafficName, trafficOfEvent } from './traffic.ts'
 
 /** @throws StackError `ERR_BAD_CONFIG` if the kept and the new values do not go together */
@@ -21,7 +22,9 @@ export function plainEvents(event: LabEvent, topology: Topology, state: () => Fa
   const timed = (one: UntimedEvent): LabEvent => ({ ...one, atMs })
   if (action === 'impair' && 'keep' in options) {
     const traffic = trafficOfEvent(topology, event)
-    return (traffic === null ? keeping(event, state()) : keepingTraffic(event, traffic, state())).map(timed)
+    const events = traffic === null ? keeping(event, state()) : keepingTraffic(event, traffic, state())
+    refuseLoneValues(event, events)
+    return events.map(timed)
   }
   if (action !== 'reset') return [event]
   return differencesOf(topology, state())

@@ -57,7 +57,7 @@ import { FilterRound, openSets, shareLimits } from './siblings.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
 import { Tracker } from './tracker.ts'
 import { transportGap } from './transport-gap.ts'
-import { type LinkBelow, rulesForUnseen } from './unseen-traffic.ts'
+import { type LinkBelow, rulesForUnseen, summaryOf } from './unseen-traffic.ts'
 import { VerdictCache } from './verdict-cache.ts'
 
 /** Result of {@link RuleFilter.judge} for a fragment that has to wait for another of its datagram. */
@@ -71,8 +71,6 @@ const CONNECTIONS_MIN = 16
 const CONNECTIONS_MAX = 4_194_304
 /** Entries of each table that are checked for expiry in a second. */
 const SWEEP_ENTRIES = 8_192
-/** Most rules that one warning names. */
-const WARNED_RULES_MAX = 8
 const LOG_LINES = { rate: 10, seconds: 1, burst: 50 }
 /** The limit that Linux has for ICMP errors. Resets count too. */
 const ANSWERS = { rate: 1_000, seconds: 1, burst: 50 }
@@ -118,8 +116,6 @@ export class RuleFilter {
   isOwnError = false
   /** The links whose packets this filter judges. */
   links: () => readonly LinkBelow[] = () => []
-  /** The warning about rules of the last change that cannot act. */
-  unseen: string | null = null
   private readonly warned = new WeakSet<FilterRule>()
   private readonly traces = new FilterTraces()
   private readonly runtime: Runtime
@@ -174,6 +170,7 @@ export class RuleFilter {
   prepare(text: string, source: string, replaces: boolean): () => void {
     const change = readCommands(text, source, replaces ? new Map() : this.rules, this.runtime.clock.now())
     const program = new FilterProgram(change.rules)
+    this.refuseUnseen(program, rule => !this.warned.has(rule))
     return () => this.install(change, program)
   }
 
@@ -189,22 +186,23 @@ export class RuleFilter {
     this.tick()
     const gap = this.gap()
     if (gap !== null) this.runtime.event('warn', 'filter.transport', gap.text)
-    this.unseen = this.warnOfUnseen()
   }
 
-  /** Warns, once for each, of rules for traffic that bypasses this filter. Call it when links change. */
-  warnOfUnseen(): string | null {
+  /** @throws StackError `ERR_BAD_CONFIG` if a rule is for traffic that bypasses this filter @internal */
+  refuseUnseen(program: FilterProgram = this.program, counts = (_: FilterRule): boolean => true): void {
+    const found = [...rulesForUnseen(program, this.links())].filter(([rule]) => counts(rule))
+    if (found.length === 0) return
+    const { text, advice } = summaryOf(found.map(([, warning]) => warning))
+    throw new StackError('ERR_BAD_CONFIG', text, { hint: advice })
+  }
+
+  /** Warns, once for each, of loaded rules for the traffic of a new link that bypasses this filter. */
+  warnOfUnseen(): void {
     const found = [...rulesForUnseen(this.program, this.links())].filter(([rule]) => !this.warned.has(rule))
-    if (found.length === 0) return null
+    if (found.length === 0) return
     for (const [rule] of found) this.warned.add(rule)
-    const more = found.length - WARNED_RULES_MAX
-    const text = [
-      ...found.slice(0, WARNED_RULES_MAX).map(([, { text }]) => text),
-      ...(more > 0 ? [`and ${more} more rules`] : []),
-      ...new Set(found.map(([, { advice }]) => advice)),
-    ].join('\n  ')
-    this.runtime.event('warn', 'filter.unseen', text)
-    return text
+    const { text, advice } = summaryOf(found.map(([, warning]) => warning))
+    this.runtime.event('warn', 'filter.unseen', `${text}\n  ${advice}`)
   }
 
   /** Compares the rules' verdicts on the node's chosen transport with those on TCP. */

@@ -54,11 +54,11 @@ describe('a rule for traffic that "ether" handles below the filter', () => {
     ['IGMP', chain('ip protocol igmp drop', 'input', 'ip')],
     ['DHCP', chain('ip saddr != 192.0.2.1 udp dport 68 drop')],
     ['DHCP', chain('udp dport 67 reject', 'output')],
-  ])('is warned of: %s, %#', (traffic, rules) => {
+  ])('is refused: %s, %#', (traffic, rules) => {
     const filter = start()
     addEthernet(true)
-    filter.change(rules, 'rules')
-    expect(warnings()).toEqual([expect.stringContaining(`does not act on the ${traffic} of eth0`)])
+    expect(() => filter.change(rules, 'rules')).toThrow(`does not act on the ${traffic} of eth0`)
+    expect([filter.isActive, warnings()]).toEqual([false, []])
   })
 
   it.each([
@@ -87,16 +87,19 @@ describe('a rule for traffic that "ether" handles below the filter', () => {
     ])
   })
 
-  it.each([
-    { where: 'above', modules: ['ether', chain(NO_ROUTERS)], count: 1 },
-    { where: 'below', modules: [chain(NO_ROUTERS), 'ether'], count: 0 },
-  ])('either acts or is warned of in a module $where "ether"', ({ modules, count }) => {
+  it('is refused in a module above "ether"', () => {
     start()
-    const link = addEthernet(false, modules)
+    const link = addEthernet(false)
+    expect(() => link.stream.push(filterModule, { rules: chain(NO_ROUTERS) })).toThrow('does not act on')
+  })
+
+  it('acts in a module below "ether"', () => {
+    start()
+    const link = addEthernet(false, [chain(NO_ROUTERS), 'ether'])
     link.bring(icmp6(1, 'fe80::1', 'ff02::1', routerAdvertisement({}, prefix('2001:db8:1::', 'LA'))))
     f.test.settle()
     const learned = f.ip.addresses.all.filter(({ prefix }) => prefix.address.words[0] === 0x20010db8)
-    expect([warnings().length, learned.length]).toEqual([count, count])
+    expect([warnings(), learned]).toEqual([[], []])
   })
 })
 
@@ -108,13 +111,14 @@ it.each([
   [0, chain('udp dport 51820 accept; udp dport 53 drop; tcp dport 51820 drop')],
   [0, chain('iifname wg0 udp dport 51820 drop')],
   [0, chain('udp dport 51820 drop', 'forward')],
-])("warns of %i rules for WireGuard's outer ports: %#", (count, rules) => {
+])("refuses %i rules for WireGuard's outer ports: %#", (count, rules) => {
   const filter = start()
   addEthernet(false)
   const stream = new TunnelNetwork().open(f.test.runtime, 1, peerSection(2, 'Endpoint = 192.0.2.2:4500'))
   f.control.link(stream, { name: 'wg0', addresses: [] })
   f.test.settle()
-  filter.change(rules, 'rules')
-  const warning = expect.stringMatching(/encrypted datagrams of wg0\n.*machine's firewall\.$/)
-  expect(warnings()).toEqual(new Array(count).fill(warning))
+  const load = (): void => filter.change(rules, 'rules')
+  if (count === 0) load()
+  else expect(load).toThrow('encrypted datagrams of wg0')
+  expect(warnings()).toEqual([])
 })

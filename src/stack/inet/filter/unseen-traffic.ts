@@ -30,7 +30,7 @@ interface Traffic {
 }
 
 const BELOW_ETHER =
-  'The module "ether" handles that traffic below this filter. To filter it, put the module "filter" below "ether" on the link.'
+  'The module "ether" handles that traffic below this filter. To filter it, put the module "filter" below "ether" on the link. Otherwise accept it in an earlier rule, with no counter, log or limit.'
 const ON_MACHINE =
   "WireGuard's encrypted datagrams use a socket of the machine. To filter them, use the machine's firewall."
 /** Most ports of one link's peers that are checked. */
@@ -135,6 +135,18 @@ function walk(
     }
   }
   return false
+}
+
+/** Most rules that one message names. */
+const NAMED_RULES_MAX = 8
+
+export function summaryOf(found: readonly UnseenWarning[]): UnseenWarning {
+  const more = found.length - NAMED_RULES_MAX
+  const lines = found.slice(0, NAMED_RULES_MAX).map(({ text }) => text)
+  return {
+    text: [...lines, ...(more > 0 ? [`and ${more} more rules`] : [])].join('\n  '),
+    advice: [...new Set(found.map(({ advice }) => advice))].join(' '),
+  }
 }
 
 /** @returns a warning for each such rule */

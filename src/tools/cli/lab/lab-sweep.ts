@@ -10,6 +10,7 @@ import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { accessFor, isInside, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import { parseSeeds } from '../../../lab/sim/seeds.ts'
+import { refuseIgnored, withIgnored } from '../../../lab/topology/ignored.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { VERSION } from '../../../node/base/version.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
@@ -117,6 +118,7 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
     const done = out.waiting(`checking ${combinationText(combination)}`)
     try {
       const topology = inputs.labOf(combination)
+      refuseIgnored(topology)
       const note = first === undefined && !isInside() ? equalPathsNote(topology) : null
       if (note !== null) out.note(note)
       first ??= topology
@@ -138,8 +140,7 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
     }
     await nextTurn(null, { signal })
   }
-  for (const { place, text } of inputs.findIdleVariables(plan.values))
-    if (!isInside()) out.warn(`${place} ${text}`)
+  refuseIgnored(withIgnored(first!, inputs.findIdleVariables(plan.values)))
   return first!
 }
 

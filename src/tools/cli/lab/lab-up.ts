@@ -17,11 +17,10 @@ import { playedInProcess } from '../../../lab/play/played-in-process.ts'
 import { labPlugins } from '../../../lab/plugin.ts'
 import { tuneForSimulation } from '../../../lab/sim/tune-compiler.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { withIgnored } from '../../../lab/topology/notices.ts'
+import { refuseIgnored } from '../../../lab/topology/ignored.ts'
 import { machineOf } from '../../../lab/topology/placement.ts'
 import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
 import { unlessAborted } from '../../../stack/base/abort.ts'
-import { type IgnoredSetting, isIgnoredSetting } from '../../../stack/base/ignored-setting.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
 import type { Verdict } from '../../../stack/base/verdict.ts'
@@ -89,23 +88,24 @@ async function upOnMachines(on: string, lab: Topology, invocation: Invocation): 
   return reportState(lab.name, status, invocation) ? EXIT_DONE : EXIT_FAILED
 }
 
-/** The options that have no effect in a mode. */
-function idleOptions({ mode }: Topology, { args }: Invocation): IgnoredSetting[] {
-  const idle = (place: string, needed: LabMode, isGiven: boolean): IgnoredSetting[] =>
-    isGiven && mode !== needed ? [{ place, text: `has no effect without --mode ${needed}` }] : []
-  return [
-    ...idle('--share-processes', 'netns', args.flag('share-processes')),
-    ...['seconds', 'pace'].flatMap(option => idle(`--${option}`, 'sim', args.number(option) !== undefined)),
-  ]
+/** @throws UsageError for an option that has no effect in the lab's mode */
+function refuseIdleOptions({ mode }: Topology, { args }: Invocation): void {
+  const needs = (option: string, needed: LabMode, isGiven: boolean): void => {
+    if (isGiven && mode !== needed)
+      throw new UsageError(
+        `--${option} has no effect in mode ${mode}`,
+        `leave it out, or use --mode ${needed}`,
+      )
+  }
+  needs('share-processes', 'netns', args.flag('share-processes'))
+  for (const option of ['seconds', 'pace']) needs(option, 'sim', args.number(option) !== undefined)
 }
 
 export const labUp: CommandRun = async invocation => {
   const { args, out } = invocation
-  const written = readTopology(invocation)
-  const idle = idleOptions(written, invocation)
-  if (!isInside()) for (const { place, text } of idle) out.warn(`${place} ${text}`)
-  // A lab in namespaces outlasts this command, so there they belong only to the play.
-  const topology = written.mode === 'netns' ? written : withIgnored(written, idle)
+  const topology = readTopology(invocation)
+  refuseIdleOptions(topology, invocation)
+  refuseIgnored(topology)
   const hasVerdict = !args.flag('dry-run') && (topology.mode !== 'netns' || args.flag('play'))
   if (verdictRules(invocation).isStrict && !hasVerdict)
     throw new UsageError(
@@ -123,9 +123,9 @@ export const labUp: CommandRun = async invocation => {
   })
 }
 
-/** Prints a run's verdict. Its ignored settings were named at the start. @returns whether it has passed */
+/** Prints a run's verdict. @returns whether it has passed */
 const passes = ({ expect }: Topology, verdict: Verdict, invocation: Invocation): boolean =>
-  showVerdict(invocation.out, verdict, verdictRules(invocation, expect), isIgnoredSetting)
+  showVerdict(invocation.out, verdict, verdictRules(invocation, expect))
 
 /** Prints the warnings that would otherwise be only in the log of a node. */
 async function warnOfTrials(topology: Topology, { out }: Invocation): Promise<void> {
@@ -226,21 +226,24 @@ const exitCodeOf = ({ reports, hasPassed }: JudgedReports, out: Output): number 
 
 type PlayFile = (lab: PlayedLab) => Promise<JudgedReports>
 
-/** Names the options and events that a lab in real time leaves out. @returns null unless it is to play the others */
+/** Refuses the events that a lab in real time cannot play. @returns null unless it is to play events */
 async function preparePlay(topology: Topology, invocation: Invocation): Promise<PlayFile | null> {
   const { args, out, signal } = invocation
   if (topology.mode === 'sim') return null
-  const warn = (text: string): void => void (isInside() || out.warn(text))
   if (!args.flag('play')) {
     if (topology.events !== undefined && !isInside() && !args.flag('dry-run'))
       out.note(`the events of ${topology.name} are not played: they need --play, or --mode sim`)
     return null
   }
   const { playableEvents, playEvents } = await import('../../../lab/play/play.ts')
-  playableEvents(topology, warn)
+  if (topology.events === undefined)
+    throw new UsageError(
+      `${topology.name} has no events to play`,
+      'add "events" to the file, or leave out --play',
+    )
+  playableEvents(topology)
   return async lab => {
-    const asked = lab.running ? withIgnored(topology, idleOptions(topology, invocation)) : topology
-    const reports = await playEvents(asked, lab, eventPrinter(out), signal)
+    const reports = await playEvents(topology, lab, eventPrinter(out), signal)
     for (const line of workloadLines(reports)) out.line(line)
     if (signal.aborted) out.warn('the play was cut short, so its results are incomplete')
     return { reports, hasPassed: passes(topology, reports.verdict, invocation) }

@@ -20,13 +20,12 @@ import type { Output } from '../output.ts'
 
 type Say = (text: string) => void
 
-/** A lab without one of its events would be another experiment. @throws StackError `ERR_BAD_CONFIG` */
+/** @throws StackError if the lab measures nothing, or as {@link playableEvents} */
 export function checkPlayable(topology: Topology): void {
-  const refuse = (text: string): never => {
-    throw new StackError('ERR_BAD_CONFIG', text, { hint: 'change the events, or use --mode sim' })
-  }
-  if (!playableEvents(topology, refuse).some(event => isWorkload(event) || event.action === 'ping'))
-    refuse('the lab measures nothing: it has no event flows, iperf or ping')
+  if (!playableEvents(topology).some(event => isWorkload(event) || event.action === 'ping'))
+    throw new StackError('ERR_BAD_CONFIG', 'the lab measures nothing: it has no event flows, iperf or ping', {
+      hint: 'change the events, or use --mode sim',
+    })
 }
 
 async function inNamespaces(

@@ -8,6 +8,7 @@ import { readSummary } from '../../../lab/state/journal.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { type LabKind, labKind, traitsOf } from '../../../lab/state/lab-kind.ts'
 import { isAlive } from '../../../lab/state/marks.ts'
+import { refuseIgnored } from '../../../lab/topology/ignored.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { knownNodes } from '../../../node/base/find-node.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
@@ -106,8 +107,15 @@ async function readToRun(
     out.note(
       `${name} is not up, so it runs in one process; for namespaces, first run: putnext lab up ${file}`,
     )
-  const read = (warn: (text: string) => void = () => {}): Topology =>
-    readLab(file, { ...options, mode: readLab(file, options).mode === 'sim' ? 'sim' : 'inproc', warn })
+  const read = (warn: (text: string) => void = () => {}): Topology => {
+    const lab = readLab(file, {
+      ...options,
+      mode: readLab(file, options).mode === 'sim' ? 'sim' : 'inproc',
+      warn,
+    })
+    refuseIgnored(lab)
+    return lab
+  }
   const topology = read(text => out.warn(text))
   if (topology.mode !== 'sim' && topology.events !== undefined)
     out.note(`the events of ${name} are not played: they need --mode sim, or "lab up --play"`)

@@ -1,0 +1,33 @@
+/** The events that a lab in real time can play. A simulation plays all. */
+import type { LabAction, LabMode } from '../../topology/topology.ts'
+import { rulesOf } from './actions.ts'
+
+const FAULTS = [
+  'cut',
+  'join',
+  'impair',
+  'clear',
+  'partition',
+  'heal',
+  'reset-connections',
+  'kill',
+  'power-off',
+  'stop',
+  'start',
+  'restart',
+  'pause',
+  'continue',
+] as const
+
+export type RealTimeFault = (typeof FAULTS)[number]
+
+const MEASUREMENTS: readonly LabAction[] = ['ping', 'stop-ping', 'iperf', 'flows']
+
+/** Returns true if a lab in real time accepts the action. The events of plug-ins need the nodes in their own process. */
+export const canApply = (action: LabAction, mode: LabMode): boolean =>
+  FAULTS.some(fault => fault === action) ||
+  action === 'reset' ||
+  (mode !== 'netns' && rulesOf(action).load !== undefined)
+
+export const canPlay = (action: LabAction, mode: LabMode): boolean =>
+  mode === 'sim' || MEASUREMENTS.includes(action) || canApply(action, mode)

@@ -1,0 +1,99 @@
+/**
+ * Finds all that a valid lab file asks for, and that its mode cannot honour. Such a file can still be read, for
+ * example to remove its lab. `refuseIgnored` keeps it from running.
+ */
+import { impairPlaces, loneImpairKeys } from '../../node/config/impair-places.ts'
+import { eventPlaces, splitWords } from '../../node/config/impair-words.ts'
+import { declaredServices } from '../../node/config/services.ts'
+import { type ConfigFile, NO_FILE } from '../../node/config/yaml-reader.ts'
+import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
+import type { Complaint } from '../topology/complaints.ts'
+import { HOST_REPLACED } from '../topology/ignored.ts'
+import type { LabInput } from '../topology/schema.ts'
+import type { LabAction, LabMode, Topology } from '../topology/topology.ts'
+import { canPlay } from './events/real-time-actions.ts'
+import { idleKeys, namedOnce } from './key-support.ts'
+
+export interface ReadFile {
+  readonly file: ConfigFile
+  /** The content with its defaults and ranges spelt out. */
+  readonly input: LabInput
+  /** Moves a complaint about `input` to its place in the file. */
+  asWritten(complaint: Complaint): Complaint
+  readonly onMachines: boolean
+}
+
+function loneShareModules({ shareModules }: LabInput, { mode, shareProcesses }: Topology): Complaint[] {
+  const message = 'has no effect without "shareProcesses" or --share-processes'
+  return mode === 'netns' && shareModules && !shareProcesses ? [{ path: ['shareModules'], message }] : []
+}
+
+/** A link's values are laid over those of `defaults`, and an event with `keep=yes` over both. */
+function loneLinkValues(written: LabInput): Complaint[] {
+  const kept = eventPlaces(written).filter(([, values]) => 'keep' in values)
+  const all = impairPlaces(written)
+  const usual = all.filter(([path]) => path[0] === 'defaults' && path[1] === 'link')
+  return loneImpairKeys(written, path => [
+    ...kept,
+    ...(path[0] === 'links' ? usual : path[0] === 'defaults' ? all : []),
+  ])
+}
+
+/** With `keep=yes`, only the link's values at that time can tell. */
+const loneEventValues = (written: LabInput): Complaint[] =>
+  eventPlaces(written).flatMap(([path, impair]) =>
+    'keep' in impair ? [] : loneImpairKeys({ impair }).map(({ message }) => ({ path, message })),
+  )
+
+function realTimeServices({ nodes }: LabInput): Complaint[] {
+  const names = declaredServices().flatMap(([name, { needsRealTime }]) => (needsRealTime ? name : []))
+  const message = 'has no effect in mode sim; it needs --mode inproc or netns'
+  return Object.entries(nodes).flatMap(([node, keys]) =>
+    names
+      .filter(name => (keys?.services as Record<string, unknown> | undefined)?.[name])
+      .map(name => ({ path: ['nodes', node, 'services', name], message })),
+  )
+}
+
+const unplayableEvents = ({ events = [] }: LabInput, mode: LabMode): Complaint[] =>
+  events.flatMap((event, i) =>
+    Object.entries(event).flatMap(([when, what]) => {
+      const action = splitWords(what)[0] as LabAction
+      const message = `"${action}" cannot be played in mode ${mode}; it needs --mode sim`
+      return canPlay(action, mode) ? [] : { path: ['events', i, when], message }
+    }),
+  )
+
+function replacedHosts({ mode, nodes }: Topology): Complaint[] {
+  const message = `is a kernel host, and ${HOST_REPLACED}; it needs --mode netns`
+  const hosts = mode === 'netns' ? [] : nodes.filter(({ kind }) => kind === 'linux')
+  return hosts.map(({ name }) => ({ path: ['nodes', name, 'kind'], message }))
+}
+
+export function ignoredSettings(
+  topology: Topology,
+  { file, input, asWritten, onMachines }: ReadFile,
+): IgnoredSetting[] {
+  const written = file.value as LabInput
+  const { mode } = topology
+  const setting = ({ path, message }: Complaint): IgnoredSetting => {
+    const { line, column, where: place } = file.problem(path, message)
+    return {
+      place,
+      text: message,
+      ...(file.name !== NO_FILE && { position: `${file.name}:${line}:${column}` }),
+    }
+  }
+  const always = [
+    ...loneLinkValues(written),
+    ...loneShareModules(input, topology),
+    ...idleKeys(written, mode, onMachines),
+    ...namedOnce(mode === 'sim' ? realTimeServices(input) : []).map(asWritten),
+  ]
+  const inPlay = [
+    ...loneEventValues(written),
+    ...namedOnce(unplayableEvents(input, mode), () => '').map(asWritten),
+    ...namedOnce(replacedHosts(topology)).map(asWritten),
+  ]
+  return [...always.map(setting), ...inPlay.map(one => ({ ...setting(one), onlyInPlay: true }))]
+}

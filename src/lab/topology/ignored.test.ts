@@ -1,0 +1,59 @@
+import { expect, it } from 'vitest'
+import { parseLab } from '../file/lab-file.ts'
+import { InprocLab } from '../inproc/inproc-lab.ts'
+import { readFault } from '../kinds/read-fault.ts'
+import { playableEvents } from '../play/play.ts'
+import { simulateLab } from '../sim/lab.ts'
+import { startLab } from '../sim/start-lab.ts'
+import { refuseIgnored } from './ignored.ts'
+import type { Topology } from './topology.ts'
+
+const labOf = (text: string, mode = 'sim'): Topology =>
+  parseLab('l.yaml', `version: 1\nname: l\n${text}`, { mode })
+const PAIR = 'nodes: {a: , b: }\nlinks: [a -- b]\n'
+const HOST = 'nodes: {a: {kind: linux}, b: }\nlinks: [a -- b]\n'
+const linkWith = (impair: string): string =>
+  `nodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
+
+it.each([
+  ['nodes: {a: {congestion: bbr}}', 'sim', /^l.yaml:3:\d+: nodes.a.congestion: .* needs --mode netns$/],
+  ['nodes: {a: {ipc: true}}', 'sim', /nodes.a.ipc: has no effect in mode sim/],
+  ['nodes: {a: {services: {files: {directory: .}}}}', 'sim', /^l.yaml:3:\d+: nodes.a.services.files: /],
+  [`${HOST}events: [at 0s: ping a b]`, 'inproc', /^l.yaml:3:\d+: nodes.a.kind: is a kernel host/],
+  [`${PAIR}events: [at 0s: clock a speed=2]`, 'netns', /^l.yaml:5:\d+: events.*"clock" cannot be played/],
+  [`${PAIR}events: [at 0s: impair a--b burst=9kb]`, 'sim', /^l.yaml:5:.*burst does nothing without rate/],
+  [linkWith('gap: 3'), 'netns', /^l.yaml:4:.*gap does nothing without reorder/],
+])('refuses to play %j in mode %s, unless the file accepts that', (text, mode, message) => {
+  expect(() => refuseIgnored(labOf(text, mode), true)).toThrow(message)
+  for (const word of ['ignored', 'skipped']) refuseIgnored(labOf(`${text}\nexpect: [${word}]`, mode), true)
+})
+
+it.each([
+  ['nodes: {a: {offload: false, ipc: false}}', 'sim'],
+  [HOST, 'sim'],
+  [`${HOST}events: [at 0s: ping a b]`, 'inproc'],
+  [`${PAIR}events: [at 0s: clock a speed=2]`, 'netns'],
+  [`${linkWith('burst: 9kb')}defaults: {link: {impair: {rate: 1mbit}}}`, 'sim'],
+  [`${linkWith('rate: 1mbit')}defaults: {link: {impair: {burst: 9kb}}}`, 'sim'],
+  [`${linkWith('burst: 9kb')}events: [at 1s: impair a--b keep=yes rate=1mbit]`, 'sim'],
+  [`${linkWith('delay: 5')}variables: {x: 1}`, 'sim'],
+])('starts %j in mode %s', (text, mode) => refuseIgnored(labOf(text, mode)))
+
+it('is asked by every start and play of the API', async () => {
+  const error = { code: 'ERR_BAD_CONFIG', hint: expect.stringContaining('expect: [ignored]') }
+  const playing = `${HOST}events: [at 0s: ping a b]`
+  await expect(startLab({ nodes: { a: { offload: true } } })).rejects.toMatchObject(error)
+  await expect(InprocLab.start(labOf('nodes: {a: {processors: 2}}', 'inproc'))).rejects.toMatchObject(error)
+  await expect(simulateLab(labOf(playing))).rejects.toMatchObject(error)
+  expect(() => playableEvents(labOf(playing, 'inproc'))).toThrow('is a kernel host')
+})
+
+it('leaves accepted settings out of the verdict', async () => {
+  const text = 'nodes: {a: {offload: true, services: {files: {directory: .}}}}\nexpect: [ignored]'
+  expect((await simulateLab(labOf(text), { seconds: 1 })).verdict.deviations).toEqual([])
+})
+
+it('refuses a fault whose value cannot act', () => {
+  expect(() => readFault('impair a--b burst=9kb', labOf(PAIR))).toThrow('burst does nothing without rate')
+  readFault('impair a--b burst=9kb rate=1mbit', labOf(PAIR))
+})

@@ -1,0 +1,26 @@
+/** The keys that the schema of lab files has at its top, for nodes and for links. */
+import { toJsonSchema } from '@valibot/to-json-schema'
+import { labSchema } from '../../src/lab/file/plugin-settings.ts'
+
+interface Shape {
+  readonly properties?: Record<string, Shape>
+  readonly anyOf?: Shape[]
+  readonly items?: Shape
+  readonly additionalProperties?: Shape
+}
+
+const keysOf = ({ properties = {}, anyOf = [] }: Shape = {}): string[] => [
+  ...Object.keys(properties),
+  ...anyOf.flatMap(keysOf),
+]
+
+export function schemaKeys(): Record<'lab' | 'node' | 'link', Set<string>> {
+  const lab = toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }) as Shape
+  const { nodes, links, defaults } = lab.properties!
+  const { node, link } = defaults!.properties!
+  return {
+    lab: new Set(keysOf(lab)),
+    node: new Set([nodes!.additionalProperties, node].flatMap(keysOf)),
+    link: new Set([links!.items, link].flatMap(keysOf)),
+  }
+}
