@@ -203,7 +203,9 @@ describe.each(['sim', 'inproc'] as const)('a lab in one process, mode %s', mode 
       await expect(controls.happen('impair b--a keep=yes burst=15000')).rejects.toThrow(
         'burst does nothing without rate',
       )
-      expect(await controls.happen('impair b--a keep=yes loss=0.5')).toEqual(['loss: 0.5 is 50%; write 50%'])
+      expect(await controls.happen('impair b--a keep=yes rate=1mbit burst=4')).toEqual([
+        expect.stringContaining('burst counts bytes'),
+      ])
       expect(await controls.happen('reset a--b')).toEqual([])
     }
   })
