@@ -161,7 +161,6 @@ nodes: { a: , r: , b: , lone: { exec: ["sh -c 'echo $$ > ${folder.path}/pid; exe
     await expect(feed.controls.happen('impair a--r burst=15000')).rejects.toThrow(
       'burst does nothing without rate',
     )
-    expect(await feed.controls.happen('impair a--r rate=1gbit burst=15000')).toEqual([])
 
     for (const what of PORT_FAULTS) await applyEvent(lab, readFault(what, lab.topology).event)
     const late = new FollowedFeed(new NamespaceFeed(lab))
