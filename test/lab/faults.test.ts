@@ -67,7 +67,7 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
     writeFileSync(`${state.path}/all.yaml`, LAB.replace(/^expect: .*/m, ''))
     expect(lab(`up --play --mode ${mode} all.yaml`)).toMatchObject({
       code: 78,
-      text: expect.stringMatching(/all.yaml:17:.*"clock" cannot be played/),
+      text: expect.stringMatching(/all.yaml:16:.*"clock" cannot be played/),
     })
     expect(said).toMatch(/^(the node )?b .*runs/m)
     expect(said).toMatch(/ping b -> c: 0 of 1 answered\nping a -> b: [1-9]/)
@@ -81,7 +81,7 @@ describe.skipIf(reason !== '').each(['netns', 'inproc'])(titled('faults in mode 
     writeFileSync(`${state.path}/typo.yaml`, LAB.replace('newreno', 'cubik'))
     const { text } = lab(`up --play --dry-run --mode ${mode} typo.yaml`)
     expect(text).toMatch(
-      mode === 'netns' ? /kernel has no .*"cubik"; known: .*reno/ : /typo.yaml:12:.*"cubik"; known: cubic/,
+      mode === 'netns' ? /kernel has no .*"cubik"; known: .*reno/ : /typo.yaml:11:.*"cubik"; known: cubic/,
     )
   })
 
