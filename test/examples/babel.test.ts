@@ -109,8 +109,8 @@ it('RFC 9229: routes IPv4 over a link that has only link-local addresses', async
   await start(2, { modules: [BABEL], protocols: { babel: { announce: ['10.8.255.1/17'] } } })
   await world.run(5_000)
   expect(learned(a).map(({ prefix, gateway }) => `${prefix} ${gateway}`)).toEqual([
-    '10.9.0.2/32 fe80::2%eth0',
-    '10.8.128.0/17 fe80::2%eth0',
+    '10.9.0.2/32 fe80::2',
+    '10.8.128.0/17 fe80::2',
   ])
   expect(await ping(world, a, '10.9.0.2')).toBe('reply')
 })

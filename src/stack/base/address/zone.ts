@@ -9,6 +9,7 @@
 import { BoundedMap } from '../bounded-map.ts'
 import { i32, u16 } from '../bytes.ts'
 import type { ReadonlyBytes } from '../checksum.ts'
+import { sharedValue } from '../shared-table.ts'
 import { IPV6_DESTINATION, IPV6_SOURCE } from '../wire.ts'
 
 /** fe80::/32: the first word of every link-local address that a host may have. */
@@ -24,8 +25,11 @@ const INTERFACE_GROUP_WORD = 0xff010000 | 0
 export const ZONE_NAMES_MAX = 4_096
 const NAME = /^[^\s/%]{1,15}$/
 
-/** Link names in this process by zone number, each with a count of the links that use it. */
-const linked = new Map<number, { readonly name: string; count: number }>()
+/**
+ * Link names in this process by zone number, each with a count of the links that use it. A protocol may come from
+ * another copy of Putnext than the node's, so all copies share them.
+ */
+const linked = sharedValue('linkedZones', () => new Map<number, { readonly name: string; count: number }>())
 const read = new BoundedMap<number, string>(ZONE_NAMES_MAX)
 
 /** Whether an address that begins with this word is valid on one link only, and has room for its zone. */
