@@ -6,7 +6,9 @@ import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 
 const mode = process.argv[2]
+/** @type {any} */
 let net = await import('node:net')
+/** @type {any[]} */
 const stacks = []
 if (mode !== 'kernel') {
   const { checkNodeConfig, Node } = await import('putnext/node')
@@ -21,13 +23,14 @@ await once(server, 'listening')
 const socket = net.connect(server.address().port, '127.0.0.1')
 const [peer] = await once(server, 'connection')
 let left = 0
+/** @type {(value?: unknown) => void} */
 let arrived
-peer.on('data', ({ length }) => (left -= length) === 0 && arrived())
+peer.on('data', (/** @type {Buffer} */ { length }) => (left -= length) === 0 && arrived())
 
 const batch = new Uint8Array(1 << 20)
 for await (const line of createInterface(process.stdin)) {
   const size = Number(line)
-  const [a, b, c] = [0, 1, 2].map(() => Buffer.alloc(size))
+  const [a, b, c] = [Buffer.alloc(size), Buffer.alloc(size), Buffer.alloc(size)]
   for (let round = 0; round < 4; round++) {
     left = batch.length - (batch.length % size)
     for (let at = 0; at < left; at += size) {
@@ -40,7 +43,7 @@ for await (const line of createInterface(process.stdin)) {
       socket.write(batch.subarray(0, left))
     })
   }
-  const [, read, written] = /rchar: (\d+)\nwchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8'))
+  const [, read, written] = /rchar: (\d+)\nwchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8')) ?? []
   const counts = stacks.flatMap(({ runtime }) =>
     ['stack', 'edge', 'ipc'].map(place => runtime.arena.copies[place].bytes),
   )
