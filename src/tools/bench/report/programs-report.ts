@@ -43,7 +43,9 @@ function tablesOf(comparison: ProgramComparison, cwd: string): ResultTable[] {
     amount({ bytes: copiedBytes, perByte }),
   )
   const isLow = SIDES.map(side => gapsInTotal(comparison[side].profile).length > 0)
-  const totals = cells(old, now).map((cell, at) => (isLow[at] ? numberCell(`at least ${cell.value}`) : cell))
+  const totals = cells(old, now)
+  for (const [at, value] of [old, now].entries())
+    if (isLow[at]) totals[at] = numberCell(`at least ${amountText(value)}`)
   if (isLow.includes(true)) totals[2] = numberCell(verdictText('unclear'))
   const unit = isPerByte ? 'copies per byte' : 'copied'
   const figures: ResultTable = {
