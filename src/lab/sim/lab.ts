@@ -52,6 +52,8 @@ export interface SimulationOptions {
   readonly onResult?: (text: string) => void
   /** Runs at a pace tied to real time, instead of as fast as possible. */
   readonly pace?: SimPace
+  /** By default, those of a measurement. @internal */
+  readonly rules?: VerdictRules
 }
 
 export interface SimPace {
@@ -97,9 +99,10 @@ export async function simulateLab(
   topology: Topology,
   options: SimulationOptions = {},
 ): Promise<SimulationReport> {
-  const { say = () => {}, pace, seconds } = options
+  const { say = () => {}, pace, rules, seconds } = options
   const simulation = await Simulation.start(topology, {
     say,
+    ...(rules && { rules }),
     ...(pace === undefined ? {} : { sockets: pace.site.sockets }),
   })
   const endMs = seconds === undefined ? null : seconds * 1_000

@@ -79,12 +79,12 @@ export function intervalSum(line: IntervalLine, sending: boolean): Sum {
   return sumOf(own.map(({ bytes, retransmits }) => ({ bytes, seconds: line.end - line.start, retransmits })))
 }
 
-export type Side = 'sent' | 'received'
+export type IperfSide = 'sent' | 'received'
 
 export function endSum(
   line: Pick<EndLine, 'streams'>,
   sending: boolean,
-  side: Side,
+  side: IperfSide,
 ): Sum & { seconds: number } {
   const own = line.streams.filter(stream => stream.sending === sending)
   const seconds = Math.max(0, ...own.map(stream => stream[`${side}Seconds`]))
@@ -218,7 +218,7 @@ export function datagramSum(
 export function endDatagrams(
   streams: readonly EndStream[],
   sending: boolean,
-  side: Side,
+  side: IperfSide,
 ): DatagramFigures | null {
   const sum = datagramSum(streams, sending)
   if (sum === null) return null
@@ -236,7 +236,7 @@ function endDocument(line: EndLine): Record<string, unknown> {
     bits_per_second: rate(bytes, seconds),
     sender,
   })
-  const sumFor = (sending: boolean, side: Side): Record<string, unknown> => {
+  const sumFor = (sending: boolean, side: IperfSide): Record<string, unknown> => {
     const { bytes, seconds, retransmits } = endSum(line, sending, side)
     const again = side === 'sent' && retransmits !== null ? { retransmits } : {}
     const datagrams = endDatagrams(line.streams, sending, side)

@@ -3,7 +3,7 @@
 import { inUnits } from '../../../stack/base/text/size.ts'
 import type { DatagramFigures } from './datagram-header.ts'
 import type { EndLine, EndStream, IntervalLine, StartLine } from './lines.ts'
-import { datagramSum, endDatagrams, endSum, intervalSum, rate, type Side } from './report.ts'
+import { datagramSum, endDatagrams, endSum, type IperfSide, intervalSum, rate } from './report.ts'
 
 const RULE = '- - - - - - - - - - - - - - - - - - - - - - - - -'
 
@@ -105,7 +105,7 @@ function intervalRows(line: IntervalLine, note: (sending: boolean) => string): s
   return lines.join('\n')
 }
 
-const SIDES: readonly Side[] = ['sent', 'received']
+const SIDES: readonly IperfSide[] = ['sent', 'received']
 
 export function endText(line: EndLine): string {
   const { streams } = line
@@ -113,7 +113,7 @@ export function endText(line: EndLine): string {
   const isUdp = ofDatagrams(streams)
   const both = isBoth(streams)
   const lines = [endHead(isUdp)]
-  const add = (id: string, sending: boolean, side: Side, summed: readonly EndStream[]): void => {
+  const add = (id: string, sending: boolean, side: IperfSide, summed: readonly EndStream[]): void => {
     const { bytes, seconds, retransmits } = endSum({ streams: summed }, sending, side)
     const datagrams = endDatagrams(summed, sending, side)
     const again = side === 'sent' && retransmits !== null ? String(retransmits).padStart(4) : ''

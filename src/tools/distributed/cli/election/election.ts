@@ -3,6 +3,7 @@ import { statSync } from 'node:fs'
 import { readLab } from '../../../../lab/file/lab-file.ts'
 import { simulateLab } from '../../../../lab/sim/lab.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
+import { checkVerdict } from '../../../../stack/base/verdict-rules.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../../cli/exit-codes.ts'
 import { electAmongNodes } from './election-nodes.ts'
@@ -30,7 +31,13 @@ function withElection(file: string, topology: Topology): Topology {
 async function electInSimulation({ args, out }: Invocation, file: string): Promise<number> {
   const seed = args.number('seed')
   const lab = withElection(file, readLab(file, { mode: 'sim', ...(seed === undefined ? {} : { seed }) }))
-  const { elections: steps, seconds } = await simulateLab(lab, { say: text => out.line(text) })
+  // An election that never ends is an answer, although the verdict lists it as a workload that was cut short.
+  const rules = { measures: 'nothing', expect: lab.expect } as const
+  const {
+    elections: steps,
+    seconds,
+    verdict,
+  } = await simulateLab(lab, { say: text => out.line(text), rules })
   const numbers = [...new Set(steps.map(step => step.election))].filter(number => number > 0)
   const elections = numbers.map(number => {
     const own = steps.filter(step => step.election === number)
@@ -40,12 +47,14 @@ async function electInSimulation({ args, out }: Invocation, file: string): Promi
       steps: own,
     }
   })
+  const isDecided = elections.length > 0 && elections.every(({ winner }) => winner !== null)
+  if (isDecided) checkVerdict(verdict, { ...rules, measures: 'virtual' })
   out.report({ name: lab.name, seed: lab.seed, seconds, elections }, () =>
     elections
       .map(({ election: number, winner }) => `election ${number}: ${winner ?? 'no winner yet'}`)
       .join('\n'),
   )
-  if (elections.length > 0 && elections.every(({ winner }) => winner !== null)) return EXIT_DONE
+  if (isDecided) return EXIT_DONE
   out.failed({ code: 'ERR_TIMED_OUT', message: 'an election did not end' })
   return EXIT_FAILED
 }
