@@ -97,7 +97,7 @@ function inOuterNetwork<T>(act: () => T): T {
 /** @returns a function that removes the lab */
 async function up(text: string): Promise<() => Promise<void>> {
   state = temporaryState()
-  const whole = parseLab('f', `{version: 1, name: ptn, ${text}}`)
+  const whole = parseLab('f', `{version: 1, name: ptn, ${text}}`, { onMachines: true })
   const [wireSocket, ...sockets] = inOuterNetwork(() => [0, ...NAMES].map(() => openTunnelSocket(shim!, 0)))
   ports = sockets.map(({ port }) => port)
   wirePort = wireSocket!.port

@@ -1,7 +1,7 @@
 // @module-tag heavy
 /** `simulate()`, its hosts and faults, and the report of a failure. */
 import dgram from 'node:dgram'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, fsyncSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -54,6 +54,10 @@ describe('hosts', () => {
     const [run] = await simulate({ record }, async sim => {
       const [shop, till] = await pair(sim)
       await till.run(({ order }) => order('tea'))
+      // The shop itself never syncs, so the power-off would lose the order.
+      await shop.run(() => {
+        for (const path of [`${shop.folder}/orders`, shop.folder]) fsyncSync(openSync(path, 'r'))
+      })
       for (const [fault, repair, result] of [
         [shop.crash, shop.restart, 'ECONNREFUSED'],
         [shop.powerOff, shop.restart, 'TimeoutError'],
