@@ -125,12 +125,17 @@ export function namedOnce(
   )
 }
 
+/** An empty list is honoured everywhere. It is how a node opts out of `defaults`. */
+const asksForNothing = (key: string, value: unknown): boolean =>
+  (Array.isArray(value) || key === 'services') && Object.keys(value ?? {}).length === 0
+
 /** Names each key without an effect once, at its first place. @param input - as it is written */
 export function idleKeys(input: LabInput, mode: LabMode, onMachines = false): Complaint[] {
   const ethernet = input.ethernet === true
   const found: Complaint[] = []
   const look = (level: keyof typeof KEY_SUPPORT, keys: object, path: LabKeyPath, kinds: NodeKind[]): void => {
     for (const [key, value] of Object.entries(keys)) {
+      if (asksForNothing(key, value)) continue
       const needs = value === undefined ? [] : (needsOf(level, key) ?? [])
       const lacks = kinds.map(kind =>
         needs

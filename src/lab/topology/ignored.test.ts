@@ -37,6 +37,7 @@ it.each([
   [`${linkWith('rate: 1mbit')}defaults: {link: {impair: {burst: 9kb}}}`, 'sim'],
   [`${linkWith('burst: 9kb')}events: [at 1s: impair a--b keep=yes rate=1mbit]`, 'sim'],
   [`${linkWith('delay: 5')}variables: {x: 1}`, 'sim'],
+  ['nodes: {a: {kind: linux, services: [], modules: []}, b: {kind: linux, services: {}}}', 'netns'],
 ])('starts %j in mode %s', (text, mode) => refuseIgnored(labOf(text, mode)))
 
 it('is asked by every start and play of the API', async () => {
