@@ -45,7 +45,7 @@ async function up(text: string): Promise<void> {
   state = temporaryState()
   writeFileSync(join(state.path, 'count.mjs'), COUNT)
   writeFileSync(join(state.path, 'fast.trace'), '1\n')
-  const whole = parseLab('f', `{version: 1, name: psh, ${text}}`, { directory: state.path })
+  const whole = parseLab('f', `{version: 1, name: psh, ${text}}`, { directory: state.path, onMachines: true })
   const sockets = SHARES.map(() => openTunnelSocket(shim!, 0))
   const peers = sockets.map(({ port }) => ({ address: '127.0.0.1', port }))
   const key = seededBytes(32)
