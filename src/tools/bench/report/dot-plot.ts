@@ -11,7 +11,7 @@ import { digits } from './numbers.ts'
 export interface DotRow {
   readonly label: string
   readonly rounds: readonly number[]
-  /** Words that stand in place of the median, whose mark is then left out too. */
+  /** Words that stand in place of the median's number. */
   readonly verdict?: string
 }
 
@@ -82,7 +82,7 @@ export function dotPlot({ id, title, axis: meaning, rows, better, baseline }: Do
           : [
               line(Math.min(...places), row.y, Math.max(...places), row.y, 'whisker t0'),
               ...places.map(x => dot(x, row.y)),
-              ...(row.verdict === undefined ? [mark(axis.place(row.middle), row.y, PLAIN)] : []),
+              mark(axis.place(row.middle), row.y, PLAIN),
             ]
       return [...label, textAt(WIDTH, row.y + 4, row.number, 'end', 'value'), ...drawn]
     }),

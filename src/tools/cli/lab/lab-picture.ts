@@ -25,8 +25,8 @@ name: ${/^(?:\d|true$|false$|null$)/.test(name) ? `"${name}"` : name}
 
 nodes:
   a: { services: [echo] }
-  b: { services: [echo], ports: ["8080:80"] }   # "putnext serve ${name}/b ." is at http://localhost:8080
-  c: { kind: linux }                            # a host of the kernel's stack
+  b: { services: [echo] }   # add ports: ["8080:80"] to reach its port 80 at localhost:8080
+  c: { kind: linux }        # a host of the kernel's stack
 
 links:
   - a -- b
