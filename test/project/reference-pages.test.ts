@@ -130,7 +130,7 @@ describe('modules.md and its API page', () => {
     const types = text.match(/\bM_[A-Z]+\b/g)!
     const own = ['open', 'close', 'configure', 'service', 'timer', 'writePut', 'writeService']
     expect([...calls, ...types].filter(name => !(name in streams || own.includes(name)))).toEqual([])
-    expect(new Set(calls).size).toBeGreaterThan(30)
+    expect(new Set(calls).size).toBeGreaterThan(40)
   })
 
   it('has what a packet and a link may say of themselves', () => {
