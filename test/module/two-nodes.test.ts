@@ -141,7 +141,7 @@ describe('the rules for a protocol', () => {
   })
 
   it('do not count silence as valid output', () => {
-    expect(runAll(mine({}))).toEqual(['what it sends is valid IP'])
+    expect(runAll(mine({}))).toEqual(['what it sends is valid IP', 'its packets may wait for ARP and NDP'])
   })
 
   it.each<[string, Partial<ProtocolHandlers>, RegExp]>([
