@@ -1,9 +1,10 @@
 /** Fails to load during its first BAD_STARTS starts. */
-import { appendFileSync, statSync } from 'node:fs'
+import { appendFileSync, fsyncSync, openSync, statSync } from 'node:fs'
 import { createServer } from 'node:http'
 
 const starts = `${process.env.PUTNEXT_DATA}/starts`
-appendFileSync(starts, '.')
+appendFileSync(starts, '.', { flush: true })
+fsyncSync(openSync(process.env.PUTNEXT_DATA, 'r'))
 if (statSync(starts).size <= Number(process.env.BAD_STARTS ?? 0)) throw new Error('no database')
 createServer((request, response) => response.end(`${process.env.HOSTNAME} ${request.headers.host}`)).listen(
   80,
