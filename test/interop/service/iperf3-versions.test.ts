@@ -161,10 +161,11 @@ for (const { title, program, reason: absent } of IPERF3_VERSIONS) {
       ]) {
         const { error, end } = await run(options)
         expect(error, options).toBeUndefined()
-        expect(
-          Math.max(end.sum_sent.bytes, end.sum_received_bidir_reverse?.bytes ?? 0),
-          options,
-        ).toBeGreaterThanOrEqual(2 ** 20)
+        // A threaded iperf3 that sends can report one block less than has arrived, so our client's count decides.
+        const { bytes } = run === ourClient && options.startsWith('-R') ? end.sum_received : end.sum_sent
+        expect(Math.max(bytes, end.sum_received_bidir_reverse?.bytes ?? 0), options).toBeGreaterThanOrEqual(
+          2 ** 20,
+        )
       }
       const { end, server_output_text: text } = await run('-R -n 128K -C reno --get-server-output')
       expect(end.sender_tcp_congestion).toMatch(/reno/)
