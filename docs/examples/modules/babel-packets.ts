@@ -9,7 +9,7 @@ const FIXED = { [HELLO]: 6, [IHU]: 6, [ROUTER_ID]: 10, [NEXT_HOP]: 2, [UPDATE]: 
 /** The address encodings (§4.1.4), and the bytes of an address in each. */
 const [WILDCARD, IPV4, IPV6, LINK_LOCAL, IPV4_VIA_IPV6] = [0, 1, 2, 3, 4]
 const ADDRESS_BYTES = [0, 4, 16, 8, 4]
-/** So many updates fit the smallest MTU of IPv6. */
+/** Most updates in one packet, so that it fits the smallest MTU of IPv6. */
 const UPDATES_MAX = 30
 
 /** `to` is the prefix, and `id` the router that is its origin. */

@@ -39,7 +39,7 @@ interface FileState {
 
 type Files = ReadonlyMap<string, FileState>
 
-/** What the plain URL of each file stands for. It also has the files that the loaded ones import. */
+/** The state that each file had when its plain URL was loaded. It also has the files that the loaded ones import. */
 const firstStates = new Map<string, FileState>()
 /** The URLs with a query that were given out. */
 const laterUrls = new Set<string>()

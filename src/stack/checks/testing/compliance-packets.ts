@@ -146,7 +146,7 @@ function sendDamaged(trial: PacketTrial, flow: TrialFlow): void {
       trial.send('up', mirrored(packet, false), { isDamaged: true, isVerified: true })
 }
 
-/** What neighbours send each other without being asked: hellos, router discovery, group reports and DHCP. */
+/** Packets that neighbours send unasked: hellos, router discovery, group reports and DHCP. */
 export const NEIGHBOUR_PACKETS: readonly PacketSpec[] = [
   ...[
     { source: 'fe80::1', destination: 'fe80::2' },
