@@ -1,4 +1,4 @@
-/** docs/guides/slow-tcp.md, with its own commands. With `PUTNEXT_PLOTS=FILE`, it also takes the guide's picture. */
+/** "Why is TCP slow?" in docs/guides/view.md, with its commands. `PUTNEXT_PLOTS=FILE` also takes its picture. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,7 +13,8 @@ import { ScreenReader } from './screen-reader.ts'
 import { textsOf, UserShell } from './view-command.ts'
 
 const PICTURE = process.env['PUTNEXT_PLOTS']
-const COMMANDS = readFileSync('docs/guides/slow-tcp.md', 'utf8').match(/(?<=^putnext )[^#\n]*[^#\s]/gm)!
+const SECTION = readFileSync('docs/guides/view.md', 'utf8').split('\n## Why is TCP slow?\n')[1]!
+const COMMANDS = SECTION.match(/(?<=^putnext )[^#\n]*[^#\s]/gm)!
 const [VIEW, CONNECTIONS, FAULT, RECORD, VIEW_RECORDING] = COMMANDS
 const reason = findBrowser('chrome') === null ? 'no Chromium' : ''
 

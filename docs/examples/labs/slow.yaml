@@ -1,4 +1,4 @@
-# Four transfers that are equally slow, each for another reason. See docs/guides/slow-tcp.md.
+# Four transfers that are equally slow, each for another reason. See docs/guides/view.md.
 version: 1
 name: slow
 mode: sim

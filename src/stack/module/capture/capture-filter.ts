@@ -1,6 +1,10 @@
 /**
  * Capture filters such as `tcp port 80`, `host 10.77.1.2 or net fd77::/16` and `not (icmp or icmp6)`. Supports the
- * common subset of pcap-filter(7); docs/reference/capture-filter.md describes the language and its limits.
+ * common subset of pcap-filter(7), which `putnext capture --help` lists. As in tcpdump, `and` and `or` have equal
+ * precedence, and only the first fragment can match a port. These rules differ from tcpdump:
+ * - Every primitive looks behind VLAN tags. `vlan 10 or vlan 20` tests one tag, and `vlan 100 and vlan 10` two (QinQ).
+ * - Up to 16 IPv6 extension headers are skipped, and each counts for `proto`.
+ * - `host` and `net` match ARP only after `arp` or `rarp`, and `vrrp` also matches IPv6.
  */
 import { StackError } from '../../base/errors.ts'
 import { PacketCursor, VLAN_MASK } from '../../packet/reader.ts'

@@ -246,8 +246,17 @@ const capture: CommandSpec = {
     'above all modules.\n\n' +
     'With --kernel, the command captures on a kernel network interface instead. The interface "any", and ' +
     'filters in the full syntax of tcpdump, need the optional package "cap".\n\n' +
-    'The --filter option accepts the commonly used part of the pcap-filter(7) syntax. See ' +
-    'docs/reference/capture-filter.md.',
+    'The --filter option accepts the commonly used part of the pcap-filter(7) syntax:\n\n' +
+    '- protocols: ip, ip6, arp, tcp, udp, sctp, icmp, icmp6, igmp, esp, ah, pim, vrrp, proto 47\n' +
+    '- addresses: host 10.77.1.2, net 10.0.0.0/8, multicast\n' +
+    '- ports: port 80, port domain, portrange 6000-6008\n' +
+    '- qualifiers: src, dst and a protocol, as in "tcp dst port 80"\n' +
+    '- packet sizes: less 100, greater 1000\n' +
+    '- VLAN tags, where Ethernet frames are captured: vlan, vlan 10\n' +
+    '- operators: and, or, not and parentheses\n\n' +
+    'In a lab, prefer "host NAME", which matches all addresses that the lab gives to that node. ' +
+    'Unlike tcpdump, a filter always looks behind VLAN tags and IPv6 extension headers. For byte ' +
+    'comparisons, use -w - and pipe the output into "tcpdump -r - FILTER".',
   arguments: [
     { name: 'NODE', summary: 'name of a node or, with --kernel, of a network interface', names: 'nodes' },
   ],

@@ -133,7 +133,7 @@ const connections: CommandSpec = {
     "To find out what limits a connection's throughput, the command needs to see both ends of the " +
     'connection and the queues between them. It therefore observes the whole lab for a short time ' +
     '(see --seconds). Listening sockets and connections in TIME-WAIT are not listed. See ' +
-    'docs/guides/slow-tcp.md.',
+    'docs/guides/view.md.',
   arguments: [{ name: 'NODE', summary: 'name of a node or a kernel host', names: 'nodes' }],
   options: {
     seconds: {
