@@ -4,7 +4,7 @@
  * docs/guides/write-a-module.md#test-a-module.
  *
  * It also records the operations of your clients, and checks that they were linearizable or serializable: see
- * docs/reference/histories.md.
+ * docs/reference/formats.md#histories.
  *
  * `checkStateMachine` tests a replicated state machine: see docs/reference/state-machines.md#check-it.
  *

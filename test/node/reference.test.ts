@@ -18,7 +18,7 @@ const GENERATED = generatedBy('test/node/reference.test.ts')
 const SEE = {
   kind: '[A switch](node-config.md#a-switch)',
   processors: '[Threads and memory](node-config.md#threads-and-memory)',
-  control: '[Control port](control-port.md)',
+  control: '[Control port](formats.md#control-port)',
   ipc: '[Attach to a node](../guides/sockets.md#attach-to-a-node-in-another-process)',
   guard: '[When a node is killed](node-config.md#when-a-node-is-killed)',
   links: '[Links](node-config.md#links)',

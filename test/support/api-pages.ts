@@ -85,7 +85,10 @@ function examplesOf({ name, entry, comment }: ApiName): string[] {
     })
 }
 
-function nameSection({ name, path, statements }: ApiName, described: ReadonlySet<unknown>): string[] {
+export function nameSection(
+  { name, path, statements }: Pick<ApiName, 'name' | 'path' | 'statements'>,
+  described: ReadonlySet<unknown>,
+): string[] {
   const { text } = sourceFile(path)
   const overloads = statements.filter(one => declarationOf(one)['type'] === 'TSDeclareFunction')
   const parts = (overloads.length > 0 ? overloads : statements).flatMap(statement => {

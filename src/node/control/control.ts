@@ -1,6 +1,6 @@
 /**
  * The control port of a node: HTTP and JSON on a Unix socket. Answers are JSON documents, errors are
- * `{"error": {"code", "message", "hint"}}` with a status that fits; see docs/reference/control-port.md.
+ * `{"error": {"code", "message", "hint"}}` with a status that fits; see docs/reference/formats.md.
  * A starting node replaces or removes socket files that dead nodes have left behind, but never that of a running node.
  * A request must begin within 10 s of connecting, and its body may be nested 256 levels deep.
  */
@@ -65,7 +65,7 @@ export interface ControlOptions {
 
 /**
  * The management API of a node: HTTP with JSON on a Unix socket. Start it with {@link ControlPort.open}. The routes are
- * listed in docs/reference/control-port.md.
+ * listed in docs/reference/formats.md.
  */
 export class ControlPort {
   /** The path of the socket file. */

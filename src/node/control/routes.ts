@@ -21,7 +21,7 @@ const posted = (path: PostedPath, summary: string): ControlRoute => ({
 })
 
 const OWN_ROUTES: readonly ControlRoute[] = [
-  { method: 'GET', path: '/', summary: 'this list', run: () => ({ routes: listRoutes() }) },
+  { method: 'GET', path: '/', summary: 'the list of all requests', run: () => ({ routes: listRoutes() }) },
   {
     method: 'GET',
     path: '/status',
@@ -32,7 +32,7 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/verdict',
-    summary: 'deviations from the settings, and the lateness of links',
+    summary: 'the verdict since the start, as {deviations, lateness}',
     run: ({ node }) => readWhole(node, ['verdict'], () => node.verdict()),
   },
   {
@@ -44,13 +44,13 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/names',
-    summary: 'names that the node knows, and its name servers',
+    summary: 'static names and DNS servers, as {hosts, dns}',
     run: ({ node }) => ({ hosts: node.hosts, dns: nameServersOf(node.config, node.links.values()) }),
   },
   {
     method: 'GET',
     path: '/names/find',
-    summary: 'addresses of ?name=NAME&family=4, as its name servers say; null if they do not answer',
+    summary: 'asks the DNS servers for ?name=NAME&family=4; {addresses} is null if they do not answer',
     run: async ({ node, url: { searchParams } }) => {
       const family = Number(searchParams.get('family'))
       const asked = family === 4 || family === 6 ? family : 0
@@ -66,8 +66,8 @@ const OWN_ROUTES: readonly ControlRoute[] = [
     run: ({ node }) =>
       readWhole(node, ['streams'], () => ({ streams: node.plumbing(), modules: node.modules() })),
   },
-  posted('/plumbing', 'push, insert, remove, pop, configure, ioctl, load, reload, dismiss'),
-  posted('/inject', 'packets for a joint of the plumbing'),
+  posted('/plumbing', 'changes the modules of a stream, such as tun0; a busy connection may take 25 s'),
+  posted('/inject', 'injects up to 1,000 packets, in Base64, below a module or at the top of a stream'),
   {
     method: 'GET',
     path: '/counters',
@@ -78,19 +78,23 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'GET',
     path: '/copies',
-    summary: 'bytes copied, by place, and bytes moved for programs',
+    summary: 'copies by place, as {copies, sentBytes, receivedBytes, movedBytes, forwardedPackets}',
     async run({ node }) {
       const { copyTotals } = await import('../plumbing/copy-totals.ts')
       return readWhole(node, ['counters', 'copies', 'payload'], () => copyTotals(node))
     },
   },
-  { method: 'GET', path: '/metrics', summary: 'everything counted, as Prometheus text', run: getMetrics },
-  { method: 'GET', path: '/events', summary: 'what happened; ?after=N, ?follow=1', run: getEvents },
+  { method: 'GET', path: '/metrics', summary: 'all metrics, as Prometheus text', run: getMetrics },
+  {
+    method: 'GET',
+    path: '/events',
+    summary: 'the last 512 log events; ?after=N skips older ones, and ?follow=1 streams new ones',
+    run: getEvents,
+  },
   {
     method: 'GET',
     path: '/watch',
-    summary:
-      'packets, steps of protocols and counts of links for "putnext view", as lines of JSON; ?packets=0',
+    summary: 'streams the entries of a recording, in batches; ?packets=0 omits the packets',
     run: async context => (await import('./watch.ts')).getWatch(context),
   },
   {
@@ -105,25 +109,25 @@ const OWN_ROUTES: readonly ControlRoute[] = [
     summary: "use, drops, marks and queueing delay of a lab's links; ?id=ID, &from=US begins, &end ends",
     run: async context => (await import('./link-use.ts')).getLinkUse(context),
   },
-  posted('/ping', "echo requests through the node's stack; answers as lines of JSON"),
-  posted('/reach', 'one echo request to each of many addresses, and how long the answers took'),
-  posted('/capture', 'packets at a joint of the plumbing; the answer is a pcapng file'),
-  posted('/capture/start', 'the same into a file of the node'),
-  posted('/capture/stop', 'end a capture by its id'),
-  posted('/tcp/listen', 'connections as they come, a line of JSON each; to be taken by GET /tcp?accept=ID'),
-  posted('/tcp/reset', 'reset TCP connections, as a fault'),
-  posted('/serve', 'an HTTP server for the files of a directory, as long as the client stays connected'),
-  posted('/iperf', 'a throughput test, or a server for them; progress as lines of JSON'),
-  posted('/programs', 'open the port for programs of other processes, if it is not; the answer has its path'),
-  posted('/faults', 'impair a link, or mend it'),
+  posted('/ping', "pings through the node's stack, and streams each result and a summary"),
+  posted('/reach', 'pings up to 1,024 addresses once, and returns each round-trip time in ms, or null'),
+  posted('/capture', 'captures packets, and returns them as pcapng'),
+  posted('/capture/start', 'starts a capture that the node writes to a file'),
+  posted('/capture/stop', 'stops a capture that the node writes to a file'),
+  posted('/tcp/listen', 'streams a line for each client; accept it within 10 s, with GET /tcp?accept=ID'),
+  posted('/tcp/reset', 'resets TCP connections, as a fault'),
+  posted('/serve', 'serves a directory over HTTP until the caller disconnects'),
+  posted('/iperf', 'runs a client or server of iperf, and streams its progress'),
+  posted('/programs', 'opens the IPC port, and returns its path'),
+  posted('/faults', 'impairs a link; {impair: null} repairs it'),
   {
     method: 'GET',
     path: '/filter',
     summary: 'the rules of the packet filter, with their counters; ?handles=1, ?link=LINK',
     run: async context => (await import('./filter.ts')).getFilter(context),
   },
-  posted('/filter', 'commands of nft for the packet filter: all take effect, or none'),
-  posted('/filter/trace', 'the rules that take each packet, as lines of JSON'),
+  posted('/filter', 'runs nft commands on the packet filter, atomically'),
+  posted('/filter/trace', 'streams {packet, verdict, rules} for each matching packet'),
   {
     method: 'GET',
     path: '/routes',
@@ -135,20 +139,20 @@ const OWN_ROUTES: readonly ControlRoute[] = [
   {
     method: 'POST',
     path: '/routes',
-    summary: 'add or remove a route; replace or compare the configured ones',
+    summary: 'adds or removes a route; replaces or compares the configured routes',
     load: async () => (await import('./ip-routes.ts')).postRoutes,
   },
-  posted('/config', 'take over the links, routes and hosts of a changed node file'),
+  posted('/config', 'applies the links, routes and hosts of a changed node file'),
   {
     method: 'POST',
     path: '/inspector',
-    summary: 'let the debuggers of "putnext node inspect" in, until that command ends',
+    summary: 'admits the debuggers of "putnext node inspect", until that command ends',
     load: async () => (await import('./inspector.ts')).postInspector,
   },
   {
     method: 'POST',
     path: '/shutdown',
-    summary: 'end in order',
+    summary: 'shuts the node down gracefully',
     run: ({ shutdown }) => {
       shutdown()
       return { ending: true }

@@ -44,13 +44,16 @@ interface NodeEntry {
 /** A packet that a node's IP took from a link or gave to it, or a message of the link itself, such as ARP. */
 export interface PacketEntry extends NodeEntry {
   readonly type: 'packet'
+  /** The node's interface. */
   readonly link: string
   readonly isSent: boolean
+  /** Its full size. */
   readonly bytes: number
   /** Its first bytes from the IP header on, or the ARP message, in Base64. */
   readonly head: string
 }
 
+/** A protocol event, such as a vote. */
 export interface MarkEntry extends NodeEntry, Mark {
   readonly type: 'mark'
 }
@@ -102,11 +105,12 @@ export interface RateQueueEntry extends NodeEntry {
   /** Totals: bytes that have passed, and packets that the queue has dropped or marked. A change may reset them. */
   readonly bytes: number
   readonly dropped: number
-  /** The marks among `dropped`. Absent in older recordings. */
+  /** The marks among `dropped`. It may be absent. */
   readonly marked?: number
   /**
    * Three numbers for each TCP flow that has lately reached the queue: its source port times 65,536 plus its
-   * destination port, and the totals of its bytes and of its dropped packets. Recordings up to 0.4.0 lack them.
+   * destination port, and the totals of its bytes and of its dropped packets.
+   * A flow of 0 stands for all other traffic.
    */
   readonly flows?: readonly number[]
 }

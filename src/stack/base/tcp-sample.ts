@@ -30,7 +30,7 @@ export interface TcpSample {
   readonly sent: number
   readonly acked: number
   readonly received: number
-  /** Time since this end last sent data, in steps of at least 1 ms. Recordings up to 0.4.0 lack it. */
+  /** Time since this end last sent data, in steps of at least 1 ms. */
   readonly sinceSentUs?: number
   /** Total of the segments that were sent again. */
   readonly retransmits: number

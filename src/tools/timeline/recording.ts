@@ -1,6 +1,6 @@
 /**
  * The lines of a recording: a header with the outline, then one entry on each line, all in JSON.
- * docs/reference/recordings.md describes them. Fields that this version does not know are ignored.
+ * docs/reference/formats.md describes them. Fields that this version does not know are ignored.
  * Entries of unknown types or of unlisted nodes are skipped and counted. A byte order mark and CRLF are accepted.
  */
 

@@ -1,4 +1,4 @@
-/** Turns the samples of connections and queues into tidy CSV. docs/reference/recordings.md describes its columns. */
+/** Turns the samples of connections and queues into tidy CSV. docs/reference/formats.md describes its columns. */
 import type { ConnectionEntry, Outline, RateQueueEntry, TimelineEntry } from '../../node/watch/entries.ts'
 import { BoundedMap } from '../../stack/base/bounded-map.ts'
 import { csvLines } from './csv.ts'

@@ -51,7 +51,7 @@ export const balancerPlugin: LabPlugin = {
     {
       method: 'POST',
       path: '/farm',
-      summary: 'drain, undrain, add or remove a backend',
+      summary: 'drains, undrains, adds or removes a backend',
       load: async () => (await import('./control-farm.ts')).changeRoute,
     },
   ],

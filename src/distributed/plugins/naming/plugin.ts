@@ -38,7 +38,7 @@ export const namingPlugin: LabPlugin = {
     {
       method: 'GET',
       path: '/names/announced',
-      summary: 'answers when others find the services that this node announces',
+      summary: 'answers as soon as the services under announce are registered',
       run: async ({ node }) => {
         await node.announced()
         return { announced: true }

@@ -26,7 +26,7 @@ export const rpcPlugin: LabPlugin = {
     {
       method: 'POST',
       path: '/rpc',
-      summary: 'remote procedure calls, results as lines of JSON',
+      summary: 'makes RPC calls, and streams their results; arguments and results are XDR in Base64',
       load: async () => (await import('./control-rpc.ts')).rpcRoute,
     },
   ],

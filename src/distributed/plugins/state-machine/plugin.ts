@@ -27,7 +27,7 @@ export const stateMachinePlugin: LabPlugin = {
     {
       method: 'POST',
       path: '/state-machines/call',
-      summary: 'run a command or query of a state machine that this node runs',
+      summary: 'runs a command or query of a state machine that this node runs',
       load: async () => (await import('./control-call.ts')).callRoute,
     },
   ],

@@ -76,7 +76,7 @@ export const LAB_RECORD: CommandSpec = {
     'as possible.\n\n' +
     'A recording contains the first bytes of packets, so it can reveal data that programs sent.\n\n' +
     'If the name of the output file ends in .csv, the file contains only time series of TCP ' +
-    'connections and queues. See docs/reference/recordings.md.',
+    'connections and queues. See docs/reference/formats.md.',
   arguments: [
     {
       name: 'LAB',

@@ -13,7 +13,7 @@ const SECONDS: OptionSpec = {
 }
 const LAB: ArgumentSpec = { name: 'LAB', summary: 'path of the lab file' }
 const SEED: ArgumentSpec = { name: 'SEED', summary: 'random seed of the run, as shown by "sim run"' }
-const FORMAT = 'For the format, see docs/reference/histories.md'
+const FORMAT = 'For the format, see docs/reference/formats.md'
 
 const simRun: CommandSpec = {
   name: 'sim run',

@@ -1,0 +1,67 @@
+// @module-tag short
+/** The end of docs/reference/formats.md is generated from the control port's routes and the types of the entries. */
+import { expect, it } from 'vitest'
+import { namesDeclaredBy } from '../../scripts/project/build/exported-names.mjs'
+import { readSource } from '../../scripts/project/check/source-text.mjs'
+import type { ControlRoute } from '../../src/node/control/control-plugin.ts'
+import { controlRoutes } from '../../src/node/control/routes.ts'
+import { ROOT } from '../project/tree.ts'
+import { sourceFile } from '../support/api.ts'
+import { nameSection } from '../support/api-pages.ts'
+
+const PAGE = 'docs/reference/formats.md'
+const REQUESTS = '## Requests of the control port\n'
+const ENTRIES = 'src/node/watch/entries.ts'
+
+/** The parts of a Valibot schema that name the fields of a body. */
+interface BodySchema {
+  readonly type: string
+  readonly literal?: unknown
+  readonly entries?: Readonly<Record<string, BodySchema>>
+  readonly options?: readonly BodySchema[]
+}
+
+function bodiesOf({ entries, options = [] }: BodySchema): string[] {
+  if (entries === undefined) return options.flatMap(bodiesOf)
+  const fields = Object.entries(entries).map(([name, { type, literal }]) =>
+    type === 'literal'
+      ? `${name}: ${JSON.stringify(literal)}`
+      : /optional|nullish/.test(type)
+        ? `${name}?`
+        : name,
+  )
+  return [`\`{${fields.join(', ')}}\``]
+}
+
+async function requestItem(route: ControlRoute): Promise<string> {
+  const { schema } = 'load' in route ? await route.load() : route
+  const bodies = schema === undefined ? [] : bodiesOf(schema)
+  const request = `\`${route.method} ${route.path}\``
+  expect(bodies.length > 0, `the fields of ${request}`).toBe(schema !== undefined)
+  const summary = route.summary.replace(/\{[^}]*\}|(?:GET \/\w+)?[?&][\w=&]+/g, '`$&`')
+  return [`- ${request}: ${summary}`, ...bodies.map(body => `  - ${body}`)].join('\n')
+}
+
+/** A section for each exported interface of a file whose name matches. */
+const interfacesOf = (path: string, names: RegExp): string[] =>
+  sourceFile(path)
+    .body.filter(statement => statement['declaration']?.type === 'TSInterfaceDeclaration')
+    .map(statement => ({ name: namesDeclaredBy(statement)[0]!, path, statements: [statement] }))
+    .filter(({ name }) => names.test(name))
+    .flatMap(declared => nameSection(declared, new Set()))
+    .map(text => text.replace(/^```ts\n.*\n```$/, ''))
+    .filter(Boolean)
+
+it('formats.md has every request and every entry (-u writes them anew)', async () => {
+  const routes = controlRoutes().toSorted((a, b) => (a.path < b.path ? -1 : Number(a.path > b.path)))
+  const parts = [
+    readSource(ROOT, PAGE).split(REQUESTS)[0] + REQUESTS.trim(),
+    'The fields of each body follow its request, and `?` marks those that are optional.',
+    (await Promise.all(routes.map(requestItem))).join('\n'),
+    '## Entries of a recording',
+    "The header's `outline` is an `Outline`. `GET /watch` sends the same entries as a recording has.",
+    ...interfacesOf(ENTRIES, /^Outline|Entry$/),
+    'The requests and entries are generated from the source by `npx vitest run test/node/formats-page.test.ts -u`.',
+  ]
+  await expect(`${parts.join('\n\n').trim()}\n`).toMatchFileSnapshot(`../../${PAGE}`)
+})
