@@ -62,7 +62,8 @@ describe('founding', () => {
     const group = await MachineGroup.of(ledger)
     while (group.members.get('n1')!.status().role === 'waiting') await group.world.run(1)
     await group.kill('n3')
-    await group.world.run(2_000)
+    // n2 joins once its question to n3 has timed out.
+    await group.world.run(10_000)
     const label = { machine: 'ledger', machineVersion: 1 }
     expect(await ask(group, 'n1', api => api.openSession(label))).toMatchObject({
       refusal: { reason: 'waiting' },

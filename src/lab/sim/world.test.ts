@@ -21,6 +21,14 @@ function config(number: number, impair: object | null = null): NodeConfig {
 }
 
 describe('sim/world', () => {
+  it.each(['until', 'run'])('stands still for the host, also while %s() moves the time', async loop => {
+    const world = new World()
+    for (let ms = 1; ms <= 100; ms++) world.at(ms, () => {})
+    const work = world.still(new Promise(resolve => setTimeout(resolve, 5))).then(() => world.nowMs)
+    await (loop === 'until' ? world.until(work) : world.run(100))
+    expect([await work, world.nowMs]).toEqual([0, loop === 'until' ? 0 : 100])
+  })
+
   it('gives the arena of a closed node to a node of a later world', async () => {
     const arenaOfRun = async () => {
       const world = new World()

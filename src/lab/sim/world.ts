@@ -117,6 +117,8 @@ export class World {
   /** The supervised nodes, each with its supervisor's mount of the disk. */
   private readonly kept = new Map<string, { readonly supervisor: Supervisor; readonly disk: Disk }>()
   private readonly leaks: string[] = []
+  /** The calls of {@link still} in progress. Another loop that moved the clock meanwhile would race with the host. */
+  private readonly standstills = new Set<Promise<void>>()
   private readonly onEvent: WorldOptions['onEvent']
   private steps = 0
   private foreignIds = 0
@@ -366,6 +368,8 @@ export class World {
   async still<T>(promise: Promise<T>): Promise<T> {
     if (this.driver !== null) return this.driver.follow('still', promise)
     const goal = watch(promise, this.time.now())
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>()
+    this.standstills.add(ended)
     beginLoop()
     try {
       await this.rest()
@@ -375,12 +379,19 @@ export class World {
       }
     } finally {
       loops--
+      this.standstills.delete(ended)
+      end()
     }
     return promise
   }
 
   /** Advances by one deadline or more, and runs the work due. @returns false if no deadline falls by the goal's end */
   private async next(goal: Goal): Promise<boolean> {
+    if (this.standstills.size > 0) {
+      await Promise.all(this.standstills)
+      await this.rest()
+      return true
+    }
     if (!this.jump(goal.end)) return false
     const isReported = await this.rest(goal)
     if (!isReported) this.onRest?.()
