@@ -1,4 +1,4 @@
-/** The example of docs/guides/processors.md, on a real device. */
+/** The example for several cores in docs/guides/sockets.md, on a real device. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -26,7 +26,7 @@ const CLIENT = `
 describe('the guide to several processors', () => {
   it('shows its example', () => {
     for (const name of ['app.mjs', 'web.yaml'])
-      expect(read('docs/guides/processors.md')).toContain(read(`${EXAMPLE}/${name}`).replace(/^.*\n/, ''))
+      expect(read('docs/guides/sockets.md')).toContain(read(`${EXAMPLE}/${name}`).replace(/^.*\n/, ''))
   })
 
   it.skipIf(reason !== '')(
