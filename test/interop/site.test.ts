@@ -27,7 +27,7 @@ const TERMS: Record<string, string[]> = {
   'service discovery': ['distributed/naming'],
   'distributed lock': ['distributed/leases'],
   'packet capture': ['guides/exec', 'guides/labs'],
-  OSPF: ['guides/routes'],
+  OSPF: ['guides/faults'],
   'virtual time': ['guides/simulate'],
   Prometheus: ['operation/operation'],
   PXE: ['operation/centre'],

@@ -47,7 +47,8 @@ export const VARIABLE_GROUPS: readonly VariableGroup[] = [
     text: 'A program can read these when Putnext has started it.',
     variables: {
       PUTNEXT_DATA: "In a simulated host: the host's data folder, which survives a restart.",
-      PUTNEXT_PROCESSOR: 'On [a node with several cores](../guides/sockets.md#use-several-cpu-cores): the number of the thread.',
+      PUTNEXT_PROCESSOR:
+        'On [a node with several cores](../guides/sockets.md#use-several-cpu-cores): the number of the thread.',
       PUTNEXT_PORT:
         'Under [`putnext run`](../guides/sockets.md#run-an-unchanged-program): the socket of the node. Make it empty for a child process that should use the kernel.',
       PUTNEXT_MOCK_ROOT: "Under `putnext exec` with mocks: a file with the certificate of the mocks' CA.",
