@@ -2,17 +2,8 @@
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import { print } from '../../../0.3.0/data/commands.mjs'
+import { pathsIn } from '../paths.mjs'
 import { compare } from './site.mjs'
-
-/** The items of a list share one path. */
-const pathsIn = (value, path) =>
-  typeof value !== 'object' || value === null
-    ? []
-    : Object.entries(value).flatMap(([key, inner]) =>
-        Array.isArray(value)
-          ? pathsIn(inner, `${path}[]`)
-          : [`${path}.${key}`, ...pathsIn(inner, `${path}.${key}`)],
-      )
 
 await compare('new.json')
 const [before, now] = ['old.json', 'new.json'].map(name => JSON.parse(readFileSync(name, 'utf8')))
