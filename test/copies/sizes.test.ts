@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { titled } from '../../src/stack/host/testing/requirements.ts'
 import type { CopyProfile } from '../../src/tools/copies/profile.ts'
@@ -29,8 +30,7 @@ const PROGRAM = new URL('programs/sized-copies.mjs', import.meta.url)
 const COPYING_LINES = readFileSync(PROGRAM, 'utf8')
   .split('\n')
   .flatMap((text, at) => (/\.(set|copy)\(/.test(text) ? at + 1 : []))
-/** Those of a `net.Socket` on the stack, as the guide gives them. The relay's counters are out of the program's reach. */
-const RELAY_COPIES = 2
+const RELAY_COUNTERS = fileURLToPath(new URL('programs/relay-counters.cjs', import.meta.url))
 /** Node trims some of its reads, as timing has it. No independent count has those copies. */
 const TRIMMED_READS = /StreamReadSlab/
 
@@ -79,8 +79,9 @@ describe.skipIf(reason !== '')(titled('copies of 16 bytes to 1 MiB', reason), ()
       for (const stream of [node.stdout, node.stderr]) stream.on('data', text => (said += text))
       await until(() => /\bready\b/.test(said))
     }
-    const words = mode === 'run' ? [CLI, 'run', 'n1', '--', NODE, 'main.mjs', 'kernel'] : ['main.mjs', mode]
-    const [program, nextLine] = start(words, folder, profiler.environment(env))
+    const words = mode === 'run' ? [CLI, 'run', 'n1', '--', NODE, 'main.mjs', 'run'] : ['main.mjs', mode]
+    const options = mode === 'run' ? { NODE_OPTIONS: `--require ${JSON.stringify(RELAY_COUNTERS)}` } : {}
+    const [program, nextLine] = start(words, folder, profiler.environment({ ...env, ...options }))
     const send = async (size: number): Promise<{ linux: number; stack: number; profile: CopyProfile }> => {
       program.stdin.write(`${size}\n`)
       return { ...JSON.parse(await nextLine()), profile: profiler.read() }
@@ -94,7 +95,7 @@ describe.skipIf(reason !== '')(titled('copies of 16 bytes to 1 MiB', reason), ()
         expect
           .soft(Math.abs(seen - known), `${what}, ${size} bytes: ${seen} of ${known}`)
           .toBeLessThan(0.1 * known)
-      const known = COPYING_LINES.length + (mode === 'run' ? RELAY_COPIES : added(({ stack }) => stack))
+      const known = COPYING_LINES.length + added(({ stack }) => stack)
       expectNear(
         added(({ profile }) => inUserSpace(profile)),
         known,

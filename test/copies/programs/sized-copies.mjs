@@ -1,4 +1,4 @@
-// usage: node sized-copies.mjs kernel|node|attach
+// usage: node sized-copies.mjs kernel|node|attach|run
 // For each size in a line of its input, it copies 4 MiB three times in messages of that size, and sends them to itself.
 // It then prints Linux's count of the bytes that it has read and written, and the stack's count of its own copies.
 import { once } from 'node:events'
@@ -10,7 +10,7 @@ const mode = process.argv[2]
 let net = await import('node:net')
 /** @type {any[]} */
 const stacks = []
-if (mode !== 'kernel') {
+if (mode === 'node' || mode === 'attach') {
   const { checkNodeConfig, Node } = await import('putnext/node')
   const { netOn } = await import('putnext/net')
   const { attach } = await import('putnext/ipc')
@@ -26,6 +26,15 @@ let left = 0
 /** @type {(value?: unknown) => void} */
 let arrived
 peer.on('data', (/** @type {Buffer} */ { length }) => (left -= length) === 0 && arrived())
+
+/** @returns {Promise<any[]>} the counters that relay-counters.cjs finds */
+async function askRelay() {
+  const channel = new BroadcastChannel('relay-counters')
+  channel.postMessage(null)
+  const [{ data }] = await once(channel, 'message')
+  channel.close()
+  return data
+}
 
 const batch = new Uint8Array(1 << 20)
 for await (const line of createInterface(process.stdin)) {
@@ -44,9 +53,8 @@ for await (const line of createInterface(process.stdin)) {
     })
   }
   const [, read, written] = /rchar: (\d+)\nwchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8')) ?? []
-  const counts = stacks.flatMap(({ runtime }) =>
-    ['stack', 'edge', 'ipc'].map(place => runtime.arena.copies[place].bytes),
-  )
+  const copies = mode === 'run' ? await askRelay() : stacks.map(({ runtime }) => runtime.arena.copies)
+  const counts = copies.flatMap(one => ['stack', 'edge', 'ipc'].map(place => one[place].bytes))
   console.log(
     JSON.stringify({
       linux: Number(read) + Number(written),
