@@ -114,6 +114,28 @@ describe.skipIf(reason !== '')(titled('bench copies, between two stacks of a pro
       expect(operations).toEqual([])
     })
 
+    it.skipIf(whyNoProfiler() !== null)('counts its copies of 200 bytes', async () => {
+      const module = join(directory, 'short.mjs')
+      writeFileSync(
+        module,
+        `import { putnext } from '${streams}'
+         const to = new Uint8Array(200)
+         function put(q, mp) {
+           for (let block = mp; block !== null; block = block.cont)
+             for (let at = block.rptr; at < block.wptr; at += 200)
+               to.set(block.dblk.bytes.subarray(at, Math.min(block.wptr, at + 200)))
+           putnext(q, mp)
+         }
+         export default { name: 'own', hiwat: 9, lowat: 1, open() {}, close() {}, read: { put }, write: { put: putnext } }`,
+      )
+      const plan = { ...WORK_PLAN, workloads: WORKLOADS.filter(({ name }) => name === 'parse-1') }
+      const { counted } = await run({ inproc: true, rounds: 1, plan, module })
+      expect(counted).toMatchObject([
+        { arm: 'g', perByte: expect.closeTo(0, 1), gaps: [] },
+        { arm: 'own', perByte: expect.closeTo(1, 0.7), gaps: [] },
+      ])
+    })
+
     it('does not measure a link that has lost its module to an exception', async () => {
       await expect(measured('(mp.wptr - mp.rptr > 30 ? mp.typo() : putnext(q, mp))')).rejects.toThrow(
         /mp.typo is not a function.*own.mjs:2/,

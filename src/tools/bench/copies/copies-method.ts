@@ -1,5 +1,3 @@
-/** Size of the shortest copy that the profiler counts, in bytes. */
-export const SHORTEST_COPY_BYTES = 256
 /** Copies per byte below which a native function is not counted. V8 copies that much for its own purposes. */
 export const NATIVE_NOISE = 0.05
 

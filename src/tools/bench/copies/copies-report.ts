@@ -87,7 +87,7 @@ export function copiesResult(measured: CopiesMeasured): CopiesResult {
 
 /**
  * Corrects the copies in user space by the profiler's count. The stack's counters miss copies such as `Buffer.from`,
- * and the profiler misses short ones, so the larger number is nearer to the truth.
+ * and the profiler misses loops, so the larger number is nearer to the truth.
  */
 function withCounted(one: BenchFigure, { counted = [], messageBytes }: CopiesRun): BenchFigure {
   // The file is sent in messages of the same size, and by the same call.

@@ -60,6 +60,8 @@ export interface CountedCopies {
   readonly workload: string
   /** Bytes copied for each byte delivered. */
   readonly perByte: number
+  /** What the arm uses whose copies the profiler cannot see. Absent up to 0.7.0, which missed all below 256 bytes. */
+  readonly gaps?: readonly string[]
   /** Largest first, without those that round to 0. */
   readonly places: readonly {
     readonly name: string

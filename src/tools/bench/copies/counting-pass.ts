@@ -4,10 +4,11 @@
  */
 import type { CopyProfile, ProfiledPlace } from '../../copies/profile.ts'
 import { CopyProfiler } from '../../copies/profiler.ts'
+import { gapsInTotal } from '../../copies/unseen.ts'
 import { PATIENCE_MS } from '../harness/harness.ts'
 import { measure } from '../harness/rounds.ts'
 import type { ArmWorker } from './copies-arms.ts'
-import { NATIVE_NOISE, SHORTEST_COPY_BYTES } from './copies-method.ts'
+import { NATIVE_NOISE } from './copies-method.ts'
 import type { CopiesWork, CountedCopies } from './copies-result.ts'
 import type { WORKLOADS } from './copies-steps.ts'
 
@@ -24,7 +25,7 @@ export async function countCopies(
   workloads: typeof WORKLOADS,
   signal: AbortSignal | undefined,
 ): Promise<CountedCopies[]> {
-  const profiler = new CopyProfiler({ shortestBytes: SHORTEST_COPY_BYTES })
+  const profiler = new CopyProfiler()
   worker.end.environment = inherited => profiler.environment(inherited)
   worker.end.flags = WITHOUT_OPTIMIZERS
   const counted: CountedCopies[] = []
@@ -63,7 +64,7 @@ function between(
   before: CopyProfile,
   after: CopyProfile,
   bytes: number,
-): Pick<CountedCopies, 'perByte' | 'places'> {
+): Omit<CountedCopies, 'arm' | 'workload'> {
   const perByte = (copied: number): number => Number((copied / bytes).toFixed(2))
   const keyOf = ({ kind, name, file, line, calledFrom }: ProfiledPlace): string =>
     JSON.stringify([kind, name, file, line, calledFrom])
@@ -74,6 +75,7 @@ function between(
     .sort((one, other) => other.bytes - one.bytes)
   return {
     perByte: perByte(added.reduce((sum, place) => sum + place.bytes, 0)),
+    gaps: gapsInTotal(after),
     places: added
       .map(({ name, file, line, bytes: copied }) => ({ name, file, line, perByte: perByte(copied) }))
       .filter(place => place.perByte > 0),

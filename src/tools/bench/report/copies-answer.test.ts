@@ -119,6 +119,16 @@ it('gives variants with different baselines a chart each', () => {
   )
 })
 
+it('says what a count leaves out', () => {
+  const textWith = (gaps: string[]): string => copiesText(withModule(COUNTED.map(one => ({ ...one, gaps }))))
+  expect(textWith([])).toMatch(/module: 2 copies.*The count misses loops that/s)
+  expect(textWith(['copies within WebAssembly'])).toMatch(
+    /module: at least 0 copies.*module: at least 2 copies.*\nreceiving +0 +≥ 2 .*misses copies within WebAssembly/s,
+  )
+  // As 0.7.0 saved it.
+  expect(copiesText(withModule(COUNTED))).toContain('The count misses copies of less than 256 bytes')
+})
+
 it('without the profiler, no table shows 0 copies for a module', () => {
   const text = copiesText(withModule([], 5, 1))
   expect(text).toMatch(/^Sending with your module: the copies were not counted/)

@@ -4,11 +4,10 @@
  */
 import { basename } from 'node:path'
 import { bytesText } from '../../plot/axis.ts'
-import { SHORTEST_COPY_BYTES } from '../copies/copies-method.ts'
 import type { CopiesArm, CopiesComparison, CopiesResult, CopiesWorkload } from '../copies/copies-result.ts'
 import { armName, DIRECTIONS, isUsers } from '../copies/copies-steps.ts'
 import { compareCommon, type Ratio, ROUNDS_MIN, tooFewRounds } from '../harness/statistics.ts'
-import { copiesCell, isCounted, medianCell, perByteText } from './copies-cells.ts'
+import { copiesCell, gapsOf, isCounted, medianCell, perByteText } from './copies-cells.ts'
 import { costsChart, openingOf } from './copies-opening.ts'
 import { digits, rangeText } from './numbers.ts'
 import { type SlowdownChart, slowdownChart } from './slowdowns.ts'
@@ -33,7 +32,6 @@ interface ComparedLoad extends CopiesComparison {
 }
 
 const PLACES_MAX = 5
-const UNSEEN = `The count misses copies of less than ${SHORTEST_COPY_BYTES} bytes, and loops that copy byte by byte.`
 const UNCOUNTED =
   "The profiler did not count this run. Putnext's own counters miss copies such as Buffer.from."
 const BOTH_ENDS =
@@ -67,10 +65,17 @@ export function answerOf(result: CopiesResult): CopiesAnswer {
       ...users.map(({ arm, loads }) => beforeAndAfter(result, arm, loads)),
     ].filter(({ rows }) => rows.length > 0),
     notes: [
-      users.every(({ arm }) => isCounted(result, arm.id)) ? UNSEEN : UNCOUNTED,
+      users.every(({ arm }) => isCounted(result, arm.id)) ? unseenNote(result) : UNCOUNTED,
       ...(result.mode === 'wire' ? [result.comparison ?? BOTH_ENDS] : []),
     ],
   }
+}
+
+function unseenNote(result: CopiesResult): string {
+  const isOld = result.counted?.some(({ gaps }) => gaps === undefined)
+  const gaps = new Set(result.arms.flatMap(({ id }) => gapsOf(result, id)))
+  const missed = [...(isOld ? ['copies of less than 256 bytes'] : gaps), 'loops that copy byte by byte']
+  return `The count misses ${missed.join(', and ')}.`
 }
 
 function loadsOf(result: CopiesResult, id: string): ComparedLoad[] {
@@ -111,9 +116,13 @@ const slowdownOf = ({ ratio: { samples } }: ComparedLoad): Ratio =>
 
 function copiesClause(result: CopiesResult, { before, after }: ComparedLoad): string {
   if (!isCounted(result, after.id)) return 'the copies were not counted'
-  const [without, own] = [before, after].map(arm => copiesCell(result, arm).value)
+  const figureOf = (arm: ComparedLoad['after']): string =>
+    gapsOf(result, arm.id).length > 0
+      ? `at least ${medianCell(arm, 'copiedUser').value}`
+      : copiesCell(result, arm).value
+  const [without, own] = [before, after].map(figureOf)
   const baseline = after.id === 'own' ? 'without it' : `with "${armName(before.id)}"`
-  return `${own} ${own === '1' ? 'copy' : 'copies'} of each byte (${without} ${baseline})`
+  return `${own} ${own === '1' || own === 'at least 1' ? 'copy' : 'copies'} of each byte (${without} ${baseline})`
 }
 
 /** Claims only what the confidence interval supports. */

@@ -19,9 +19,14 @@ export function medianCell({ figures }: MeasuredArm, name: CopiesFigure): Number
 export const isCounted = ({ counted = [] }: CopiesResult, id: string): boolean =>
   !isUsers(id) || counted.some(({ arm }) => arm === id)
 
-/** The copies in user space. Without the profiler, the counters are only a lower bound for the user's code. */
+/** What the user's arm uses whose copies the profiler cannot see. */
+export const gapsOf = ({ counted = [] }: CopiesResult, id: string): string[] =>
+  isUsers(id) ? [...new Set(counted.flatMap(({ arm, gaps = [] }) => (arm === id ? gaps : [])))] : []
+
+/** The copies in user space. For the user's code, that is only a lower bound without the profiler, or with a gap in its count. */
 export function copiesCell(result: CopiesResult, arm: MeasuredArm): NumberCell {
   const cell = medianCell(arm, 'copiedUser')
+  if (gapsOf(result, arm.id).length > 0) return { value: `≥ ${cell.value}`, range: '' }
   if (isCounted(result, arm.id)) return cell
   return { value: Number(cell.value) > 0 ? `≥ ${cell.value}` : 'unknown', range: '' }
 }

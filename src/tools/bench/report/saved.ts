@@ -86,7 +86,9 @@ const SHAPES = {
     ),
     comparisons,
     workloads: v.optional(v.array(v.object({ name: text, title: text, arms: workArms, comparisons }))),
-    counted: v.optional(v.array(v.object({ arm: text, workload: text, places }))),
+    counted: v.optional(
+      v.array(v.object({ arm: text, workload: text, gaps: v.optional(v.array(text)), places })),
+    ),
     crossover,
     chainCrossover: crossover,
     moduleSlope: v.nullish(summary),
