@@ -55,6 +55,14 @@ describeOutside('putnext exec', ['bash', 'socat'], outside => {
     expect(await outside.putnext('exec', '--', './absent')).toMatchObject({ code: 127, stdout: '' })
   })
 
+  it.each([
+    [0, 1],
+    [42, 42],
+  ])('if the disk of its capture is full, the exit code %i becomes %i', async (own, code) => {
+    const result = await bash(`exit ${own}`, '-w', '/dev/full')
+    expect(result).toMatchObject({ code, stderr: expect.stringContaining('the capture is incomplete') })
+  })
+
   it('passes repeated signals on, and dies of the one that ends the program', async () => {
     const run = start('--', 'bash', '-c', 'trap "echo -n b" INT; echo -n a; while :; do sleep 0.02; done')
     for (const [output, signal] of [

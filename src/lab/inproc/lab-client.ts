@@ -12,17 +12,26 @@ export const WHOLE_LAB = '(lab)'
 /** Timeout in ms. Long, because a node that stops gracefully waits for its peers. */
 const ANSWER_MS = 60_000
 
+interface LabPatience {
+  readonly event?: string
+  readonly answerMs?: number
+  /** Ends the wait for a lab that is silent. */
+  readonly signal?: AbortSignal
+}
+
 /**
  * @param what - an event to execute; omit to only query
  * @returns the resulting state of the wires
  * @throws StackError from the lab
  */
-export function askLab(
+export async function askLab(
   directory: LabDirectory,
   what?: string,
-  answerMs?: number,
+  { answerMs, signal }: LabPatience = {},
 ): Promise<WireStatus & { readonly state: FaultState }> {
-  return labClient(directory, answerMs).json('POST', '/', what)
+  signal?.throwIfAborted()
+  const client = labClient(directory, answerMs)
+  return await (signal ? client.interruptedBy(signal) : client).json('POST', '/', what)
 }
 
 /**

@@ -321,7 +321,7 @@ export async function labStatus(lab: RunningLab): Promise<LabStatus> {
 /** Builds the status of a single-process lab by querying its control sockets. */
 export async function inprocStatus(directory: LabDirectory, topology: Topology): Promise<LabStatus> {
   const { owner } = readSummary(directory.journal)
-  const { state } = await askLab(directory, undefined, CONTROL_TIMEOUT_MS)
+  const { state } = await askLab(directory, undefined, { answerMs: CONTROL_TIMEOUT_MS })
   const asked = topology.nodes.map(async (node): Promise<NodeStatus> => {
     const control = directory.socket(node.name)
     const { pause = [], ended = [] } = state.nodes

@@ -40,7 +40,7 @@ export class LabInOneProcess extends LabHandle {
   async ping(sample: number | null, { signal }: LabCaller): Promise<Reached[]> {
     const { topology, directory } = this
     // If the process does not answer, say so instead of reporting that all pings were lost.
-    await askLab(directory)
+    await askLab(directory, undefined, { signal })
     return await pingAllPairs({ topology, directory, site: null }, signal, [], sample)
   }
 
@@ -48,8 +48,9 @@ export class LabInOneProcess extends LabHandle {
     return this.topology.mode === 'sim' || (await super.accepts(event))
   }
 
-  async apply({ words }: LabFault): Promise<[FaultState, FaultState]> {
-    return [(await askLab(this.directory)).state, (await askLab(this.directory, words)).state]
+  async apply({ words }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
+    const before = await askLab(this.directory, undefined, { signal })
+    return [before.state, (await askLab(this.directory, words, { signal })).state]
   }
 
   async run(): Promise<never> {

@@ -2,7 +2,16 @@
 /** A signal, a closed pipe and a full disk, with the compiled command. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,6 +19,8 @@ import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { until } from '../../../test/support/until.ts'
+import { WHOLE_LAB } from '../../lab/inproc/lab-client.ts'
+import { LabDirectory } from '../../lab/state/lab-directory.ts'
 import { titled } from '../../stack/host/testing/requirements.ts'
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))
@@ -23,7 +34,10 @@ nodes: { a, b }
 links: [{ endpoints: [a, b], impair: { rate: 100Mbit, delay: 1ms } }]
 events: [{ at 0s: iperf a b for=80000s }]
 `
-const IDLE_LAB = '{ version: 1, name: idle, mode: inproc, nodes: { a } }'
+const IDLE_LAB = '{ version: 1, name: idle, mode: inproc, nodes: { a, b }, links: [a -- b] }'
+/** It hides a failed write from the command. */
+const STEP = `console.error('loaded')
+export function map(line, emit) { try { emit(line.repeat(1e6), 1) } catch {} }`
 
 let folder: string
 
@@ -31,15 +45,16 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'putnext-end-'))
   writeFileSync(join(folder, 'lab.yaml'), LAB)
   writeFileSync(join(folder, 'idle.yaml'), IDLE_LAB)
+  writeFileSync(join(folder, 'step.mjs'), STEP)
   return () => rmSync(folder, { recursive: true })
 })
 
-function start(line: string, stdout: 'pipe' | 'full' = 'pipe') {
+function start(line: string, stdout: 'pipe' | 'full' = 'pipe', stdin: 'ignore' | 'pipe' = 'ignore') {
   const fd = stdout === 'full' ? openSync('/dev/full', 'w') : stdout
   const child: ChildProcess = spawn(process.execPath, [MAIN, ...line.split(' ')], {
     cwd: folder,
     env: { ...process.env, PUTNEXT_STATE_DIR: folder },
-    stdio: ['ignore', fd, 'pipe'],
+    stdio: [stdin, fd, 'pipe'],
   })
   if (fd !== 'pipe') closeSync(fd)
   onTestFinished(() => void child.kill('SIGKILL'))
@@ -57,12 +72,64 @@ describe.skipIf(reason !== '')(titled('a command that ends early', reason), () =
     ['lease run n1 name -- true', 'SIGTERM', 143],
     ['job wait n1 1', 'SIGTERM', 143],
     ['config set n1 a=b --wait', 'SIGTERM', 143],
+    ['upgrade status --wait', 'SIGINT', 130],
+    ['upgrade undo --centre n1', 'SIGTERM', 143],
   ] as const)('"%s" stops waiting for a silent node at %s', async ([line, signal, expected]) => {
     const node = createServer(socket => socket.on('error', () => {}).resume()).listen(join(folder, 'n1.sock'))
     onTestFinished(() => void node.close())
     const { child, code } = start(line)
     node.once('connection', () => child.kill(signal))
     expect(await code).toBe(expected)
+  })
+
+  it.each(['lab fault down idle/a--b', 'lab ping idle', 'lab record idle -o out.jsonl --seconds 999 --json'])(
+    '"%s" stops waiting for a lab that falls silent',
+    async line => {
+      const lab = start('lab up idle.yaml')
+      let said = ''
+      lab.child.stderr!.on('data', chunk => (said += chunk))
+      await until(() => said.includes('is up'))
+      // Only the lab's own port is silent. Its nodes still tell their release.
+      const path = new LabDirectory('idle', folder).socket(WHOLE_LAB)
+      rmSync(path)
+      const port = createServer(socket => socket.on('error', () => {}).resume()).listen(path)
+      onTestFinished(() => void port.close())
+      const { child, code } = start(line)
+      port.once('connection', () => child.kill('SIGTERM'))
+      expect(await code).toBe(143)
+    },
+  )
+
+  it.each(['SIGINT', 'SIGTERM'] as const)('a filter that waits for input ends at %s', async signal => {
+    const { child } = start('mapreduce-filter map step.mjs', 'pipe', 'pipe')
+    child.stderr!.once('data', () => child.kill(signal))
+    expect(await once(child, 'exit')).toEqual([null, signal])
+  })
+
+  it.each([
+    ['pipe', '', 141],
+    ['full', 'putnext: cannot write the output: the disk is full\n', 1],
+  ] as const)('a filter fails if it cannot write: %s', async (stdout, message, expected) => {
+    const { child, code } = start('mapreduce-filter map step.mjs', stdout, 'pipe')
+    child.stdout?.destroy()
+    child.stdin!.end('a\n')
+    expect([await text(child.stderr!), await code]).toEqual([`loaded\n${message}`, expected])
+  })
+
+  it.each([
+    'lab draw lab.yaml -o full.svg',
+    'lab record lab.yaml -o full.jsonl.gz',
+    'lab record lab.yaml -o full.csv',
+    'lab up captures.yaml',
+  ])('"%s" fails if the disk of its file is full', async line => {
+    for (const ending of ['svg', 'jsonl.gz', 'csv']) symlinkSync('/dev/full', join(folder, `full.${ending}`))
+    const captures = LAB.replace('impair:', 'modules: [{ capture: { file: /dev/full } }], impair:')
+    writeFileSync(join(folder, 'captures.yaml'), captures.replace('80000s', '0.01s'))
+    const { child, code } = start(line)
+    expect([await text(child.stderr!), await code]).toEqual([
+      expect.stringMatching(/the disk is full|no space left/),
+      1,
+    ])
   })
 
   it('a simulation ends at SIGTERM', async () => {

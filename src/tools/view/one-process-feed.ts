@@ -50,7 +50,9 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
       const followed =
         mode === 'sim' ? [] : [followVerdict(source, sink, ended.signal), health.run(sink, ended.signal)]
       try {
-        for await (const news of client.follow<LabNews>(method, '/watch', undefined, signal)) {
+        signal.throwIfAborted()
+        const watcher = labClient(directory).interruptedBy(signal)
+        for await (const news of watcher.follow<LabNews>(method, '/watch', undefined, signal)) {
           pace = news.pace
           sink(health.see(news.entries))
         }

@@ -234,9 +234,19 @@ export class CaptureRecording {
 }
 
 /**
- * Marks a capture as incomplete: stores the first error in `totals.failure`, and logs a `capture.sink-failed` event.
+ * Marks a capture as incomplete: stores the first error in `totals.failure`, and logs a `capture.sink-failed` event. If
+ * a file could not be written, that is a deviation too, since no command may be reading the totals.
  */
 export function noteFailure(runtime: Runtime, totals: CaptureTotals, error: unknown): void {
+  if (totals.failure === undefined && error instanceof Error && 'syscall' in error)
+    runtime.deviations.note({
+      kind: 'skipped',
+      place: 'capture',
+      count: 1,
+      unit: 'file',
+      text: `left incomplete: ${error.message}`,
+      remedy: 'write the capture to a disk with more room, or record less with "filter" or "snaplen"',
+    })
   totals.failure ??= error instanceof Error ? error.message : String(error)
   runtime.event('error', 'capture.sink-failed', `the capture is incomplete: ${totals.failure}`)
 }

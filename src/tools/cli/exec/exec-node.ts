@@ -72,9 +72,15 @@ export const isForUser = (level: string, name: string): boolean =>
     ? name !== 'tcp.trouble'
     : ['gateway.refused', 'gateway.declined', 'gateway.waiting'].includes(name)
 
-export async function startNode(network: OpenNetwork, out: Output): Promise<GuestNode> {
+/** @param onCaptureFailure - gets the reason, also while the node closes */
+export async function startNode(
+  network: OpenNetwork,
+  out: Output,
+  onCaptureFailure: (text: string) => void,
+): Promise<GuestNode> {
   const events = new EventLog()
   events.listen(({ level, name, text }) => {
+    if (name === 'capture.sink-failed') onCaptureFailure(text)
     if (level === 'error') out.error({ code: name, message: text })
     else if (isForUser(level, name)) out.note(`putnext: ${text}`)
     else out.detail(`putnext: ${name}: ${text}`)

@@ -40,7 +40,14 @@ export const exec: CommandRun = async invocation => {
     const writeList = listFile === undefined ? null : listWriter(out, listFile)
     const load: LoadNodeCode = async () => (await loadExecNode(host, plan)).NODE_CODE
     const network = await openNetwork(options, load, (_, text) => out.note(`putnext: ${text}`))
-    const exit = await runProgram(invocation, plan, network, ignoresHangup).finally(() =>
+    let captureFailure: string | undefined
+    const start = async (): Promise<GuestNode> =>
+      (await loadExecNode(host, { isNodeFirst: plan.isNodeFirst })).startNode(
+        network,
+        out,
+        text => (captureFailure ??= text),
+      )
+    const exit = await runProgram(invocation, plan, network, start, ignoresHangup).finally(() =>
       network.close(args.number('close-timeout')),
     )
     const drain = network.running?.gateway.drain
@@ -60,10 +67,11 @@ export const exec: CommandRun = async invocation => {
       verdict,
     })
     const [failure] = failures
-    if (exit.status === 0 && (failure !== undefined || drain?.lost)) {
+    const loss = drain?.lost ? 'data that the program sent is lost' : captureFailure
+    if (exit.status === 0 && (failure !== undefined || loss !== undefined)) {
       out.failed(
         failure === undefined
-          ? { code: 'ERR_FAILED', message: 'data that the program sent is lost' }
+          ? { code: 'ERR_FAILED', message: loss! }
           : { code: 'ERR_MODULE_FAULT', message: failureText(failure) },
       )
       endWith?.(() => process.exit(EXIT_FAILED))
@@ -87,10 +95,9 @@ async function runProgram(
   { args, out, host }: Invocation,
   { isNodeFirst, options }: ExecPlan,
   network: OpenNetwork,
+  start: () => Promise<GuestNode>,
   ignoresHangup: boolean,
 ): Promise<GuestExit> {
-  const start = async (): Promise<GuestNode> =>
-    (await loadExecNode(host, { isNodeFirst })).startNode(network, out)
   if (isNodeFirst) await start()
   const enrol =
     options.through === undefined

@@ -1,11 +1,13 @@
 /** `putnext lab record`. */
 
 import { truncate } from 'node:fs/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { CUT_SHORT } from '../../../lab/sim/cut-short.ts'
 import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { EntrySink, TimelineEntry } from '../../../node/watch/entries.ts'
-import type { Deviation } from '../../../stack/base/verdict.ts'
+import { anyAborted } from '../../../stack/base/abort.ts'
+import type { Deviation, Verdict } from '../../../stack/base/verdict.ts'
 import { VerdictError } from '../../../stack/base/verdict-rules.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, deviationKey } from '../../../stack/base/verdict-sum.ts'
@@ -15,6 +17,8 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import { showVerdict } from '../verdict.ts'
 import { findFeed } from './find-feed.ts'
 
+/** Longest wait for the lab's verdict after a signal, in ms. */
+const LAST_VERDICT_MS = 3_000
 const PROGRESS_MS = 200
 const CUT_SHORT_TEXT = 'the recording was interrupted here, before its planned end'
 
@@ -42,6 +46,18 @@ class SeriesFaults {
         this.warn(`${entry.node} has many connections, so some may be missing`)
       }
   }
+}
+
+/** After a signal, a lab that is silent adds nothing to what the recording has. */
+function verdictSince(
+  before: Promise<Verdict>,
+  read: () => Promise<Verdict>,
+  signal: AbortSignal,
+): Promise<Verdict> {
+  return Promise.race([
+    before.then(async first => verdictBetween(first, await read())),
+    anyAborted(signal).then(() => delay(LAST_VERDICT_MS, CLEAN_VERDICT, { ref: false })),
+  ])
 }
 
 export const labRecord: CommandRun = async invocation => {
@@ -103,7 +119,7 @@ export const labRecord: CommandRun = async invocation => {
   if (isSeries && file.entries === 0)
     out.warn('nothing was sampled: no TCP connection was open, and no link has a rate')
   // The deviations are those of the recording, which are known even if the lab has gone down.
-  const read = before === null ? CLEAN_VERDICT : verdictBetween(await before, await readVerdict())
+  const read = before === null ? CLEAN_VERDICT : await verdictSince(before, readVerdict, signal)
   // Accepted deviations are not on the timeline.
   const expect = expectedKinds(feed.expect)
   const accepted = read.deviations.filter(({ kind }) => expect.includes(kind))

@@ -54,10 +54,18 @@ function withPlainLines(input: BytesSource): BytesSource {
   return { ...input, read }
 }
 
-const OUTPUT: Sink = {
-  write: bytes => {
-    for (let done = 0; done < bytes.length;) done += patiently(() => writeSync(STDOUT, bytes, done))
-  },
+/** Standard output. It keeps its failure, which a step may catch or report as its own. */
+class StandardOutput implements Sink {
+  failure: unknown = null
+
+  write(bytes: Uint8Array): void {
+    try {
+      for (let done = 0; done < bytes.length;) done += patiently(() => writeSync(STDOUT, bytes, done))
+    } catch (error) {
+      this.failure ??= error
+      throw error
+    }
+  }
 }
 
 export const KINDS = ['map', 'combine', 'reduce']
@@ -66,14 +74,21 @@ export const mapreduceFilter: CommandRun = async ({ args, host }) => {
   const kind = args.required('KIND')
   if (!KINDS.includes(kind)) throw new UsageError(`${kind} is not map, combine or reduce`)
   const step = stepWith(args.required('WHAT'))
-  const output = new TaskOutput(OUTPUT)
+  // Reads and writes block, so no listener for signals could run. A signal just ends this process.
+  host.yieldToProgram?.()
+  const stdout = new StandardOutput()
+  const output = new TaskOutput(stdout)
   try {
     await filterBy(kind, step, output, host.env)
+    output.flush()
   } catch (error) {
-    if (!(error instanceof RecordFailure)) throw error
-    throw new StackError('ERR_HOST', `${kind} fails${recordPosition(error)}: ${error.message}`)
+    if (stdout.failure === null)
+      throw error instanceof RecordFailure
+        ? new StackError('ERR_HOST', `${kind} fails${recordPosition(error)}: ${error.message}`)
+        : error
   }
-  output.flush()
+  // The host then ends the process as it does for any command that cannot write its output.
+  if (stdout.failure !== null) host.stdout.emit('error', stdout.failure)
 }
 
 async function filterBy(
