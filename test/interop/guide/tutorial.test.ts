@@ -38,7 +38,7 @@ function typed({ command, expected }: Step): string {
 const withAnyUnit = (line: string): string => line.replace(/M(Bytes|bits)/g, '...$1')
 
 /** Lines whose numbers prove the tutorial's point. In all other lines, any number matches. */
-const EXACT = /\d+ packets transmitted.*|[\d.]+ copies per byte|\{"limit":\d+\}/g
+const EXACT = /\d+ packets transmitted.*|Each byte was copied \d\.|\{"limit":\d+\}/g
 
 const IN_NAMESPACES = 'Run the lab in network namespaces'
 

@@ -45,6 +45,10 @@ export const LEASE_RUN: CommandSpec = {
     'The program and all its child processes are stopped before the lease expires, even if this ' +
     'command is killed or suspended. If the lease is revoked or cannot be renewed, these processes ' +
     'get SIGTERM, followed by SIGKILL within one second. The exit code is then 1.\n\n' +
+    'A watchdog process, the guard, sends these signals. It cannot stop processes of another user, such ' +
+    'as those of sudo, or processes that a separate service starts. If the guard itself is killed, the ' +
+    "program's daemons may survive. Without the native addon, it stops only the program's process " +
+    'group, and the program cannot open /dev/tty.\n\n' +
     'The program receives a fencing token in the environment variable PUTNEXT_LEASE. The token is a ' +
     'number that grows with each new holder of the lease. A server that checks the token can ' +
     'therefore reject requests from a former holder.',
