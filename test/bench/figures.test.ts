@@ -171,7 +171,8 @@ describe('the speeds of the README', () => {
   it.each([
     [2.84, [2.1, 3], '2.8 times as fast as A'],
     [1.04, [1.01, 1.1], '4 % faster than A'],
-    [0.96, [0.86, 1.1], 'about as fast as A'],
+    [0.96, [0.92, 1.1], 'about as fast as A'],
+    [0.93, [0.84, 1.2], 'cannot tell: 84 to 120 % as fast as A'],
     [1.6, [0.85, 2.3], 'cannot tell: 85 to 230 % as fast as A'],
     [1, [0.72, 1.01], 'cannot tell: 72 to 101 % as fast as A'],
     [2, null, 'cannot tell against A'],

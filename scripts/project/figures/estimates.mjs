@@ -41,8 +41,8 @@ export function agreementOf(one, other) {
   return isInside ? 'agree' : 'overlap'
 }
 
-/** Largest factor between two speeds that are called level. */
-const LEVEL = 1.25
+/** Two speeds are called level if the lower is at least this share of the higher. */
+const LEVEL = 0.9
 
 /**
  * An interval that includes 1 shows that two speeds are alike only if it is narrow.
@@ -53,7 +53,7 @@ export function orderOf({ interval }) {
   const [low, high] = interval
   if (low > 1) return 'faster'
   if (high < 1) return 'slower'
-  return low >= 1 / LEVEL && high <= LEVEL ? 'level' : 'unclear'
+  return low >= LEVEL && high <= 1 / LEVEL ? 'level' : 'unclear'
 }
 
 /**

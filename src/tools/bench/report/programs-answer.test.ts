@@ -66,6 +66,12 @@ const answerOf = (compared: ProgramComparison): ProgramsAnswer => programsAnswer
 const FASTER = [1_700, 1_760, 1_780, 1_780, 1_800, 1_860]
 const NOISY = [1_800, 1_900, 1_900, 1_900, 1_950, 2_100]
 
+it('the chart of the ratios gives no number for a change that is unclear', () => {
+  const page = programsPage(comparison([1_500, 2_600, 1_900, 2_200, 1_700, 2_400, 2_100, 1_800]), '/')
+  const labels = [...page.matchAll(/class="value">([^<]*)/g)].map(([, label]) => label)
+  expect(labels[2]).toBe('cannot tell')
+})
+
 describe('the answer of a comparison', () => {
   it('claims a change of the CPU time with its interval', () => {
     const sentence = '1.0 fewer copies per byte; 11 % less CPU time (7 to 15 %).'

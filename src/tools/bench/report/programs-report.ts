@@ -113,6 +113,7 @@ export function programsPage(comparison: ProgramComparison, cwd: string): string
         after.runs.map(run => run[figure]),
         before.runs.map(run => run[figure]),
       ).samples,
+      ...(comparison.changes[figure].verdict === 'unclear' && { verdict: verdictText('unclear') }),
     })),
   })
   return pageMarkup({
