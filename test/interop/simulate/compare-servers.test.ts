@@ -91,6 +91,21 @@ describe.skipIf(lacks(redis()))(titled('Redis', lacks(redis())), () => {
     ),
   )
 
+  it('forgets a blocked client that resets its connection', () =>
+    compare(
+      async stage => {
+        const { app, open, ask } = await start(stage)
+        const blocked = `EVAL "return redis.call('info', 'clients'):match('blocked_clients:(%d)') + 0" 0`
+        await open('blocked', 'BLPOP jobs 0')
+        await stage.until(async () => (await ask('idle', blocked)) === ':1')
+        await app.call('reset', 'blocked')
+        await stage.until(async () => (await ask('idle', blocked)) === ':0')
+        await ask('idle', 'RPUSH jobs one')
+        return [await ask('idle', 'LLEN jobs')]
+      },
+      [':1'],
+    ))
+
   const FULL = '-ERR max number of clients reached'
 
   it('tells a client beyond maxclients why it is closed', () =>

@@ -57,6 +57,26 @@ function stateOf(pid: string): string {
 }
 
 describe.skipIf(reason)(titled('PostgreSQL as a host', reason), { timeout: 300_000 }, () => {
+  it('fails a power-off after a client has turned synchronous_commit off', async () => {
+    const work = simulate(OPTIONS, async sim => {
+      const { db, query } = await startBank(sim)
+      await query('begin; set local synchronous_commit to off; update accounts set balance = 0; commit')
+      await db.powerOff()
+    })
+    await expect(work).rejects.toThrow('a client has told the server to acknowledge writes')
+  })
+
+  it.each([
+    ["select set_config('synchronous_commit', 'off', false)", true],
+    ['user\0app\0options\0-c synchronous_commit=off\0', true],
+    ['ALTER SYSTEM SET fsync = false', true],
+    ["set synchronous_commit = 'on'", false],
+    ['set synchronous_commit to local', false],
+    ['show synchronous_commit', false],
+  ])('knows whether %j stops its syncs', (request, stops) => {
+    expect(postgres().stopsSyncing!.test(request)).toBe(stops)
+  })
+
   it('shuts down as its signal says, and needs no recovery unless its grace has run out', async () => {
     await simulate({ ...OPTIONS, twice: true, workTime: '5ms' }, async sim => {
       const { db, app, query } = await startBank(sim)

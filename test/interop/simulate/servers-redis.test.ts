@@ -102,6 +102,17 @@ describe.skipIf(reason)(titled('Redis as a host', reason), { timeout: 300_000 },
     await expect(work).rejects.toThrow('host cache: a power-off cannot be simulated')
   })
 
+  it('fails a power-off after a client has turned syncing off', async () => {
+    const powerOffWith = (appendfsync: string) =>
+      simulate(OPTIONS, async sim => {
+        const { server, call } = await start(sim)
+        await call('config', 'set', 'appendfsync', appendfsync)
+        await server.powerOff()
+      })
+    await powerOffWith('always')
+    await expect(powerOffWith('no')).rejects.toThrow('a client has told the server to acknowledge writes')
+  })
+
   it('keeps acknowledged data through a rewrite, a crash and a power-off, with chance from the seed', async () => {
     const [first, again, other] = await simulate({ ...OPTIONS, seeds: [1, 1, 2] }, async sim => {
       const { server, call } = await start(sim)

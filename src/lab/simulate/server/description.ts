@@ -90,6 +90,8 @@ export interface ServerDescription {
   readonly env?: Readonly<Record<string, string>>
   /** True if the server syncs each write before it acknowledges it. Otherwise a power-off fails the test. */
   readonly isDurable?: boolean
+  /** Matches a request with which a client makes the server stop doing so. A later power-off fails the test. */
+  readonly stopsSyncing?: RegExp
   /** True if the server refuses to run as root. A test that runs as root then starts it as another user. */
   readonly refusesRoot?: boolean
   /** Keep-alive of the simulated connections, in seconds and probes. A value of 0 stands for the host's default. */
@@ -156,6 +158,7 @@ const descriptionSchema = v.strictObject({
   stopSignal: v.optional(v.string()),
   checkLine: v.optional(v.function()),
   hiddenLines: v.optional(pattern),
+  stopsSyncing: v.optional(pattern),
   checkInput: v.optional(v.function()),
   snapshot: v.optional(v.strictObject({ request: v.string(), file: v.string(), isForgotten: v.boolean() })),
 })

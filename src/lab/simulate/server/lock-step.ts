@@ -12,6 +12,7 @@ import { Pacing } from './pacing.ts'
 import { ServerRelay } from './relay.ts'
 import { ServerPort } from './server-port.ts'
 import { ServerProcess, type ServerTime } from './server-process.ts'
+import { watchSyncing } from './syncing.ts'
 
 /** Time after a client's request in which an exit with code 0 counts as its effect, in µs. */
 const REQUEST_EFFECT_US = 1e6
@@ -57,6 +58,7 @@ export class LockStep {
     )
     this.port = new ServerPort(parts.server.description, parts.place, socket => {
       socket.on('data', () => (this.lastRequestUs = life.machine.clock.now()))
+      watchSyncing(life, socket, parts.server.description)
       this.relays.add(new ServerRelay(socket, parts.shim, parts.place.socket, this.pacing.onInput))
       this.wake()
     })

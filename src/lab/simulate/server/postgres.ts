@@ -68,6 +68,10 @@ const LOG_SETTINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
 const TCP_SETTING =
   /(?:\bset\s+(?:session\s+|local\s+)?"?|set_config\s*\(\s*'|-c\s*|--|\0)(tcp[_-](?:keepalives[_-](?:idle|interval|count)|user[_-]timeout))(?:"?\s*=|"?\s+to\b|'|\0\d)/i
 
+/** The same ways, for the settings that let the server acknowledge a commit before it is safe. */
+const STOPS_SYNCING =
+  /(?:\bset\s+(?:session\s+|local\s+)?"?|set_config\s*\(\s*'|-c\s*|--|\0)(?:synchronous[_-]commit|fsync|full_page_writes)(?:"?\s*=|"?\s+to\b|'\s*,|\0)\s*['"]?(?:of|f|n|0|\$)/i
+
 /** The server accepts such a setting and ignores it, since its own socket is not TCP. */
 function warnOfTcpSettings(text: string): void {
   const setting = TCP_SETTING.exec(text)?.[1]?.toLowerCase().replaceAll('-', '_')
@@ -149,6 +153,7 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
     ready: /database system is ready to accept connections/,
     url: host => `postgres://${user}@${host}:5432/${database}`,
     isDurable: !['fsync', 'synchronous_commit', 'full_page_writes'].some(isOff),
+    stopsSyncing: STOPS_SYNCING,
     refusesRoot: true,
     overlaps: true,
     startMs: startTime,

@@ -73,6 +73,10 @@ function snapshotOf(settings: Readonly<Record<string, RedisValue>>): ServerDescr
   }
 }
 
+/** The arguments of such a `CONFIG SET`, in RESP or inline. */
+const STOPS_SYNCING =
+  /\s(?:appendfsync\s+(?:\$\d+\s+)?"?(?:everysec|no)|no-appendfsync-on-rewrite\s+(?:\$\d+\s+)?"?yes)\b/i
+
 /** Without the append-only file, a crash loses as much as a power-off, since Redis syncs its snapshots. */
 function isDurable(settings: Parameters<typeof snapshotOf>[0]): boolean {
   const last = (key: string): string | undefined => linesOf(key, settings[key]).at(-1)?.[0]?.toLowerCase()
@@ -129,6 +133,7 @@ export function redis(options: RedisOptions = {}): ServerDescription {
       return all.flatMap(([key, value]) => linesOf(key, value).flatMap(words => [`--${key}`, ...words]))
     },
     isDurable: isDurable(settings),
+    stopsSyncing: STOPS_SYNCING,
     ready: /ready to accept connections/i,
     ...(hiddenLines && { hiddenLines }),
     ...(snapshot && { snapshot }),

@@ -17,6 +17,8 @@ export function open(name, at, command) {
 
 export const send = (name, command) => void connections.get(name).socket.write(`${command}\r\n`)
 
+export const reset = name => void connections.get(name).socket.resetAndDestroy()
+
 const firstLine = own => own.text.split('\r\n')[0]
 
 /** Sends a command. Resolves with the first line of the answer, or with the end of the connection. */
