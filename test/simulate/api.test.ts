@@ -1,6 +1,7 @@
 // @module-tag heavy
 /** `simulate()`, its hosts and faults, and the report of a failure. */
 import dgram from 'node:dgram'
+import dns from 'node:dns/promises'
 import { existsSync, fsyncSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -43,7 +44,8 @@ describe('hosts', () => {
         await shop.restart()
         await order
         expect(await till.run(({ list }) => list())).toEqual(['tea'])
-        expect(shop.log.at(-1)).toContain(till.address)
+        const { address } = await till.run(() => dns.lookup('till', sim.seed === 1 ? 4 : 6))
+        expect(shop.log.at(-1)).toContain(address)
       })
     const [one, two] = await Promise.all([test(), test()])
     expect(one).toEqual(two)

@@ -104,8 +104,8 @@ describe('work of other threads', () => {
       expect(sim.now).toBe(before)
     }))
 
-  test('results and effects come in the order of asking', () =>
-    onHost(async () => {
+  test('results and effects come in an order that only the seed chooses', async () => {
+    const work = async (): Promise<string> => {
       const order: number[] = []
       const all = [
         WORK['scrypt']!(),
@@ -115,8 +115,12 @@ describe('work of other threads', () => {
       crypto.scryptSync('a', 'b', 8, { N: 1024 })
       expect(fs.existsSync(`${FILE}.d`)).toBe(false)
       await Promise.all(all.map((each, index) => each.then(() => order.push(index))))
-      expect(order).toEqual([0, 1, 2])
-    }))
+      fs.rmdirSync(`${FILE}.d`)
+      return order.join('')
+    }
+    const runs = (await onHost(work, { seeds: 8, twice: true })) as { value: string }[]
+    expect(new Set(runs.map(({ value }) => value[0])), 'the first to end').toEqual(new Set('012'))
+  })
 
   test('a paused host gets its result later, and a dead one never', () =>
     simulate(OPTIONS, async sim => {

@@ -17,6 +17,9 @@ const TURNS_PER_MS = 100
 /** Longest run of turns for immediates outside lives: those of sockets end soon, the test runner's need not. */
 const FOREIGN_TURNS = 16
 
+/** The default of `UV_THREADPOOL_SIZE`. */
+const POOL_THREADS = 4
+
 /** Description of the only jobs that may need steps of the world. */
 const OUTSIDE = 'outside work'
 
@@ -117,7 +120,20 @@ export class Driver implements WorldDriver {
   }
 
   queue(life: Life, what: string, begin: RealJob['begin']): void {
-    life.afterWorkTime(() => this.jobs.push({ life, what, begin }))
+    life.afterWorkTime(() => this.jobs.splice(this.placeFor(life), 0, { life, what, begin }))
+  }
+
+  /** Chooses the index of a new job. It can overtake those of its host that would be in Node's thread pool with it. */
+  private placeFor(life: Life): number {
+    const { jobs } = this
+    if (life.node === null || life.hasWorkTime) return jobs.length
+    const places = [jobs.length]
+    for (let i = jobs.length - 1; i >= 0 && places.length < POOL_THREADS; i--) {
+      const job = jobs[i]!
+      if (job.begin === null || job.what === OUTSIDE) break
+      if (job.life === life) places.push(i)
+    }
+    return places[places.length > 1 ? life.random.below(places.length) : 0]!
   }
 
   queuePromise<T>(life: Life | undefined, what: string, work: () => T | Promise<T>): Promise<T> {

@@ -7,6 +7,7 @@ import { impairsOn } from '../inproc/in-flight.ts'
 import type { DiskSettings } from '../sim/disk.ts'
 import type { Simulation } from '../sim/lab.ts'
 import type { LabEvent, LabLink } from '../topology/topology.ts'
+import type { Site } from './site.ts'
 
 /** Most effects that a run keeps apart by their targets. */
 const EFFECTS_MAX = 256
@@ -14,7 +15,7 @@ const EFFECTS_MAX = 256
 /**
  * The effect of one fault in one run. A fault has acted if its `count` is not zero. Each kind counts these things:
  *
- * - `partition`, `cut`: dropped packets, including those in flight.
+ * - `partition`, `cut`: dropped packets, including those in flight and queries to the name server.
  * - `loss`, `duplicate`, `reorder`, `corrupt`: affected packets. Each of these keys of `impair` or `link` is a fault of
  *   its own.
  * - Any other `impair` or `link`, and a random `impair`: packets that entered the link in an impaired direction.
@@ -70,6 +71,7 @@ interface FaultMeter {
 
 interface MeteredRun {
   readonly stage: Simulation
+  readonly site: Site
   isRunning(host: string): boolean
   /** Returns true if a crash of the host now would end a program, or has just done so inside a call for files. */
   canCrash(host: string): boolean
@@ -151,16 +153,18 @@ function linkMeters(stage: Simulation, event: LabEvent, { by }: FaultOrigin): Fa
   return impairMeters(stage, activeKeys(options), () => ends, hasValue, by === 'random')
 }
 
-function partitionMeter(stage: Simulation, targets: readonly string[]): FaultMeter {
+function partitionMeter({ stage, site }: MeteredRun, targets: readonly string[]): FaultMeter {
   const groups = targets.map(group => group.split(','))
   // A partition also holds for the hosts that start later.
   const senders = (): LinkEnd[] =>
     stage.topology.links.flatMap(({ ends }) =>
       groupOf(groups, ends[0]!.node) === groupOf(groups, ends[1]!.node) ? [] : ends,
     )
+  const packets = packetReader(stage, senders, 'partitioned')
+  const queriesBefore = site.lostQueries
   return {
     kind: 'partition',
-    read: packetReader(stage, senders, 'partitioned'),
+    read: () => packets() + site.lostQueries - queriesBefore,
     isInForce: ({ partition }) => partition?.join(' ') === targets.join(' '),
   }
 }
@@ -217,7 +221,7 @@ function metersOf(run: MeteredRun, event: LabEvent, origin: FaultOrigin): FaultM
   const host = targets[0]!
   switch (action as string) {
     case 'partition':
-      return [partitionMeter(stage, targets)]
+      return [partitionMeter(run, targets)]
     case 'cut':
     case 'impair':
       return linkMeters(stage, event, origin)

@@ -4,6 +4,7 @@ import type { Node } from '../../node/node.ts'
 import type { Random } from '../../stack/base/prng.ts'
 import { after, microseconds } from '../../stack/base/time.ts'
 import type { VirtualMachine } from '../sim/machine.ts'
+import type { Site } from './site.ts'
 
 /** After `exit` and `crash` the host's stack closes the program's sockets. After `power-off` peers get nothing. */
 export type LifeEnd = 'exit' | 'crash' | 'power-off'
@@ -20,8 +21,7 @@ export interface LifeOwner {
   readonly workUs?: number
   /** Counts one operation on which `workTime` has acted. A test with none gets a warning. */
   noteWork?(): void
-  /** True if `localhost` resolves to its IPv6 address first, as on many machines. */
-  readonly listsIpv6First?: boolean
+  readonly site?: Site
   readonly disks?: {
     /** Called at the start of each call of Node's binding for files. */
     begin(life: Life, name: string, args: unknown[]): CallEnd | undefined
@@ -107,10 +107,14 @@ export class Life {
     this.activity++
     if (!this.hasWorkTime) return void callback()
     this.owner.noteWork?.()
-    const us = microseconds(1 + this.random.below(this.owner.workUs!))
+    this.afterWork(1 + this.random.below(this.owner.workUs!), callback)
+  }
+
+  /** Calls back after background work of that many µs, which keeps the program running. */
+  afterWork(us: number, callback: () => void): void {
     const bound = AsyncLocalStorage.bind(callback)
     this.workCount++
-    this.machine.setAlarm(after(this.machine.clock.now(), us), () => {
+    this.machine.setAlarm(after(this.machine.clock.now(), microseconds(us)), () => {
       this.workCount--
       this.guard(bound)
     })

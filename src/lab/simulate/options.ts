@@ -67,8 +67,8 @@ export const simulateSchema = v.strictObject({
   expect: v.optional(v.array(v.picklist([...DEVIATION_KINDS, 'unmatched', 'untracked']))),
   /**
    * Maximum virtual duration of a file operation or other background work. Synchronous calls, `opendir` and calls from
-   * the test function take no time. A crash during `copyFile` leaves a partial copy. Without this option, file
-   * operations run one at a time, in the order of the calls.
+   * the test function take no time. A crash during `copyFile` leaves a partial copy. Without this option,
+   * concurrent operations still finish in an order that the seed chooses, but at the same instant.
    */
   workTime: v.optional(
     v.pipe(
@@ -89,7 +89,7 @@ export const hostEntries = {
   /**
    * Further DNS names. Case and a trailing dot are ignored. Not `localhost`, a wildcard or another host's name.
    *
-   * `dns` answers immediately. Record types other than addresses give `ENODATA`, and unknown names give `ENOTFOUND`.
+   * Record types other than addresses give `ENODATA`, and unknown names give `ENOTFOUND`.
    */
   names: v.optional(
     v.pipe(v.array(v.string()), v.maxLength(NAMES_MAX, `must have at most ${NAMES_MAX} names`)),

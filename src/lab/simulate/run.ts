@@ -35,6 +35,7 @@ import {
 } from './options.ts'
 import { asError, messageOf, withMessage } from './report.ts'
 import { callerPlace } from './runner/caller-place.ts'
+import { Site } from './site.ts'
 
 interface HostSettings {
   readonly names?: readonly string[]
@@ -63,7 +64,7 @@ export class SeedRun {
   readonly workUs: number
   readonly disks: HostDisks = new HostDisks()
   readonly crashPoints: CrashPoints = new CrashPoints()
-  readonly listsIpv6First: boolean
+  readonly site: Site
   /** Work that frees real resources, once all lives have ended. */
   readonly closings: (() => Promise<void>)[] = []
   isOver = false
@@ -115,7 +116,7 @@ export class SeedRun {
     this.seeds = new Prng(stage.world.seed)
     this.driver = driver
     this.workUs = Math.round((settings.workTime ?? 0) * 1_000)
-    this.listsIpv6First = stage.world.seed % 2 === 0
+    this.site = new Site(stage)
     this.effects = new FaultEffects(this, settings.link, settings.place)
     this.body = this.newLife('the test', null)
     this.body.waits.push(() => [...this.calls.running.values()])

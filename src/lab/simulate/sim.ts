@@ -78,8 +78,8 @@ export type Sim = Readonly<ReturnType<typeof simOf>>
  * - Immediates may run between two timers that are due at the same time.
  * - An event that Node creates gets its `timeStamp` when that property is first read. There are no performance entries
  *   for `gc`.
- * - SQLite keeps `trusted_schema` on, with a warning. `'now'` in a `CHECK`, an index or a generated column fails the
- *   test, since Node refuses the rows of such a table.
+ * - SQLite keeps `trusted_schema` on, with a warning. If the program turns it off, a call of one of its own functions
+ *   in the schema fails the test. So does `'now'` in a `CHECK`, an index or a generated column. Node refuses both.
  * - A stopped program's memory is released, unless a shared object still refers to the program, or it had an open
  *   HTTP/2 stream. Starting a host fails if the heap is 75% full.
  *
@@ -90,7 +90,7 @@ export type Sim = Readonly<ReturnType<typeof simOf>>
  *
  * The host's interface is `self`, and has no link-local address. Its sockets behave like Node's on Linux:
  *
- * - A `connect` without an answer fails after 127 s.
+ * - A `connect` without an answer fails after 127 s, or after 3 s in the seeds whose hosts share a switch.
  * - TCP's buffers start at 64 KiB, and TCP does not probe for a smaller MTU. The option `node: { tcp }` changes both.
  * - A UDP socket holds 256 small datagrams, or more with `recvBufferSize`. The rest of a burst from its own host is
  *   dropped. A burst from another host is delivered, and the verdict reports an `overrun`.

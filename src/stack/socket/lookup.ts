@@ -48,7 +48,8 @@ export function lookupOf(host: SocketHost): LookupFunction {
     })
 }
 
-const notAnswered = (name: string): Error =>
+/** The error of a lookup that no name server has answered. */
+export const notAnswered = (name: string): Error =>
   Object.assign(new Error(`getaddrinfo EAI_AGAIN ${name}`), {
     errno: -3_001,
     code: 'EAI_AGAIN',

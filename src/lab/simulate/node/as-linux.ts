@@ -5,6 +5,7 @@ import type { InetStack } from '../../../stack/inet/stack.ts'
 import { clientPortsOf } from '../../../stack/inet/tcp/open/client-ports.ts'
 import type { HostedProgram } from '../../../stack/socket/host.ts'
 import type { TcpSettings } from '../../../stack/transport/settings.ts'
+import type { Site } from '../site.ts'
 
 const LIMITS = declareCounters({
   burst: limit(
@@ -35,7 +36,7 @@ const adapted = new WeakSet<Node>()
 const coresOf = (node: Node) => (node.network as { stack?: InetStack }).stack?.cores
 
 /** The settings of the host's `node` take precedence. */
-export function behaveAsLinux(node: Node): void {
+export function behaveAsLinux(node: Node, site: Site | undefined): void {
   const cores = coresOf(node)
   if (!cores || adapted.has(node)) return
   adapted.add(node)
@@ -47,6 +48,7 @@ export function behaveAsLinux(node: Node): void {
   const settings = Object.assign(tcp.settings, LINUX_TCP, own)
   settings.sendBytesMax = Math.max(settings.sendBytesMax, settings.sendBytes)
   tcp.isAsLinux = true
+  if (site) tcp.isNeighbourLost = address => site.isNeighbourLost(node.name, address)
   tcp.clientPorts = clientPortsOf(tcp)
 }
 

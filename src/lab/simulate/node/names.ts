@@ -2,11 +2,23 @@
 import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { promisify } from 'node:util'
-import { lookupOf } from '../../../stack/socket/lookup.ts'
+import { canonicalName, isLocalhost } from '../../../stack/base/address/hosts.ts'
+import { lookupOf, notAnswered } from '../../../stack/socket/lookup.ts'
 import { beforeRealLookup, dnsChannel } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { refuseNetwork, socketHostOf, socketLookups } from './socket-host.ts'
+
+/** The defaults of resolv.conf(5). */
+const ATTEMPTS = 2
+const TIMEOUT_US = 5_000_000
+
+/** Calls back when a query of the host has reached the name server, or when all attempts have timed out. */
+function askServer(life: Life, done: (isAnswered: boolean) => void, attemptsLeft = ATTEMPTS): void {
+  if (attemptsLeft === 0) done(false)
+  else if (life.owner.site?.query(life.name) ?? true) done(true)
+  else life.afterWork(TIMEOUT_US, () => askServer(life, done, attemptsLeft - 1))
+}
 
 function lookup(life: Life, args: Untyped[], original: Untyped, isInstant = false): unknown {
   const [name, given, callback] = typeof args[1] === 'function' ? [args[0], {}, args[1]] : args
@@ -20,18 +32,21 @@ function lookup(life: Life, args: Untyped[], original: Untyped, isInstant = fals
   const order =
     given?.order ??
     (given?.verbatim == null ? dns.getDefaultResultOrder() : given.verbatim ? 'verbatim' : 'ipv4first')
-  const isMachineOrder = order === 'verbatim' && /^localhost\.?$/i.test(name)
   const answer = (error: unknown, found: unknown): void => {
     if (error) return callback(error)
-    const sign = order === 'ipv6first' || (isMachineOrder && life.owner.listsIpv6First) ? -1 : 1
+    const sign = order === 'ipv6first' || (order === 'verbatim' && life.owner.site?.listsIpv6First) ? -1 : 1
     const sorted = (found as dns.LookupAddress[]).toSorted((a, b) => sign * (a.family - b.family))
     const all = mapsV4 ? asV6(sorted, (hints & dns.ALL) !== 0) : sorted
     return given?.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)
   }
   const find = lookupOf({ ...socketHostOf(life), lookup: undefined })
-  return find(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
-    isInstant ? answer(error, found) : life.afterWorkTime(() => answer(error, found)),
-  )
+  const resolve = (): void =>
+    find(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
+      isInstant ? answer(error, found) : life.afterWorkTime(() => answer(error, found)),
+    )
+  // These two are in every `/etc/hosts`.
+  if (isLocalhost(name) || canonicalName(name) === life.name) return resolve()
+  return askServer(life, isAnswered => (isAnswered ? resolve() : callback(notAnswered(name))))
 }
 
 /** AI_V4MAPPED of getaddrinfo(3): adds mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */
@@ -66,9 +81,9 @@ function patchQueries(patches: Patches): void {
   for (const [method, type] of dnsChannel.queries)
     patches.swap(dnsChannel.prototype, method, function (life, [request, name]) {
       const pending = pendingOf(life).set(request, this)
-      void query(life, type, name).then(records =>
-        life.afterWorkTime(() => pending.delete(request) && answer(life, request, records)),
-      )
+      const finish = (records: unknown[] | string): void =>
+        life.afterWorkTime(() => pending.delete(request) && answer(life, request, records))
+      askServer(life, isAnswered => (isAnswered ? query(life, type, name).then(finish) : finish(dns.TIMEOUT)))
       return 0
     })
   patches.swap(dnsChannel.prototype, 'cancel', function (life) {

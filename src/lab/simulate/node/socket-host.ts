@@ -22,7 +22,7 @@ export const socketLookups = new WeakMap<object, (life: Life) => LookupFunction>
 export const socketHostOf = perLife((life): SocketHost => {
   const { node } = life
   if (node === null) refuseNetwork(life, 'the body of a test has no network', 'Call this in host.run().')
-  behaveAsLinux(node)
+  behaveAsLinux(node, life.owner.site)
   return {
     runtime: node.runtime,
     keepalive: node.keepalive,

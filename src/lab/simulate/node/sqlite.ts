@@ -22,11 +22,19 @@ const PURE_EXPRESSION =
 const DISTRUST_OF_SCHEMA =
   /'[^']*'|"[^"]*"|--.*|\/\*[\s\S]*?\*\/|(\bpragma\s+trusted_schema\s*[=(]\s*)(['"]?)(?:off|no|false|0)\2/gi
 
+const SCHEMA = 'select name, sql from sqlite_schema where sql is not null'
+/** Also matches strings, and the names of tables with their columns, so that those are skipped. */
+const CALL = /'[^']*'|\b(?:table|view|exists|references|into|on)\s+"?\w+|(\w+)"?\s*\(/gi
+
 /** Undefined under `--no-experimental-sqlite`. */
 const sqlite = process.getBuiltinModule('node:sqlite')
 let plain: DatabaseSync | undefined
 const statements = new Map<string, StatementSync>()
 const adapted = new WeakSet<DatabaseSync>()
+/** For each connection, whether the program has turned `trusted_schema` off, and the functions that it has added. */
+const trusts = new WeakMap<DatabaseSync, { isOff: boolean; readonly functions: Set<string> }>()
+const trustOf = (database: DatabaseSync) =>
+  trusts.getOrInsertComputed(database, () => ({ isOff: false, functions: new Set() }))
 
 function preparePlain(sql: string): StatementSync {
   plain ??= outsideLives(() => new sqlite.DatabaseSync(':memory:', { readBigInts: true }))
@@ -78,7 +86,7 @@ function untilClosed(text: string): string {
 }
 
 /** Covers the two ways in which SQLite treats added functions otherwise than its own. @returns the text to run */
-function checkedSql(life: Life, sql: string): string {
+function checkedSql(life: Life, database: DatabaseSync, sql: string): string {
   for (const { 0: start, index } of /\b(?:create|alter)\b/i.test(sql) ? sql.matchAll(PURE_EXPRESSION) : [])
     if (CALL_FOR_NOW.test(untilClosed(sql.slice(index + start.length))))
       life.fail(
@@ -89,8 +97,30 @@ function checkedSql(life: Life, sql: string): string {
   return sql.replace(DISTRUST_OF_SCHEMA, (text, start) => {
     if (start === undefined) return text
     warn(life, "SQLite's trusted_schema", 'It stays on, since the simulated clock needs it.')
+    trustOf(database).isOff = true
     return `${start}on`
   })
+}
+
+/** Fails the test if the schema has a call that SQLite refuses without `trusted_schema`. */
+function checkTrust(life: Life, database: DatabaseSync): void {
+  const { isOff, functions } = trustOf(database)
+  if (!isOff || !database.isOpen) return
+  let rows: Untyped[] = []
+  try {
+    rows = outsideLives(() => database.prepare(SCHEMA).all())
+  } catch {
+    // Another connection holds the lock, so the program's statement fails too.
+  }
+  for (const row of rows) {
+    const [owner, sql] = Object.values(row) as [string, string]
+    const call = [...sql.matchAll(CALL)]
+      .map(([, name = '']) => name.toLowerCase())
+      .find(name => functions.has(name))
+    if (call === undefined) continue
+    const problem = `with trusted_schema off, SQLite refuses the function ${call}() in ${owner}`
+    return life.fail(new Error(`${problem}. Call it from the statement, or leave trusted_schema on`))
+  }
 }
 
 export function patchSqlite(patches: Patches): void {
@@ -101,13 +131,17 @@ export function patchSqlite(patches: Patches): void {
     patches.swap(prototype, name, function (life, args, original) {
       // Node does not update the named imports of this module, so a test file may have the real constructor.
       closeWithHost(life, this)
-      if (!adapted.has(this) && this.isOpen) adapt(this)
-      if (typeof args[0] === 'string') args[0] = checkedSql(life, args[0])
-      return original.apply(this, args)
+      if (!adapted.has(this) && this.isOpen) outsideLives(() => adapt(this))
+      if (typeof args[0] === 'string') args[0] = checkedSql(life, this, args[0])
+      if (name === 'function' || name === 'aggregate') trustOf(this).functions.add(`${args[0]}`.toLowerCase())
+      const result = original.apply(this, args)
+      checkTrust(life, this)
+      return result
     })
   patches.swap(prototype, 'open', function (_, args, original) {
     original.apply(this, args)
     adapted.delete(this)
+    trusts.delete(this)
   })
   for (const name of ['close', Symbol.dispose])
     patches.swap(prototype, name, function (life, args, original) {

@@ -161,6 +161,8 @@ export class Tcp {
    * `synRetries` alone ends an attempt to connect.
    */
   isAsLinux = false
+  /** For simulated hosts, whose links have no ARP: true if the request for this neighbour would get no answer. */
+  isNeighbourLost: ((address: string) => boolean) | null = null
   clientPorts: ClientPorts | null = null
   /** Null unless a kernel above the stack shares its ports. */
   kernelPorts: KernelPorts | null = null

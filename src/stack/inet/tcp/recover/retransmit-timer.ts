@@ -1,9 +1,11 @@
 /** Handles expiry of the retransmission and RACK timers (RFC 6298 §5, RFC 9293 §3.8.1 to §3.8.3, RFC 8985 §6.3). */
 
+import { ERROR_HOST_UNREACHABLE } from '../../../transport/path-errors.ts'
 import { ESTABLISHED, SYN_RECEIVED, SYN_SENT } from '../../../transport/states.ts'
 import { finish } from '../close/close.ts'
 import { orphanMustEnd } from '../close/orphans.ts'
 import { wantsEcn } from '../congestion/ecn-need.ts'
+import { remoteName } from '../names.ts'
 import { emitSyn, emitTcbReset } from '../send/emit.ts'
 import { CA_RECOVERY, type Flight } from '../send/flight.ts'
 import { output } from '../send/output.ts'
@@ -71,6 +73,11 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   const { synRetries, rtoMaxMs } = tcp.settings
   const isOver = tcb.backoff >= synRetries && (tcp.isAsLinux || tcp.clockMs - tcb.troubleAt >= SYN_GIVE_UP_MS)
   if (isOver && tcb.settings.userTimeoutMs === 0) return finish(tcp, tcb, 'timed-out')
+  // The second timeout comes after 3 s, when Linux gives a neighbour up.
+  if (tcb.backoff > 0 && tcp.isNeighbourLost?.(remoteName(tcb).address)) {
+    tcb.softError = ERROR_HOST_UNREACHABLE
+    return finish(tcp, tcb, 'unreachable')
+  }
   tcb.backoff++
   tcb.flags |= F_SYN_RETRANSMITTED
   // RFC 3168 §6.1.1.1: a device on the path may be rejecting the ECN bits.
