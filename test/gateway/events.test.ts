@@ -1,4 +1,5 @@
 /** Events of `startNetwork` and `exec`, and the warnings for values. */
+
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import net from 'node:net'
@@ -141,12 +142,14 @@ describeOutside('events', ['python3'], () => {
       'join db',
       'reset-connections db',
       'impair burst=1mb queue=fq_codel keep=yes',
+      'impair gap=2 keep=yes',
     )
     expect(warnings).toEqual([
       expect.stringMatching(/^the event "cut db for=0s": no packet matched to=db/),
       'the event "join db" found no fault with that destination',
       'the event "reset-connections db" found no open connection',
       expect.stringMatching(/ failed: impair: queue needs a rate/),
+      expect.stringMatching(/ failed: impair: gap does nothing without reorder/),
     ])
   })
 
@@ -154,6 +157,7 @@ describeOutside('events', ['python3'], () => {
     ['reset db', /no action "reset"; known: .*reset-connections/],
     ['at 5: cut', /"5", which is not a time/],
     ['cut db for=3', /"3", which is not a time/],
+    ['impair db burst=1kb', /burst does nothing without rate/],
     ['cut db web', /cut takes no "web"/],
     ['reset-connections db for=1s', /takes no "for=1s"/],
     ['impair slow4g', /needs KEY=VALUE, or one of slow-4g/],
@@ -175,11 +179,10 @@ describeOutside('events', ['python3'], () => {
   })
 
   it('do not hold exec, which warns of them and of values without a unit', async () => {
-    const args = ['--impair', 'loss=0.50 gap=2', '--event', 'at 60min: impair delay=10']
+    const args = ['--impair', 'loss=0.50', '--event', 'at 60min: impair delay=10']
     expect((await putnext('exec', ...args, '--', 'true')).split('\n')).toEqual(
       expect.arrayContaining([
         'putnext: impair: loss: 0.50 is 50%; write 50%',
-        'putnext: impair: gap does nothing without reorder',
         'putnext: impair: delay: 10 is 10ms; write 10ms',
         expect.stringMatching(/^putnext: the event "at 60min: impair delay=10" was not played/),
       ]),
@@ -195,5 +198,17 @@ describeOutside('events', ['python3'], () => {
     expect(await putnext('plumb', 'events', 'set', 'tun0', 'impair', 'loss=0.5', 'burst=3kb')).toMatch(
       /^[^\n]*loss: 0.5 is 50%; write 50%\n$/,
     )
+  })
+
+  it('refuse a value that only modifies a missing one, as do network.impair, exec and plumb', async () => {
+    const lone = 'gap does nothing without reorder'
+    network.impair({ rate: '1mbit' })
+    expect(() => network.impair('gap=2')).toThrow(lone)
+    await expect(startNetwork({ modules: [{ impair: { gap: 2 } }] })).rejects.toThrow(lone)
+    await expect(putnext('exec', '--impair', 'gap=2', '--', 'true')).rejects.toThrow(lone)
+    await expect(putnext('plumb', 'events', 'set', 'tun0', 'impair', 'gap=2')).rejects.toThrow(lone)
+    await expect(putnext('plumb', 'events', 'push', 'tun0', 'impair', 'gap=2')).rejects.toThrow(lone)
+    expect(faults()).toMatchObject([{ out: { rate: expect.any(String) } }])
+    expect(JSON.stringify(faults())).not.toContain('gap')
   })
 })

@@ -4,12 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { inprocConfigOf, wiresOf } from '../../src/lab/file/inproc-wiring.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { namespaceConfigOf } from '../../src/lab/file/namespace-wiring.ts'
 import { refuseIgnored } from '../../src/lab/topology/ignored.ts'
 import type { LabMode, Topology } from '../../src/lab/topology/topology.ts'
 import { peerSection, privateKeyOf } from '../support/driver/wireguard.ts'
+import { nodeFiles } from './node-files.ts'
 import { schemaKeys } from './schema-keys.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-keys-'))
@@ -72,8 +71,7 @@ const NODE: Record<string, Sample | null> = {
   addresses: { value: ['10.9.9.2/24'] },
   silent: { value: ['10.9.9.9/32'], lab: { ethernet: true } },
   forward: { value: false },
-  // Its remark tells the authors of old files to remove it.
-  kernel: null,
+  kernel: { value: ['10.77.1.9/24'] },
   mtu: { value: 1400, lab: { links: ['b -- c'] } },
   offload: inNamespaces(true, { lab: { defaults: { node: { offload: false } } } }),
   joinDatagrams: { value: true },
@@ -119,16 +117,6 @@ const LINK: Record<string, Sample | null> = {
   at: { value: { a: { modules: ['null'] } } },
 }
 
-const SOCKETS = { control: 'control', ipc: 'ipc' }
-
-/** The files with which the mode starts its nodes. A simulation has no sockets. */
-function nodeFiles(lab: Topology): unknown {
-  if (lab.mode !== 'netns')
-    return lab.nodes.map(node => inprocConfigOf(lab, node, wiresOf(lab), lab.mode === 'sim' ? null : SOCKETS))
-  const stacks = lab.nodes.filter(({ kind }) => kind !== 'linux')
-  return stacks.map(node => namespaceConfigOf(lab, node, { sockets: SOCKETS, fabric: '/fabric' }))
-}
-
 type Level = 'lab' | 'node' | 'link'
 
 function outcomeOf(level: Level, key: string, sample: Sample, mode: LabMode, kind: string): string {
@@ -169,5 +157,5 @@ it.each(CASES)('the %s key %s', (level, key) => {
   )
   expect(outcomes.filter(one => one.endsWith(': ignored'))).toEqual([])
   // A sample that is refused everywhere would show nothing.
-  if (key !== 'machine') expect(outcomes.join('\n')).toMatch(/: acts$/m)
+  if (key !== 'machine' && key !== 'kernel') expect(outcomes.join('\n')).toMatch(/: acts$/m)
 })

@@ -2,7 +2,7 @@
 import { toJsonSchema } from '@valibot/to-json-schema'
 import { labSchema } from '../../src/lab/file/plugin-settings.ts'
 
-interface Shape {
+export interface Shape {
   readonly properties?: Record<string, Shape>
   readonly anyOf?: Shape[]
   readonly items?: Shape
@@ -14,8 +14,11 @@ const keysOf = ({ properties = {}, anyOf = [] }: Shape = {}): string[] => [
   ...anyOf.flatMap(keysOf),
 ]
 
+export const shapeOf = (schema: Parameters<typeof toJsonSchema>[0]): Shape =>
+  toJsonSchema(schema, { errorMode: 'ignore', typeMode: 'input' }) as Shape
+
 export function schemaKeys(): Record<'lab' | 'node' | 'link', Set<string>> {
-  const lab = toJsonSchema(labSchema(), { errorMode: 'ignore', typeMode: 'input' }) as Shape
+  const lab = shapeOf(labSchema())
   const { nodes, links, defaults } = lab.properties!
   const { node, link } = defaults!.properties!
   return {

@@ -2,7 +2,7 @@
  * Checks that each node can start with its settings from the lab file. Errors are reported at their place in that file.
  */
 
-import { checkNodeConfig } from '../../node/config/config.ts'
+import { checkAcceptedConfig } from '../../node/config/config.ts'
 import { LINKS_MAX, type NodeConfig, type NodeConfigInput } from '../../node/config/schema.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { ConfigError } from '../../node/config/yaml-reader.ts'
@@ -57,7 +57,7 @@ export function* trialConfigs(topology: Topology): Generator<NodeConfig> {
     const input = wires
       ? inprocConfigOf(topology, node, wires, null)
       : namespaceConfigOf(topology, node, SETTING)
-    const config = forTrial(checkNodeConfig(input))
+    const config = forTrial(checkAcceptedConfig(input))
     const leftOut = declaredServices().filter(([, info]) => topology.mode === 'sim' && info.needsRealTime)
     yield {
       ...config,
@@ -91,13 +91,13 @@ function checkedInNamespace(topology: Topology, node: LabNode): NodeConfig {
   if (topology.aggregateWithin !== undefined && node.kind === 'stack')
     checkRouteCount(namespaceConfigOf(topology, node, SETTING), 'give it "kind: linux", or use fewer links')
   // The lab has made the links, routes and names. Checking them for each node would dominate the time for a large lab.
-  return checkNodeConfig(unlinkedConfigOf(topology, node, SOCKETS))
+  return checkAcceptedConfig(unlinkedConfigOf(topology, node, SOCKETS))
 }
 
 function checkedRoutes(input: NodeConfigInput): NodeConfig {
   checkRouteCount(input, 'use mode netns, or fewer links')
   // The lab has made the routes, so the user can mend nothing in them. They are checked when the node starts.
-  return checkNodeConfig({ ...input, routes: [] })
+  return checkAcceptedConfig({ ...input, routes: [] })
 }
 
 class NodeLimit extends Error {}

@@ -6,7 +6,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { checkNodeConfig, type NodeConfig } from '../../node/config/config.ts'
+import { checkAcceptedConfig, type NodeConfig } from '../../node/config/config.ts'
 import type { ControlPort } from '../../node/control/control.ts'
 import { takeOver } from '../../node/links/take-over.ts'
 import { nameModules } from '../../node/modules/module-names.ts'
@@ -193,7 +193,7 @@ export class InprocLab {
     this.faults.grow(topology, this.wires)
     for (const [name, { node }] of this.running) {
       const { links, routes, from } = inprocConfigOf(topology, nodeOf(topology, name), this.wires, null)
-      const config = checkNodeConfig({ version: 1, name, links, routes, from })
+      const config = checkAcceptedConfig({ version: 1, name, links, routes, from })
       const source = { registry: node.runtime.registry, directory: '.', load: node.loadModules.bind(node) }
       takeOver(node, { ...config, ...(await nameModules(config, source)), hosts: this.hosts }, [])
     }
@@ -232,7 +232,7 @@ export class InprocLab {
     }
     if (supervisorOf(file) === undefined) {
       this.deferred?.starting(node.name, defers)
-      const started = await this.startWatched({ ...checkNodeConfig(file), hosts }, defers)
+      const started = await this.startWatched({ ...checkAcceptedConfig(file), hosts }, defers)
       this.running.set(node.name, { node: started, port: await attach(started) })
       return
     }
@@ -242,7 +242,7 @@ export class InprocLab {
       Object.assign(file, { links, routes })
     }
     this.deferred?.starting(node.name, false)
-    await this.startWatched(checkNodeConfig({ ...file, hosts }), false, async started => {
+    await this.startWatched(checkAcceptedConfig({ ...file, hosts }), false, async started => {
       const isRestart = this.running.has(node.name)
       const opened = attach(started)
       if (isRestart) this.restarted(node.name)

@@ -1,8 +1,10 @@
 /** Pushes modules on the stacks of a running lab, and pops them. */
+
 import { fileURLToPath } from 'node:url'
 import * as v from 'valibot'
 import { hasMisplacedPolicy } from '../../node/base/fault-policy.ts'
 import { checkCallOptions, optional } from '../../node/config/call-options.ts'
+import { refuseLoneChange } from '../../node/control/change-warnings.ts'
 import type { ControlClient } from '../../node/control/client.ts'
 import { moduleName } from '../../node/control/module-changes.ts'
 import { isLabImpairment, isNeeded, isTrafficFault } from '../../node/plumbing/needed-modules.ts'
@@ -114,6 +116,7 @@ export async function pushModule(
   const pushed: string[] = []
   try {
     for (const stream of streamsOf(lab, node, link)) {
+      await refuseLoneChange({ ...request, stream })
       await control.change({ ...request, stream })
       pushed.push(stream)
     }

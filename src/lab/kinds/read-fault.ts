@@ -1,18 +1,22 @@
 import { StackError } from '../../stack/base/errors.ts'
 import { actionWord, readEvent } from '../file/events/events.ts'
 import { refuseLoneValues } from '../file/events/lone-values.ts'
+import { isMeasurement } from '../file/events/real-time-actions.ts'
+import { refuseIgnored, withEvents } from '../topology/ignored.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { LabFault } from './lab-handle.ts'
 
 /**
  * @param text - an event as in a lab file. Like `lab fault`, it may say `down` and `up` for `cut` and `join`.
- * @throws StackError `ERR_BAD_ARGUMENT`, or `ERR_BAD_CONFIG` for a value that cannot act
+ * @throws StackError `ERR_BAD_ARGUMENT`, or `ERR_BAD_CONFIG` for a value that cannot act, and for a measurement in a
+ * lab whose kernel hosts are replaced
  */
 export function readFault(text: string, topology: Topology): LabFault {
   const words = text.trim().replace(/^\S+/, actionWord)
   try {
     const event = readEvent('at 0s', words, topology)
     if (event.action === 'impair' && !('keep' in event.options)) refuseLoneValues(event)
+    if (isMeasurement(event.action)) refuseIgnored(withEvents(topology, [event]), true)
     return { event, words }
   } catch (error) {
     throw error instanceof RangeError ? new StackError('ERR_BAD_ARGUMENT', error.message) : error

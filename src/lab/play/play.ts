@@ -1,7 +1,6 @@
 /** Plays the events of a lab file in real time. */
 
 import { StackError } from '../../stack/base/errors.ts'
-import { SETTING_UNIT } from '../../stack/base/ignored-setting.ts'
 import { unplayedEvent } from '../../stack/base/unplayed-event.ts'
 import type { Deviation, Verdict } from '../../stack/base/verdict.ts'
 import { checkVerdict, unreadVerdict, VerdictError } from '../../stack/base/verdict-rules.ts'
@@ -215,8 +214,7 @@ function verdictOfPlay(
 ): Verdict {
   const now = Date.now()
   // Code that failed or was skipped while a lab started for a measurement belongs to that measurement.
-  const isPast = (one: Deviation): boolean =>
-    one.unit !== SETTING_UNIT && (wasUp || (one.kind !== 'code' && one.kind !== 'skipped'))
+  const isPast = (one: Deviation): boolean => wasUp || (one.kind !== 'code' && one.kind !== 'skipped')
   const start = first?.verdict ?? CLEAN_VERDICT
   const before = { ...start, deviations: start.deviations.filter(isPast) }
   const span = verdictBetween(before, last?.verdict ?? unreadVerdict(now))

@@ -22,6 +22,7 @@ it.each([
   [`${HOST}events: [at 0s: ping a b]`, 'inproc', /^l.yaml:3:\d+: nodes.a.kind: is a kernel host/],
   [`${PAIR}events: [at 0s: clock a speed=2]`, 'netns', /^l.yaml:5:\d+: events.*"clock" cannot be played/],
   [`${PAIR}events: [at 0s: impair a--b burst=9kb]`, 'sim', /^l.yaml:5:.*burst does nothing without rate/],
+  ['nodes: {a: {kernel: [10.77.1.1/24]}}', 'netns', /^l.yaml:3:\d+: nodes.a.kernel: has no effect any more/],
   [linkWith('gap: 3'), 'netns', /^l.yaml:4:.*gap does nothing without reorder/],
 ])('refuses to play %j in mode %s, unless the file accepts that', (text, mode, message) => {
   expect(() => refuseIgnored(labOf(text, mode), true)).toThrow(message)
@@ -31,6 +32,7 @@ it.each([
 it.each([
   ['nodes: {a: {offload: false, ipc: false}}', 'sim'],
   [HOST, 'sim'],
+  [`${PAIR}events: [at 0s: impair a--b delay=1ms jitterReorder=false]`, 'sim'],
   [`${HOST}events: [at 0s: ping a b]`, 'inproc'],
   [`${PAIR}events: [at 0s: clock a speed=2]`, 'netns'],
   [`${linkWith('burst: 9kb')}defaults: {link: {impair: {rate: 1mbit}}}`, 'sim'],
@@ -57,4 +59,19 @@ it('leaves accepted settings out of the verdict', async () => {
 it('refuses a fault whose value cannot act', () => {
   expect(() => readFault('impair a--b burst=9kb', labOf(PAIR))).toThrow('burst does nothing without rate')
   readFault('impair a--b burst=9kb rate=1mbit', labOf(PAIR))
+})
+
+it.each(['ping b a', 'iperf a b', 'flows b a for=1s'])(
+  'refuses "%s" beside a replaced host, as in a file',
+  what => {
+    expect(() => readFault(what, labOf(HOST))).toThrow(/^l.yaml:3:\d+: nodes.a.kind: is a kernel host/)
+    for (const lab of [labOf(`${HOST}expect: [ignored]`), labOf(HOST, 'netns'), labOf(PAIR)])
+      readFault(what, lab)
+    readFault('cut a--b', labOf(HOST))
+  },
+)
+
+it('runs the nodes of a lab whose lone value an event completes', async () => {
+  const text = `${linkWith('burst: 9kb')}events: [at 1s: impair a--b keep=yes rate=1mbit]`
+  expect((await simulateLab(labOf(text), { seconds: 2 })).verdict.deviations).toEqual([])
 })

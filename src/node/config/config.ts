@@ -2,14 +2,13 @@
 import { dirname } from 'node:path'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import { refuseLabFile } from './file-kind.ts'
-import { idleImpairKeys } from './impair-places.ts'
+import { loneImpairKeys, tinyBursts } from './impair-places.ts'
 import { contradictions, validNodeConfig, withOwnFile } from './meaning.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
 import { TraceFiles } from './trace-file.ts'
 import { ConfigFile, problemText } from './yaml-reader.ts'
 
 export { readTextFile as readConfigText } from '../../stack/host/file/text-file.ts'
-export { idleImpairKeys } from './impair-places.ts'
 export type {
   DeviceLinkConfig,
   EthernetLinkConfig,
@@ -55,10 +54,11 @@ export function parseNodeConfig(text: string, file: string, local?: LocalFile): 
     const traces = new TraceFiles(local.directory, document.budget)
     document.refuse(traces.load(document.value))
     document.refuse(traces.load(config, () => 0))
-    for (const { path, message } of idleImpairKeys(document.value))
+    for (const { path, message } of tinyBursts(document.value))
       local.warn?.(problemText(file, document.problem(path, message)))
   }
   document.refuse(contradictions(config))
+  document.refuse(loneImpairKeys(document.value))
   return withOwnFile(config, document.value)
 }
 
@@ -68,6 +68,16 @@ export function parseNodeConfig(text: string, file: string, local?: LocalFile): 
  * @throws ConfigError (`ERR_BAD_CONFIG`), with paths
  */
 export function checkNodeConfig(value: unknown): NodeConfig {
+  const config = validNodeConfig(value)
+  const isRight = config !== null && loneImpairKeys(config).length === 0
+  return isRight ? config : parseNodeConfig(JSON.stringify(value), 'configuration')
+}
+
+/**
+ * The same for a configuration that a lab or a centre has accepted. Its impairments may have values that cannot act.
+ * @internal
+ */
+export function checkAcceptedConfig(value: unknown): NodeConfig {
   // Serialize only if there are errors to report: a lab checks hundreds of nodes.
   return validNodeConfig(value) ?? parseNodeConfig(JSON.stringify(value), 'configuration')
 }

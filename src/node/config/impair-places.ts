@@ -1,4 +1,5 @@
 /** Finds the impairments in the content of a lab's or a node's file. */
+import { StackError } from '../../stack/base/errors.ts'
 import { parseBytes } from '../../stack/base/text/size.ts'
 import type { ConfigPath } from './network.ts'
 
@@ -20,8 +21,11 @@ export function impairPlaces(value: unknown, path: ConfigPath = []): ImpairPlace
   return path.at(isSide ? -2 : -1) === 'impair' ? [[path, record], ...inner] : inner
 }
 
-/** Keys that only modify another. Released files may have them alone, so that is no error. */
+/** Keys that only modify another. The module accepts them alone, since a lab may add the other one later. */
 const MODIFIERS = Object.entries({ jitterReorder: 'jitter', burst: 'rate', gap: 'reorder' })
+
+/** In the words of a command or an event, each value is a text. */
+const isOn = (value: unknown): boolean => Boolean(value) && value !== 'false' && value !== '0'
 
 /** 68 bytes is the smallest MTU (RFC 791). */
 const isBelowPacket = (bytes: number): boolean => bytes > 0 && bytes < 68
@@ -43,11 +47,27 @@ export function loneImpairKeys(
       ([, values]) => (values[key] ?? (key === 'rate' ? values['preset'] : undefined)) !== undefined,
     )
   return places.flatMap(([path, values]) =>
-    MODIFIERS.filter(([key, needed]) => values[key] && !has(path, needed)).map(([key, needed]) => ({
+    MODIFIERS.filter(([key, needed]) => isOn(values[key]) && !has(path, needed)).map(([key, needed]) => ({
       path: [...path, key],
       message: `${key} does nothing without ${needed}`,
     })),
   )
+}
+
+/** The values of both directions. @param settings - as the module `impair` describes them */
+export function valuesInForce(settings: unknown): ImpairPlace[1] {
+  const sides = settings as { out?: object; in?: object } | undefined
+  return { ...sides?.out, ...sides?.in }
+}
+
+/**
+ * Refuses the values of a command or a program that only modify a missing one.
+ * @param kept - values that stay in force beside them
+ * @throws StackError `ERR_BAD_CONFIG`
+ */
+export function refuseLoneKeys(values: unknown, kept: ImpairPlace[1] = {}, hint = 'give both'): void {
+  const [lone] = loneImpairKeys({ impair: values }, () => [[[], kept]])
+  if (lone !== undefined) throw new StackError('ERR_BAD_CONFIG', `impair: ${lone.message}`, { hint })
 }
 
 /** Finds the values of `burst` that were probably meant as packets. */
@@ -58,8 +78,3 @@ export const tinyBursts = (content: unknown): ImpairRemark[] =>
       path: [...path, 'burst'],
       message: `burst counts bytes, and ${burst} is less than a packet; for losses in a row, use lossBurst`,
     }))
-
-/** Returns a warning for each impairment key in a lab file or node file that has no effect. */
-export function idleImpairKeys(content: unknown): ImpairRemark[] {
-  return [...loneImpairKeys(content), ...tinyBursts(content)]
-}

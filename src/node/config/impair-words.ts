@@ -1,6 +1,6 @@
 /** The words of impairments and events, and the warnings for values that are easy to misread. It loads no stack. */
 import { withUnits } from '../../stack/module/impair/impair-values.ts'
-import { type ImpairPlace, type ImpairRemark, idleImpairKeys, impairPlaces } from './impair-places.ts'
+import { type ImpairPlace, type ImpairRemark, impairPlaces, tinyBursts } from './impair-places.ts'
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
 const SPACE_BEFORE_UNIT =
@@ -43,16 +43,8 @@ export const unitlessNumbers = (content: unknown): ImpairRemark[] => [
   ),
 ]
 
-/**
- * The warnings of a lab file, for values from a command or a program.
- * @param kept - values that are in force beside them
- */
-export function impairWarnings(values: object, kept: object = {}): string[] {
-  const idle = idleImpairKeys({ impair: { ...kept, ...values } }).filter(({ path }) => path[1]! in values)
-  return [
-    ...unitlessNumbers({ impair: values }).map(
-      ({ path, message }) => `${path.slice(1).join('.')}: ${message}`,
-    ),
-    ...idle.map(({ message }) => message),
-  ]
-}
+/** The warnings of a lab file, for values from a command or a program. */
+export const impairWarnings = (values: object): string[] => [
+  ...unitlessNumbers({ impair: values }).map(({ path, message }) => `${path.slice(1).join('.')}: ${message}`),
+  ...tinyBursts({ impair: values }).map(({ message }) => message),
+]

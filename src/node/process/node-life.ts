@@ -2,13 +2,11 @@
 
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { ignoredSetting } from '../../stack/base/ignored-setting.ts'
 import { Uncaught } from '../../stack/host/process/uncaught.ts'
 import { removeSocketFile } from '../../stack/host/socket-file.ts'
 import type { EventLog } from '../base/event-log.ts'
 import { threadPortPath } from '../base/state-dir.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { loneImpairKeys } from '../config/impair-places.ts'
 import { ControlPort } from '../control/control.ts'
 import { blameModules } from '../modules/stray-faults.ts'
 import { type CloseReport, type CreationListener, Node, type NodeOptions } from '../node.ts'
@@ -82,10 +80,6 @@ export async function runLife(
     },
   )
   node.loop.hold()
-  // A lab reports them itself, at their place in its file.
-  if (node.loop.machine.loadBoard === undefined)
-    for (const { path, message } of loneImpairKeys(config))
-      node.runtime.deviations.note(ignoredSetting({ place: path.join('.'), text: message }))
   const end = new Ending(given.signal, faults)
   let port: ControlPort | null = null
   // For an end without an orderly shutdown: a second signal, or one for a stalled node.

@@ -1,4 +1,4 @@
-/** Settings that cannot act. A lab refuses them; a node or a gateway has them in its verdict. */
+/** Settings that cannot act. They are refused, except for a sweep's variable, where only the runs can tell. */
 import type { Deviation } from './verdict.ts'
 
 /** A setting that is valid, but does not act as it is written. @sealed */
@@ -13,13 +13,11 @@ export interface IgnoredSetting {
   readonly onlyInPlay?: boolean
 }
 
-export const SETTING_UNIT = 'setting'
-
 export const ignoredSetting = ({ place, text }: IgnoredSetting): Omit<Deviation, 'lastMs'> => ({
   kind: 'skipped',
   place,
   count: 1,
-  unit: SETTING_UNIT,
+  unit: 'setting',
   text: `not honoured: ${text}`,
   remedy: 'change or remove the setting',
 })

@@ -3,7 +3,6 @@ import { impairWarnings } from '../../../node/config/impair-words.ts'
 import { cutsHolding } from '../../topology/stacked-links.ts'
 import type { Topology } from '../../topology/topology.ts'
 import type { FaultState, UntimedEvent } from './differences.ts'
-import { trafficName } from './traffic.ts'
 
 /** The cuts of other links that keep a repaired link down. */
 export function remainingCuts(
@@ -16,20 +15,9 @@ export function remainingCuts(
 }
 
 export function faultWarnings(topology: Topology, event: UntimedEvent, after: FaultState): string[] {
-  const {
-    action,
-    targets: [target],
-    options,
-  } = event
-  if (action === 'impair') {
-    const traffic = after.traffic?.find(one => trafficName(one) === target)
-    if (traffic !== undefined) return impairWarnings(options, { ...traffic.in.impair, ...traffic.out.impair })
-    const { impair, impairFrom = {} } = after.links.find(({ name }) => name === target) ?? {}
-    const values = Object.assign({}, impair, ...Object.values(impairFrom))
-    return impairWarnings(options, impairFrom[options['from'] ?? ''] ?? values)
-  }
+  if (event.action === 'impair') return impairWarnings(event.options)
   const cutBy = remainingCuts(topology, event, after)
   if (cutBy.length === 0) return []
   const remedy = `run "lab fault up ${topology.name}/${cutBy[0]}"`
-  return [`${target} stays down because of the cut of ${cutBy.join(' and ')}: ${remedy}`]
+  return [`${event.targets[0]} stays down because of the cut of ${cutBy.join(' and ')}: ${remedy}`]
 }

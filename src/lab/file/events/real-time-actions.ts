@@ -21,7 +21,7 @@ const FAULTS = [
 
 export type RealTimeFault = (typeof FAULTS)[number]
 
-const MEASUREMENTS: readonly LabAction[] = ['ping', 'stop-ping', 'iperf', 'flows']
+export const isMeasurement = (action: LabAction): boolean => ['ping', 'iperf', 'flows'].includes(action)
 
 /** Returns true if a lab in real time accepts the action. The events of plug-ins need the nodes in their own process. */
 export const canApply = (action: LabAction, mode: LabMode): boolean =>
@@ -30,4 +30,4 @@ export const canApply = (action: LabAction, mode: LabMode): boolean =>
   (mode !== 'netns' && rulesOf(action).load !== undefined)
 
 export const canPlay = (action: LabAction, mode: LabMode): boolean =>
-  mode === 'sim' || MEASUREMENTS.includes(action) || canApply(action, mode)
+  mode === 'sim' || isMeasurement(action) || action === 'stop-ping' || canApply(action, mode)

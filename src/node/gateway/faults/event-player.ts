@@ -4,8 +4,9 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { instant } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { unplayedEvent } from '../../../stack/base/unplayed-event.ts'
-import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { describeImpairOptions, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import type { Stream } from '../../../stack/streams/stream.ts'
+import { refuseLoneKeys, valuesInForce } from '../../config/impair-places.ts'
 import type { GatewayPart } from '../types.ts'
 import { EVENTS_MAX, type FaultEvent } from './fault-events.ts'
 import { destinationsOf } from './fault-options.ts'
@@ -115,6 +116,7 @@ export class EventPlayer implements GatewayPart {
   private impair(event: FaultEvent): () => void {
     const replaced = this.active(false).filter(({ to }) => isSame(to, event.to))
     const options = parseImpairOptions(event.values, event.keeps ? replaced[0]?.options : undefined)
+    if (event.keeps) refuseLoneKeys(event.values, valuesInForce(describeImpairOptions(options)))
     const fault = this.push(event, {})
     fault.change(options)
     for (const old of replaced) this.end(old)

@@ -5,6 +5,7 @@ import { parseTimeMs } from '../../../stack/base/text/units.ts'
 import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { IMPAIR_PRESETS } from '../../../stack/module/impair/impair-presets.ts'
+import { refuseLoneKeys } from '../../config/impair-places.ts'
 import { splitWords } from '../../config/impair-words.ts'
 import { withTrace } from '../../config/trace-file.ts'
 import { destinationsOf, readWords } from './fault-options.ts'
@@ -74,6 +75,7 @@ function readEvent(text: string): FaultEvent {
     // With `keep`, only the values in force at that time show whether all go together.
     if (keep === undefined || !/ needs (a rate|loss|the queue)/.test(String(error))) throw error
   }
+  if (keep === undefined) refuseLoneKeys(values, {}, 'give both; to keep the other values, add keep=yes')
   return {
     text,
     atMs: timeMs(time),

@@ -1,12 +1,10 @@
 /** Faults as users write them: the keys of `impair`, and destinations in `to`. It loads no stack. */
 
 import { StackError } from '../../../stack/base/errors.ts'
-import { ignoredSetting } from '../../../stack/base/ignored-setting.ts'
 import { readWord } from '../../../stack/base/text/json.ts'
 import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
-import type { Deviations } from '../../../stack/streams/health/deviations.ts'
-import { impairPlaces, loneImpairKeys } from '../../config/impair-places.ts'
+import { impairPlaces, refuseLoneKeys } from '../../config/impair-places.ts'
 import { impairWarnings, splitWords } from '../../config/impair-words.ts'
 import { withTrace } from '../../config/trace-file.ts'
 import { type DestinationRule, parseRule } from '../rules/rules.ts'
@@ -61,6 +59,7 @@ export function readFaults(faults: GatewayFault | readonly GatewayFault[]): Reco
     )
     destinationsOf(String(to))
     checkQueues(parseImpairOptions(values))
+    refuseLoneKeys(values)
     return { to: String(to), ...values }
   })
 }
@@ -72,33 +71,19 @@ interface WrittenFaults {
   readonly faults?: readonly object[]
   /** Modules of the link, as a node file lists them. */
   readonly modules?: readonly unknown[] | undefined
-  readonly events?: readonly { readonly values: object; readonly keeps: boolean }[] | undefined
+  readonly events?: readonly { readonly values: object }[] | undefined
 }
 
-/** Keys on which others depend. An event with `keep=yes` may find them in force. */
-const MAY_BE_KEPT = { rate: true, jitter: true, reorder: true }
+const valuesOfModules = (modules: readonly unknown[] = []): object[] =>
+  modules.map(module => impairPlaces(module)[0]?.[1] ?? {})
 
-/** Each set of values, with those that may be in force beside them. */
-const valuesOf = ({
-  faults = [],
-  modules = [],
-  events = [],
-}: WrittenFaults): [values: object, kept: object][] => [
-  ...[...faults, ...modules.map(module => impairPlaces(module)[0]?.[1] ?? {})].map(
-    (values): [object, object] => [values, {}],
-  ),
-  ...events.map(({ values, keeps }): [object, object] => [values, keeps ? MAY_BE_KEPT : {}]),
-]
+/** @throws StackError `ERR_BAD_CONFIG` if an `impair` among a link's modules has a value that cannot act */
+export function refuseLoneModuleKeys(modules: WrittenFaults['modules']): void {
+  for (const values of valuesOfModules(modules)) refuseLoneKeys(values)
+}
 
 /** Gives the warnings that labs give for such values. */
-export function warnOfValues(written: WrittenFaults, warn: WarnOfFault): void {
-  for (const [values, kept] of valuesOf(written))
-    for (const text of impairWarnings(values, kept)) warn('gateway.impair-value', `impair: ${text}`)
-}
-
-/** Puts the values that have no effect in a verdict. */
-export function noteIgnoredValues(written: WrittenFaults, deviations: Deviations): void {
-  for (const [values, kept] of valuesOf(written))
-    for (const { path, message } of loneImpairKeys({ impair: { ...kept, ...values } }))
-      deviations.note(ignoredSetting({ place: path.join('.'), text: message }))
+export function warnOfValues({ faults = [], modules, events = [] }: WrittenFaults, warn: WarnOfFault): void {
+  for (const values of [...faults, ...valuesOfModules(modules), ...events.map(event => event.values)])
+    for (const text of impairWarnings(values)) warn('gateway.impair-value', `impair: ${text}`)
 }

@@ -10,9 +10,7 @@ import { validNodeConfig } from '../../config/meaning.ts'
 import type { ControlPort } from '../../control/control.ts'
 import { Node, type NodeOptions } from '../../node.ts'
 import { EventPlayer } from '../faults/event-player.ts'
-import type { FaultEvent } from '../faults/fault-events.ts'
 import type { GatewayFault } from '../faults/fault-options.ts'
-import { noteIgnoredValues, readFaults } from '../faults/fault-options.ts'
 import { LinkFaults } from '../faults/faults.ts'
 import { type ResetContext, resetConnections } from '../faults/reset-connections.ts'
 import { addressesOf, Gateway, limitsOf } from '../gateway.ts'
@@ -34,8 +32,6 @@ export interface GuestNodeOptions extends GatewayOptions, Pick<NodeOptions, 'eve
   /** Files of modules to load. */
   readonly load?: readonly string[] | undefined
   readonly impair?: GatewayFault | readonly GatewayFault[] | undefined
-  /** The events that the caller is going to play. */
-  readonly timed?: readonly FaultEvent[] | undefined
   /** Control port of a node that takes the place of the host's network. */
   readonly through?: string | undefined
   /**
@@ -87,10 +83,7 @@ async function startOn(
   const untaken = [descriptor]
   const adopts = { takeDescriptor: () => untaken.pop()!, onLinked }
   try {
-    const node = await Node.start(await configOf(options), { directory, adopts, ...(events && { events }) })
-    const faults = readFaults(options.impair ?? [])
-    noteIgnoredValues({ faults, modules: options.modules, events: options.timed }, node.runtime.deviations)
-    return node
+    return await Node.start(await configOf(options), { directory, adopts, ...(events && { events }) })
   } finally {
     for (const fd of untaken) loadShim().fdClose(fd)
   }

@@ -123,8 +123,9 @@ async function checkFaults(
   warn: WarnOfFault,
 ): Promise<Record<string, unknown>[] | undefined> {
   if ((impair ?? modules ?? timed) === undefined) return undefined
-  const { readFaults, warnOfValues } = await import('../faults/fault-options.ts')
+  const { readFaults, refuseLoneModuleKeys, warnOfValues } = await import('../faults/fault-options.ts')
   const faults = readFaults(impair || [])
+  refuseLoneModuleKeys(modules)
   warnOfValues({ faults, modules, events: timed }, warn)
   return faults
 }

@@ -12,13 +12,7 @@ import { failureText } from '../../base/failure-words.ts'
 import type { Node } from '../../node.ts'
 import type { GatewayCall } from '../decide.ts'
 import { readFaultEvents } from '../faults/fault-events.ts'
-import {
-  type GatewayFault,
-  noteIgnoredValues,
-  readFaults,
-  type WarnOfFault,
-  warnOfValues,
-} from '../faults/fault-options.ts'
+import { type GatewayFault, readFaults, type WarnOfFault, warnOfValues } from '../faults/fault-options.ts'
 import type { PublishedPort } from '../relay/published-port.ts'
 import { type GuestNode, type GuestNodeOptions, NODE_CODE } from './guest-node.ts'
 import { isLogged } from './logged-deviations.ts'
@@ -174,7 +168,6 @@ export class GuestNetwork {
   impair(...faults: readonly (GatewayFault | readonly GatewayFault[])[]): void {
     const checked = readFaults(faults.flat())
     warnOfValues({ faults: checked }, warn)
-    noteIgnoredValues({ faults: checked }, this.node.runtime.deviations)
     this.running.player.undo()
     this.running.faults.set(checked)
   }
@@ -190,7 +183,6 @@ export class GuestNetwork {
     const checked = readFaultEvents(events.flat())
     this.running.player.add(checked)
     warnOfValues({ events: checked }, warn)
-    noteIgnoredValues({ events: checked }, this.node.runtime.deviations)
   }
 
   /**

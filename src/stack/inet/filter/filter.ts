@@ -51,7 +51,7 @@ import { fieldsText, loadFields } from './packet-fields.ts'
 import { RateLimiter } from './rate-limiter.ts'
 import { type ListedChain, listedChains, ruleSetText } from './rules/print.ts'
 import { type RuleChange, readCommands } from './rules/read-commands.ts'
-import type { FilterRule, RuleSet, RuleStatement } from './rules/rule-set.ts'
+import type { RuleSet, RuleStatement } from './rules/rule-set.ts'
 import { type RuleTally, tallyOf } from './rules/tally.ts'
 import { FilterRound, openSets, shareLimits } from './siblings.ts'
 import { type FilterTraceLine, FilterTraces } from './traces.ts'
@@ -116,7 +116,6 @@ export class RuleFilter {
   isOwnError = false
   /** The links whose packets this filter judges. */
   links: () => readonly LinkBelow[] = () => []
-  private readonly warned = new WeakSet<FilterRule>()
   private readonly traces = new FilterTraces()
   private readonly runtime: Runtime
   private readonly name: string
@@ -170,7 +169,7 @@ export class RuleFilter {
   prepare(text: string, source: string, replaces: boolean): () => void {
     const change = readCommands(text, source, replaces ? new Map() : this.rules, this.runtime.clock.now())
     const program = new FilterProgram(change.rules)
-    this.refuseUnseen(program, rule => !this.warned.has(rule))
+    this.refuseUnseen(program)
     return () => this.install(change, program)
   }
 
@@ -189,20 +188,11 @@ export class RuleFilter {
   }
 
   /** @throws StackError `ERR_BAD_CONFIG` if a rule is for traffic that bypasses this filter @internal */
-  refuseUnseen(program: FilterProgram = this.program, counts = (_: FilterRule): boolean => true): void {
-    const found = [...rulesForUnseen(program, this.links())].filter(([rule]) => counts(rule))
+  refuseUnseen(program: FilterProgram = this.program): void {
+    const found = [...rulesForUnseen(program, this.links()).values()]
     if (found.length === 0) return
-    const { text, advice } = summaryOf(found.map(([, warning]) => warning))
+    const { text, advice } = summaryOf(found)
     throw new StackError('ERR_BAD_CONFIG', text, { hint: advice })
-  }
-
-  /** Warns, once for each, of loaded rules for the traffic of a new link that bypasses this filter. */
-  warnOfUnseen(): void {
-    const found = [...rulesForUnseen(this.program, this.links())].filter(([rule]) => !this.warned.has(rule))
-    if (found.length === 0) return
-    for (const [rule] of found) this.warned.add(rule)
-    const { text, advice } = summaryOf(found.map(([, warning]) => warning))
-    this.runtime.event('warn', 'filter.unseen', `${text}\n  ${advice}`)
   }
 
   /** Compares the rules' verdicts on the node's chosen transport with those on TCP. */

@@ -41,8 +41,8 @@ export class IpFilter implements FilterHooks {
     })
   }
 
-  linkPlumbed(): void {
-    this.filter.warnOfUnseen()
+  checkLinks(): void {
+    this.filter.refuseUnseen()
   }
 
   superDatagram(mp: Mblk, from: IpInterface): boolean {

@@ -90,10 +90,7 @@ export const filterModule: ModuleInfo<LinkFilter> = builtIn({
 function readPut(q: Queue<LinkFilter>, mp: Mblk): void {
   if (mp.type === M_DATA) return judge(q, mp, PATH_INPUT)
   const info = controlCode(mp) === CTL_LINK_INFO ? readLinkInfo(mp) : null
-  if (info !== null) {
-    q.state.hasFrames = (info.capabilities & LINK_FRAMES) !== 0
-    q.state.filter.warnOfUnseen()
-  }
+  if (info !== null) q.state.hasFrames = (info.capabilities & LINK_FRAMES) !== 0
   putnext(q, mp)
 }
 

@@ -15,8 +15,6 @@ afterEach(() => f.finish())
 const NO_ROUTERS = 'icmpv6 type nd-router-advert drop'
 const chain = (rules: string, hook = 'input', family = 'inet'): string =>
   `table ${family} t {\n chain c {\n  type filter hook ${hook} priority 0\n  ${rules}\n }\n}`
-const warnings = (): string[] =>
-  f.test.events.filter(({ name }) => name === 'filter.unseen').map(({ text }) => text)
 
 function start(): IpFilter['filter'] {
   f = new IpFixture()
@@ -58,7 +56,7 @@ describe('a rule for traffic that "ether" handles below the filter', () => {
     const filter = start()
     addEthernet(true)
     expect(() => filter.change(rules, 'rules')).toThrow(`does not act on the ${traffic} of eth0`)
-    expect([filter.isActive, warnings()]).toEqual([false, []])
+    expect(filter.isActive).toBe(false)
   })
 
   it.each([
@@ -73,18 +71,19 @@ describe('a rule for traffic that "ether" handles below the filter', () => {
     const filter = start()
     addEthernet(false)
     filter.change(rules, 'rules')
-    expect(warnings()).toEqual([])
+    expect(filter.isActive).toBe(true)
   })
 
-  it('is warned of once, with its place, when the link comes after the rules', () => {
+  it('refuses the link, with the place of the rule, if the link comes later', () => {
     const filter = start()
     filter.change(chain(`tcp dport 22 accept\n  ${NO_ROUTERS}`), 'my.nft')
-    expect(warnings()).toEqual([])
-    addEthernet(false)
-    filter.change('add rule inet t c tcp dport 80 accept', 'command')
-    expect(warnings().map(text => text.split('\n')[0])).toEqual([
+    expect(() => addEthernet(false)).toThrow(
       `my.nft:5:3: "${NO_ROUTERS}" does not act on the router discovery of eth0`,
-    ])
+    )
+    expect(filter.links().map(([name]) => name)).not.toContain('eth0')
+    filter.change(chain('tcp dport 22 accept'), 'my.nft', true)
+    addEthernet(false)
+    expect(filter.links().map(([name]) => name)).toContain('eth0')
   })
 
   it('is refused in a module above "ether"', () => {
@@ -99,7 +98,7 @@ describe('a rule for traffic that "ether" handles below the filter', () => {
     link.bring(icmp6(1, 'fe80::1', 'ff02::1', routerAdvertisement({}, prefix('2001:db8:1::', 'LA'))))
     f.test.settle()
     const learned = f.ip.addresses.all.filter(({ prefix }) => prefix.address.words[0] === 0x20010db8)
-    expect([warnings(), learned]).toEqual([[], []])
+    expect(learned).toEqual([])
   })
 })
 
@@ -120,5 +119,5 @@ it.each([
   const load = (): void => filter.change(rules, 'rules')
   if (count === 0) load()
   else expect(load).toThrow('encrypted datagrams of wg0')
-  expect(warnings()).toEqual([])
+  expect(filter.isActive).toBe(count === 0)
 })

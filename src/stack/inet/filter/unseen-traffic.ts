@@ -14,7 +14,7 @@ import { joinWords } from './rules/values.ts'
 export type LinkBelow = readonly [name: string, out: AnyQueue]
 
 /** Why a rule cannot act, and what to do instead. */
-export interface UnseenWarning {
+export interface UnseenRule {
   readonly text: string
   readonly advice: string
 }
@@ -140,7 +140,7 @@ function walk(
 /** Most rules that one message names. */
 const NAMED_RULES_MAX = 8
 
-export function summaryOf(found: readonly UnseenWarning[]): UnseenWarning {
+export function summaryOf(found: readonly UnseenRule[]): UnseenRule {
   const more = found.length - NAMED_RULES_MAX
   const lines = found.slice(0, NAMED_RULES_MAX).map(({ text }) => text)
   return {
@@ -149,12 +149,12 @@ export function summaryOf(found: readonly UnseenWarning[]): UnseenWarning {
   }
 }
 
-/** @returns a warning for each such rule */
+/** @returns the reason for each such rule */
 export function rulesForUnseen(
   program: FilterProgram,
   links: readonly LinkBelow[],
-): Map<FilterRule, UnseenWarning> {
-  const warnings = new Map<FilterRule, UnseenWarning>()
+): Map<FilterRule, UnseenRule> {
+  const unseen = new Map<FilterRule, UnseenRule>()
   /** @param via - the link on which a rule would expect the traffic of `link` */
   const check = ({ name, path, marks, fields }: Traffic, link: string, via: string, advice: string): void => {
     const side = path === PATH_INPUT ? field.F_IN_LINK : field.F_OUT_LINK
@@ -162,7 +162,7 @@ export function rulesForUnseen(
     const known = new Map(all.map(([word, low, high = low]) => [word, [low, high] as const]))
     const report = (rule: FilterRule): void => {
       const text = `${rule.place}: "${ruleText(rule)}" does not act on the ${name} of ${link}`
-      if (!warnings.has(rule)) warnings.set(rule, { text, advice })
+      if (!unseen.has(rule)) unseen.set(rule, { text, advice })
     }
     for (const { compiled } of [...program.untracked[path]!, ...program.tracked[path]!]) {
       const { table, chain } = compiled
@@ -181,5 +181,5 @@ export function rulesForUnseen(
     for (const via of ['', ...links.map(([name]) => name).filter(name => name !== link)])
       for (const traffic of tunnelTraffic(own)) check(traffic, link, via, ON_MACHINE)
   }
-  return warnings
+  return unseen
 }

@@ -8,8 +8,8 @@ export const MSG_FILTERED = 0x80
 export const MSG_STATE_SHIFT = 8
 
 export interface FilterHooks {
-  /** A link has been added, or its modules have changed. */
-  linkPlumbed?(): void
+  /** Called for a new link. @throws StackError if a rule is for traffic of a link that bypasses the filter */
+  checkLinks?(): void
   /** A super-datagram from a link, still unchecked. If there are rules, its datagrams enter IP one by one. */
   superDatagram(mp: Mblk, from: IpInterface): boolean
   /** A complete datagram for this stack. */

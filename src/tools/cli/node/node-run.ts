@@ -11,6 +11,7 @@ import {
   stateDirectory,
 } from '../../../node/base/state-dir.ts'
 import type { LocalFile, NodeConfig } from '../../../node/config/config.ts'
+import { loneImpairKeys } from '../../../node/config/impair-places.ts'
 import type { Contradiction } from '../../../node/config/meaning.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
 import { configured } from '../../../node/config/services.ts'
@@ -31,6 +32,7 @@ import { counted } from '../../../stack/base/text/counted.ts'
 import { parseJson } from '../../../stack/base/text/json.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { assertFree, checkSocketPath } from '../../../stack/host/socket-file.ts'
+import { BOARD_VARIABLE } from '../../../stack/machine/host.ts'
 import type { Arguments } from '../arguments.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
@@ -152,7 +154,9 @@ const published = (args: Arguments): NodePlan['published'] =>
 async function readConfig(file: string, text: string, local: LocalFile | undefined): Promise<NodeConfig> {
   const lacksTraces = text.includes('"trace":') && !text.includes('"traceData":')
   const config = lacksTraces ? null : validNodeConfig(writtenByProgram(text))
-  if (config !== null) return config
+  // A lab has checked its impairments itself, together with its events.
+  const isOfLab = process.env[BOARD_VARIABLE] !== undefined
+  if (config !== null && (isOfLab || loneImpairKeys(config).length === 0)) return config
   if (isWireguardConf(text)) {
     const { nodeOfConf } = await import('../../../node/links/wireguard-link.ts')
     const { checkNodeConfig } = await import('../../../node/config/config.ts')

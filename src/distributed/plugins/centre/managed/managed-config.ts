@@ -29,9 +29,9 @@ export async function managedConfig(
 
 /** Loads the YAML reader, which words the mistakes, only for a file that has some. */
 async function refuse(file: NodeFile): Promise<NodeConfig> {
-  const { checkNodeConfig } = await import('../../../../node/config/config.ts')
+  const { checkAcceptedConfig } = await import('../../../../node/config/config.ts')
   try {
-    return checkNodeConfig(file)
+    return checkAcceptedConfig(file)
   } catch (cause) {
     // The file was never written, so its lines and columns would mislead.
     const text = (cause as Error).message.replace(/^configuration:(?:\d+:\d+:)? /gm, '')
