@@ -7,10 +7,13 @@ import {
   closeSync,
   existsSync,
   fstatSync,
+  fsyncSync,
   ftruncateSync,
   mkdirSync,
   openSync,
   readSync,
+  renameSync,
+  rmSync,
 } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -108,7 +111,7 @@ export class SweepFolder {
   finished = 0
   private readonly lock: FileHandle
   private readonly journalPath: string
-  private readonly journal: number
+  private journal: number
   /** Place of each run's line in the journal, in bytes. The rows stay on disk, so that memory does not grow. */
   private readonly offsets: Float64Array
   private readonly lengths: Uint32Array
@@ -211,6 +214,35 @@ export class SweepFolder {
       throw writeError(this.journalPath, error)
     }
     this.index(run, line.length)
+  }
+
+  /** Replaces each finished run, all at once. The file of single flows is emptied if no run refers to it any more. */
+  rewrite(change: (run: SweepRun) => SweepRun): void {
+    const draft = `${this.journalPath}.tmp`
+    const lengths: number[] = []
+    let hasFlows = false
+    let file: number | null = null
+    try {
+      rmSync(draft, { force: true })
+      file = openSync(draft, 'ax+')
+      for (const run of this.runs().map(change)) {
+        const line = Buffer.from(`${JSON.stringify(run)}\n`)
+        appendFileSync(file, line)
+        lengths.push(line.length)
+        hasFlows ||= run.flowsAt !== undefined
+      }
+      fsyncSync(file)
+      renameSync(draft, this.journalPath)
+    } catch (error) {
+      if (file !== null) closeSync(file)
+      rmSync(draft, { force: true })
+      throw writeError(this.journalPath, error)
+    }
+    closeSync(this.journal)
+    this.journal = file
+    this.size = this.finished = 0
+    for (const run of this.lengths.keys()) if (this.has(run)) this.index(run, lengths[this.finished]!)
+    if (!hasFlows && existsSync(join(this.path, FLOWS_FILE))) ftruncateSync(this.openFlows(), 0)
   }
 
   /** The finished runs, in the order of the plan. */

@@ -267,6 +267,12 @@ describe('a sweep of iperf and ping', () => {
     expect(again).toMatchObject({ failed: 16, plots: [], verdict: { deviations: [{ place: '--set same' }] } })
     expect(readdirSync(path).filter(name => name.endsWith('.svg'))).toEqual([])
     expect(again.warnings).not.toContain(warnings[0])
+    expect(read('runs.jsonl')).not.toMatch(/bitsPerSecond|flowsAt/)
+    expect(read('runs-flows.gz')).toBe('')
+    expect(readdirSync(path)).not.toContain('flows.csv')
+    const results = read('results.csv')
+    expect(await sweep(lists, reportsOf, { overridden: 'same' })).toEqual(again)
+    expect(read('results.csv')).toBe(results)
   })
 
   it('warns of the combinations for which all seeds gave the same figures', async () => {

@@ -16,7 +16,7 @@ import type { SweepPlan } from './plan.ts'
 import { plotSvg } from './plot-svg.ts'
 import { SweepPlots } from './plots.ts'
 import { columnOf, type SingleFlows, type SweepRow } from './rows.ts'
-import { variablesWithSameRuns } from './same-runs.ts'
+import { figuresHashOf, variablesWithSameRuns } from './same-runs.ts'
 import { SeriesNames } from './series-names.ts'
 import { writeFlows, writeTable } from './tables.ts'
 import { type JudgedRun, judgeRun, type SweepRun } from './verdicts.ts'
@@ -117,6 +117,21 @@ function removePlots(folder: SweepFolder, plan: SweepPlan): void {
     rmSync(join(folder.path, `${name}.svg`), { force: true })
 }
 
+/** Removes the figures of the runs that these settings fail from the folder, where other programs may read them. */
+function withdrawFigures(folder: SweepFolder, plan: SweepPlan, settings: readonly IgnoredSetting[]): void {
+  removePlots(folder, plan)
+  rmSync(join(folder.path, 'flows.csv'), { force: true })
+  folder.rewrite(run => {
+    const ofVerdict = columnOf('verdict', Object.keys(plan.values))
+    const { rows, links, totals, flowsAt } = judgeRun(
+      withIgnored(run, settings),
+      { measures: 'real' },
+      ofVerdict,
+    )
+    return { ...run, rows, links, totals, flowsAt, figuresHash: figuresHashOf(plan, run) }
+  })
+}
+
 const sameRunsNote = (name: string): string =>
   `All values of ${name} gave the same runs, packet for packet. Either another setting overrides it, or it never comes into play.`
 
@@ -138,6 +153,7 @@ export async function writeResults(
   const ignored = same.flatMap(name => overridden.get(name) ?? [])
   // Each run was judged when it ended, but an overridden variable shows only in the comparison of all runs.
   const rules: VerdictRules = ignored.length > 0 ? { measures: 'real', ...askedRules } : askedRules
+  if (ignored.length > 0) withdrawFigures(folder, plan, ignored)
   function* finished(): Generator<SweepRun> {
     for (const run of folder.runs()) yield withIgnored(run, ignored)
   }

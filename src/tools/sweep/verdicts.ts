@@ -24,6 +24,8 @@ export interface SweepRun {
   readonly verdict?: Verdict | undefined
   /** The hash of a simulation's packets. */
   readonly trace?: string | undefined
+  /** The hash of the figures, if they were removed because the run has failed afterwards. */
+  readonly figuresHash?: string | undefined
   /** The kinds that the run's lab asks for. */
   readonly expect?: readonly DeviationKind[] | undefined
 }
