@@ -168,23 +168,35 @@ describe('a control that needs ECN', () => {
     expect(second(end('cubic'))).toEqual([expect.stringContaining('the server used cubic')])
   })
 
+  const LOSSY: StacksOptions['impair'] = [{ rate: '1mbit', queue: 'lossy' }, {}]
+  const losing = (lost: number): AnyDiscipline => ({
+    ...dropTail,
+    name: 'lossy',
+    enqueue: (queue, packet) => (lost-- > 0 ? queue.drop(packet) : queue.state.push(packet)),
+  })
+
   it.each([
     [3, true],
     [4, false],
   ])('after %i lost SYNs, has ECN: %s', (lost, ecn) => {
-    let seen = 0
-    const lossy: AnyDiscipline = {
-      ...dropTail,
-      name: 'lossy',
-      enqueue: (queue, packet) => (seen++ < lost ? queue.drop(packet) : queue.state.push(packet)),
-    }
-    const { connect, pass } = begin(needy, {
-      queues: [lossy],
-      impair: [{ rate: '1mbit', queue: 'lossy' }, {}],
-    })
+    const { connect, pass } = begin(needy, { queues: [losing(lost)], impair: LOSSY })
     const connection = connect('needy')
     pass(20_000)
     expect(connection.info()).toMatchObject({ state: 'ESTABLISHED', ecn })
+  })
+
+  it.each([
+    ['skipped', 'virtual'],
+    ['late', 'real'],
+  ])('is %s if SYNs time out in %s time', (kind, time) => {
+    const { runtime, connect, pass, write, deviations } = begin(needy, { queues: [losing(4)], impair: LOSSY })
+    if (time === 'real') Object.assign(runtime, { pace: {} })
+    const connection = connect('needy')
+    pass(20_000)
+    write(connection)
+    expect(deviations()).toMatchObject([
+      { kind, place: 'tcp/needy', remedy: expect.stringContaining('timed out') },
+    ])
   })
 })
 

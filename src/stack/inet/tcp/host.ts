@@ -62,8 +62,11 @@ export interface TcpHost {
   readonly paths: Paths
   /** A congestion control has failed on one connection. @param place - its file and line, if they are known */
   controlFailed?(name: string, reason: string, place: string | null): void
-  /** A connection sends data without ECN, although its congestion control needs it. */
-  ecnMissing?(control: string): void
+  /**
+   * A connection sends data without ECN, although its congestion control needs it.
+   * @param hasGivenUp - it had requested ECN, but its SYN timed out
+   */
+  ecnMissing?(control: string, hasGivenUp: boolean): void
   /** The core has thrown while it worked for this connection. The host must end it, and may call back for that. */
   faulted?(tcb: Tcb, error: unknown): void
   /** Logs an event for the operator. Not for use on the data path. */

@@ -104,6 +104,8 @@ export class Tcp {
   readonly controllers = new WeakMap<Tcb, FlightController>()
   /** Connections that were reported for lacking the ECN that their control needs. */
   readonly withoutEcn = new WeakSet<Tcb>()
+  /** Connections that stopped requesting ECN, because their SYN timed out. */
+  readonly gaveUpEcn = new WeakSet<Tcb>()
   /** When a control's fault may be logged again, on `clockUs`. */
   faultEventUs = 0
   readonly counters: TcpCounters

@@ -13,5 +13,5 @@ export function reportMissingEcn(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.needsEcn = false
   if (tcp.withoutEcn.has(tcb)) return
   tcp.withoutEcn.add(tcb)
-  tcp.host.ecnMissing?.(withoutOptions(tcb.settings.congestion))
+  tcp.host.ecnMissing?.(withoutOptions(tcb.settings.congestion), tcp.gaveUpEcn.has(tcb))
 }

@@ -81,7 +81,10 @@ function synTimerFired(tcp: Tcp, tcb: Tcb): void {
   tcb.backoff++
   tcb.flags |= F_SYN_RETRANSMITTED
   // RFC 3168 §6.1.1.1: a device on the path may be rejecting the ECN bits.
-  if (tcb.backoff > ECN_SYN_RETRIES || !wantsEcn(tcp, tcb)) tcb.flags &= ~F_ECN
+  if ((tcb.flags & F_ECN) !== 0 && (tcb.backoff > ECN_SYN_RETRIES || !wantsEcn(tcp, tcb))) {
+    tcb.flags &= ~F_ECN
+    tcp.gaveUpEcn.add(tcb)
+  }
   tcp.counters['retransmitted-segments']++
   // MUST-22: report SYN retransmissions like those of any other segment.
   sentInVain(tcp, tcb, tcb.backoff)

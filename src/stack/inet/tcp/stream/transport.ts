@@ -133,15 +133,17 @@ export class TcpTransport implements TcpHost, SegmentTaker {
     )
   }
 
-  ecnMissing(control: string): void {
+  ecnMissing(control: string, hasGivenUp: boolean): void {
     this.runtime.deviations.note({
-      kind: 'skipped',
+      // In real time, a busy machine can let a SYN time out.
+      kind: hasGivenUp && this.runtime.pace !== null ? 'late' : 'skipped',
       place: `tcp/${control}`,
       count: 1,
       unit: 'connection',
       text: `sent without ECN, which the congestion control ${control} needs`,
-      remedy:
-        this.tcp.settings.ecn === 0
+      remedy: hasGivenUp
+        ? 'the handshake gave up ECN after its SYN timed out; start the flow while the path and the machine are less busy'
+        : this.tcp.settings.ecn === 0
           ? 'remove the TCP setting "ecn: 0" from this node'
           : 'set "tcp: {ecn: 2}" on both ends, or net.ipv4.tcp_ecn=1 on Linux; a handshake that loses its SYNs also gives up ECN',
     })
