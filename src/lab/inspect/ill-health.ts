@@ -6,8 +6,8 @@ import { FABRIC } from '../topology/topology.ts'
 import type { LabStatus } from './status.ts'
 
 export interface Ailment extends Pick<Deviation, 'node' | 'place' | 'text'> {
-  /** `fault`: a node is stopped or paused. `code`: a user's code has failed. */
-  readonly cause: 'fault' | 'code' | 'other'
+  /** `fault`: a node is stopped or paused. `code`: a user's code has failed. `silence`: a process has not answered. */
+  readonly cause: 'fault' | 'code' | 'silence' | 'other'
 }
 
 const HELPERS = {
@@ -20,21 +20,22 @@ export function ailmentsOf(status: LabStatus): Ailment[] {
   const found: Ailment[] = []
   const add = (cause: Ailment['cause'], place: string, text: string, node?: string): void =>
     void found.push({ cause, place, text, ...(node !== undefined && { node }) })
-  for (const { name, healthy, state, problem } of status.nodes) {
+  for (const { name, healthy, state, problem, isSilent } of status.nodes) {
     const isFaulted = problem === undefined && (state === 'stopped' || state === 'paused')
-    if (!healthy) add(isFaulted ? 'fault' : 'other', 'health', problem ?? `it is ${state}`, name)
+    if (!healthy)
+      add(isFaulted ? 'fault' : isSilent ? 'silence' : 'other', 'health', problem ?? `it is ${state}`, name)
   }
   for (const [key, title] of Object.entries(HELPERS))
     if (status[key as keyof typeof HELPERS] === 'dead') add('other', title, 'it does not run')
-  if (status.cableProblem !== undefined) add('other', 'health', status.cableProblem, FABRIC)
+  if (status.cableProblem !== undefined) add('silence', 'health', status.cableProblem, FABRIC)
   if (status.stateProblem !== undefined) add('other', 'the state directory', 'it is full')
   for (const { node, module, packets } of status.wrongPackets ?? [])
     add('other', module, `wrong-packets ${packets}`, node)
   for (const text of status.queueFaults ?? []) add('code', 'queues', text)
   for (const { node, stream, module } of status.failedModules ?? [])
     add('code', `${stream}/${module}`, 'the module has failed', node)
-  for (const { name, problem } of status.machines ?? [])
-    if (problem !== undefined) add('other', `the machine ${name}`, problem)
+  for (const { name, problem, isSilent } of status.machines ?? [])
+    if (problem !== undefined) add(isSilent ? 'silence' : 'other', `the machine ${name}`, problem)
   if (status.halfApplied) add('other', 'links', 'a fault has reached only some machines')
   return found
 }
@@ -44,31 +45,31 @@ export function isHealthy(status: LabStatus): boolean {
 }
 
 /** A busy machine can keep a process from answering, so that alone fails no measurement. */
-const kindOf = (text: string): DeviationKind => (text.includes('does not answer') ? 'late' : 'skipped')
+const kindOf = (cause: Ailment['cause']): DeviationKind => (cause === 'silence' ? 'late' : 'skipped')
 
 /** @param when - such as `after the measurement` */
 export const ailmentDeviation = (
-  { cause: _, text, ...where }: Ailment,
+  { cause, text, ...where }: Ailment,
   when: string,
   lastMs: number,
 ): Deviation => ({
-  ...{ kind: kindOf(text), ...where, count: 1, unit: 'problem', lastMs },
+  ...{ kind: kindOf(cause), ...where, count: 1, unit: 'problem', lastMs },
   text: `${when}: ${text}`,
   remedy: '"putnext lab status" has the details; repair the lab, and repeat the run',
 })
 
 /** True if the verdict already has a deviation for this problem. */
-export const isTold = ({ node, place, cause, text }: Ailment, { deviations }: Verdict): boolean =>
+export const isTold = ({ node, place, cause }: Ailment, { deviations }: Verdict): boolean =>
   deviations.some(one =>
     cause === 'code'
       ? one.kind === 'code' && (node === undefined || one.node === node)
       : one.node === node &&
         one.place === (place === 'health' ? UNREAD_PLACE : place) &&
-        (one.kind !== 'late' || kindOf(text) === 'late'),
+        (one.kind !== 'late' || cause === 'silence'),
   )
 
 /** The ill health that no process has reported in its own verdict, such as a program that has died. */
 export const untoldAilments = (status: LabStatus, lastMs: number): Deviation[] =>
   ailmentsOf(status)
-    .filter(one => one.cause === 'other' && !isTold(one, status.verdict!))
+    .filter(one => (one.cause === 'silence' || one.cause === 'other') && !isTold(one, status.verdict!))
     .map(one => ailmentDeviation(one, 'in the lab', lastMs))

@@ -1,4 +1,5 @@
 /** The tunnels of one machine of a lab, for `lab status`. */
+import { Unanswered } from '../../node/control/client.ts'
 import { tableText } from '../../stack/base/text/table.ts'
 import type { Deviation } from '../../stack/base/verdict.ts'
 import { findPeer } from '../../stack/host/netlink/link-details.ts'
@@ -24,6 +25,8 @@ export interface MachineStatus extends Partial<MachineGrant> {
   readonly deviations?: readonly Deviation[]
   /** Present if a tunnel does not answer. */
   readonly problem?: string
+  /** Present if the problem is only that the relay has not answered in time. */
+  readonly isSilent?: true
 }
 
 /** A segment's port drops a frame beyond the file's MTU, which a member can send once it has raised its own. */
@@ -57,7 +60,11 @@ export async function machineStatus(lab: RunningLab): Promise<MachineStatus> {
   })
   const probe = await probeTunnels(lab, PROBE_MS).then(
     times => ({ roundTrips: times.map(named) }),
-    (error: Error) => ({ roundTrips: [], problem: error.message }),
+    (error: Error) => ({
+      roundTrips: [],
+      problem: error.message,
+      ...(error instanceof Unanswered && { isSilent: true as const }),
+    }),
   )
   const { dropped = {}, tunnels = [], deviations = [] } = (await readTunnels(lab)) ?? {}
   return {

@@ -64,6 +64,8 @@ interface NodeStatus {
   readonly healthy: boolean
   /** Reason why a node is not healthy, unless a fault has stopped or paused it. */
   readonly problem?: string
+  /** Present if the problem is only that its process has not answered in time. */
+  readonly isSilent?: true
   /** The signal or exit code of a dead node's process, if it was recorded. */
   readonly ended?: ProcessEnd
   readonly pid: number | null
@@ -167,12 +169,12 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
   const state = isStack ? processState(lab, node.name) : hostState(lab.summary(), node.name)
   const hasDied = isStack && state === 'dead'
   const ended = hasDied ? await endOf(control) : null
-  let problem: string | null = null
-  if (hasDied) problem = deathText(`${lab.name}/${node.name}`, ended)
-  else if (state === 'running' && !(await controlAnswers(control))) problem = nodeSilence(lab, node.name)
+  const isUnanswered = state === 'running' && !(await controlAnswers(control))
   const { sharedLives, ownReasons } = lab.summary()
   const [shared, ownProcess] = [sharedLives.get(node.name), ownReasons.get(node.name)]
-  if (shared !== undefined && state !== 'stopped') problem = sharedProblem(lab, shared, ended) ?? problem
+  const ofShared = shared !== undefined && state !== 'stopped' ? sharedProblem(lab, shared, ended) : null
+  const failure = ofShared ?? (hasDied ? deathText(`${lab.name}/${node.name}`, ended) : null)
+  const problem = failure ?? (isUnanswered ? nodeSilence(lab, node.name) : null)
   const machine = lab.topology.machines?.names[machineOf(lab.topology, node.name)]
   return {
     name: node.name,
@@ -181,6 +183,7 @@ async function nodeStatus(lab: RunningLab, node: LabNode): Promise<NodeStatus> {
     state,
     healthy: (state === 'up' || state === 'running') && problem === null,
     ...(problem !== null && { problem }),
+    ...(isUnanswered && failure === null && { isSilent: true }),
     ...(ended !== null && { ended }),
     pid: lab.process(node.name)?.pid ?? null,
     ...(shared !== undefined && { sharesProcess: true }),

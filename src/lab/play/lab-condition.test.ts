@@ -59,3 +59,15 @@ it('reports ill health before and after, unless the verdict has it already', () 
   expect(found({}, dead)).toEqual(['c: health: 1 problem after the measurement: it has crashed'])
   expect(found({}, dead, verdictAt({ node: 'c' }, goneVerdict(0)))).toEqual([])
 })
+
+it('takes a problem for late only if the process was silent, whatever its words', () => {
+  const kinds = (after: object): string[] =>
+    conditionDeviations(LAB, CLEAN_VERDICT, statusWith(), statusWith(after), 0).map(({ kind }) => kind)
+  const ill = { name: 'a', state: 'running', healthy: false }
+  const problem = 'its program has ended: the database does not answer'
+  expect(kinds({ nodes: [{ ...ill, problem }] })).toEqual(['skipped'])
+  expect(kinds({ nodes: [{ ...ill, problem: 'is slow', isSilent: true }] })).toEqual(['late'])
+  expect(kinds({ machines: [{ name: 'm', problem }] })).toEqual(['skipped'])
+  expect(kinds({ machines: [{ name: 'm', problem: 'is slow', isSilent: true }] })).toEqual(['late'])
+  expect(kinds({ cableProblem: 'is slow' })).toEqual(['late'])
+})

@@ -56,7 +56,7 @@ const FRESH_MS = 1_000
 const DYING_MS = 100
 
 /** A timeout of this client, and not one that the node reports. */
-class Unanswered extends StackError {}
+export class Unanswered extends StackError {}
 
 /** The streams of a node with their modules, as the control port reports them. */
 export interface PlumbingView {
