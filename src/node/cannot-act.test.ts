@@ -28,7 +28,7 @@ const UNSEEN = {
 
 async function start(keys: object): Promise<Node> {
   const node = await Node.start(configWith(keys), { wires: new Wires() })
-  onTestFinished(() => node.close())
+  onTestFinished(async () => void (await node.close()))
   return node
 }
 
