@@ -64,6 +64,7 @@ for (const [who, id, why] of [
       const settings = [
         `CONTAINERS_CONF=${path}/containers.conf`,
         `CONTAINERS_STORAGE_CONF=${path}/storage.conf`,
+        'PODMAN_IGNORE_CGROUPSV1_WARNING=1',
       ]
       return run('setpriv', [
         ...asUser(id),
