@@ -212,6 +212,8 @@ class ServedTest implements SessionHost {
     this.deadline = after(this.time.now(), STEP)
     this.watch = this.time.after(WATCH_EVERY, () => this.look())
     options.report({ kind: 'accepted', ...control.remote })
+    // Nagle's algorithm would hold back TEST_RUNNING, which starts the client's clock.
+    options.network.apply(control, { noDelay: true, maxSegment: 0, windowBytes: 0 })
     this.session = new ServerSession(this, cookie)
     this.link = new ControlLink(
       control,
