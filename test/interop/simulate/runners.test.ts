@@ -62,6 +62,12 @@ it('lets Node require an ES module that imports it', () => {
   expect(runProject(files, ['-p', "require('./helper.mjs').kind"]).output).toBe('function\n')
 })
 
+it('repeats a plain script with its options and arguments', () => {
+  const files = { 't.mjs': `${IMPORTED}await putnext.simulate(() => { throw new Error('no') })` }
+  const { output } = runProject(files, ['--no-deprecation', 't.mjs', 'x', 'a b'])
+  expect(output).toContain("Again: PUTNEXT_SEED=1 node --no-deprecation t.mjs x 'a b'\n")
+})
+
 it('works under Jest without a flag, in several files of one process', () => {
   const checks = `${REQUIRED}require('./checks.cjs')(putnext, jest)`
   const asserts = `${REQUIRED}test('asserts', () => putnext.simulate(() => require('node:assert').equal(1, 2)))`

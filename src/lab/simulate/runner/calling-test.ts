@@ -154,7 +154,10 @@ export function followTests(): (body: unknown) => CallingTest {
       : ''
     const hash = createHash('sha256').update(`${file} ${test.id ?? body}`)
     const id = `test-${hash.digest('hex').slice(0, 8)}`
-    const command = `${runner}${configOption(runner)} ${file}${selection}`
+    const command =
+      runner === 'node'
+        ? [runner, ...process.execArgv.map(forShell), file, ...process.argv.slice(2).map(forShell)].join(' ')
+        : `${runner}${configOption(runner)} ${file}${selection}`
     return { id, command, signal, timeoutMs }
   }
 }
