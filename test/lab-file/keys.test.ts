@@ -42,8 +42,9 @@ it.each([
   ['nodes: {a: {autopush: {tun: [impair]}}}', 'inproc sim'],
   ['ethernet: true\nnodes: {a: {autopush: {tun: [impair]}}}', 'netns inproc sim'],
   ['nodes: {a: {autopush: {wire: [impair]}}}', 'netns'],
-  ['ethernet: true\nnodes: {a: {congestion: reno}}', 'inproc sim'],
-  ['ethernet: true\ndefaults: {node: {congestion: reno}}\nnodes: {a: , b: {kind: linux}}', 'inproc sim'],
+  ['ethernet: true\nnodes: {a: {congestion: reno}}', ''],
+  ['nodes: {a: {kind: linux, congestion: reno}}', 'inproc sim'],
+  ['ethernet: true\ndefaults: {node: {congestion: reno}}\nnodes: {a: , b: {kind: linux}}', ''],
 ])('%j loads, and cannot start in the modes: %s', (text, modes) => {
   expect(['netns', 'inproc', 'sim'].filter(mode => refusals(text, mode).length > 0).join(' ')).toBe(modes)
 })

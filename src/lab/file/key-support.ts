@@ -84,7 +84,7 @@ export const KEY_SUPPORT = {
     ['joinDatagrams', stack, namespaces],
     ['processors', stack, namespaces],
     ['kernel', formerKernel, stack],
-    ['congestion', noSwitch, namespaces],
+    ['congestion', noSwitch, use => use.kind === 'linux' && namespaces(use)],
     ['exec env workdir user ready', programs, namespaces],
     ['sysctls image', kernelHost, namespaces],
   ),

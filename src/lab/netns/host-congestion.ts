@@ -1,18 +1,18 @@
 /** The congestion control of an `iperf` event on a kernel host. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { release } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { PortCongestion } from '../../stack/host/netlink/port-congestion.ts'
 import { procEnd } from '../../stack/host/proc-tcp.ts'
 import { getSysctl } from '../../stack/host/sysctl.ts'
+import { kernelName } from '../../stack/transport/congestion/controls.ts'
 import type { RunningLab } from './running-lab.ts'
 
 /** Interval between checks that iperf3 has connected, in ms. */
 const CHECK_MS = 50
 /** The state ESTABLISHED in /proc/net/tcp. */
 const ESTABLISHED = '01'
-
-export const kernelName = (congestion: string): string => (congestion === 'newreno' ? 'reno' : congestion)
 
 const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
 

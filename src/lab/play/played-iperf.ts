@@ -8,6 +8,7 @@ import type { TestParameters } from '../../node/services/iperf/parameters.ts'
 import { parseBytes } from '../../stack/base/text/size.ts'
 import { insideNamespace } from '../../stack/host/namespace.ts'
 import { findProgram } from '../../stack/host/privilege.ts'
+import { kernelName } from '../../stack/transport/congestion/controls.ts'
 import { TCP_SETTINGS } from '../../stack/transport/settings.ts'
 import {
   datagramFigures,
@@ -19,7 +20,7 @@ import {
 } from '../flows/iperf-plan.ts'
 import { declaredPort } from '../flows/sink-ports.ts'
 import { kernelBufferMax } from '../netns/flows/kernel-buffers.ts'
-import { kernelName, withoutPacingOfBbr } from '../netns/host-congestion.ts'
+import { withoutPacingOfBbr } from '../netns/host-congestion.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { flowNameWriter } from '../state/flow-name-file.ts'
 import { LabDirectory } from '../state/lab-directory.ts'

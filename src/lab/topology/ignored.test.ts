@@ -16,7 +16,7 @@ const linkWith = (impair: string): string =>
   `nodes: {a: , b: }\nlinks: [{endpoints: [a, b], impair: {${impair}}}]\n`
 
 it.each([
-  ['nodes: {a: {congestion: bbr}}', 'sim', /^l.yaml:3:\d+: nodes.a.congestion: .* needs --mode netns$/],
+  ['nodes: {a: {processors: 2}}', 'sim', /^l.yaml:3:\d+: nodes.a.processors: .* needs --mode netns$/],
   ['nodes: {a: {ipc: true}}', 'sim', /nodes.a.ipc: has no effect in mode sim/],
   ['nodes: {a: {services: {files: {directory: .}}}}', 'sim', /^l.yaml:3:\d+: nodes.a.services.files: /],
   [`${HOST}events: [at 0s: ping a b]`, 'inproc', /^l.yaml:3:\d+: nodes.a.kind: is a kernel host/],

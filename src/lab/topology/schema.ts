@@ -211,7 +211,7 @@ export const nodeEntries = {
   congestion: v.pipe(
     v.optional(v.string()),
     v.description(
-      "TCP congestion control of the node's Linux programs, such as reno. For a stack's own sockets, see tcp",
+      'TCP congestion control of the node, such as reno. On a stack, it is for Linux programs and the default of tcp.congestion',
     ),
   ),
   machine: v.pipe(

@@ -55,11 +55,11 @@ it.each([
 it.each(['lab up --dry-run', 'lab up', 'lab sweep --seeds 1 -o build/refused-sweep', 'view', 'sim run'])(
   '"%s" refuses a key that cannot act, with its line',
   async command => {
-    const text = 'version: 1\nname: idle\nmode: sim\nnodes: {a: {congestion: bbr}}\n'
+    const text = 'version: 1\nname: idle\nmode: sim\nnodes: {a: {processors: 2}}\n'
     const { code, stderr } = await run(`${command} ${file('idle.yaml', text)}`)
     expect([code, stderr]).toEqual([
       78,
-      expect.stringMatching(/idle.yaml:4:\d+: nodes.a.congestion: .*netns/),
+      expect.stringMatching(/idle.yaml:4:\d+: nodes.a.processors: .*netns/),
     ])
   },
 )

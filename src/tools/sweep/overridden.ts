@@ -24,7 +24,9 @@ export function splitOverridden(lab: Topology, option: OverridingOption): [repla
     if (using.has(node.name)) return node
     const settings = Object.entries(node.tcp ?? {})
     if (all.has(node.name)) replaced.push(settings.filter(([key]) => keys.includes(key)))
-    return { ...node, tcp: settings.filter(([key]) => !keys.includes(key)) }
+    const isOnlyTcp = option === 'congestion' && node.kind === 'stack' && node.exec.length === 0
+    const congestion = isOnlyTcp ? null : node.congestion
+    return { ...node, congestion, tcp: settings.filter(([key]) => !keys.includes(key)) }
   })
   return [replaced, { ...lab, nodes }]
 }

@@ -14,7 +14,7 @@ import type {
 } from '../../../node/services/iperf/bulk.ts'
 import { ERRNO, errnoName, orThrow } from '../../../stack/host/host-error.ts'
 import { SOCK_DGRAM, SOCK_STREAM } from '../../../stack/host/socket-calls.ts'
-import { kernelName } from '../host-congestion.ts'
+import { kernelName } from '../../../stack/transport/congestion/controls.ts'
 import { kernelBufferMax } from './kernel-buffers.ts'
 import { KernelBulk, SOL_TCP, TCP_CONGESTION } from './kernel-connection.ts'
 import { datagramListener, sendingFlow } from './kernel-datagrams.ts'

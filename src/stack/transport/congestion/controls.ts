@@ -29,6 +29,9 @@ export const CONGESTION_NAMES: readonly CongestionName[] = [...CONGESTION_CONTRO
 export const congestionNamed = (name: unknown): CongestionName | undefined =>
   name === 'reno' ? 'newreno' : CONGESTION_NAMES.find(known => known === name)
 
+/** Linux's name for a control. */
+export const kernelName = (congestion: string): string => (congestion === 'newreno' ? 'reno' : congestion)
+
 /** Finds the control that a setting names, whatever its options. */
 export function controlOf<Control>(text: string, controls: KnownControls<Control>): Control | undefined {
   const name = controls.has(text) ? text : withoutOptions(text)
