@@ -71,7 +71,8 @@ const NODE: Record<string, Sample | null> = {
   addresses: { value: ['10.9.9.2/24'] },
   silent: { value: ['10.9.9.9/32'], lab: { ethernet: true } },
   forward: { value: false },
-  kernel: { value: ['10.77.1.9/24'] },
+  // The migration of old files leaves it out, and says so.
+  kernel: null,
   mtu: { value: 1400, lab: { links: ['b -- c'] } },
   offload: inNamespaces(true, { lab: { defaults: { node: { offload: false } } } }),
   joinDatagrams: { value: true },
@@ -157,5 +158,5 @@ it.each(CASES)('the %s key %s', (level, key) => {
   )
   expect(outcomes.filter(one => one.endsWith(': ignored'))).toEqual([])
   // A sample that is refused everywhere would show nothing.
-  if (key !== 'machine' && key !== 'kernel') expect(outcomes.join('\n')).toMatch(/: acts$/m)
+  if (key !== 'machine') expect(outcomes.join('\n')).toMatch(/: acts$/m)
 })

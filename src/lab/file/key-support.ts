@@ -45,7 +45,6 @@ const machines: KeyNeed = ({ onMachines }) => !onMachines && 'on one machine; it
 const frames: KeyNeed = ({ ethernet }) => !ethernet && 'without "ethernet: true"'
 const noKernel: KeyNeed = ({ mode, kind }) =>
   (mode !== 'netns' || kind !== 'stack') && 'without Linux programs on a stack; give the link an "mtu"'
-const formerKernel: KeyNeed = () => "any more, since a node's programs have the node's own addresses"
 const usedDriver: KeyNeed = ({ mode, ethernet, value }) => {
   const drivers = linkDrivers(mode, ethernet)
   const named = Object.keys(value as object).filter(key => !['tcp', 'udp', 'icmp'].includes(key))
@@ -83,7 +82,7 @@ export const KEY_SUPPORT = {
     ['offload ownProcess', noKernelHost, namespaces],
     ['joinDatagrams', stack, namespaces],
     ['processors', stack, namespaces],
-    ['kernel', formerKernel, stack],
+    ['kernel', stack],
     ['congestion', noSwitch, use => use.kind === 'linux' && namespaces(use)],
     ['exec env workdir user ready', programs, namespaces],
     ['sysctls image', kernelHost, namespaces],

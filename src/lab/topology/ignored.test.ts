@@ -22,7 +22,6 @@ it.each([
   [`${HOST}events: [at 0s: ping a b]`, 'inproc', /^l.yaml:3:\d+: nodes.a.kind: is a kernel host/],
   [`${PAIR}events: [at 0s: clock a speed=2]`, 'netns', /^l.yaml:5:\d+: events.*"clock" cannot be played/],
   [`${PAIR}events: [at 0s: impair a--b burst=9kb]`, 'sim', /^l.yaml:5:.*burst does nothing without rate/],
-  ['nodes: {a: {kernel: [10.77.1.1/24]}}', 'netns', /^l.yaml:3:\d+: nodes.a.kernel: has no effect any more/],
   [linkWith('gap: 3'), 'netns', /^l.yaml:4:.*gap does nothing without reorder/],
 ])('refuses to play %j in mode %s, unless the file accepts that', (text, mode, message) => {
   expect(() => refuseIgnored(labOf(text, mode), true)).toThrow(message)

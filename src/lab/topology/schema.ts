@@ -134,7 +134,7 @@ export const nodeEntries = {
   kernel: v.pipe(
     v.optional(v.array(cidr)),
     v.description(
-      "A key of older releases, with which a lab does not start. A node's Linux programs have the node's addresses",
+      "Accepted in files of older releases, and left out. A node's Linux programs have the node's addresses",
     ),
   ),
   mtu: v.pipe(

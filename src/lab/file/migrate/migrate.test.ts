@@ -121,11 +121,10 @@ describe('tun0 in options', () => {
 })
 
 describe("a stack's kernel", () => {
-  it('has a key that is read, but with which the lab does not start', () => {
-    const { lab, said } = read({}, { defaults: { node: { kernel: ['10.77.1.9/24'] } } })
-    const { ignored, ...rest } = lab
-    expect([rest, said]).toEqual([read({}).lab, ''])
-    expect(ignored).toMatchObject([{ place: 'defaults.node.kernel' }])
+  it('loses its key, with one notice that fails no run', () => {
+    const { lab, said } = read({}, { defaults: { node: { kernel: [] } } })
+    expect(lab).toEqual(read({}).lab)
+    expect(said).toMatch(/^f:1:\d+: defaults.node.kernel: is left out, .*: remove it$/)
   })
 
   it('has the name of its node', () => {

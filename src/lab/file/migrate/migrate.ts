@@ -191,6 +191,13 @@ class Migration {
   }
 }
 
+function kernelKeys({ nodes }: LabInput): Complaint[] {
+  const message = "is left out, since a node's programs have the node's own addresses: remove it"
+  return Object.entries(nodes).flatMap(([name, node]) =>
+    node?.kind === 'stack' && node.kernel !== undefined ? { path: ['nodes', name, 'kernel'], message } : [],
+  )
+}
+
 /** A node's `mtu` limited the packets of its stack. Only a link can do that, and it limits its other end too. */
 function smallMtus(input: LabInput, topology: Topology): Complaint[] {
   return topology.nodes.flatMap(({ name, kind, mtu }) => {
@@ -227,14 +234,14 @@ export function migrateLab<Input extends LabInput>(
   topology: Topology,
   directory: string,
 ): Migrated<Input> {
-  const complaints = rivalDrivers(input, topology)
+  const [remarks, complaints] = [kernelKeys(input), rivalDrivers(input, topology)]
   // The stacks of an Ethernet lab have never had these names.
-  if (topology.ethernet === true) return { input, complaints, remarks: [] }
+  if (topology.ethernet === true) return { input, complaints, remarks }
   const migration = new Migration(input, topology, directory)
   const migrated = migration.value(input, []) as Input
   return {
     input: migration.isChanged ? migrated : input,
     complaints: [...complaints, ...migration.complaints, ...smallMtus(input, topology)],
-    remarks: migration.remarks,
+    remarks: [...remarks, ...migration.remarks],
   }
 }
