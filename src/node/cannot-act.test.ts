@@ -36,7 +36,7 @@ it.each([
   ['the node', { filter: RULES, links: [LINK] }],
   ['a link', { links: [{ ...LINK, modules: [{ filter: { rules: RULES } }, 'ether'] }] }],
 ])('does not start if the filter of %s would never see the traffic of a rule', async (_, keys) => {
-  await expect(start(keys)).rejects.toMatchObject(UNSEEN)
+  await expect(start(keys).then(({ name }) => name)).rejects.toMatchObject(UNSEEN)
 })
 
 it('refuses a later link whose traffic would bypass a rule, and takes another one', async () => {
