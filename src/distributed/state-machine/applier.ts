@@ -22,6 +22,7 @@
  */
 import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
+import { type Capabilities, LOG_FORMAT } from './capabilities.ts'
 import { type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
 import {
@@ -70,6 +71,8 @@ interface SnapshotHead {
   readonly supersededUpTo: number
   readonly sessions: SavedSessions
   readonly comparison: SavedComparison
+  /** Missing in format 1. */
+  readonly capabilities?: Capabilities
 }
 
 /** A definition, followed by those that it upgrades from. */
@@ -81,6 +84,8 @@ export class Applier {
   cluster = 0n
   /** The version that runs now; 0 until the first `leadEntry` is applied. */
   version = 0
+  /** What the log says that all members can run. */
+  capabilities: Capabilities = { format: 1, commands: [] }
   /** The latest time in the log. */
   nowMs = 0
   state: unknown
@@ -111,6 +116,22 @@ export class Applier {
     return this.halt ?? this.comparison.fault
   }
 
+  /** The format of the log at the last applied entry: see {@link LOG_FORMAT}. It never falls. */
+  get format(): number {
+    return this.capabilities.format
+  }
+
+  /** What this member can run of a version. */
+  capabilitiesFor(version: number): Capabilities {
+    const definition = lineageOf(this.machine).find(one => one.version === version)
+    return { format: LOG_FORMAT, commands: Object.keys(definition?.commands ?? {}).sort() }
+  }
+
+  private agree({ format, commands }: Capabilities): void {
+    if (format > LOG_FORMAT) this.halt = newerFormatFault(this.machine.name)
+    else this.capabilities = { format: Math.max(format, this.format), commands }
+  }
+
   get sessionCount(): number {
     return this.sessions.count
   }
@@ -129,6 +150,7 @@ export class Applier {
       else if (entry.kind === 'open') this.sessions.open(entry.session)
       else if (entry.kind === 'close') this.sessions.close(entry.session)
       else if (entry.kind === 'checkpoint') this.comparison.checkpoint(index, entry, this.nowMs)
+      else if (entry.kind === 'capabilities') this.agree(entry)
       else this.judge(index, entry)
     }
     if (entry?.kind !== 'calls') return []
@@ -265,6 +287,7 @@ export class Applier {
       supersededUpTo: this.supersededUpTo,
       sessions: this.sessions.save(),
       comparison: this.comparison.save(),
+      ...(this.format > 1 && { capabilities: this.capabilities }),
     }
     try {
       const parts = writeSnapshot(head, version === 0 ? [] : saveState(running, this.state))
@@ -283,6 +306,8 @@ export class Applier {
       return
     }
     const head = snapshot.head as SnapshotHead
+    if (head.capabilities !== undefined) this.agree(head.capabilities)
+    if (this.halt !== null) return
     if (head.version > 0) {
       const running = this.definitionOf(head.name, head.version)
       if (running === null) return

@@ -1,11 +1,12 @@
 /** The entries of a state machine's log. Each is a sequence of CBOR items: format, kind, time, and the rest. */
+import type { Capabilities } from './capabilities.ts'
 import { ARRAY, UNSIGNED } from './values/cbor.ts'
 import { CborReader } from './values/reader.ts'
 import { CborWriter } from './values/writer.ts'
 
 /** The first byte of each entry. Replication keeps 254 and 255 for its own entries. */
 const FORMAT = 1
-const KINDS = ['lead', 'open', 'close', 'calls', 'checkpoint', 'verdict'] as const
+const KINDS = ['lead', 'open', 'close', 'calls', 'checkpoint', 'verdict', 'capabilities'] as const
 
 /** One call of a command. */
 export interface CommandCall {
@@ -50,6 +51,7 @@ export type MachineEntry = { readonly nowMs: number } & (
   | { readonly kind: 'calls'; readonly batches: readonly CallBatch[] }
   | ({ readonly kind: 'checkpoint' } & Checkpoint)
   | ({ readonly kind: 'verdict' } & StateVerdict)
+  | ({ readonly kind: 'capabilities' } & Capabilities)
 )
 
 /** The log refuses an entry that is too long. */
@@ -75,6 +77,9 @@ export const encodeCheckpoint = (nowMs: number, { hasState, sizeBytes }: Checkpo
 
 export const encodeVerdict = ({ checkpoint, reports }: StateVerdict): Uint8Array =>
   begin('verdict', 0, checkpoint, reports).take()
+
+export const capabilitiesEntry = ({ format, commands }: Capabilities): Uint8Array =>
+  begin('capabilities', 0, format, commands).take()
 
 export function callsEntry(nowMs: number, batches: readonly CallBatch[]): Uint8Array {
   const out = begin('calls', nowMs)
@@ -124,5 +129,7 @@ export function readEntry(bytes: Uint8Array): MachineEntry | null {
       return { kind, nowMs, hasState: next(), sizeBytes: next() }
     case 'verdict':
       return { kind, nowMs, checkpoint: next(), reports: next() }
+    case 'capabilities':
+      return { kind, nowMs, format: next(), commands: next() }
   }
 }

@@ -228,6 +228,23 @@ export const reportRequestXdr: XdrCodec<ReportRequest> = xdr.struct(() => ({
   index: xdr.uhyperNumber,
 }))
 
+export type CommandName = string
+export const commandNameXdr: XdrCodec<CommandName> = xdr.string(255)
+
+/** What a member can run. */
+export interface CapabilitiesTold {
+  readonly member: bigint
+  /** the highest format of the log */
+  readonly format: number
+  /** of the version that was asked for */
+  readonly commands: readonly CommandName[]
+}
+export const capabilitiesToldXdr: XdrCodec<CapabilitiesTold> = xdr.struct(() => ({
+  member: xdr.hyper,
+  format: xdr.uint,
+  commands: xdr.array(commandNameXdr),
+}))
+
 export const MACHINE = 544239122
 export const MACHINE_V1 = 1
 
@@ -239,6 +256,7 @@ export const machineV1Procedures = rpcProcedures(544239122, 1, {
   queries: [4, 'MACHINE_QUERIES', queriesRequestXdr, callsReplyXdr, 'idempotent'],
   closeSession: [5, 'MACHINE_CLOSE_SESSION', closeRequestXdr, xdr.void, 'idempotent'],
   report: [6, 'MACHINE_REPORT', reportRequestXdr, encodedXdr, 'idempotent'],
+  capabilities: [7, 'MACHINE_CAPABILITIES', xdr.uint, capabilitiesToldXdr, 'idempotent'],
   leader: [18, 'MACHINE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
   members: [19, 'MACHINE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
   found: [20, 'MACHINE_FOUND', xdr.void, refusalXdr],
@@ -254,6 +272,8 @@ export interface MachineV1Client {
   closeSession(argument: CloseRequest, options?: RpcCallOptions): Promise<void>
   /** digests of the state; empty if not yet there */
   report(argument: ReportRequest, options?: RpcCallOptions): Promise<Encoded>
+  /** takes a version; 0.7.0 lacks it */
+  capabilities(argument: number, options?: RpcCallOptions): Promise<CapabilitiesTold>
   leader(options?: RpcCallOptions): Promise<LeaderTold>
   members(options?: RpcCallOptions): Promise<MembersTold>
   /** begins a new group, which has this member alone */
@@ -272,6 +292,8 @@ export interface MachineV1Service {
   closeSession(argument: CloseRequest, context: RpcContext): Awaitable<void>
   /** digests of the state; empty if not yet there */
   report(argument: ReportRequest, context: RpcContext): Awaitable<Encoded>
+  /** takes a version; 0.7.0 lacks it */
+  capabilities(argument: number, context: RpcContext): Awaitable<CapabilitiesTold>
   leader(context: RpcContext): Awaitable<LeaderTold>
   members(context: RpcContext): Awaitable<MembersTold>
   /** begins a new group, which has this member alone */

@@ -87,6 +87,14 @@ struct report_request {
   unsigned hyper index;                       /* @number of a checkpoint's entry */
 };
 
+typedef string command_name<NAME_BYTES>;
+/** What a member can run. */
+struct capabilities_told {
+  hyper member;
+  unsigned format;                            /* the highest format of the log */
+  command_name commands<>;                    /* of the version that was asked for */
+};
+
 program MACHINE {
   version MACHINE_V1 {
     machine_told MACHINE_DESCRIBE(void) = 1;                      /* @idempotent */
@@ -95,6 +103,7 @@ program MACHINE {
     calls_reply MACHINE_QUERIES(queries_request) = 4;             /* @idempotent */
     void MACHINE_CLOSE_SESSION(close_request) = 5;                /* @idempotent */
     encoded MACHINE_REPORT(report_request) = 6;                   /* @idempotent digests of the state; empty if not yet there */
+    capabilities_told MACHINE_CAPABILITIES(unsigned) = 7;         /* @idempotent takes a version; 0.7.0 lacks it */
     leader_told MACHINE_LEADER(void) = 18;                        /* @idempotent */
     members_told MACHINE_MEMBERS(void) = 19;                      /* @idempotent */
     refusal MACHINE_FOUND(void) = 20;                             /* begins a new group, which has this member alone */

@@ -11,6 +11,7 @@ import { leadEntry } from '../entries.ts'
 import { MachineV1Client } from '../machine-types.ts'
 import { describeMember } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
+import { Negotiation } from './negotiation.ts'
 import type { Peers } from './peers.ts'
 
 /** Pause before a member that has not reached a checkpoint is asked again, in ms. */
@@ -33,6 +34,7 @@ export class MachineLeader {
   /** True while this member has a fault, and a majority has one too, so that no other leader would serve. */
   hasNoHeir = false
   private readonly options: LeaderOptions
+  private readonly negotiation: Negotiation
   /** The level in this leader's last `leadEntry`. */
   private announced = 0
   private isComparing = false
@@ -41,6 +43,7 @@ export class MachineLeader {
 
   constructor(options: LeaderOptions) {
     this.options = options
+    this.negotiation = new Negotiation(options, entry => this.propose(entry))
   }
 
   /** Call it after entries were applied, and a few times a second. */
@@ -52,6 +55,8 @@ export class MachineLeader {
     else if (runtime.clock.now() >= this.handOverAt) void this.handOver()
     if (applier.fault?.kind === 'version') return
     if (applier.version === 0 && raft.core.members.voters.length < founders) return
+    this.negotiation.tend()
+    if (applier.version === 0 && !this.negotiation.isSettled) return
     if (log.level > this.announced) {
       this.announced = log.level
       void this.propose(leadEntry(runtime.wallMs(), this.options.name, log.level, log.cluster))

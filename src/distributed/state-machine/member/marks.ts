@@ -6,6 +6,7 @@ const OTHERS = {
   close: 'the end of a session',
   checkpoint: 'a comparison of states',
   verdict: 'the result of a comparison',
+  capabilities: 'what all members can run',
 } as const
 
 /** Never throws. */

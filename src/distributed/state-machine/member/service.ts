@@ -1,7 +1,7 @@
 /** Answers the calls of a state machine's clients, and the questions of its other members. */
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
-import { GARBAGE_ARGS, RpcStatusError } from '../../rpc/index.ts'
+import { GARBAGE_ARGS, RpcStatusError, SYSTEM_ERR } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { ROOT } from '../../store/people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -16,6 +16,7 @@ import { type CommandCall, callsEntry, closeEntry, openEntry } from '../entries.
 import { VALUE_BYTES_MAX } from '../limits.ts'
 import {
   type CallsReply,
+  type CapabilitiesTold,
   type CloseRequest,
   type CommandsRequest,
   type MachineLabel,
@@ -146,6 +147,13 @@ export class MachineService implements MachineV1Service {
     const { state, replica } = this.keeper
     const isAsked = state?.cluster === cluster && replica?.id === member && this.isNode(context)
     return (isAsked ? state.plain.applier.report(index) : null) ?? NO_REPORT
+  }
+
+  capabilities(version: number): CapabilitiesTold {
+    const { state, replica } = this.keeper
+    if (state === null || replica === null) throw RpcStatusError.accepted(SYSTEM_ERR)
+    const { format, commands } = state.plain.applier.capabilitiesFor(version)
+    return { member: replica.id, format, commands: [...commands] }
   }
 
   found(context: RpcContext): Promise<string> | string {
