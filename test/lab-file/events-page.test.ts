@@ -2,8 +2,10 @@
 
 import { expect, it } from 'vitest'
 import { labActions } from '../../src/lab/file/events/actions.ts'
+import type { FLOWS_OPTIONS } from '../../src/lab/file/events/workload-options.ts'
 import type { ActionRules } from '../../src/lab/plugin.ts'
 import type { LabAction } from '../../src/lab/topology/topology.ts'
+import { WORKLOAD_FLOWS_MAX } from '../../src/node/flows/orders.ts'
 
 /** An event's targets as the page writes them, and its effect. */
 type Rows = Partial<Record<LabAction, readonly [targets: string, effect: string]>>
@@ -58,12 +60,65 @@ const MEASUREMENTS: Rows = {
   'stop-ping': ['A B', 'Ends all pings from A to B.'],
   iperf: [
     'A B',
-    'Measures the throughput from A to B, for 1 s by default. Its options are [those of a flow](workloads.md#settings-of-each-flow).',
+    'Measures the throughput from A to B, for 1 s by default. Its options are [those of a flow](#options-of-flows).',
   ],
   flows: [
     'A1..8 B',
-    'Plays [a workload](workloads.md): many flows, flows of a given size, or random arrivals.',
+    'Plays [a workload](../guides/experiments.md#workloads): many flows, flows of a given size, or random arrivals.',
   ],
+}
+
+/** An example of each option, and its meaning. */
+const OF_FLOWS: Record<keyof typeof FLOWS_OPTIONS | 'for', readonly [example: string, meaning: string]> = {
+  size: ['64KiB', 'The bytes that each flow sends.'],
+  sizes: [
+    'web.txt',
+    'Draws each size from [a table](../guides/experiments.md#tables-of-sizes), whose path is relative to the lab file.',
+  ],
+  for: [
+    '20s',
+    'How long the event lasts. No flow starts later. Flows without a size need this option, and all end then.',
+  ],
+  timeout: [
+    '10s',
+    'How long flows with a size may go on after the last start (default: 60 s). The rest count as unfinished.',
+  ],
+  warmup: [
+    '5s',
+    'The time at the beginning that the figures leave out, with the flows of a given size that start in it.',
+  ],
+  pairs: ['all', 'Pairs each sender with every receiver but itself.'],
+  count: [
+    '8',
+    `The number of flows in all, up to ${WORKLOAD_FLOWS_MAX.toLocaleString('en')}. They take the pairs in turn. By default, each pair has one.`,
+  ],
+  every: ['5s', 'Starts one flow after another, at this interval. By default, all start at once.'],
+  arrivals: [
+    '200/s',
+    'Starts flows as a Poisson process with this mean rate. Each flow draws its pair at random.',
+  ],
+  load: ['5mbit', 'Like `arrivals=`, at the rate at which the payload adds up to this load.'],
+  connections: [
+    '4',
+    'Each pair opens this many connections before the event, and flows with a size are transfers over them. A transfer takes the idle ' +
+      'connection that was used last, or waits for one, which counts in its time. The receiver confirms it with one byte.',
+  ],
+  rate: [
+    '2mbit',
+    'The rate at which each flow writes its payload. A connection that was held up catches up afterwards.',
+  ],
+  congestion: [
+    'bbr',
+    '`cubic`, `newreno` (or `reno`), `bbr`, or [your own](congestion.md). On a kernel host, name one that the kernel has.',
+  ],
+  window: ['64KiB', 'The size of the socket buffers at both ends, from 4 KiB to 64 MiB. Linux doubles it.'],
+  transport: ['NAME', 'Uses [your own transport protocol](protocols.md#transports) in place of TCP.'],
+  udp: ['yes', 'Sends UDP datagrams. Such flows need `rate=`, and have no size.'],
+  datagram: ['1000', 'The payload of each datagram. The default is that of a full TCP segment on the path.'],
+  spacing: ['poisson', 'Sends the datagrams at random times. The default is `even`.'],
+  dscp: ['ef', "The DSCP of the senders' packets, as a number or a name."],
+  port: ['5001', 'The port of the receivers. By default, the lab chooses one from 15201 upwards.'],
+  name: ['web', 'The name in the results. The default has the form `s1..8->sink`.'],
 }
 
 const PROGRAMS: Rows = {
@@ -143,6 +198,14 @@ it('the manual has each event with its options (-u writes it anew)', async () =>
     'In place of `LINK`, you can name [a port or two nodes](../guides/faults.md#faults-for-one-port-or-between-two-nodes). ' +
       'A simulation reports and skips an impossible event, such as killing a node that is already dead.',
     ...Object.entries(SECTIONS).flatMap(([title, rows]) => [`## ${title}`, tableOf(rows)]),
+    '## Options of flows',
+    [
+      '| Option | Meaning |',
+      '| --- | --- |',
+      ...Object.entries(OF_FLOWS).map(
+        ([key, [example, meaning]]) => `| \`${key}=${example}\` | ${meaning} |`,
+      ),
+    ].join('\n'),
     '<!-- Generated from the rules of the events: npx vitest run test/lab-file/events-page.test.ts -u -->',
   ]
   await expect(`${blocks.join('\n\n')}\n`).toMatchFileSnapshot('../../docs/reference/lab-events.md')

@@ -17,7 +17,7 @@ const SEE = {
   defaults: '[Write a lab file](../guides/labs.md#write-a-lab-file)',
   modules: '[Load your own modules](../guides/labs.md#load-your-own-modules)',
   verify: '[Verify packets](../guides/write-a-module.md#verify-packets-on-running-links)',
-  expect: '[Warnings and failures](verdict.md#warnings-and-failures)',
+  expect: '[Warnings and failures](../guides/experiments.md#warnings-and-failures)',
   transport: '[Transports](protocols.md#run-the-distributed-layer-over-a-transport)',
   trust: '[TLS in a lab](../operation/trust.md#tls-in-a-lab)',
   'trust.allow':

@@ -1,5 +1,5 @@
 // @module-tag short
-/** The end of docs/reference/formats.md is generated from the control port's routes and the types of the entries. */
+/** The end of docs/reference/formats.md is generated from the control port's routes and the types of entries and results. */
 import { expect, it } from 'vitest'
 import { namesDeclaredBy } from '../../scripts/project/build/exported-names.mjs'
 import { readSource } from '../../scripts/project/check/source-text.mjs'
@@ -61,7 +61,14 @@ it('formats.md has every request and every entry (-u writes them anew)', async (
     '## Entries of a recording',
     "The header's `outline` is an `Outline`. `GET /watch` sends the same entries as a recording has.",
     ...interfacesOf(ENTRIES, /^Outline|Entry$/),
-    'The requests and entries are generated from the source by `npx vitest run test/node/formats-page.test.ts -u`.',
+    '## Results of a run',
+    'With `lab up --json`, `flows` has an entry for each [workload](../guides/experiments.md#workloads), with its `name`, ' +
+      '`from`, `to` and `WorkloadFigures`. If `failed` gives a reason, all figures are null. `total` is a `RunTotal`, and ' +
+      '`links` is a list of `LinkReport`. Moments are in ms, on the clock of the events.',
+    ...interfacesOf('src/lab/flows/reports.ts', /./),
+    ...interfacesOf('src/lab/flows/link-reports.ts', /./),
+    ...interfacesOf('src/lab/player/round-trips.ts', /^RoundTripFigures$/),
+    'The requests, entries and results are generated from the source by `npx vitest run test/node/formats-page.test.ts -u`.',
   ]
   await expect(`${parts.join('\n\n').trim()}\n`).toMatchFileSnapshot(`../../${PAGE}`)
 })

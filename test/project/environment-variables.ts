@@ -15,7 +15,7 @@ export const VARIABLE_GROUPS: readonly VariableGroup[] = [
       PUTNEXT_STATE_DIR:
         'The [state directory](cli.md#naming-a-node), through which commands find running nodes and labs.',
       PUTNEXT_EXPECT:
-        'The kinds of deviation that [do not fail a run](verdict.md#accept-a-kind-of-deviation).',
+        'The kinds of deviation that [do not fail a run](../guides/experiments.md#accept-a-kind-of-deviation).',
       PUTNEXT_STALL_MONITOR:
         "With `off`, a node runs without the thread that reports stalls, and saves that thread's memory.",
       PUTNEXT_CENTRE: 'The [centre](../operation/centre.md) that commands use if `--centre` is not given.',

@@ -191,7 +191,7 @@ const sweep: CommandSpec = {
     'Writes CSV files with the flows, links and totals of each run, and an HTML page of plots with ' +
     'confidence intervals. If you interrupt the sweep with Ctrl-C, run the same command again to ' +
     'resume it.\n\n' +
-    'The exit code is 3 if a run failed. See docs/reference/sweep.md.',
+    'The exit code is 3 if a run failed. See docs/guides/experiments.md.',
   arguments: [
     {
       name: 'FILE',
