@@ -112,6 +112,11 @@ export const EXCEPTIONS = [
     reason: "it watches the user's code for reads of the host, and makes none",
   })),
   { path: 'src/distributed/state-machine/values/reader.ts', name: 'Date', reason: 'it decodes a given time' },
+  {
+    path: 'src/distributed/state-machine/table/transaction.ts',
+    name: 'globalThis',
+    reason: 'copies of the package share the running transaction',
+  },
   { path: 'src/stack/base/text/timestamp.ts', name: 'Date', reason: 'it formats a given time' },
   {
     path: 'src/stack/streams/runtime.ts',

@@ -205,7 +205,7 @@ describe('a command', () => {
 })
 
 describe('a session', () => {
-  const bytesOf = ({ leader }: Group): number => Buffer.concat(leader.snapshot().parts).length
+  const bytesOf = ({ leader }: Group): number => Buffer.concat([...leader.snapshot().parts]).length
 
   it('answers a retry with the first reply, also after a snapshot', () => {
     const group = new Group(tickets)
@@ -438,14 +438,14 @@ describe('a snapshot', () => {
     for (const length of lengths) group.call('add', length)
     const { parts } = group.leader.snapshot()
     group.call('wipe')
-    expect(Math.max(...parts.map(part => part.length))).toBe(1 << 20)
+    expect(Math.max(...Array.from(parts, part => part.length))).toBe(1 << 20)
     const member = new Applier(group.machine)
     member.restore(parts)
     const state = member.state as { blobs: Uint8Array[] }
     expect(state.blobs.map((blob, i) => Buffer.alloc(lengths[i]!, 7).equals(blob))).toEqual(
       lengths.map(() => true),
     )
-    expect(() => new Applier(group.machine).restore(parts.slice(0, -1))).toThrow('ends too early')
+    expect(() => new Applier(group.machine).restore([...parts].slice(0, -1))).toThrow('ends too early')
   })
 
   it('is named if it omits a field', () => {
@@ -547,7 +547,7 @@ describe('the formats', () => {
         "01020009",
       ]
     `)
-    expect(hex(group.leader.snapshot().parts)).toMatchInlineSnapshot(`
+    expect(hex([...group.leader.snapshot().parts])).toMatchInlineSnapshot(`
       [
         "01000000c2a8646e616d65677469636b6574736776657273696f6e0167636c7573746572c2414d656e6f774d731907d06c636f6d6d616e64436f756e74016e737570657273656465645570546f006873657373696f6e7381a56269640266757365644d731903e86966697273744f70656e016a6c6173744e756d62657201677265706c696573d90103a101d8404200026a636f6d70617269736f6ea4656e6f746573806770656e64696e67f66b62756467657442797465731980006973697a654279746573183f0000001ed81ca464736f6c6402646c61737400646b657074f6657365617473d81c80",
       ]

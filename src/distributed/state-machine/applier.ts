@@ -16,7 +16,7 @@
  *    hand the leadership to a member without a fault if there is one. Go on applying, voting, reporting and comparing:
  *    a fault clears when a majority agrees with this member, unless it has contradicted one since its start.
  *    `unsaveable` is only logged and shown.
- * 6. **Save.** `snapshot` copies the state at once, so commands may go on while the parts are written. Complete the file
+ * 6. **Save.** `snapshot` freezes the state at once, so commands may go on while the parts are written. Complete the file
  *    only when `isAgreed()` is true, and give it up on a fault. So no file holds a state that a majority did not have,
  *    and mended code, or another member, can always start from the files.
  */
@@ -36,15 +36,17 @@ import {
 import { type MachineFault, newerFormatFault, upgradeFault, versionFault } from './faults.ts'
 import { commandContext, runCommand, runQuery } from './run.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
-import { readSnapshot, writeSnapshot } from './snapshot.ts'
-import { digestOf, initialState, migrated, restoreState, saveState, unsaveableError } from './state.ts'
+import { SnapshotReader, writeSnapshot } from './snapshot.ts'
+import { digestOf, frozenState, initialState, migrated, StateReader, unsaveableError } from './state.ts'
+import { readingTables } from './table/transaction.ts'
+import { type SavedUndo, Undo } from './undo.ts'
 import type { StateDigest } from './values/state-writers.ts'
 
 export type { MachineFault }
 
 export interface TakenSnapshot {
-  /** Each has at most 1 MiB. The first byte of each is below 255. */
-  readonly parts: readonly Uint8Array[]
+  /** Each has at most 1 MiB, and is made when it is read. The first byte of each is below 255. */
+  readonly parts: Iterable<Uint8Array>
   /** Whether a majority has agreed with this state, or with a later one. */
   isAgreed(): boolean
 }
@@ -73,6 +75,7 @@ interface SnapshotHead {
   readonly comparison: SavedComparison
   /** Missing in format 1. */
   readonly capabilities?: Capabilities
+  readonly undo?: SavedUndo
 }
 
 /** A definition, followed by those that it upgrades from. */
@@ -101,6 +104,7 @@ export class Applier {
   private readonly comparison: StateComparison
   /** Set once this member cannot follow the log. */
   private halt: MachineFault | null = null
+  private undo: Undo
   private commandCount = 0
   private firstSeed = 0
 
@@ -109,6 +113,7 @@ export class Applier {
     this.machine = this.running = machine
     this.onCommand = onCommand
     this.state = initialState(machine)
+    this.undo = new Undo(machine, this)
     this.comparison = new StateComparison(machine, last => this.digest(last))
   }
 
@@ -182,7 +187,11 @@ export class Applier {
     const { nowMs } = this
     // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
     const seed = (this.firstSeed + this.commandCount++) >>> 0
-    const reply = runCommand(this.running, this.state, name, argument, commandContext(nowMs, seed))
+    const reply = this.undo.run(
+      (state, bytes) => runCommand(this.running, state, name, bytes, commandContext(nowMs, seed)),
+      argument,
+      this.format,
+    )
     this.comparison.ran({ name, index }, hashOfReply(reply), argument.length)
     this.onCommand?.({ index, session, number, name, argument, nowMs, seed, reply })
     return reply
@@ -193,7 +202,7 @@ export class Applier {
     const refusal = this.fault === null ? this.versionRefusal(version) : refusalReply(this.fault.error)
     if (refusal !== null) return refusal
     if (Object.hasOwn(this.running.queries, name)) this.comparison.queried(name)
-    return runQuery(this.running, this.state, name, argument)
+    return readingTables(() => runQuery(this.running, this.state, name, argument))
   }
 
   /** An older definition would take a newer client's arguments for something else. */
@@ -238,8 +247,9 @@ export class Applier {
     return found ?? null
   }
 
-  private adopt(running: StateMachine, cluster: bigint): void {
+  private adopt(running: StateMachine, cluster: bigint, undo?: SavedUndo): void {
     this.running = running
+    this.undo = new Undo(running, this, undo)
     this.version = running.version
     this.cluster = cluster
     this.firstSeed = Number(BigInt.asUintN(32, cluster))
@@ -287,10 +297,10 @@ export class Applier {
       supersededUpTo: this.supersededUpTo,
       sessions: this.sessions.save(),
       comparison: this.comparison.save(),
-      ...(this.format > 1 && { capabilities: this.capabilities }),
+      ...(this.format > 1 && { capabilities: this.capabilities, undo: this.undo.saved }),
     }
     try {
-      const parts = writeSnapshot(head, version === 0 ? [] : saveState(running, this.state))
+      const parts = writeSnapshot(head, version === 0 ? [] : frozenState(running, this.state))
       return { parts, isAgreed: this.comparison.agreementFromNow() }
     } catch (error) {
       this.unsaveable ??= unsaveableError(running, error, '')
@@ -298,21 +308,31 @@ export class Applier {
     }
   }
 
+  /** Takes the parts of a snapshot as they come. Pass it to `restore` then. */
+  snapshotReader(): SnapshotReader<SnapshotHead> {
+    return new SnapshotReader(({ name, version }) => {
+      const definition = lineageOf(this.machine).find(one => one.name === name && one.version === version)
+      return definition ? new StateReader(definition) : null
+    })
+  }
+
   /** Call it once, before `apply`. @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails */
-  restore(parts: readonly Uint8Array[]): void {
-    const snapshot = readSnapshot(parts)
+  restore(saved: Iterable<Uint8Array> | SnapshotReader<SnapshotHead>): void {
+    const reader = saved instanceof SnapshotReader ? saved : this.snapshotReader()
+    if (!(saved instanceof SnapshotReader)) for (const part of saved) reader.add(part)
+    const snapshot = reader.end()
     if (snapshot === null) {
       this.halt = newerFormatFault(this.machine.name)
       return
     }
-    const head = snapshot.head as SnapshotHead
+    const { head } = snapshot
     if (head.capabilities !== undefined) this.agree(head.capabilities)
     if (this.halt !== null) return
     if (head.version > 0) {
       const running = this.definitionOf(head.name, head.version)
       if (running === null) return
-      this.state = restoreState(running, snapshot.stateParts)
-      this.adopt(running, head.cluster)
+      this.state = snapshot.state!.end()
+      this.adopt(running, head.cluster, head.undo)
     }
     this.nowMs = head.nowMs
     this.commandCount = head.commandCount

@@ -98,6 +98,9 @@ export const noResultReply = (error: StackError): Uint8Array => ownReply(NO_RESU
 /** The call may have had its effect. */
 export const unknownReply = (error: StackError): Uint8Array => ownReply(FAILED, error)
 
+/** Whether the command threw. All that it did outside the state must then be dropped. */
+export const hasThrown = (reply: Uint8Array): boolean => reply[0] === COMMAND_THREW
+
 /** What members compare of a reply. */
 export function hashOfReply(reply: Uint8Array): number {
   if (reply[0] === RESULT) return crc32c(reply)

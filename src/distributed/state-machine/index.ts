@@ -26,3 +26,4 @@ export {
   type StateMachineStatus,
   startStateMachine,
 } from './member/start.ts'
+export { Table } from './table/table.ts'

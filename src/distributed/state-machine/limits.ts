@@ -7,6 +7,10 @@ export const VALUE_BYTES_MAX = MIB
 export const STATE_BYTES_MAX = 1024 * MIB
 /** Most objects in such a state. V8's maps hold 2^24 keys. */
 export const STATE_OBJECTS_MAX = 16_000_000
+/** Largest state, apart from its tables, that is undone after a throw. An object counts 16 bytes besides its content. */
+export const UNDONE_BYTES_MAX = 64 * 1024
+/** Largest encoded row of a table. */
+export const ROW_BYTES_MAX = 16 * MIB
 /** Most bytes that a user's own `snapshot.save` may give. */
 export const OWN_SNAPSHOT_BYTES_MAX = 4096 * MIB
 /** Longest name of a command or query, in characters. */

@@ -5,25 +5,42 @@
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import type { StateReader } from './state.ts'
 import { decodeValue } from './values/reader.ts'
 import { CborWriter } from './values/writer.ts'
 
 const FORMAT = 1
+/** A member does nothing else while it makes or reads a piece. */
 const PIECE_BYTES = 1024 * 1024
 const FIRST_PIECE_BYTES = 4_096
 const LENGTH_BYTES = 4
 
-/** Copies each part before it asks for the next, which may reuse the buffer. */
-export function writeSnapshot(head: unknown, stateParts: Iterable<Uint8Array>): Uint8Array[] {
-  const pieces: Uint8Array[] = []
-  let piece = new Uint8Array(0)
-  let used = 0
-  const append = (bytes: Uint8Array): void => {
+/** Encodes the head at once, and reads the parts only as the pieces are read. */
+export function writeSnapshot(head: unknown, stateParts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+  const writer = new CborWriter(Number.POSITIVE_INFINITY)
+  writer.value(head)
+  return { [Symbol.iterator]: () => piecesOf(withLengths([writer.written], stateParts)) }
+}
+
+function* withLengths(...lists: Iterable<Uint8Array>[]): Generator<Uint8Array> {
+  const length = new Uint8Array(LENGTH_BYTES)
+  for (const records of lists)
+    for (const record of records) {
+      putI32(length, 0, record.length)
+      yield length
+      yield record
+    }
+}
+
+/** Copies each chunk before it asks for the next, which may reuse the buffer. */
+function* piecesOf(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
+  let piece = new Uint8Array(FIRST_PIECE_BYTES).fill(FORMAT, 0, 1)
+  let used = 1
+  for (const bytes of chunks)
     for (let at = 0; at < bytes.length;) {
       if (used === piece.length) {
-        piece = new Uint8Array(pieces.length === 0 ? FIRST_PIECE_BYTES : PIECE_BYTES)
-        pieces.push(piece)
-        piece[0] = FORMAT
+        yield piece
+        piece = new Uint8Array(PIECE_BYTES).fill(FORMAT, 0, 1)
         used = 1
       }
       const count = Math.min(bytes.length - at, piece.length - used)
@@ -31,44 +48,53 @@ export function writeSnapshot(head: unknown, stateParts: Iterable<Uint8Array>): 
       used += count
       at += count
     }
-  }
-  const length = new Uint8Array(LENGTH_BYTES)
-  const record = (bytes: Uint8Array): void => {
-    putI32(length, 0, bytes.length)
-    append(length)
-    append(bytes)
-  }
-  const writer = new CborWriter(Number.POSITIVE_INFINITY)
-  writer.value(head)
-  record(writer.written)
-  for (const part of stateParts) record(part)
-  return pieces.with(-1, piece.subarray(0, used))
+  yield piece.subarray(0, used)
 }
 
-/** @returns null if a later version of Putnext wrote it @throws StackError `ERR_DAMAGED` */
-export function readSnapshot(
-  pieces: readonly Uint8Array[],
-): { head: unknown; stateParts: Uint8Array[] } | null {
-  if (pieces.some(piece => piece[0] !== FORMAT)) return null
-  let left = pieces.reduce((sum, piece) => sum + piece.length - 1, 0)
-  let position = 0
-  let offset = 1
-  const take = (count: number): Uint8Array => {
-    if (count > left) throw new StackError('ERR_DAMAGED', 'the snapshot of a state machine ends too early')
-    left -= count
-    const bytes = new Uint8Array(count)
-    for (let at = 0; at < count;) {
-      const some = pieces[position]!.subarray(offset, offset + count - at)
-      bytes.set(some, at)
-      at += some.length
-      offset += some.length
-      if (offset === pieces[position]!.length) [position, offset] = [position + 1, 1]
-    }
-    return bytes
+/** Reads a snapshot piece by piece, so that a large one does not hold up the member. */
+export class SnapshotReader<Head> {
+  private readonly stateReaderOf: (head: Head) => StateReader | null
+  private read: { readonly head: Head; readonly state: StateReader | null } | null = null
+  private isNewer = false
+  /** A record or its length, of which `filled` bytes have come. */
+  private bytes = new Uint8Array(LENGTH_BYTES)
+  private filled = 0
+  private isLength = true
+
+  /** @param stateReaderOf - returns null to skip the state */
+  constructor(stateReaderOf: (head: Head) => StateReader | null) {
+    this.stateReaderOf = stateReaderOf
   }
-  const record = (): Uint8Array => take(i32(take(LENGTH_BYTES), 0) >>> 0)
-  const head = decodeValue(record())
-  const stateParts: Uint8Array[] = []
-  while (left > 0) stateParts.push(record())
-  return { head, stateParts }
+
+  /** @param piece - is not kept */
+  add(piece: Uint8Array): void {
+    this.isNewer ||= piece[0] !== FORMAT
+    for (let at = 1; !this.isNewer;) {
+      const some = piece.subarray(at, at + this.bytes.length - this.filled)
+      this.bytes.set(some, this.filled)
+      this.filled += some.length
+      at += some.length
+      if (this.filled < this.bytes.length) return
+      if (!this.isLength) this.record(this.bytes)
+      this.bytes = new Uint8Array(this.isLength ? i32(this.bytes, 0) >>> 0 : LENGTH_BYTES)
+      this.filled = 0
+      this.isLength = !this.isLength
+    }
+  }
+
+  private record(bytes: Uint8Array): void {
+    if (this.read !== null) this.read.state?.add(bytes)
+    else {
+      const head = decodeValue(bytes) as Head
+      this.read = { head, state: this.stateReaderOf(head) }
+    }
+  }
+
+  /** @returns null if a later version of Putnext wrote it @throws StackError `ERR_DAMAGED` */
+  end(): { readonly head: Head; readonly state: StateReader | null } | null {
+    if (this.isNewer) return null
+    if (this.read === null || !this.isLength || this.filled > 0)
+      throw new StackError('ERR_DAMAGED', 'the snapshot of a state machine ends too early')
+    return this.read
+  }
 }

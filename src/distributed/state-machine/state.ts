@@ -4,8 +4,10 @@ import { StackError } from '../../stack/base/errors.ts'
 import { bytesText } from '../../stack/base/text/size.ts'
 import type { StateMachine } from './definition.ts'
 import { OWN_SNAPSHOT_BYTES_MAX, STATE_BYTES_MAX, STATE_OBJECTS_MAX } from './limits.ts'
+import { PlainStateReader, savePlainState } from './table/saved.ts'
+import { changingTables, readingTables } from './table/transaction.ts'
 import { dismissPromise, thrownOf } from './thrown.ts'
-import { decodeValue } from './values/reader.ts'
+import { CborReader } from './values/reader.ts'
 import { digestState, encodeState, type StateDigest } from './values/state-writers.ts'
 import { NotPlain, TooLarge } from './values/writer.ts'
 
@@ -22,7 +24,10 @@ function mustBeState(state: unknown, source: string): unknown {
 export function initialState(machine: StateMachine): unknown {
   let state: unknown
   try {
-    state = mustBeState(machine.initial(), 'it')
+    state = mustBeState(
+      changingTables(() => machine.initial()),
+      'it',
+    )
     if (machine.snapshot !== undefined && state === machine.initial())
       throw new TypeError('it must return a new object each time, or members in one process would share it')
   } catch (cause) {
@@ -31,7 +36,7 @@ export function initialState(machine: StateMachine): unknown {
   }
   try {
     // A copy, because members in one process would share a constant that `initial` returns.
-    if (machine.snapshot === undefined) return decodeValue(encodeState(state))
+    if (machine.snapshot === undefined) return restoreState(machine, savePlainState(state))
     digestOf(machine, state)
     return state
   } catch (error) {
@@ -41,12 +46,15 @@ export function initialState(machine: StateMachine): unknown {
 
 /** Converts the state of the version before `machine`. */
 export const migrated = (machine: StateMachine, former: unknown): unknown =>
-  mustBeState(machine.upgrade!.migrate(former), '"upgrade.migrate"')
+  mustBeState(
+    changingTables(() => machine.upgrade!.migrate(former)),
+    '"upgrade.migrate"',
+  )
 
 /** Each part is valid until the next is read. @throws an error for {@link unsaveableError} */
 export function* saveState({ snapshot }: StateMachine, state: unknown): Generator<Uint8Array> {
   if (snapshot === undefined) {
-    yield encodeState(state)
+    yield* savePlainState(state)
     return
   }
   const parts = snapshot.save(state)
@@ -62,27 +70,101 @@ export function* saveState({ snapshot }: StateMachine, state: unknown): Generato
   }
 }
 
-/** @throws StackError `ERR_MODULE_FAULT` */
-export function restoreState({ name, snapshot }: StateMachine, parts: readonly Uint8Array[]): unknown {
-  try {
-    return mustBeState(snapshot ? snapshot.restore(parts) : decodeValue(parts[0]!), '"snapshot.restore"')
-  } catch (cause) {
-    const text = `the state machine ${name} cannot restore its snapshot: ${thrownOf(cause).message}`
-    const hint =
-      '"snapshot.restore" must read what "snapshot.save" wrote; another format needs another version'
-    throw new StackError('ERR_MODULE_FAULT', text, { cause, hint })
+/** Builds a state from the parts of {@link saveState}. Its methods throw StackError `ERR_MODULE_FAULT`. */
+export class StateReader {
+  private readonly machine: StateMachine
+  private readonly plain = new PlainStateReader()
+  private readonly parts: Uint8Array[] = []
+
+  constructor(machine: StateMachine) {
+    this.machine = machine
+  }
+
+  add(part: Uint8Array): void {
+    if (this.machine.snapshot) this.parts.push(part)
+    else this.explained(() => this.plain.add(part))
+  }
+
+  end(): unknown {
+    const { snapshot } = this.machine
+    return this.explained(() =>
+      mustBeState(
+        snapshot ? changingTables(() => snapshot.restore(this.parts)) : this.plain.state,
+        '"snapshot.restore"',
+      ),
+    )
+  }
+
+  private explained<Result>(work: () => Result): Result {
+    try {
+      return work()
+    } catch (cause) {
+      const text = `the state machine ${this.machine.name} cannot restore its snapshot: ${thrownOf(cause).message}`
+      const hint =
+        '"snapshot.restore" must read what "snapshot.save" wrote; another format needs another version'
+      throw new StackError('ERR_MODULE_FAULT', text, { cause, hint })
+    }
   }
 }
 
-/** @throws an error for {@link unsaveableError} */
-export function digestOf(machine: StateMachine, state: unknown): StateDigest {
-  if (machine.snapshot === undefined) return digestState(state)
+/** @throws StackError `ERR_MODULE_FAULT` */
+export function restoreState(machine: StateMachine, parts: Iterable<Uint8Array>): unknown {
+  const reader = new StateReader(machine)
+  for (const part of parts) reader.add(part)
+  return reader.end()
+}
+
+/**
+ * Saves the state as it is now. The rows of tables are encoded only as the result is read, while commands may run.
+ * @throws an error for {@link unsaveableError}
+ */
+export const frozenState = (machine: StateMachine, state: unknown): Iterable<Uint8Array> =>
+  machine.snapshot
+    ? readingTables(() => Array.from(saveState(machine, state), copyOf))
+    : savePlainState(state)
+
+const copyOf = (part: Uint8Array): Uint8Array => new Uint8Array(part)
+
+/**
+ * @returns a function that gives a new copy of the present state. Those of a plain state share its tables.
+ * @throws an error for {@link unsaveableError}
+ */
+export function copyOfState(machine: StateMachine, state: unknown): () => unknown {
+  if (machine.snapshot) {
+    const parts = [...frozenState(machine, state)]
+    return () => restoreState(machine, parts.map(copyOf))
+  }
+  const tables: object[] = []
+  const bytes = encodeState(state, tables)
+  return () => new CborReader(bytes, 0, number => tables[number]!).whole()
+}
+
+/** @returns the size apart from tables, which is the same for equal states; null if it is larger, or cannot be saved */
+export function sizeWithin(machine: StateMachine, state: unknown, bytesMax: number): number | null {
+  try {
+    const { sizeBytes } = digestOf(machine, state, bytesMax)
+    return sizeBytes <= bytesMax ? sizeBytes : null
+  } catch {
+    return null
+  }
+}
+
+/** @param costBytesMax - the work after which it gives up @throws an error for {@link unsaveableError} */
+export function digestOf(
+  machine: StateMachine,
+  state: unknown,
+  costBytesMax = Number.POSITIVE_INFINITY,
+): StateDigest {
+  if (machine.snapshot === undefined) return digestState(state, costBytesMax)
   let hash = 0
   let sizeBytes = PART_COST_BYTES
-  for (const part of saveState(machine, state)) {
-    hash = crc32c(part, 0, part.length, hash ^ part.length)
-    sizeBytes += part.length + PART_COST_BYTES
-  }
+  readingTables(() => {
+    for (const part of saveState(machine, state)) {
+      hash = crc32c(part, 0, part.length, hash ^ part.length)
+      sizeBytes += part.length + PART_COST_BYTES
+      if (sizeBytes > costBytesMax) throw new TooLarge()
+    }
+  })
   return { hash, sizeBytes, costBytes: sizeBytes }
 }
 

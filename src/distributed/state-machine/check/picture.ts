@@ -3,6 +3,7 @@
  * snapshot, since those are under test.
  */
 import { inspect, types } from 'node:util'
+import { Table } from '../table/table.ts'
 
 export interface Picture {
   /** Such as `a number` or `a Map`. */
@@ -49,8 +50,8 @@ function textOf(value: unknown): string {
 function partsOf(value: object): (readonly [step: string, part: unknown])[] {
   if (Array.isArray(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
   if (types.isSet(value)) return Array.from(value, (part, at) => [`[${at}]`, part])
-  if (types.isMap(value))
-    return Array.from(value).flatMap(([key, part], at): (readonly [string, unknown])[] =>
+  if (types.isMap(value) || value instanceof Table)
+    return Array.from<[unknown, unknown]>(value).flatMap(([key, part], at): (readonly [string, unknown])[] =>
       typeof key === 'object' && key !== null
         ? [
             [`.keys()[${at}]`, key],

@@ -37,9 +37,9 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     events: AppliedEvents,
   ): Promise<AppliedMachine> {
     const applier = new Applier(machine, events.onCommand)
-    const parts: Uint8Array[] = []
-    for await (const part of saved ?? []) parts.push(new Uint8Array(part))
-    if (saved !== null) applier.restore(parts)
+    const reader = applier.snapshotReader()
+    for await (const part of saved ?? []) reader.add(part)
+    if (saved !== null) applier.restore(reader)
     return new AppliedMachine(applier, log, events)
   }
 

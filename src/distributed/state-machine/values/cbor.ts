@@ -34,6 +34,8 @@ export const TAG_MAP = 259
 export const TAG_WTF8 = 273
 /** A map whose keys are all text. It stands for an object without a prototype. */
 export const TAG_DICTIONARY = 275
+/** The number of a `Table`, whose rows are kept apart. It occurs only in states, and is not registered. */
+export const TAG_TABLE = 0x7074_626c
 
 /** Strings up to this length are faster in a loop than in a native call. */
 export const SHORT_TEXT = 32

@@ -15,10 +15,7 @@ const malformed = (what: string): StackError =>
 
 /** @throws StackError `ERR_PROTOCOL` */
 export function decodeValue(bytes: Uint8Array, offset = 0): unknown {
-  const reader = new CborReader(bytes, offset)
-  const value = reader.value()
-  if (!reader.isAtEnd) throw malformed('more follows the value')
-  return value
+  return new CborReader(bytes, offset).whole()
 }
 
 export class CborReader {
@@ -27,8 +24,12 @@ export class CborReader {
   private readonly shared: unknown[] = []
   /** True between the tag for a shareable value and the creation of that value. */
   private isSharing = false
+  private readonly tableOf: ((number: number) => object) | undefined
+  private buffer: Buffer | undefined
 
-  constructor(bytes: Uint8Array, offset: number) {
+  /** @param tableOf - gives the tables of a state */
+  constructor(bytes: Uint8Array, offset: number, tableOf?: (number: number) => object) {
+    this.tableOf = tableOf
     this.bytes = bytes
     this.at = offset
   }
@@ -64,6 +65,20 @@ export class CborReader {
   byteString(major = cbor.BYTES): Uint8Array {
     const start = this.skip(this.head(major))
     return this.bytes.subarray(start, this.at)
+  }
+
+  /** Reads a byte string, with a character for each byte. */
+  latin1(): string {
+    const start = this.skip(this.head(cbor.BYTES))
+    this.buffer ??= Buffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length)
+    return this.buffer.toString('latin1', start, this.at)
+  }
+
+  /** Reads a value that nothing follows. */
+  whole(): unknown {
+    const value = this.value()
+    if (!this.isAtEnd) throw malformed('more follows the value')
+    return value
   }
 
   value(depth = 0): unknown {
@@ -174,6 +189,8 @@ export class CborReader {
         return map
       }
       default:
+        if (tag === cbor.TAG_TABLE && this.tableOf)
+          return this.created(this.tableOf(this.head(cbor.UNSIGNED)), depth)
         throw malformed(`the tag ${tag} is unknown`)
     }
   }

@@ -1,6 +1,6 @@
 /** Writes a whole state. Unlike an argument, a state lives on after it is read back, so less may be lost. */
 import { crc32c } from '../../../stack/base/crc32c.ts'
-import { STATE_BYTES_MAX, STATE_OBJECTS_MAX } from '../limits.ts'
+import { ROW_BYTES_MAX, STATE_BYTES_MAX, STATE_OBJECTS_MAX } from '../limits.ts'
 import * as cbor from './cbor.ts'
 import { CborWriter, NotPlain, TooLarge } from './writer.ts'
 
@@ -15,17 +15,18 @@ export interface StateDigest {
 /** Visiting an object takes about as long as writing this many bytes. */
 const OBJECT_COST_BYTES = 16
 
-abstract class StateWriter extends CborWriter {
-  /** Each object so far, with its position among them. */
-  protected readonly seen = new Map<object, number>()
+/** The key of a `Table`'s store. Other copies of this package use the store too, so a change needs a new number. */
+export const TABLE_STORE: unique symbol = Symbol.for('putnext.table-store.1')
 
-  constructor() {
-    super(STATE_BYTES_MAX)
-  }
+export interface StoredTable {
+  /** Of the rows that are flushed. */
+  readonly hash: number
+  flush(): void
+}
 
+/** Refuses the properties that an argument would lose. */
+class StrictWriter extends CborWriter {
   protected override object(value: object, depth: number): void {
-    if (this.seen.size >= STATE_OBJECTS_MAX) throw new TooLarge()
-    this.seen.set(value, this.seen.size)
     super.object(value, depth)
     const stray = strayKeyOf(value)
     if (stray !== undefined) throw new NotPlain(`has the property ${String(stray)}, which would be lost`)
@@ -36,6 +37,34 @@ abstract class StateWriter extends CborWriter {
     if (property.get ?? property.set) throw new NotPlain('is a getter or setter')
     return property.value
   }
+}
+
+class RowWriter extends StrictWriter {
+  encode(row: unknown): string {
+    this.length = 0
+    this.value(row)
+    return this.buffer.toString('latin1', 0, this.length)
+  }
+}
+
+abstract class StateWriter extends StrictWriter {
+  /** Each object so far, with its position among them. */
+  protected readonly seen = new Map<object, number>()
+
+  protected override object(value: object, depth: number): void {
+    if (this.seen.size >= STATE_OBJECTS_MAX) throw new TooLarge()
+    this.seen.set(value, this.seen.size)
+    const store = (value as { [TABLE_STORE]?: StoredTable })[TABLE_STORE]
+    if (store === undefined) super.object(value, depth)
+    else {
+      store.flush()
+      this.head(cbor.TAG, cbor.TAG_TABLE)
+      this.head(cbor.UNSIGNED, this.standIn(value, store))
+    }
+  }
+
+  /** @returns the number that is written in place of a table */
+  protected abstract standIn(table: object, store: StoredTable): number
 }
 
 /** Finds a property that CBOR has no place for, as after `map[key] = 1` or `array[-1] = 1`. */
@@ -55,6 +84,17 @@ function strayKeyOf(value: object): string | symbol | undefined {
 
 /** Keeps shared references and cycles. */
 class SharingWriter extends StateWriter {
+  readonly tables: object[]
+
+  constructor(tables: object[]) {
+    super(STATE_BYTES_MAX)
+    this.tables = tables
+  }
+
+  protected standIn(table: object): number {
+    return this.tables.push(table) - 1
+  }
+
   protected override object(value: object, depth: number): void {
     const position = this.seen.get(value)
     this.head(cbor.TAG, position === undefined ? cbor.TAG_SHAREABLE : cbor.TAG_SHARED)
@@ -72,6 +112,16 @@ class DigestWriter extends StateWriter {
   sizeBytes = 0
   private readonly hashes: number[] = []
   private readonly sizes: number[] = []
+  private readonly costBytesMax: number
+
+  constructor(costBytesMax: number) {
+    super(Math.min(STATE_BYTES_MAX, 2 * costBytesMax))
+    this.costBytesMax = costBytesMax
+  }
+
+  protected standIn(_table: object, store: StoredTable): number {
+    return store.hash >>> 0
+  }
 
   protected override object(value: object, depth: number): void {
     const known = this.seen.get(value)
@@ -84,6 +134,7 @@ class DigestWriter extends StateWriter {
       super.object(value, depth)
       const ownBytes = this.length - start + OBJECT_COST_BYTES
       this.costBytes += ownBytes
+      if (this.costBytes > this.costBytesMax) throw new TooLarge()
       this.hashes[position] = crc32c(this.bytes, start, this.length)
       this.sizes[position] = this.sizeBytes - before + ownBytes
       this.sizeBytes = before
@@ -95,16 +146,24 @@ class DigestWriter extends StateWriter {
   }
 }
 
-/** @throws NotPlain, TooLarge */
-export function encodeState(state: unknown): Uint8Array {
-  const writer = new SharingWriter()
+let rowWriter: RowWriter | undefined
+
+/** @returns a character for each byte @throws NotPlain, TooLarge */
+export function encodeRow(row: unknown): string {
+  rowWriter ??= new RowWriter(ROW_BYTES_MAX)
+  return rowWriter.encode(row)
+}
+
+/** @param tables - gets the state's tables, whose rows are left out @throws NotPlain, TooLarge */
+export function encodeState(state: unknown, tables: object[] = []): Uint8Array {
+  const writer = new SharingWriter(tables)
   writer.value(state)
   return writer.written
 }
 
-/** @throws NotPlain, TooLarge */
-export function digestState(state: unknown): StateDigest {
-  const writer = new DigestWriter()
+/** @param costBytesMax - the work after which it gives up @throws NotPlain, TooLarge */
+export function digestState(state: unknown, costBytesMax = Number.POSITIVE_INFINITY): StateDigest {
+  const writer = new DigestWriter(costBytesMax)
   writer.value(state)
   const { costBytes, sizeBytes } = writer
   return { hash: crc32c(writer.written), costBytes, sizeBytes }

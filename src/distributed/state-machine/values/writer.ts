@@ -51,7 +51,7 @@ function classOf(value: object): string | null {
 export class CborWriter {
   protected bytes = new Uint8Array(FIRST_BYTES)
   private view = new DataView(this.bytes.buffer)
-  private buffer = Buffer.from(this.bytes.buffer)
+  protected buffer = Buffer.from(this.bytes.buffer)
   /** Number of bytes written. */
   length = 0
   private readonly limitBytes: number
@@ -129,6 +129,13 @@ export class CborWriter {
     this.reserve(bytes.length)
     this.bytes.set(bytes, this.length)
     this.length += bytes.length
+  }
+
+  /** Writes a byte string that is given with a character for each byte. */
+  latin1(text: string): void {
+    this.head(cbor.BYTES, text.length)
+    this.reserve(text.length)
+    this.length += this.buffer.write(text, this.length, 'latin1')
   }
 
   /** @throws NotPlain, TooLarge */

@@ -1,0 +1,178 @@
+/**
+ * The encoded rows of a table, in the order of their insertion. No step takes a time that grows with their number: the
+ * rows lie in pages, and the index is sharded, since V8 rehashes a Map in one go.
+ */
+
+export type TableKey = string | number
+
+/** A row is its CBOR as a Latin-1 string, which the garbage collector need not look into. */
+export type EncodedRow = string
+
+/** The sequence number, key and row of each, in one array, so that one `splice` changes all three or none. */
+export type RowCells = (number | TableKey | EncodedRow)[]
+export const CELLS_PER_ROW = 3
+
+interface Page {
+  readonly cells: RowCells
+  /** A page of an earlier generation is shared with a snapshot, and is copied before a change. */
+  readonly generation: number
+}
+
+const PAGE_CELLS = 128 * CELLS_PER_ROW
+const UNSHARDED_ROWS_MAX = 4_096
+const SHARDS = 1_024
+
+/** FNV-1a. The digests in logs depend on it. */
+function hashOfText(text: string, hash: number): number {
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x0100_0193)
+  return hash
+}
+
+/** The finalizer of MurmurHash3. */
+function mixed(hash: number): number {
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b)
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2_ae35)
+  return hash ^ (hash >>> 16)
+}
+
+function hashOfKey(key: TableKey): number {
+  if (typeof key === 'string') return mixed(hashOfText(key, 0x811c_9dc5))
+  return mixed((key | 0) === key ? key : hashOfText(`${key}`, 1))
+}
+
+const hashOfRow = (sequence: number, key: TableKey, row: EncodedRow | undefined): number =>
+  row === undefined ? 0 : mixed(hashOfText(row, hashOfKey(key) ^ Math.imul(sequence, 0x9e37_79b1)))
+
+/** @returns the offset of the first row at or after `sequence` */
+function offsetIn(cells: RowCells, sequence: number): number {
+  let low = 0
+  for (let high = cells.length / CELLS_PER_ROW; low < high;) {
+    const middle = (low + high) >> 1
+    if ((cells[middle * CELLS_PER_ROW] as number) < sequence) low = middle + 1
+    else high = middle
+  }
+  return low * CELLS_PER_ROW
+}
+
+export class EncodedRows {
+  size = 0
+  /** The sum of the rows' hashes. */
+  hash = 0
+  /** The sequence number of the next new key. */
+  nextSequence: number
+  /** None is empty. */
+  private readonly pages: Page[] = []
+  private shards = [new Map<TableKey, number>()]
+  private generation = 0
+
+  constructor(nextSequence: number) {
+    this.nextSequence = nextSequence
+  }
+
+  sequenceOf(key: TableKey): number | undefined {
+    return this.shardOf(key).get(key)
+  }
+
+  rowAt(sequence: number): EncodedRow {
+    const { cells } = this.pages[this.pageOf(sequence)]!
+    return cells[offsetIn(cells, sequence) + 2] as EncodedRow
+  }
+
+  /** @returns the first row at or after `sequence` */
+  from(sequence: number): { sequence: number; key: TableKey } | undefined {
+    for (let position = this.pageOf(sequence); position < this.pages.length; position++) {
+      const { cells } = this.pages[position]!
+      const at = offsetIn(cells, sequence)
+      if (at < cells.length) return { sequence: cells[at] as number, key: cells[at + 1]! }
+    }
+    return undefined
+  }
+
+  /**
+   * Adds, replaces or deletes a row.
+   * @param undos - gets the way back before anything changes. It also mends a change that a stack overflow cut short.
+   */
+  write(key: TableKey, row: EncodedRow | undefined, undos: (() => void)[] | undefined): void {
+    const { size, hash, nextSequence } = this
+    const known = this.sequenceOf(key)
+    const before = known === undefined ? undefined : this.rowAt(known)
+    if (row === before) return
+    const sequence = known ?? nextSequence
+    undos?.push(() => {
+      this.place(sequence, key, before)
+      this.size = size
+      this.hash = hash
+      this.nextSequence = nextSequence
+    })
+    this.place(sequence, key, row)
+    this.hash = (hash - hashOfRow(sequence, key, before) + hashOfRow(sequence, key, row)) | 0
+    if (row === undefined) this.size--
+    else if (known === undefined) {
+      this.size++
+      this.nextSequence++
+    }
+  }
+
+  /** Adds a row of a snapshot. */
+  load(sequence: number, key: TableKey, row: EncodedRow): void {
+    this.place(sequence, key, row)
+    this.hash = (this.hash + hashOfRow(sequence, key, row)) | 0
+    this.size++
+  }
+
+  /** @returns the rows as they are now, whatever changes later */
+  freeze(): readonly Readonly<RowCells>[] {
+    this.generation++
+    return this.pages.map(page => page.cells)
+  }
+
+  private place(sequence: number, key: TableKey, row: EncodedRow | undefined): void {
+    if (row === undefined) this.shardOf(key).delete(key)
+    else this.shardOf(key).set(key, sequence)
+    if (this.shards.length === 1 && this.size > UNSHARDED_ROWS_MAX) this.shard()
+    const { pages, generation } = this
+    const position = this.pageOf(sequence)
+    const page = pages[position]
+    const at = page === undefined ? 0 : offsetIn(page.cells, sequence)
+    if (page === undefined || (at >= PAGE_CELLS && at === page.cells.length)) {
+      if (row !== undefined) pages.splice(position + 1, 0, { cells: [sequence, key, row], generation })
+      return
+    }
+    if (page.generation !== generation) pages[position] = { cells: page.cells.slice(), generation }
+    const { cells } = pages[position]!
+    if (cells[at] === sequence) {
+      if (row !== undefined) cells[at + 2] = row
+      else if (cells.length === CELLS_PER_ROW) pages.splice(position, 1)
+      else cells.splice(at, CELLS_PER_ROW)
+    } else if (row !== undefined) {
+      if (at === cells.length) cells.push(sequence, key, row)
+      else cells.splice(at, 0, sequence, key, row)
+      // Only an undo inserts into a full page.
+      if (cells.length < 2 * PAGE_CELLS) return
+      const halves = [cells.slice(0, PAGE_CELLS), cells.slice(PAGE_CELLS)]
+      pages.splice(position, 1, ...halves.map(half => ({ cells: half, generation })))
+    }
+  }
+
+  /** @returns the position of the last page that begins at or before `sequence`, or else 0 */
+  private pageOf(sequence: number): number {
+    const { pages } = this
+    let low = 0
+    for (let high = pages.length - 1; low < high;) {
+      const middle = (low + high + 1) >> 1
+      if ((pages[middle]!.cells[0] as number) <= sequence) low = middle
+      else high = middle - 1
+    }
+    return low
+  }
+
+  private shardOf(key: TableKey): Map<TableKey, number> {
+    return this.shards[this.shards.length === 1 ? 0 : hashOfKey(key) & (SHARDS - 1)]!
+  }
+
+  private shard(): void {
+    const shards = Array.from({ length: SHARDS }, () => new Map<TableKey, number>())
+    for (const [key, sequence] of this.shards[0]!) shards[hashOfKey(key) & (SHARDS - 1)]!.set(key, sequence)
+    this.shards = shards
+  }
+}

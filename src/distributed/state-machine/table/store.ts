@@ -1,0 +1,84 @@
+/** What lies behind a `Table`: its encoded rows, and the decoded ones that the running command may change. */
+import { bytesText } from '../../../stack/base/text/size.ts'
+import { ROW_BYTES_MAX } from '../limits.ts'
+import { decodeValue } from '../values/reader.ts'
+import { encodeRow, type StoredTable } from '../values/state-writers.ts'
+import { NotPlain, TooLarge } from '../values/writer.ts'
+import { EncodedRows, type TableKey } from './rows.ts'
+import { running, type TableTransaction, type TouchedTable } from './transaction.ts'
+
+/** Holds the place of a new row until it is flushed. */
+const UNWRITTEN = ''
+
+export class TableStore implements StoredTable, TouchedTable {
+  rows = new EncodedRows(0)
+  private readonly open = new Map<TableKey, unknown>()
+  private transaction: TableTransaction | null = null
+
+  get hash(): number {
+    return this.rows.hash
+  }
+
+  get(key: TableKey): unknown {
+    const sequence = this.rows.sequenceOf(key)
+    if (sequence === undefined) return undefined
+    this.join()
+    if (this.open.has(key)) return this.open.get(key)
+    const row = decodeValue(Buffer.from(this.rows.rowAt(sequence), 'latin1'))
+    if (typeof row === 'object') this.open.set(key, row)
+    return row
+  }
+
+  set(key: TableKey, row: unknown): void {
+    this.join()
+    if (this.rows.sequenceOf(key) === undefined) this.rows.write(key, UNWRITTEN, this.transaction?.undos)
+    this.open.set(key, row)
+  }
+
+  delete(key: TableKey): void {
+    this.join()
+    this.rows.write(key, undefined, this.transaction?.undos)
+    this.open.delete(key)
+  }
+
+  clear(): void {
+    this.join()
+    const { rows } = this
+    this.transaction?.undos.push(() => {
+      this.rows = rows
+    })
+    this.rows = new EncodedRows(rows.nextSequence)
+    this.open.clear()
+  }
+
+  /** Outside a transaction, as in a unit test, rows stay decoded, and the table acts just like a Map. */
+  private join(): void {
+    const { transaction } = running
+    if (transaction === null || transaction === this.transaction) return
+    this.flush()
+    transaction.touched.push(this)
+    this.transaction = transaction
+  }
+
+  flush(): void {
+    for (const [key, row] of this.open) this.rows.write(key, encoded(key, row), this.transaction?.undos)
+    this.discard()
+  }
+
+  discard(): void {
+    if (this.open.size > 0) this.open.clear()
+    this.transaction = null
+  }
+}
+
+function encoded(key: TableKey, row: unknown): string {
+  try {
+    return encodeRow(row)
+  } catch (error) {
+    const start = `a Table cannot hold the row with the key ${JSON.stringify(key).slice(0, 40)}`
+    if (error instanceof TooLarge) throw new TypeError(`${start}: it exceeds ${bytesText(ROW_BYTES_MAX)}`)
+    if (error instanceof NotPlain)
+      throw new TypeError(`${start}: ${error.describe('row')}, and a row must be a plain value`)
+    throw error
+  }
+}

@@ -1,0 +1,64 @@
+/** Notes the tables that a user's function touches, wherever in the state they stand, and how to undo its changes. */
+
+export interface TouchedTable {
+  /** Stores the rows that were handed out, and lets go of them. @throws TypeError if one is not a plain value */
+  flush(): void
+  /** Lets go of them without storing them. */
+  discard(): void
+}
+
+const RUNNING = Symbol.for('putnext.table-transaction.1')
+
+/** All copies of this package share it, since a machine may come from another copy than its member. */
+export const running: { transaction: TableTransaction | null } = ((
+  globalThis as { [RUNNING]?: { transaction: TableTransaction | null } }
+)[RUNNING] ??= { transaction: null })
+
+export class TableTransaction {
+  readonly touched: TouchedTable[] = []
+  readonly undos: (() => void)[] = []
+
+  /** Follow it with `commit` or `rollBack`. */
+  run<Result>(work: () => Result): Result {
+    running.transaction = this
+    try {
+      return work()
+    } finally {
+      running.transaction = null
+    }
+  }
+
+  /** @throws TypeError if a row is not a plain value */
+  commit(): void {
+    for (const table of this.touched) table.flush()
+  }
+
+  /** It may also follow `commit`, once all later transactions are rolled back. */
+  rollBack(): void {
+    for (const table of this.touched) table.discard()
+    while (this.undos.length > 0) this.undos.pop()!()
+  }
+}
+
+/** Runs `work`, and keeps what it did to tables unless it throws. */
+export function changingTables<Result>(work: () => Result): Result {
+  const transaction = new TableTransaction()
+  try {
+    const result = transaction.run(work)
+    transaction.commit()
+    return result
+  } catch (error) {
+    transaction.rollBack()
+    throw error
+  }
+}
+
+/** Runs `work`, and leaves all tables as they were. */
+export function readingTables<Result>(work: () => Result): Result {
+  const transaction = new TableTransaction()
+  try {
+    return transaction.run(work)
+  } finally {
+    transaction.rollBack()
+  }
+}

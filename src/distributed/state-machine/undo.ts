@@ -1,0 +1,122 @@
+/**
+ * Makes a command all or nothing.
+ *
+ * Tables note their own changes. For the rest of the state there is a saved copy and a list of the commands since. After
+ * a throw, the copy is restored and those commands run again, so little is paid while nothing throws. Watching writes
+ * through a Proxy would slow every command, and `structuredClone` refuses a Proxy.
+ *
+ * A throw thus costs the size of that rest. Above {@link UNDONE_BYTES_MAX}, only the tables are undone. The size is
+ * measured at commands that follow from the log alone, so all members decide alike.
+ */
+import { hasThrown, thrownReply } from './calls.ts'
+import type { StateMachine } from './definition.ts'
+import { UNDONE_BYTES_MAX } from './limits.ts'
+import { copyOfState, sizeWithin } from './state.ts'
+import { TableTransaction } from './table/transaction.ts'
+
+/** A command counts as this many bytes, plus its argument. */
+const COMMAND_BYTES = 16
+/** A small state is measured and copied after commands of its own size, plus this. */
+const PERIOD_BYTES_MIN = 2_048
+/** For a large state the period doubles up to this, since even a measurement that gives up may be slow. */
+const PERIOD_BYTES_MAX = 64 * 1024 * 1024
+
+/** @param isRepeated - the command has run before, and must now have no effect outside the state @returns its reply */
+export type UndoableCommand = (state: unknown, argument: Uint8Array, isRepeated: boolean) => Uint8Array
+
+/** The part that is the same on all members. */
+export interface SavedUndo {
+  /** Whether the whole state is undone, and not only its tables. */
+  isWhole: boolean
+  periodBytes: number
+  /** Of the commands since the last measurement. */
+  ranBytes: number
+}
+
+interface DoneCommand {
+  readonly command: UndoableCommand
+  readonly argument: Uint8Array
+  readonly transaction: TableTransaction
+}
+
+/** An undo replaces the state. */
+export interface UndoTarget {
+  state: unknown
+}
+
+export class Undo {
+  readonly saved: SavedUndo
+  private readonly machine: StateMachine
+  private readonly target: UndoTarget
+  private restoreCopy: (() => unknown) | null = null
+  private done: DoneCommand[] = []
+
+  /** Make a new one whenever the state is replaced. */
+  constructor(
+    machine: StateMachine,
+    target: UndoTarget,
+    saved: SavedUndo = { isWhole: true, periodBytes: 0, ranBytes: 0 },
+  ) {
+    this.machine = machine
+    this.target = target
+    this.saved = saved
+  }
+
+  /**
+   * @param format - of the log. In format 1, the changes outside tables stay.
+   * @returns the reply; {@link hasThrown} tells whether the command was undone
+   * @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails
+   */
+  run(command: UndoableCommand, argument: Uint8Array, format: number): Uint8Array {
+    const { saved } = this
+    const transaction = new TableTransaction()
+    if (format < 2) return this.attempt(transaction, command, argument, false)
+    if (saved.ranBytes >= saved.periodBytes) this.measure()
+    if (saved.isWhole) this.restoreCopy ??= copyOfState(this.machine, this.target.state)
+    const reply = this.attempt(transaction, command, argument, false)
+    if (saved.isWhole && hasThrown(reply)) this.goBack()
+    else {
+      saved.ranBytes += COMMAND_BYTES + argument.length
+      if (saved.isWhole) this.done.push({ command, argument: new Uint8Array(argument), transaction })
+    }
+    return reply
+  }
+
+  private attempt(
+    transaction: TableTransaction,
+    command: UndoableCommand,
+    argument: Uint8Array,
+    isRepeated: boolean,
+  ): Uint8Array {
+    let reply = transaction.run(() => command(this.target.state, argument, isRepeated))
+    try {
+      if (!hasThrown(reply)) transaction.commit()
+    } catch (error) {
+      reply = thrownReply(error, true)
+    }
+    if (hasThrown(reply)) transaction.rollBack()
+    return reply
+  }
+
+  private goBack(): void {
+    for (const { transaction } of this.done.toReversed()) transaction.rollBack()
+    this.target.state = this.restoreCopy!()
+    for (const { command, argument } of this.done)
+      this.attempt(new TableTransaction(), command, argument, true)
+    // So no command runs a third time.
+    if (this.saved.ranBytes > 0) this.saved.periodBytes = 0
+  }
+
+  private measure(): void {
+    const { saved } = this
+    const sizeBytes = sizeWithin(this.machine, this.target.state, UNDONE_BYTES_MAX)
+    saved.isWhole = sizeBytes !== null
+    saved.periodBytes =
+      sizeBytes === null
+        ? Math.min(PERIOD_BYTES_MAX, Math.max(UNDONE_BYTES_MAX, 2 * saved.periodBytes))
+        : PERIOD_BYTES_MIN + sizeBytes
+    saved.ranBytes = 0
+    this.restoreCopy = null
+    this.done = []
+  }
+}
