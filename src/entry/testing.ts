@@ -9,7 +9,7 @@
  * `checkStateMachine` tests a replicated state machine: see docs/reference/state-machines.md#check-it.
  *
  * The type `BenchArm` describes a variant for `putnext bench copies`: see
- * docs/guides/measure-modules.md#compare-your-own-variant.
+ * docs/guides/copy-avoidance.md#compare-your-own-variant.
  */
 
 export type { StateMachineArguments } from '../distributed/state-machine/check/options.ts'

@@ -68,6 +68,19 @@ it('formats.md has every request and every entry (-u writes them anew)', async (
     ...interfacesOf('src/lab/flows/reports.ts', /./),
     ...interfacesOf('src/lab/flows/link-reports.ts', /./),
     ...interfacesOf('src/lab/player/round-trips.ts', /^RoundTripFigures$/),
+    '## Copy profiles',
+    '[`putnext copies -o FILE`](../guides/copy-avoidance.md#find-the-copies-in-any-program) writes a `CopyProfile`, and `--json` prints it as its `result`. ' +
+      'It also has the `command` with its `exitCode` and `signal`, and `isLowerBound`, which is true if copies in user space may be missing from the total. ' +
+      'Each of its `places` is a `CopyOrigin` with `bytes`, `calls` and `perByte`.',
+    ...interfacesOf('src/tools/copies/profile.ts', /./),
+    ...interfacesOf('src/tools/copies/payload.ts', /./),
+    ...interfacesOf('src/tools/copies/unseen.ts', /./),
+    '## Comparisons of two programs',
+    'With `--compare`, the result is a `ProgramComparison`, whose `before` and `after` are each a `ComparedProgram`. ' +
+      "`changes` has the keys `cpuMs`, `elapsedMs` and `peakBytes`. `sentence`, `advice` and `notes` hold the report's text.",
+    ...['comparison', 'changes', 'changed-places', 'timed-run'].flatMap(file =>
+      interfacesOf(`src/tools/bench/programs/${file}.ts`, /^(?!RunSettings)/),
+    ),
     'The requests, entries and results are generated from the source by `npx vitest run test/node/formats-page.test.ts -u`.',
   ]
   await expect(`${parts.join('\n\n').trim()}\n`).toMatchFileSnapshot(`../../${PAGE}`)

@@ -53,7 +53,7 @@ export const VARIABLE_GROUPS: readonly VariableGroup[] = [
         'Under [`putnext run`](../guides/sockets.md#run-an-unchanged-program): the socket of the node. Make it empty for a child process that should use the kernel.',
       PUTNEXT_MOCK_ROOT: "Under `putnext exec` with mocks: a file with the certificate of the mocks' CA.",
       PUTNEXT_COPIES:
-        'Under [`putnext copies`](copy-profiler.md): a child process is counted only if it inherits this variable.',
+        'Under [`putnext copies`](../guides/copy-avoidance.md#what-is-counted): a child process is counted only if it inherits this variable.',
       PUTNEXT_LEASE:
         'Under `putnext lease run`: the [fencing token](../distributed/leases.md#fencing-tokens).',
       PUTNEXT_NODE: "In a job, a console or a script for power control: the node's name.",

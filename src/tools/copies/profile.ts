@@ -6,6 +6,7 @@ import { type UnseenCopies, unseenIn } from './unseen.ts'
 
 export interface CopyOrigin {
   /**
+   * The owner of the code that copies:
    * - `program`: the user's JavaScript, or a package that it uses
    * - `putnext`: a module of Putnext
    * - `node`: Node's own JavaScript
@@ -40,12 +41,13 @@ export interface CopyProfile {
   readonly payload: ProfiledPayload | null
   /** Bytes copied in user space: the sum of all places. */
   readonly copiedBytes: number
+  /** That sum divided by the payload, which `--limit` checks. Null without a payload. */
   readonly perByte: number | null
   /** Largest first. */
   readonly places: readonly ProfiledPlace[]
   /** The kernel's copies at sockets and devices. */
   readonly kernel: readonly ChannelTraffic[]
-  /** Copies of the runtime's own structures, which are not in the total. Absent from profiles of 0.7.0 and before. */
+  /** Copies of the runtime's own structures, which are not in the total. Older profiles lack it. */
   readonly housekeepingBytes?: number
   /** Length of the shortest copy that was counted. */
   readonly shortestBytes: number

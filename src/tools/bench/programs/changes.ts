@@ -29,6 +29,7 @@ export interface FigureChange {
   readonly ratio: number
   /** Null with too few rounds. */
   readonly interval: ConfidenceInterval | null
+  /** A difference below 20 ms of CPU time, 5 ms of elapsed time or 2 MB is always `unclear`. */
   readonly verdict: 'less' | 'more' | 'unclear'
 }
 

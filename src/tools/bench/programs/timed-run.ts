@@ -23,11 +23,14 @@ const STDERR_WAIT_MS = 1_000
 const CRASH = /^Node\.js v\d+\.\d+\.\d+\S*$/m
 
 export interface TimedRun {
-  /** In user space and in the kernel, of all processes. */
+  /** In user space and in the kernel, of all processes, in steps of 10 ms. */
   readonly cpuMs: number
   /** Until the command itself ended. */
   readonly elapsedMs: number
-  /** NaN if the run was too short to sample. */
+  /**
+   * The largest sum of the resident peaks of processes that were alive together, sampled every 20 ms. NaN, or null in
+   * JSON, if the run was too short to sample.
+   */
   readonly peakBytes: number
   /** Sampled, so it lacks the end of each process. */
   readonly cpuMsByProcess: Readonly<Record<string, number>>

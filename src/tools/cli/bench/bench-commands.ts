@@ -288,7 +288,7 @@ const benchCopies: CommandSpec = {
     'The benchmark uses TUN devices if you can start labs, with or without root. Otherwise, or with ' +
     '--inproc, it uses two stacks in one process. The run in one process has one extra variant, which ' +
     'measures the cost of computing a keyed hash of each packet.\n\n' +
-    'For the variants, see docs/benchmarks/copies.md. For your own, see docs/guides/measure-modules.md.',
+    'For the variants, see docs/benchmarks/copies.md. For your own, see docs/guides/copy-avoidance.md.',
   options: {
     arm: {
       type: 'string',
