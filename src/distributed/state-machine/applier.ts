@@ -33,12 +33,13 @@ import {
   readEntry,
   type StateVerdict,
 } from './entries.ts'
-import { type MachineFault, newerFormatFault, upgradeFault, versionFault } from './faults.ts'
+import { endlessFault, type MachineFault, newerFormatFault, upgradeFault, versionFault } from './faults.ts'
 import { commandContext, runCommand, runQuery } from './run.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
 import { SnapshotReader, writeSnapshot } from './snapshot.ts'
 import { digestOf, frozenState, initialState, migrated, StateReader, unsaveableError } from './state.ts'
 import { readingTables } from './table/transaction.ts'
+import { EndlessCall, timeLimitOf, unlessEndless, withinLimit } from './time-limit.ts'
 import { type SavedUndo, Undo } from './undo.ts'
 import type { StateDigest } from './values/state-writers.ts'
 
@@ -143,6 +144,14 @@ export class Applier {
 
   /** @returns for a `callsEntry`, the replies of each batch, in the order of its calls; otherwise no batches */
   apply(index: number, bytes: Uint8Array): Uint8Array[][] {
+    const replies = unlessEndless(() => this.applyEntry(index, bytes))
+    if (!(replies instanceof EndlessCall)) return replies
+    this.halt = endlessFault(this.machine, replies, index)
+    // Now it only refuses the calls.
+    return this.applyEntry(index, bytes)
+  }
+
+  private applyEntry(index: number, bytes: Uint8Array): Uint8Array[][] {
     const entry = readEntry(bytes)
     if (entry === null) this.halt ??= newerFormatFault(this.machine.name)
     else if (this.halt === null) {
@@ -197,12 +206,23 @@ export class Applier {
     return reply
   }
 
-  /** @param version - of the client's definition @returns a reply for `readReply` */
-  query(name: string, argument: Uint8Array, version: number): Uint8Array {
+  /**
+   * @param version - of the client's definition
+   * @param limitMs - holds within `unlessEndless`
+   * @returns a reply for `readReply`
+   */
+  query(
+    name: string,
+    argument: Uint8Array,
+    version: number,
+    limitMs = timeLimitOf(this.machine, 'query'),
+  ): Uint8Array {
     const refusal = this.fault === null ? this.versionRefusal(version) : refusalReply(this.fault.error)
     if (refusal !== null) return refusal
     if (Object.hasOwn(this.running.queries, name)) this.comparison.queried(name)
-    return readingTables(() => runQuery(this.running, this.state, name, argument))
+    return readingTables(() =>
+      withinLimit(name, limitMs, () => runQuery(this.running, this.state, name, argument)),
+    )
   }
 
   /** An older definition would take a newer client's arguments for something else. */

@@ -4,13 +4,23 @@ import { shown } from '../../stack/checks/calls/misuse.ts'
 import { checkDefinition, refusal } from '../../stack/checks/definition.ts'
 import type { DefinitionRules } from '../../stack/checks/kinds.ts'
 import { type DefinitionMembers, isObject } from '../../stack/checks/members.ts'
-import { NAME_LENGTH_MAX } from './limits.ts'
+import { NAME_LENGTH_MAX, TIME_LIMIT_MS, TIME_LIMIT_MS_MAX } from './limits.ts'
 
 const RULES: DefinitionRules = {
   noun: 'state machine',
   code: 'ERR_BAD_ARGUMENT',
   hooks: { initial: { promise: 'fails', required: 'initial: () => ({ count: 0 })' } },
-  settings: ['kind', 'version', 'commands', 'queries', 'codec', 'snapshot', 'upgrade', 'acceptReplayUpTo'],
+  settings: [
+    'kind',
+    'version',
+    'commands',
+    'queries',
+    'codec',
+    'snapshot',
+    'upgrade',
+    'acceptReplayUpTo',
+    'timeLimitMs',
+  ],
   later: 'wait for what you need in the client, and pass it as the argument',
 }
 
@@ -94,6 +104,9 @@ function* problemsOf(definition: DefinitionMembers): Generator<string | null> {
   const { acceptReplayUpTo: entry = 0 } = definition
   if (!Number.isSafeInteger(entry) || (entry as number) < 0)
     yield `"acceptReplayUpTo" must be the number of an entry of the log, not ${shown(entry)}`
+  const { timeLimitMs: ms = TIME_LIMIT_MS } = definition
+  if (typeof ms !== 'number' || !Number.isInteger(ms) || ms < 1 || ms > TIME_LIMIT_MS_MAX)
+    yield `"timeLimitMs" must be a whole number from 1 to ${TIME_LIMIT_MS_MAX}, not ${shown(ms)}`
 }
 
 /** @throws StackError `ERR_BAD_ARGUMENT` */

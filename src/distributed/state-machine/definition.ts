@@ -65,6 +65,12 @@ export interface StateMachineDefinition<State, Commands, Queries, Former> {
    * callers saw. It is the last resort if no code can repeat the log. Default: 0.
    */
   readonly acceptReplayUpTo?: number
+  /**
+   * Time in ms after which a command counts as endless. Its member then stops it, and serves no more until it is
+   * restarted. A query has half of this time, and only fails; `upgrade.migrate` has six times as much. The time in
+   * which the process is paused, or waits for a processor, does not count. Default: 20,000.
+   */
+  readonly timeLimitMs?: number
 }
 
 /** A checked definition. Without type arguments, it stands for any state machine. */
@@ -83,6 +89,7 @@ export interface StateMachine<
   readonly snapshot?: StateMachineSnapshot<State>
   readonly upgrade?: { readonly from: StateMachine; migrate(former: unknown): State }
   readonly acceptReplayUpTo?: number
+  readonly timeLimitMs?: number
 }
 
 /** The parameters of a client's method, from those that follow the state in a command or query. */

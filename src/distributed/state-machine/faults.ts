@@ -2,14 +2,16 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { StateMachine } from './definition.ts'
 import { thrownOf } from './thrown.ts'
+import type { EndlessCall } from './time-limit.ts'
 
 export interface MachineFault {
   /**
    * - `differs`: the majority has another state, or had other results.
    * - `no-majority`: the members differ, and no majority agrees.
    * - `version`: the definition cannot run this log, so nothing is applied.
+   * - `endless`: a command was stopped halfway, so nothing more is applied.
    */
-  readonly kind: 'differs' | 'no-majority' | 'version'
+  readonly kind: 'differs' | 'no-majority' | 'version' | 'endless'
   readonly error: StackError
 }
 
@@ -104,6 +106,30 @@ export const upgradeFault = ({ name, version }: StateMachine, thrown: unknown): 
     `the state machine ${name} cannot change to version ${version} (${thrownOf(thrown).message})`,
     'mend "upgrade.migrate", and restart every member',
   )
+
+const SLOW_HINT = 'if it is only slow, raise "timeLimitMs" in the definition'
+
+export const endlessFault = (
+  machine: StateMachine,
+  { name, limitMs }: EndlessCall,
+  index: number,
+): MachineFault => ({
+  kind: 'endless',
+  error: new StackError(
+    'ERR_MODULE_FAULT',
+    `the command ${commandText({ name, index })} of the state machine ${machine.name} did not end within ${limitMs} ms, so this member has stopped serving`,
+    { hint: `mend its loop, keep the version, and restart every member; ${SLOW_HINT}` },
+  ),
+})
+
+export const endlessQueryError = (machine: StateMachine, { name, limitMs }: EndlessCall): StackError =>
+  new StackError('ERR_TIMED_OUT', `the query ${machine.name}.${name} did not end within ${limitMs} ms`, {
+    hint: `look for a loop; ${SLOW_HINT}`,
+  })
+
+/** Whether the member applies nothing more until it is restarted. */
+export const isHalt = (fault: MachineFault | null): boolean =>
+  fault?.kind === 'version' || fault?.kind === 'endless'
 
 export const newerFormatFault = (name: string): MachineFault =>
   halted(

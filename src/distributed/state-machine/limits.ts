@@ -3,6 +3,11 @@ const MIB = 1024 * 1024
 
 /** Largest encoded argument or result. */
 export const VALUE_BYTES_MAX = MIB
+/** Size of replies at which an answer takes no further one. An RPC message has at most 4 MiB. */
+export const REPLIES_BYTES = 2 * VALUE_BYTES_MAX
+/** Default and largest `timeLimitMs` of a definition. */
+export const TIME_LIMIT_MS = 20_000
+export const TIME_LIMIT_MS_MAX = 86_400_000
 /** Largest encoded state that is a plain value. */
 export const STATE_BYTES_MAX = 1024 * MIB
 /** Most objects in such a state. V8's maps hold 2^24 keys. */

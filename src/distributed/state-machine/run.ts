@@ -13,6 +13,7 @@ import {
 import type { StateMachine, StateMachineContext } from './definition.ts'
 import { NAME_LENGTH_MAX } from './limits.ts'
 import { dismissPromise, thrownOf } from './thrown.ts'
+import { timeLimitOf, withinLimit } from './time-limit.ts'
 
 type Handlers = Readonly<Record<string, (state: unknown, argument: unknown, context?: unknown) => unknown>>
 
@@ -47,7 +48,8 @@ export const runCommand = (
   name: string,
   argument: Uint8Array,
   context: StateMachineContext,
-): Uint8Array => run(machine, state, name, argument, context)
+): Uint8Array =>
+  withinLimit(name, timeLimitOf(machine, 'command'), () => run(machine, state, name, argument, context))
 
 export const runQuery = (
   machine: StateMachine,

@@ -7,6 +7,7 @@ import { OWN_SNAPSHOT_BYTES_MAX, STATE_BYTES_MAX, STATE_OBJECTS_MAX } from './li
 import { PlainStateReader, savePlainState } from './table/saved.ts'
 import { changingTables, readingTables } from './table/transaction.ts'
 import { dismissPromise, thrownOf } from './thrown.ts'
+import { timeLimitOf, withinLimit } from './time-limit.ts'
 import { CborReader } from './values/reader.ts'
 import { digestState, encodeState, type StateDigest } from './values/state-writers.ts'
 import { NotPlain, TooLarge } from './values/writer.ts'
@@ -47,7 +48,9 @@ export function initialState(machine: StateMachine): unknown {
 /** Converts the state of the version before `machine`. */
 export const migrated = (machine: StateMachine, former: unknown): unknown =>
   mustBeState(
-    changingTables(() => machine.upgrade!.migrate(former)),
+    changingTables(() =>
+      withinLimit('upgrade.migrate', timeLimitOf(machine, 'migrate'), () => machine.upgrade!.migrate(former)),
+    ),
     '"upgrade.migrate"',
   )
 

@@ -42,6 +42,7 @@ export class TickLoop {
       arena,
       clock: machine.clock,
       random: new HostRandom(),
+      processorUsage: machine.processorUsage,
       wake: () => this.wake(),
     })
     this.deadline = new Deadline(machine, this.runtime.timers, () => this.run())

@@ -34,6 +34,9 @@ export class LateLink implements CallLink {
     return this.searching.then(link => link.call(waitsFor, act))
   }
 
+  /** It follows a call, so the link exists. */
+  readonly callApart: CallLink['callApart'] = act => this.link!.callApart(act)
+
   private async search(): Promise<MachineLink> {
     const { clock } = this.host.runtime
     const end = after(clock.now(), milliseconds(backoff(SEARCH_MS, SEARCH_MS_MAX, this.searches++)))

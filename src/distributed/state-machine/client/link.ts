@@ -49,7 +49,10 @@ export async function linkToMember(
 }
 
 /** The part of a link that a client's calls use. */
-export type CallLink = Pick<MachineLink, 'call' | 'backOff' | 'moves' | 'leaderLack' | 'otherStore' | 'close'>
+export type CallLink = Pick<
+  MachineLink,
+  'call' | 'callApart' | 'backOff' | 'moves' | 'leaderLack' | 'otherStore' | 'close'
+>
 
 const FINAL: readonly ErrorCode[] = ['ERR_BAD_ARGUMENT', 'ERR_ACCESS', 'ERR_MSG_TOO_LONG']
 const PASSING: readonly ErrorCode[] = ['ERR_BUSY', 'ERR_DISK_FULL']

@@ -1,5 +1,6 @@
 /** Sends a client's batches. Commands are numbered within a session, so that a retry does not run them again. */
 import { StackError } from '../../../stack/base/errors.ts'
+import { RpcError } from '../../rpc/index.ts'
 import { isExpired } from '../calls.ts'
 import type { CallsReply, CommandsRequest, MachineLabel } from '../machine-types.ts'
 import { errorOf } from '../refusal.ts'
@@ -16,6 +17,8 @@ const SESSION_LOST: CallFailure = {
   code: 'ERR_TIMED_OUT',
   why: "its reply was lost, and the group has forgotten this client's session since",
 }
+
+const SLOW_QUERY_LOST = 'the query took long, and its member did not answer; it is not repeated on another'
 
 export class ClientSession {
   private readonly link: CallLink
@@ -46,6 +49,22 @@ export class ClientSession {
     const request = { label: this.label, calls }
     const replies = repliesIn(await this.link.call('answer', api => api.queries(request, ATTEMPT)))
     for (const [at, reply] of replies.entries()) queue.answer(calls[at]!, reply)
+    if (replies.length === 0 && queue.has(calls[0]!)) await this.sendSlowQuery(calls[0]!, queue)
+  }
+
+  /** A query that needs long may cost its member the leadership, or its life. It must not go on to the next one. */
+  private async sendSlowQuery(call: QueuedCall, queue: CallQueue): Promise<void> {
+    const request = { label: this.label, calls: [call] }
+    const { timeoutMs, signal } = call
+    try {
+      const [reply] = repliesIn(
+        await this.link.callApart(api => api.queries(request, { timeoutMs, ...(signal && { signal }) })),
+      )
+      if (reply !== undefined) queue.answer(call, reply)
+    } catch (error) {
+      if (!(error instanceof RpcError) || error.outcome !== 'unknown') throw error
+      queue.fail(call, { code: error.code, why: SLOW_QUERY_LOST, cause: error })
+    }
   }
 
   async sendCommands(batch: readonly QueuedCall[], queue: CallQueue): Promise<void> {

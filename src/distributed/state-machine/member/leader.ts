@@ -8,6 +8,7 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { MemberLog } from '../../store/raft/member-log.ts'
 import type { Member } from '../../store/raft/raft-types.ts'
 import { leadEntry } from '../entries.ts'
+import { isHalt } from '../faults.ts'
 import { MachineV1Client } from '../machine-types.ts'
 import { describeMember } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
@@ -53,7 +54,7 @@ export class MachineLeader {
     if (this.isOver || !log.isLeading || log.cluster === 0n) return
     if (applied.fault === null) this.hasNoHeir = false
     else if (runtime.clock.now() >= this.handOverAt) void this.handOver()
-    if (applier.fault?.kind === 'version') return
+    if (isHalt(applier.fault)) return
     if (applier.version === 0 && raft.core.members.voters.length < founders) return
     this.negotiation.tend()
     if (applier.version === 0 && !this.negotiation.isSettled) return

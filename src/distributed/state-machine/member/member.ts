@@ -12,6 +12,7 @@ import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
 import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
 import type { RanCommand } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
+import { isHalt } from '../faults.ts'
 import { MachineV1Client, machineV1Service } from '../machine-types.ts'
 import { placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
@@ -60,7 +61,7 @@ export class MachineMember implements ServedMember {
   private readonly peers: Peers
   private readonly founding: Founding | null
   private readonly founders: number
-  private readonly electionMs: number
+  readonly electionMs: number
   private readonly ticking = new Timer(() => this.tick())
   private leader: MachineLeader | null = null
   private isAsking = false
@@ -147,7 +148,7 @@ export class MachineMember implements ServedMember {
     const { version } = this.machine
     const { state } = this.keeper
     const fault = state?.plain.applier.fault
-    return fault && (fault.kind === 'version' || state.isLeading) ? Math.min(version, state.level) : version
+    return fault && (isHalt(fault) || state.isLeading) ? Math.min(version, state.level) : version
   }
 
   private leads(applied: AppliedMachine, leads: boolean): void {

@@ -13,7 +13,7 @@ import { CLIENT_LIMITS } from '../../store/server/client-limits.ts'
 import { ClientQuotas } from '../../store/server/client-quotas.ts'
 import type { StateMachine } from '../definition.ts'
 import { type CommandCall, callsEntry, closeEntry, openEntry } from '../entries.ts'
-import { VALUE_BYTES_MAX } from '../limits.ts'
+import { REPLIES_BYTES } from '../limits.ts'
 import {
   type CallsReply,
   type CapabilitiesTold,
@@ -31,11 +31,10 @@ import {
 } from '../machine-types.ts'
 import { type MachineReason, textOf } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
+import { QueryRunner } from './query-runner.ts'
 
 export type MachineKeeper = ReplicaKeeper<PlainReplica<AppliedMachine>>
 
-/** Size of replies at which an answer takes no further one. An RPC message has at most 4 MiB. */
-const REPLY_BYTES = 2 * VALUE_BYTES_MAX
 /** Bytes counted for a call, in addition to its argument. */
 const CALL_BYTES = 100
 const SESSION_IDS = BigInt(Number.MAX_SAFE_INTEGER)
@@ -51,6 +50,7 @@ export interface ServedMember {
   /** What the member waits for before its group begins; null if nothing. */
   readonly foundingObstacle: string | null
   readonly hasNoHeir: boolean
+  readonly electionMs: number
 }
 
 type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
@@ -82,6 +82,7 @@ export class MachineService implements MachineV1Service {
   private readonly keeper: MachineKeeper
   private readonly member: ServedMember
   private readonly group: GroupService
+  private readonly queryRunner: QueryRunner
   private readonly quotas = new ClientQuotas(CLIENT_LIMITS)
 
   constructor(runtime: Runtime, machine: StateMachine, keeper: MachineKeeper, member: ServedMember) {
@@ -89,6 +90,7 @@ export class MachineService implements MachineV1Service {
     this.machine = machine
     this.keeper = keeper
     this.member = member
+    this.queryRunner = new QueryRunner(runtime, machine, member.electionMs)
     this.group = groupService(keeper.membership)
     this.leader = this.group.leader
     this.members = this.group.members
@@ -124,7 +126,7 @@ export class MachineService implements MachineV1Service {
       const batch = { session, version: label.machineVersion, firstOpen, calls }
       const { replies } = await applied.log.propose(callsEntry(this.runtime.wallMs(), [batch]))
       this.refuseOnFault(applied, true)
-      return firstReplies(replies[0]!, reply => reply)
+      return firstReplies(replies[0]!)
     })
   }
 
@@ -133,9 +135,10 @@ export class MachineService implements MachineV1Service {
       const applied = this.serving(label)
       await applied.log.confirm()
       this.refuseOnFault(applied, false)
-      return firstReplies(calls, ({ name, argument }) =>
-        applied.applier.query(name, argument, label.machineVersion),
+      const replies = this.queryRunner.replies(calls, ({ name, argument }, limitMs) =>
+        applied.applier.query(name, argument, label.machineVersion, limitMs),
       )
+      return { isDone: true, replies }
     })
   }
 
@@ -230,10 +233,10 @@ function callsIn({ calls, allArguments }: CommandsRequest): CommandCall[] {
   return whole
 }
 
-function firstReplies<T>(calls: readonly T[], replyTo: (call: T) => Uint8Array): CallsReply {
+function firstReplies(all: readonly Uint8Array[]): CallsReply {
   const replies: Uint8Array[] = []
-  for (let at = 0, bytes = 0; at < calls.length && bytes < REPLY_BYTES; at++) {
-    replies.push(replyTo(calls[at]!))
+  for (let at = 0, bytes = 0; at < all.length && bytes < REPLIES_BYTES; at++) {
+    replies.push(all[at]!)
     bytes += replies[at]!.length
   }
   return { isDone: true, replies }

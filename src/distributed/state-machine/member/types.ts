@@ -44,8 +44,8 @@ export interface StateMachineStatus {
   readonly applied: number
   /** Number of clients whose sessions the state keeps. */
   readonly sessions: number
-  /** Set while this member does not serve because of its state or its version. `health()` has the details. */
-  readonly fault: 'differs' | 'no-majority' | 'version' | null
+  /** Set while this member does not serve because of its state, its version or an endless command. `health()` has the details. */
+  readonly fault: 'differs' | 'no-majority' | 'version' | 'endless' | null
 }
 
 /** A running member. @sealed */

@@ -75,6 +75,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private readonly host: SocketHost
   private readonly search: SuccessorSearch<Api>
   private readonly lines = new Map<string, MemberLine<Api>>()
+  private readonly linesApart = new Set<MemberLine<Api>>()
   /** The addresses that the link was made with. They are never forgotten. */
   readonly given: readonly MemberLine<Api>[]
   /** The members in the leader's last answer, or in a follower's before that. */
@@ -225,6 +226,19 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
       throw asTooOld(error, `the member at ${placeText(current.place)}`)
     } finally {
       this.waiting[waitsFor]--
+    }
+  }
+
+  /** Calls the member that leads now, on a connection that a switch to another leader does not end. */
+  async callApart<T>(act: (api: Api) => Promise<T>): Promise<T> {
+    const line = new MemberLine(this.host, this.place, this)
+    if (this.isClosed) line.close()
+    this.linesApart.add(line)
+    try {
+      return await act(line.api)
+    } finally {
+      this.linesApart.delete(line)
+      line.close()
     }
   }
 
@@ -394,6 +408,6 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.isClosed = true
     this.host.runtime.timers.cancel(this.timer)
     this.host.runtime.timers.cancel(this.refreshing)
-    for (const line of this.lines.values()) line.close()
+    for (const line of [...this.lines.values(), ...this.linesApart]) line.close()
   }
 }

@@ -1,0 +1,64 @@
+/**
+ * Runs the leader's queries within their time limit. A query blocks its member, and a client that gets no answer takes
+ * its query to the next leader. So a query first runs only briefly. If it needs longer, its client gets no reply to
+ * it, and asks this member again, on a connection that outlasts a change of the leader. Then it gets its whole time.
+ */
+import { crc32c } from '../../../stack/base/crc32c.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { refusalReply } from '../calls.ts'
+import type { StateMachine } from '../definition.ts'
+import { endlessQueryError } from '../faults.ts'
+import { REPLIES_BYTES } from '../limits.ts'
+import { EndlessCall, timeLimitOf, unlessEndless } from '../time-limit.ts'
+
+/** Most queries that are expected to come again. */
+const SLOW_MAX = 256
+
+interface Query {
+  readonly name: string
+  readonly argument: Uint8Array
+}
+
+const keyOf = ({ name, argument }: Query): string => `${name} ${crc32c(argument)}`
+
+export class QueryRunner {
+  private readonly machine: StateMachine
+  private readonly limitMs: number
+  private readonly brieflyMs: number
+  /** The queries that needed longer. */
+  private readonly slow = new Set<string>()
+
+  constructor({ processorUsage }: Runtime, machine: StateMachine, electionMs: number) {
+    this.machine = machine
+    this.limitMs = timeLimitOf(machine, 'query')
+    // In virtual time a slow query holds up nobody, and must not change the run.
+    this.brieflyMs = processorUsage === null ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
+  }
+
+  /** @returns the replies to the first queries; none if the very first needs longer */
+  replies<Call extends Query>(
+    calls: readonly Call[],
+    replyTo: (call: Call, limitMs: number) => Uint8Array,
+  ): Uint8Array[] {
+    const { slow } = this
+    const replies: Uint8Array[] = []
+    const isRepeated = slow.size > 0 && calls.length > 0 && slow.delete(keyOf(calls[0]!))
+    const stopped = unlessEndless(() => {
+      for (let bytes = 0; replies.length < calls.length && bytes < REPLIES_BYTES;) {
+        const call = calls[replies.length]!
+        const limitMs = isRepeated && replies.length === 0 ? this.limitMs : this.brieflyMs
+        const reply = replyTo(call, limitMs)
+        replies.push(reply)
+        bytes += reply.length
+      }
+    })
+    if (!(stopped instanceof EndlessCall)) return replies
+    stopped.transaction?.rollBack()
+    if (stopped.limitMs === this.limitMs) replies.push(refusalReply(endlessQueryError(this.machine, stopped)))
+    else if (replies.length === 0) {
+      if (slow.size === SLOW_MAX) slow.delete(slow.values().next().value!)
+      slow.add(keyOf(calls[0]!))
+    }
+    return replies
+  }
+}
