@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/simulate` runs unchanged Node.js programs in virtual time: see docs/reference/simulate.md. `postgres`,
- * `redis` and `prepareServer` add real servers to a simulation: see docs/reference/servers.md.
+ * `putnext/simulate` runs unchanged Node.js programs in virtual time: see docs/guides/simulate.md. `postgres`,
+ * `redis` and `prepareServer` add real servers to a simulation: see docs/guides/simulate.md#real-servers.
  */
 
 import './with-plugins.ts'

@@ -31,15 +31,17 @@ export const VARIABLE_GROUPS: readonly VariableGroup[] = [
   },
   {
     heading: 'Simulated tests',
-    text: 'Set these when you run tests that call [`simulate()`](simulate.md).',
+    text: 'Set these when you run tests that call [`simulate()`](../guides/simulate.md).',
     variables: {
       PUTNEXT_SEED: 'Replaces the seeds of every test, as in `4` or `1-100,205`.',
-      PUTNEXT_SHARD: 'Runs [a share of the seeds](simulate.md#many-seeds-on-many-machines), as in `2/8`.',
+      PUTNEXT_SHARD:
+        'Runs [a share of the seeds](../guides/simulate.md#many-seeds-on-many-machines), as in `2/8`.',
       PUTNEXT_FAULTS:
-        'Injects only some of the [random faults](simulate.md#random-faults). A failure report gives the value.',
+        'Injects only some of the [random faults](../guides/simulate.md#random-fault-injection). A failure report gives the value.',
       PUTNEXT_TWICE:
-        'With `1`, runs each passing seed again, and [fails if the runs differ](simulate.md#two-runs-of-a-seed).',
-      PUTNEXT_SUMMARY: 'With `1`, prints [what each fault acted on](simulate.md#faults-that-act-on-nothing).',
+        'With `1`, runs each passing seed again, and [fails if the runs differ](api/simulate.md#simulateoptions).',
+      PUTNEXT_SUMMARY:
+        'With `1`, prints [what each fault acted on](../guides/simulate.md#faults-that-act-on-nothing).',
     },
   },
   {

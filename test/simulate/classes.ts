@@ -40,7 +40,7 @@ export async function namesOfNode(...command: string[]): Promise<string[]> {
 
 const INTRODUCTION = `# Node.js APIs in simulated tests
 
-All hosts of a [simulated test](simulate.md) run in one process. This page shows which Node.js APIs they share, which are refused, and which are private to each host.
+All hosts of a [simulated test](../guides/simulate.md) run in one process. This page shows which Node.js APIs they share, which are refused, and which are private to each host.
 
 Each global and each export of a built-in module of Node 26 belongs to one of the five classes below. Modules that need a command-line flag are not covered. The page is generated.
 

@@ -153,12 +153,39 @@ function addedMembers(target: string, name: string): Signature[] {
   )
 }
 
+/** A property of an object literal. In a Valibot schema, `v.optional` shows that it is optional, and its default. */
+function propertyCode(text: string, name: string, { kind, value }: SyntaxNode): string {
+  if (kind === 'get') return name + codeOf(text, value.returnType)
+  if (value.params) return name + callOf(text, value)
+  return codeOf(text, value.callee) === 'v.optional' ? `${name}?${literalOf(text, value.arguments[1])}` : name
+}
+
+/** The members of a type that is derived from a schema, or from the object that a function returns. */
+function derivedMembers(path: string, name: string): Signature[] {
+  return find(path, name).flatMap(declared => {
+    const { text } = sourceFile(declared.path)
+    const { declarations, body } = declarationOf(declared.statement)
+    const object = declarations ? declarations[0].init.arguments?.[0] : body?.body.at(-1).argument
+    const properties: SyntaxNode[] = object?.properties ?? []
+    return properties
+      .filter(({ key }) => key !== undefined)
+      .map(node => {
+        const key = codeOf(text, node['key'])
+        return { name: key, code: propertyCode(text, key, node), comment: commentBefore(text, node['start']) }
+      })
+  })
+}
+
 /** The members that a type, or a base after `extends`, contributes. */
 function membersOfType(path: string, node: SyntaxNode, described: ReadonlySet<unknown>): Signature[] {
   const { type, members, types, typeName, expression, typeArguments } = node
   if (type === 'TSTypeLiteral') return membersIn(path, members)
   if (type === 'TSIntersectionType')
     return types.flatMap((part: SyntaxNode) => membersOfType(path, part, described))
+  const derived = /^(?:v\.InferInput<|Readonly<ReturnType<)typeof (\w+)/.exec(
+    codeOf(sourceFile(path).text, node),
+  )
+  if (derived !== null) return derivedMembers(path, derived[1]!)
   const name: string = (typeName ?? expression ?? node).name ?? ''
   if (!/^(Pick|Omit|Partial)$/.test(name))
     return find(path, name)

@@ -26,7 +26,7 @@ export const DOCUMENTS = [
   'docs/distributed/farm.md',
   'docs/guides/links.md',
   'docs/guides/machines.md',
-  'docs/reference/simulate.md',
+  'docs/guides/simulate.md',
 ]
 
 const MARK = /<!--= (.+?) -->([\s\S]*?)<!--\/-->/g

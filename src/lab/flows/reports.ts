@@ -37,8 +37,8 @@ export interface FlowResult {
   /** The reason why it did not finish; null if it did. */
   readonly unfinished: string | null
   /**
-   * Null unless it is a long flow over TCP. It must be measured for at least 50 ms. The diagnosis uses up to 48 samples
-   * of the sender.
+   * Null unless it is a TCP flow with a duration or at least 1 MB. It must be measured for at least 50 ms. The diagnosis
+   * uses up to 48 samples of the sender.
    */
   readonly limit: FlowLimit | null
 }

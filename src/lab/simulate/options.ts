@@ -25,19 +25,20 @@ export const NETWORK_FAULTS = ['partition', 'cut', 'impair']
 export const USUAL_FAULTS = ['partition', 'cut', 'impair', 'crash', 'power-off', 'pause'] as const
 
 export const simulateSchema = v.strictObject({
-  /** The number of seeds to run, or a list of seeds. The lowest seed is 1. Default: 1. */
+  /** The number of seeds to run, or a list of seeds. The lowest seed is 1. */
   seeds: v.optional(v.union([v.pipe(seed, v.maxValue(SEEDS_MAX)), v.pipe(v.array(seed), v.nonEmpty())]), 1),
-  /** Settings of the link between each pair of hosts, such as `delay`, `loss` and `rate`. */
+  /** The link between each pair of hosts, with keys such as `delay` (default: 1 ms), `loss`, `rate` and `mtu`. */
   link: v.optional(v.strictObject({ ...impairSchema.entries, mtu: v.optional(v.number()), modules }), {}),
+  /** `nodes`, `modules` and `autopush`, as in a lab file. */
   lab: v.optional(v.strictObject({ nodes: asInLab, autopush: asInLab, modules }), {}),
-  /** Maximum virtual duration of a run. Default: 24 hours. */
+  /** Maximum virtual duration of a run. */
   limit: v.optional(period, '24h'),
   /**
    * Maximum real time to wait while the virtual clock is stopped. For a server's initial data, it applies to each
-   * statement. Default: 30 seconds.
+   * statement.
    */
   realLimit: v.optional(period, '30s'),
-  /** Base folder for relative paths. Default: the working directory. */
+  /** Base folder for relative paths, and for the recordings in `.putnext`. */
   directory: v.optional(v.string(), '.'),
   /**
    * True records every run, and false records no run. By default only a failing seed is recorded. Its recording keeps
@@ -50,7 +51,8 @@ export const simulateSchema = v.strictObject({
    * runs. Warnings about deprecated or experimental features are ignored, because Node prints each only once.
    *
    * To compare files, return their contents from the test function. After 128 MiB of packets, only the hash is
-   * compared, so a longer run with TLS always fails.
+   * compared, so a longer run with TLS always fails. For TLS on a link with a `rate`, use RSA or Ed25519 keys, because
+   * ECDSA signatures vary in length.
    */
   twice: v.optional(v.boolean(), false),
   /** Prints the effects of up to 64 faults, and the number of different runs, once all seeds have passed. */
@@ -119,9 +121,9 @@ export const programSchema = v.strictObject({
 export const serverSchema = v.omit(v.strictObject(hostEntries), ['restart'])
 
 export const stopSchema = v.strictObject({
-  /** Default: SIGTERM. */
+  /** SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1 or SIGUSR2. */
   signal: v.optional(v.picklist(['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2']), 'SIGTERM'),
-  /** Virtual time after which the host is killed. Default: 10 seconds. */
+  /** Virtual time after which the host is killed. */
   grace: v.optional(
     v.pipe(
       durationSchema,
@@ -132,8 +134,11 @@ export const stopSchema = v.strictObject({
 })
 
 export const drawSchema = v.strictObject({
+  /** The time in which faults are injected. */
   for: period,
+  /** Injects one fault per interval. Without it, there are up to ten faults. */
   every: v.optional(period),
+  /** Default: `partition`, `cut`, `impair`, `crash`, `power-off` and `pause`. You can also list `clock`. */
   kinds: v.optional(v.pipe(v.array(v.picklist([...USUAL_FAULTS, 'clock'])), v.nonEmpty()), [...USUAL_FAULTS]),
   hosts: v.optional(v.pipe(v.array(v.string()), v.nonEmpty())),
 })
@@ -163,10 +168,10 @@ export interface LoaderHooks {
 
 export type HostOrName = string | { readonly name: string }
 /**
- * The options of `simulate`. docs/reference/simulate.md describes each option and its default.
+ * The options of `simulate`. Write durations as strings, such as `'20min'`.
  *
- * Half of the power-offs leave a file exactly as it was at some moment since its last sync. In the
- * other half, its sectors reach the disk in any order, or not at all.
+ * The simulated disk works as follows. Half of the power-offs leave a file exactly as it was at some moment
+ * since its last sync. In the other half, its sectors reach the disk in any order, or not at all.
  *
  * A write with `O_SYNC` or `O_DSYNC` (`'as'`, `'rs+'`) is durable at once, but protects only its own sectors.
  * `writeFile` and `copyFile` truncate the file first, so a power-off can leave it empty or short. Parts that were
@@ -207,12 +212,13 @@ export type SimulateSettings = v.InferOutput<typeof simulateSchema> & {
  * change to a file. They can even interrupt a synchronous call such as `writeFileSync`, which then throws as
  * `process.exit()` does.
  */
-export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & { hosts?: readonly HostOrName[] }
+export type DrawOptions = Omit<v.InferInput<typeof drawSchema>, 'hosts'> & {
+  /** Only these hosts and their links fail. */
+  hosts?: readonly HostOrName[]
+}
 
 /**
- * The options of a host's `stop`. `signal` is SIGTERM (the default), SIGINT, SIGQUIT, SIGHUP, SIGUSR1 or SIGUSR2.
- * `grace` is the virtual time after which the host is killed, 10 s by default. A node with services shuts down as in a
- * lab, and refuses both options.
+ * The options of a host's `stop`. A node with services shuts down as in a lab, and refuses both options.
  *
  * As in Node, a program without a handler ignores SIGUSR1. A program with a handler waits for background work, and for
  * timers and sockets on which it has not called `unref()`. It then emits `beforeExit` and `exit`. Unlike in Node, an

@@ -35,9 +35,10 @@ type StartOptions = v.InferInput<typeof programSchema>
  * The simulation that a test's function receives. The test uses it to add hosts, inject faults and wait in virtual
  * time.
  *
- * A host's name begins with a letter, and has up to 15 lower-case letters, digits and dashes. `sim.node(name)` returns
- * the host with that name, and `sim.folder` contains the hosts' folders. docs/reference/simulate.md lists the other
- * members.
+ * A host's name begins with a letter, and has up to 15 lower-case letters, digits and dashes.
+ *
+ * Faults do not stack. When a random fault or a fault with `for` ends, it also ends any fault of the same kind on the
+ * same target. A stop, a crash and a power-off count as the same kind.
  *
  * After 10,000 immediates and file operations without an idle moment, every further 100 take 1 ms, so that a polling
  * loop can finish. The test fails after 1,000,000 of them, or after as many simulation steps at one instant.
@@ -60,7 +61,7 @@ type StartOptions = v.InferInput<typeof programSchema>
  */
 export type Sim = Readonly<ReturnType<typeof simOf>>
 /**
- * A simulated host, which runs a program and has its own network stack. docs/reference/simulate.md lists its members.
+ * A simulated host, which runs a program and has its own network stack.
  * Its program differs from one under Node in these small ways:
  *
  * - `import` cannot load a `data:` URL or a path with a query string, and fails inside `eval`.
@@ -98,6 +99,8 @@ export type Sim = Readonly<ReturnType<typeof simOf>>
  *   have joined.
  * - The port of an outgoing connection gives `EADDRINUSE` to `listen`, until 60 s after the connection was closed.
  * - Methods that your release of Node lacks, such as `bindSync` on Node 26.1, are missing on a host too.
+ *
+ * Of its members, `crash`, `powerOff`, `restart`, `pause` and `continue` are asynchronous methods without arguments.
  * @sealed
  */
 export type SimHost<Exports = Untyped> = Readonly<ReturnType<typeof hostOf<Exports>>>
@@ -187,7 +190,8 @@ function hostOf<Exports>(run: SeedRun, name: string) {
     name,
     address: cidrAddress(nodeOf(run.stage.topology, name).addresses[0]!),
     /**
-     * The host's data folder, which the program sees as `PUTNEXT_DATA`. It survives restarts, and is new for each run.
+     * The host's data folder, which the program sees as `PUTNEXT_DATA` and `TMPDIR`. It survives restarts, and is new for
+     * each run.
      */
     folder: join(run.folder, name),
     /**
@@ -256,6 +260,11 @@ export function simOf(run: SeedRun, onlyFaults?: readonly number[]) {
      * Starts a host. `source` is either the path of a Node.js program, or an object with the keys of a node in a lab
      * file, such as `services`. The service `nfs` serves real files, so its packets differ between runs. If the test
      * runs as root, give that service `squash: 'none'`.
+     *
+     * It resolves when the program has loaded or exited. The options are `env`, `args`, `names` for further DNS names,
+     * `node` for the keys of a lab's node, and `restart`. `restart: true` restarts the program after a failure, and is
+     * short for `{ after: '1s', limit: 10 }`. The delay doubles up to one minute, and the test fails after `limit`
+     * failures in a row.
      */
     host<Exports = Untyped>(
       name: string,

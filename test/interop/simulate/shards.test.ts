@@ -16,7 +16,7 @@ it('shards on several cores run each seed once, and one that fails makes the com
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   writeFileSync(join(cwd, 'test.mjs'), TEST)
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ scripts: { test: 'node test.mjs' } }))
-  const [recipe] = /^seq 4 .*/m.exec(readFileSync(new URL('docs/reference/simulate.md', ROOT), 'utf8'))!
+  const [recipe] = /^seq 4 .*/m.exec(readFileSync(new URL('docs/guides/simulate.md', ROOT), 'utf8'))!
   const env = { ...process.env, npm_config_update_notifier: 'false' }
   const { status, stdout, stderr } = spawnSync('sh', ['-c', recipe.replaceAll('4', '2')], {
     cwd,

@@ -11,20 +11,28 @@ const DEBIAN = '/usr/lib/postgresql'
 const name = v.pipe(v.string(), v.regex(/^[\w-]{1,63}$/, 'must consist of letters, digits, "_" and "-"'))
 
 const optionsSchema = v.strictObject({
+  /** The path of `postgres`. By default, it is looked up on `PATH`, in the conda environment and in Debian's folder. */
   program: v.optional(v.string()),
+  /** The name of the superuser. The server accepts any password. */
   user: v.optional(name, 'postgres'),
   database: v.optional(name, 'postgres'),
+  /** SQL files and dumps that are loaded in order. Paths are relative to the option `directory` of `simulate`. */
   files: v.optional(v.array(v.string()), []),
+  /** SQL statements that run after the files. */
   sql: v.optional(v.string()),
-  /** Virtual duration of each start. Without `fsync`, a start takes no time. */
+  /**
+   * Virtual duration of each start, up to 4 minutes. Meanwhile clients get the error 57P03. By default, only a restart
+   * under `workTime` or after `stop()` takes time. Without `fsync`, a start takes none.
+   */
   startTime: v.optional(
     v.pipe(durationSchema, v.minValue(0), v.maxValue(START_MS_MAX, 'must be at most 4min')),
   ),
+  /** Server settings, such as `{ lock_timeout: '5s' }`. The locale is `C.UTF-8`, and the time zone is UTC. */
   settings: v.optional(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])), {}),
 })
 
 /**
- * Options of {@link postgres}, which docs/reference/servers.md describes. These rules apply to `files`:
+ * Options of {@link postgres}. These rules apply to `files`:
  *
  * - `psql` runs SQL, as the test's own user. `pg_restore` loads the other formats of `pg_dump`, and must be in the same
  *   folder as the server's program. The only supported compression is gzip.

@@ -5,7 +5,12 @@ import { checked, refuse } from '../options.ts'
 import type { ServerDescription } from './description.ts'
 
 const optionsSchema = v.strictObject({
+  /** The path of the server. Default: `redis-server`, or else `valkey-server`. */
   program: v.optional(v.string()),
+  /**
+   * Settings of `redis.conf`. By default, acknowledged writes survive a crash. For a cache that is empty after a
+   * restart, use `{ appendonly: false, save: '' }`.
+   */
   settings: v.optional(
     v.record(v.string(), v.union([v.string(), v.number(), v.boolean(), v.array(v.string())])),
     {},
