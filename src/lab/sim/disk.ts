@@ -75,10 +75,29 @@ export class VirtualDisk {
   private readonly random: Random
   private program: ProgramDisk | null = null
   private readonly guests = new Set<ProgramDisk>()
+  /** The operations that wait for {@link resume}; null unless the disk hangs. */
+  private held: (() => void)[] | null = null
 
   constructor(time: Time, random: Random) {
     this.time = time
     this.random = random
+  }
+
+  /** No operation ends until {@link resume}, not even with an error. A power loss resumes the disk too. */
+  hang(): void {
+    this.held ??= []
+  }
+
+  /** Ends {@link hang}, and completes the waiting operations in their order. */
+  resume(): void {
+    const { held } = this
+    this.held = null
+    for (const complete of held ?? []) this.completeAt(this.time.now(), complete)
+  }
+
+  /** @internal */
+  completeAt(at: Instant, complete: () => void): void {
+    this.time.setAlarm(at, () => (this.held === null ? complete() : this.held.push(complete)))
   }
 
   /** Mounts the disk for a new program. The previous program's pending requests are never carried out. */
@@ -113,6 +132,7 @@ export class VirtualDisk {
     this.unmount()
     for (const guest of this.guests) guest.isGone = true
     this.guests.clear()
+    this.held = null
     this.platter.losePower(this.random)
   }
 }
@@ -144,7 +164,7 @@ class ProgramDisk implements Disk {
       const isSync = operation === 'sync' || operation === 'sync-folder'
       const stallUs = fault?.kind === 'stall' ? fault.ms * 1_000 : 0
       const us = this.disk.isInstant ? 0 : stallUs + (isSync ? settings.syncUs : settings.operationUs)
-      this.time.setAlarm(after(this.time.now(), microseconds(us)), () => {
+      this.disk.completeAt(after(this.time.now(), microseconds(us)), () => {
         if (this.isGone) return
         if (fault?.kind === 'power') {
           // A sync in progress guarantees nothing yet. Other operations are attempted, but their outcome is never

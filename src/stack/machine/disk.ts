@@ -60,4 +60,6 @@ export interface Disk {
   lock(path: string): Promise<DiskLock>
   /** Free space for a folder, in bytes; 0 if unknown. */
   freeBytes?(folder: string): number
+  /** Lets the process end although the pending requests may never return. @internal */
+  giveUp?(): void
 }

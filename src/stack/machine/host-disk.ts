@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { StackError } from '../base/errors.ts'
 import { lockFile } from '../host/file/lock.ts'
 import { type Advice, hostError } from '../host/host-error.ts'
+import { onProcessExit } from '../host/process/exit-hook.ts'
 import { type Shim, tryShim } from '../host/shim.ts'
 import type { Disk, DiskFile, DiskLock, OpenMode } from './disk.ts'
 
@@ -45,6 +46,10 @@ const ADVICE: Advice = {
     hint: 'give that user the folder, or name another one',
   },
 }
+
+/** Requests of all disks that have not returned. */
+let pending = 0
+let hasGivenUp = false
 
 export class HostDisk implements Disk {
   private readonly shim: Shim | null
@@ -108,6 +113,12 @@ export class HostDisk implements Disk {
     } catch {
       return 0
     }
+  }
+
+  /** Node joins its thread pool at exit, and so would wait for a request that hangs. Only a signal ends it then. */
+  giveUp(): void {
+    if (!hasGivenUp) onProcessExit(() => pending > 0 && process.kill(process.pid, 'SIGKILL'))
+    hasGivenUp = true
   }
 
   lock(path: string): Promise<DiskLock> {
@@ -213,10 +224,13 @@ async function writeAll(fd: number, data: Uint8Array, position: number): Promise
 
 /** Runs `act`, and adds the description `doing` to any error. */
 async function asked<T>(doing: string, act: () => Promise<T>): Promise<T> {
+  pending++
   try {
     return await act()
   } catch (cause) {
     const { errno } = cause as NodeJS.ErrnoException
     throw errno === undefined ? cause : hostError(doing, -errno, ADVICE)
+  } finally {
+    pending--
   }
 }

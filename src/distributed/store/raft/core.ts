@@ -609,6 +609,17 @@ export class Raft {
     return true
   }
 
+  /** Stops leading, standing for election, or following. The term, the vote and the log stay. @internal */
+  withdraw(now: Instant): void {
+    if (this.part.role === 'leader') this.part.resign()
+    this.follow(this.term, null, now)
+  }
+
+  /** Gives a leader time to make contact, after a time in which no message was passed in. @internal */
+  rejoin(now: Instant): void {
+    this.clock.rest(now)
+  }
+
   /** Returns the responsive voters that could take over soon, the most up to date first. */
   successors(now: Instant): readonly bigint[] {
     return this.part.role === 'leader' ? this.part.successors(now) : []

@@ -230,8 +230,8 @@ export class Leader {
     return index
   }
 
-  /** Steps down after being removed, so that the others need not wait for an election timeout. */
-  private resign(): void {
+  /** Steps down, and names a successor, so that the others need not wait for an election timeout. */
+  resign(): void {
     this.isCommitNewsDue = true
     this.act()
     const successor = this.replication.successor

@@ -19,6 +19,9 @@
  * only then does the state have everything that earlier leaders answered. When `leads` ends, all waiting callers get
  * `LeaderLost`, which leaves the outcome open, since the next leader may still commit their entries.
  *
+ * A member whose flush hangs withdraws: it steps down, and ignores all messages until the flush ends. If it went on
+ * answering, the others would count on it, and never ask the quorum device. To Raft this is only a loss of messages.
+ *
  * Always: applied <= commit index <= last index, terms and the commit index only grow, and a committed entry never
  * changes. A member whose last flush was cut off may have acknowledged it, so it votes and stands for election late.
  * After a failed flush or a leader's snapshot this object stops for good, and its owner opens the journal again.
@@ -78,6 +81,8 @@ export interface MemberLogOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly others: Others
+  /** Whether the journal's disk has stopped completing requests. */
+  readonly isDiskHung?: (() => boolean) | undefined
   /** Without it, the member reports no marks. */
   readonly marks?: EntryMarksOptions
   /**
@@ -115,6 +120,7 @@ const LEADERLESS = milliseconds(5_000)
 const LEADERLESS_TIMEOUTS = 4
 
 const WARY_PAUSE = milliseconds(10)
+const WITHDRAWN_PAUSE = milliseconds(100)
 /** Delay before resending a snapshot that did not arrive. */
 const SNAPSHOT_PAUSE_MS = 200
 const SOON = microseconds(1)
@@ -144,6 +150,8 @@ function waiterFor<T>(what: T): Waiter<T> {
 export class MemberLog implements CommandLog {
   readonly journal: Journal
   readonly core: Raft
+  /** True while this member takes no part, because its disk hangs. */
+  isWithdrawn = false
   private readonly log: RecentLog
   private readonly options: MemberLogOptions
   private readonly electionMarks: ElectionMarks | undefined
@@ -156,6 +164,10 @@ export class MemberLog implements CommandLog {
   /** Members to which a snapshot is being sent. */
   private readonly restoring = new Set<bigint>()
   private readonly leaderless: Lasting
+  /** Number of turns that wait for a flush. */
+  private flushes = 0
+  /** The sender of the last heartbeat that this member ignored. */
+  private overheard: { readonly leader: bigint; readonly until: Instant } | null = null
   private isDue = false
   /** When the timer was due, and whether it last fired late. */
   private dueAt = 0 as Instant
@@ -287,11 +299,25 @@ export class MemberLog implements CommandLog {
   }
 
   receive(messages: readonly RaftMessage[]): void {
+    if (this.isWithdrawn) return this.overhear(messages)
     const hadRival = this.core.rivalMessages > 0
     this.event(now => {
       for (const message of messages) if (!this.isWaryOf(message, now)) this.core.receive(message, now)
     })
     if (!hadRival && this.core.rivalMessages > 0) this.options.onRival?.()
+  }
+
+  private overhear(messages: readonly RaftMessage[]): void {
+    for (const { from, term, body } of messages)
+      if (body.kind === RaftKind.RAFT_APPEND && term >= this.core.term)
+        this.overheard = { leader: from, until: after(this.now, this.options.settings.electionTimeout) }
+  }
+
+  /** The member to which clients are sent. A withdrawn member knows it too. */
+  get leader(): bigint | null {
+    const { overheard } = this
+    if (!this.isWithdrawn) return this.core.leader
+    return overheard !== null && this.now < overheard.until ? overheard.leader : null
   }
 
   /**
@@ -313,6 +339,7 @@ export class MemberLog implements CommandLog {
    * lead sooner.
    */
   private isCandidate(now: Instant): boolean {
+    if (this.isWithdrawn) return false
     if (this.hasMore && this.core.role !== 'leader') return false
     return !this.isWary || this.hasRunFor(NO_CANDIDACY_TIMEOUTS, now)
   }
@@ -334,6 +361,7 @@ export class MemberLog implements CommandLog {
 
   /** @returns false if this member rejects the snapshot */
   takesSnapshot(from: bigint, term: number, index: number): boolean {
+    if (this.isWithdrawn) return false
     let takes = false
     this.event(now => {
       takes = this.core.takesSnapshot(from, term, index, now)
@@ -368,6 +396,7 @@ export class MemberLog implements CommandLog {
 
   private turn(): void {
     const { core, options } = this
+    this.watchDisk()
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
     this.entryMarks?.turn()
     if (messages.length > 0) options.others.send(messages, core.members)
@@ -382,15 +411,29 @@ export class MemberLog implements CommandLog {
     this.hasMore = appliesLater || !this.settle()
     this.watchLeader()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
-    const pause = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
+    const usual = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
+    const pause = this.isWithdrawn ? WITHDRAWN_PAUSE : usual
     const at = Math.max(this.hasMore ? 0 : core.pollAt, after(this.now, pause)) as Instant
     this.dueAt = at
     options.timers.arm(this.timer, at)
   }
 
+  /** The only voter stays, since no other could do better. */
+  private watchDisk(): void {
+    const { core, options } = this
+    const isHung = this.flushes > 0 && options.isDiskHung?.() === true
+    if (isHung === this.isWithdrawn) return
+    if (!isHung) core.rejoin(this.now)
+    else if ([...core.members.voters, ...core.members.leaving].some(id => id !== options.id))
+      core.withdraw(this.now)
+    else return
+    this.isWithdrawn = isHung
+  }
+
   /** A leader works once it has committed an entry. On links that are too slow, each one steps down before that. */
   private watchLeader(): void {
     const { core, leaderless, options } = this
+    if (this.isWithdrawn) return
     if (core.leader === null) {
       const isMember = core.members.all.some(({ id }) => id === options.id)
       if (isMember && leaderless.persists(this.now)) options.onLeaderless?.(true)
@@ -408,10 +451,13 @@ export class MemberLog implements CommandLog {
     const { term } = log.vote
     log.isDirty = false
     if (hasSent) await delay(this.options, 0)
+    this.flushes++
     try {
       await this.journal.flush()
     } catch (error) {
       return this.end(error as Error)
+    } finally {
+      this.flushes--
     }
     if (this.isClosed) return
     log.durableTerm = Math.max(log.durableTerm, term)

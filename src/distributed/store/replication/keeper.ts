@@ -16,15 +16,19 @@ import { CALL_BACK } from './call-back.ts'
 import { reporterOf } from './events.ts'
 import type { ReplicatedState, StateOptions, StateWords } from './replicated-state.ts'
 import { Scrubber } from './scrubber.ts'
+import { WatchedDisk } from './watched-disk.ts'
 
 /** Interval between attempts to reopen a state after a disk error, in ms. */
 const REOPEN_MS = 1_000
 /** Interval of the periodic work, in ms. */
 const TICK_MS = 1_000
+/** Election timeouts for which a disk may be silent, if they are long. */
+const HUNG_TIMEOUTS = 6
 
 export interface KeeperOptions
   extends Pick<StateOptions, 'disk' | 'folder' | 'name' | 'snapshotBytes' | 'segmentBytes'> {
   readonly from?: Callers | undefined
+  readonly electionMs?: number | undefined
   /** Addresses or names of the members that the settings list. */
   readonly listed?: readonly string[] | undefined
   /** Where the user writes `from`, if not in the node's file. */
@@ -44,6 +48,7 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
   readonly report: ReportEvent
   protected readonly host: SocketHost
   protected readonly words: StateWords
+  protected readonly disk: WatchedDisk
   private readonly options: KeeperOptions
   private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
   private readonly ticking = new Timer(() => this.tick())
@@ -64,6 +69,14 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
     this.words = words
     this.options = options
     this.report = reporterOf(host, words)
+    this.disk = new WatchedDisk({
+      disk: options.disk,
+      folder: options.folder,
+      time: host.runtime,
+      hungMs: HUNG_TIMEOUTS * (options.electionMs ?? 0),
+      onHangs: ms => this.report('error', 'disk-hangs', `${this.hungDisk}. It has been silent for ${ms} ms`),
+      onWorks: () => this.report('info', 'disk-works', `the disk of ${options.folder} works again`),
+    })
     this.scrubber = new Scrubber(
       host.runtime,
       async pause => {
@@ -127,7 +140,8 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
 
   /** Call {@link close} if it fails. @throws StackError as `Journal.open` */
   async open(): Promise<void> {
-    const { disk, folder, name, snapshotBytes, segmentBytes } = this.options
+    const { folder, name, snapshotBytes, segmentBytes } = this.options
+    const { disk } = this
     const { runtime } = this.host
     const isNew = await canBootstrap(disk, folder, this.words)
     const state = await this.openState({
@@ -191,7 +205,12 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
 
   /** The reason why this node does not do its job; null if it does. */
   health(): string | null {
+    if (this.disk.isHung) return this.hungDisk
     return this.endReason === null ? (this.state?.distrust ?? null) : `it is closed: ${this.endReason}`
+  }
+
+  private get hungDisk(): string {
+    return `its disk hangs: requests for ${this.options.folder} do not return; check the device, or its mount`
   }
 
   /** True from a write that found the disk full until one succeeds, or a segment fits. Reopening needs no room. */
@@ -282,8 +301,8 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
     this.stop()
     await this.rpc.close()
     this.options.onStopped?.()
-    await this.last
-    await this.opened?.close()
+    if (!(await this.disk.unlessHung(this.last.then(() => this.opened?.close()))))
+      this.report('warn', 'not-closed', 'it stops without closing its files, since its disk hangs')
   }
 
   /** Stops as if the process had died. */
@@ -291,7 +310,7 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
     this.stop()
     void this.rpc.close()
     this.options.onStopped?.()
-    await this.opened?.abandon()
+    await this.disk.unlessHung(this.opened?.abandon() ?? Promise.resolve())
   }
 
   private stop(): void {

@@ -7,6 +7,7 @@ import { handOver } from '../raft/hand-over.ts'
 import { said } from '../raft/held-calls.ts'
 import { Heard, raftV1Service } from '../raft/raft-types.ts'
 import { CallBacks } from './call-back.ts'
+import { diskService } from './disk-report.ts'
 import { type KeeperOptions, MemberKeeper } from './keeper.ts'
 import { KnownMembers } from './known-members.ts'
 import { MEMBER_TROUBLES, MemberHealth, type MemberTrouble } from './member-health.ts'
@@ -51,6 +52,7 @@ export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<S
       onFound: (member, address) => this.known.met(member, address),
     })
     this.rpc.add(this.callBacks.service)
+    this.rpc.add(diskService(() => this.disk.isHung))
     this.rpc.add(
       raftV1Service({
         say: (say, context) => (this.admits(context) ? this.member().say(say) : said(Heard.NOT_A_MEMBER)),
@@ -66,6 +68,7 @@ export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<S
     const { host, kind, settings } = this
     const events = {
       onOver: (error: Error | null) => (error === null ? this.anew() : this.ended(error)),
+      isDiskHung: () => this.disk.isHung,
       onLeads: (leads: boolean) =>
         this.report('info', leads ? 'leads' : 'follows', `term ${this.replica?.log.core.term}`),
     }

@@ -65,6 +65,7 @@ export interface ReplicaEvents {
   /** Called when the replica must be reopened: the journal failed, or another member's snapshot replaced it. */
   readonly onOver: (error: Error | null) => void
   readonly onLeads: (leads: boolean) => void
+  readonly isDiskHung?: () => boolean
 }
 
 export class Replica<State extends ReplicatedState = ReplicatedState> implements RaftV1Service {
@@ -176,6 +177,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
         heartbeat: milliseconds(electionMs / SIGNS),
         loyalty: milliseconds(electionMs / LOYALTIES),
       },
+      isDiskHung: events.isDiskHung,
       onLogged: restored.onLogged,
       onCommitted: () => replica.state.apply(),
       onLeads: leads => replica.leads(leads),
@@ -229,7 +231,8 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   untilElected(): Promise<void> | null {
     const { core } = this.log
     const isOpen = core.role === 'leader' ? !this.state.isLeading : core.missesLeader
-    return isOpen && !this.isClosed && core.members.voters.includes(this.id) ? this.nextLeader.wait() : null
+    const mayWin = !this.isClosed && !this.log.isWithdrawn && core.members.voters.includes(this.id)
+    return isOpen && mayWin ? this.nextLeader.wait() : null
   }
 
   /** Saves the state again after the disk lost data that another member needs. */
@@ -277,8 +280,8 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   }
 
   get leader(): Member | null {
-    const { leader, members } = this.log.core
-    return members.all.find(({ id }) => id === leader) ?? null
+    const { leader, core } = this.log
+    return core.members.all.find(({ id }) => id === leader) ?? null
   }
 
   describeMembers(): MembersTold {
@@ -295,7 +298,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     const members = [...all, ...leaving].map(member => ({
       ...member,
       votes: voters.includes(member.id),
-      leads: member.id === core.leader,
+      leads: member.id === this.log.leader,
       behind: this.state.isLeading ? Math.max(0, core.commitIndex - core.matchOf(member.id)) : 0,
       silent: this.isSilent(member),
     }))
@@ -315,7 +318,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
   /** A leader calls all members, and a voter without a leader calls the voters. Other members cannot tell. */
   private isSilent(member: Member): boolean {
     const { leader, members } = this.log.core
-    if (leader !== null || member.id === this.id) return this.log.isSilent(member.id)
+    if (leader !== null || this.log.isWithdrawn || member.id === this.id) return this.log.isSilent(member.id)
     return [this.id, member.id].every(id => members.voters.includes(id)) && this.links.isSilent(member)
   }
 

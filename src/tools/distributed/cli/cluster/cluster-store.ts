@@ -100,18 +100,24 @@ export const clusterWitness = onGroup(async invocation => {
 
 export const clusterMembers = onGroup(async invocation => {
   const reported = await groupOf(invocation).members()
-  if (reported.stage !== MemberStage.FOLLOWING) return report(invocation, reported)
-  // Only a leader hears all members, so ask each of them.
+  const isLeader = reported.stage !== MemberStage.FOLLOWING
   const caller = storeCallerOf(invocation, invocation.signal, undefined, invocation.called)
-  const members = await Promise.all(
-    reported.members.map(async one =>
-      one.id === reported.self || (await caller.answers(one))
-        ? { ...one, silent: false }
-        : { ...one, silent: true, leads: false },
-    ),
-  )
+  const examine = async (one: MemberTold): Promise<MemberTold> => {
+    // Only a leader hears all members, so ask each of them.
+    if (isLeader) return one
+    return one.id === reported.self || (await caller.answers(one))
+      ? { ...one, silent: false }
+      : { ...one, silent: true, leads: false }
+  }
+  // A leader cannot tell why a member is silent, and the only voter leads even if its disk hangs.
+  const isOnly = reported.members.filter(({ votes }) => votes).length === 1
+  const mayHang = (one: MemberTold): boolean => !isLeader || one.silent || (isOnly && one.leads)
+  const [members, hangs] = await Promise.all([
+    Promise.all(reported.members.map(examine)),
+    Promise.all(reported.members.map(one => mayHang(one) && caller.hasHungDisk(one))),
+  ])
   invocation.signal.throwIfAborted()
-  report(invocation, { ...reported, members })
+  report(invocation, { ...reported, members }, new Set(members.filter((_, at) => hangs[at])))
 })
 
 async function changed(invocation: GroupInvocation, act: (group: Group) => Promise<void>): Promise<void> {
@@ -120,9 +126,18 @@ async function changed(invocation: GroupInvocation, act: (group: Group) => Promi
   report(invocation, await group.members())
 }
 
-function report({ out, machine }: GroupInvocation, reported: MembersTold): void {
+/** @param hung - the members whose disks hang */
+function report(
+  { out, machine }: GroupInvocation,
+  reported: MembersTold,
+  hung = new Set<MemberTold>(),
+): void {
   const { self, name, stage, term, cluster, members, witness, witnessSilent } = reported
-  const shown = members.map(member => ({ ...member, id: memberIdText(member.id) }))
+  const shown = members.map(member => ({
+    ...member,
+    id: memberIdText(member.id),
+    ...(hung.has(member) && { diskHangs: true }),
+  }))
   const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
   const state =
     name === ETCD_CLUSTER ? 'keeps the store: "etcdctl member list" shows its members' : STAGES[stage]
@@ -134,8 +149,10 @@ function report({ out, machine }: GroupInvocation, reported: MembersTold): void 
       : [...shown.map(member => lineOf(member, isLed)), ...device].join('\n'),
   )
   if (shown.length === 0) return
+  for (const { name } of hung)
+    out.warn(`the disk of ${name} hangs: repair it, or replace the member. It returns when its disk does`)
   if (isLed) {
-    const text = ofTolerance(reported)
+    const text = hung.size > 0 ? null : ofTolerance(reported)
     if (text !== null) out.note(text)
     return
   }
@@ -144,12 +161,15 @@ function report({ out, machine }: GroupInvocation, reported: MembersTold): void 
   else out.warn(`${name} is no longer a member: ask one of these`)
 }
 
+type ShownMember = Omit<MemberTold, 'id'> & { readonly id: string; readonly diskHangs?: boolean }
+
 function lineOf(
-  { id, name, address, port, votes, leads, behind, silent }: Omit<MemberTold, 'id'> & { readonly id: string },
+  { id, name, address, port, votes, leads, behind, silent, diskHangs }: ShownMember,
   isLed: boolean,
 ): string {
   const answering = !votes ? 'is catching up, and has no vote yet' : isLed ? 'follows' : 'has a vote'
-  const what = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : answering
+  const role = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : answering
+  const what = diskHangs ? `${leads ? 'leads, but ' : ''}its disk hangs` : role
   const lag = behind > 0 ? `, ${behind} entries behind` : ''
   return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${id.padEnd(16)} ${what}${lag}`
 }

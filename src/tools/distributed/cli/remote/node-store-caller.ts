@@ -15,6 +15,7 @@ import {
   StoreV1Client,
   storeV1Procedures,
 } from '../../../../distributed/store/protocol/store-types.ts'
+import { diskProcedures } from '../../../../distributed/store/replication/disk-report.ts'
 import type { GroupApiOf } from '../../../../distributed/store/replication/group-api.ts'
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
@@ -166,6 +167,13 @@ export class NodeStoreCaller implements RpcCaller {
         () => true,
         error => error instanceof StackError && error.code === 'ERR_ACCESS',
       )
+  }
+
+  /** False too if the member does not answer soon, or is too old to tell. */
+  hasHungDisk({ address, port }: MemberTold): Promise<boolean> {
+    return this.at({ ...this.group, address, port }, this.silence(LOOK_MS))
+      .call(diskProcedures.hangs, undefined)
+      .catch(() => false)
   }
 
   private async backOff(): Promise<void> {
