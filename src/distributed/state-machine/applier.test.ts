@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { Applier } from './applier.ts'
 import { encodeArgument, isExpired, readReply } from './calls.ts'
+import { LOG_FORMAT } from './capabilities.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
 import { callsEntry, closeEntry, leadEntry, openEntry } from './entries.ts'
 import { OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX, VALUE_BYTES_MAX } from './limits.ts'
@@ -562,7 +563,7 @@ describe('the formats', () => {
       expect(group.leader.fault!.error.message).toContain('a later version of Putnext')
     }
     const member = new Applier(tickets)
-    member.restore([Uint8Array.of(2)])
+    member.restore([Uint8Array.of(LOG_FORMAT + 1)])
     expect(member.fault?.kind).toBe('version')
   })
 })

@@ -4,8 +4,8 @@
  * 1. **Start.** Make an applier, and pass the parts of the last snapshot to `restore`. Pass each committed entry that
  *    is not about members to `apply`, in order. The leader does so too, and answers with the replies that it returns.
  * 2. **Lead.** A new leader first proposes `leadEntry(now, name, log.level, cluster)`, and again whenever the log's
- *    level is above `version`. A member's own level is its definition's version. A leader that has a `fault` must not
- *    raise the log's level.
+ *    level rises. It keeps `capabilities` at what all members can run (member/negotiation.ts), and changes the version
+ *    through `trialEntry` and `upgradeEntry` (member/upgrader.ts).
  * 3. **Call.** A client gets a session through `openEntry`, sends batches that go into `callsEntry`, and ends with
  *    `closeEntry`. For a query, confirm the leadership as for a read, and call `query`.
  * 4. **Compare.** A leader calls `checkpointEntry(now)` after it has applied entries and a few times a second, except
@@ -22,7 +22,7 @@
  */
 import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
-import { type Capabilities, LOG_FORMAT } from './capabilities.ts'
+import { type Capabilities, commandNamesOf, commandRefusal, LOG_FORMAT } from './capabilities.ts'
 import { type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
 import {
@@ -32,15 +32,24 @@ import {
   encodeVerdict,
   readEntry,
   type StateVerdict,
+  type TriedUpgrade,
 } from './entries.ts'
-import { endlessFault, type MachineFault, newerFormatFault, upgradeFault, versionFault } from './faults.ts'
+import {
+  endlessFault,
+  type MachineFault,
+  missingCommandFault,
+  newerFormatFault,
+  upgradeFault,
+  versionFault,
+} from './faults.ts'
 import { commandContext, runCommand, runQuery } from './run.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
 import { SnapshotReader, writeSnapshot } from './snapshot.ts'
-import { digestOf, frozenState, initialState, migrated, StateReader, unsaveableError } from './state.ts'
+import { digestOf, frozenState, initialState, StateReader, unsaveableError } from './state.ts'
 import { readingTables } from './table/transaction.ts'
 import { EndlessCall, timeLimitOf, unlessEndless, withinLimit } from './time-limit.ts'
 import { type SavedUndo, Undo } from './undo.ts'
+import { lineageOf, migratedTo, trialError, tryUpgrade, type UpgradeTrial } from './upgrade.ts'
 import type { StateDigest } from './values/state-writers.ts'
 
 export type { MachineFault }
@@ -79,10 +88,6 @@ interface SnapshotHead {
   readonly undo?: SavedUndo
 }
 
-/** A definition, followed by those that it upgrades from. */
-const lineageOf = (machine: StateMachine): StateMachine[] =>
-  machine.upgrade ? [machine, ...lineageOf(machine.upgrade.from)] : [machine]
-
 export class Applier {
   /** 0n until the first `leadEntry` is applied. */
   cluster = 0n
@@ -90,6 +95,8 @@ export class Applier {
   version = 0
   /** What the log says that all members can run. */
   capabilities: Capabilities = { format: 1, commands: [] }
+  /** How many commands have run. */
+  commandCount = 0
   /** The latest time in the log. */
   nowMs = 0
   state: unknown
@@ -97,16 +104,19 @@ export class Applier {
   unsaveable: StackError | null = null
   /** The last entry that migrated the state or cleared a fault. Later code may be unable to replay the log up to it. */
   supersededUpTo = 0
-  private readonly machine: StateMachine
+  /** This member's last migration of a copy, until the version changes. */
+  trial: UpgradeTrial | null = null
+  /** Set while that migration has failed. The member goes on serving. */
+  failedUpgrade: StackError | null = null
+  readonly machine: StateMachine
   /** The definition of {@link version}. */
-  private running: StateMachine
+  running: StateMachine
   private readonly onCommand: ((command: RanCommand) => void) | undefined
   private readonly sessions = new Sessions()
   private readonly comparison: StateComparison
   /** Set once this member cannot follow the log. */
   private halt: MachineFault | null = null
   private undo: Undo
-  private commandCount = 0
   private firstSeed = 0
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
@@ -127,10 +137,9 @@ export class Applier {
     return this.capabilities.format
   }
 
-  /** What this member can run of a version. */
-  capabilitiesFor(version: number): Capabilities {
-    const definition = lineageOf(this.machine).find(one => one.version === version)
-    return { format: LOG_FORMAT, commands: Object.keys(definition?.commands ?? {}).sort() }
+  /** @returns null if this member lacks that version */
+  definitionFor(version: number): StateMachine | null {
+    return lineageOf(this.machine).find(one => one.version === version) ?? null
   }
 
   private agree({ format, commands }: Capabilities): void {
@@ -165,6 +174,8 @@ export class Applier {
       else if (entry.kind === 'close') this.sessions.close(entry.session)
       else if (entry.kind === 'checkpoint') this.comparison.checkpoint(index, entry, this.nowMs)
       else if (entry.kind === 'capabilities') this.agree(entry)
+      else if (entry.kind === 'trial') this.tryVersion(entry.version)
+      else if (entry.kind === 'upgrade') this.upgrade(index, entry)
       else this.judge(index, entry)
     }
     if (entry?.kind !== 'calls') return []
@@ -186,14 +197,27 @@ export class Applier {
       const known = this.sessions.replyTo(session, call.number)
       if (known !== null) return known
       // A refusal is kept too. Otherwise a delayed copy of a refused call could run after an upgrade.
-      const reply = this.versionRefusal(batch.version) ?? this.run(index, batch.session, call)
+      const reply =
+        this.versionRefusal(batch.version) ??
+        this.commandRefusal(index, call.name) ??
+        this.run(index, batch.session, call)
       this.sessions.keep(session, call.number, reply)
       return reply
     })
   }
 
+  /** Halts this member if the others run a command that it lacks. @returns null if the command is to run */
+  private commandRefusal(index: number, name: string): Uint8Array | null {
+    if (this.format === 1) return null
+    if (!this.capabilities.commands.includes(name)) return refusalReply(commandRefusal(this.running, name))
+    if (!Object.hasOwn(this.running.commands, name))
+      this.halt ??= missingCommandFault(this.running, { name, index })
+    return this.halt && unknownReply(this.halt.error)
+  }
+
   private run(index: number, session: number, { number, name, argument }: CommandCall): Uint8Array {
     const { nowMs } = this
+    if (this.trial !== null) this.trial.state = undefined
     // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
     const seed = (this.firstSeed + this.commandCount++) >>> 0
     const reply = this.undo.run(
@@ -246,18 +270,33 @@ export class Applier {
     const target = this.definitionOf(name, version)
     if (target === null) return
     const isNew = this.version === 0
+    const tried = this.trial?.version === version ? this.trial.state : undefined
     try {
-      if (isNew && target !== this.machine) this.state = initialState(target)
-      if (!isNew)
-        for (const step of lineageOf(target).reverse())
-          if (step.version > this.version) this.state = migrated(step, this.state)
+      if (!isNew) this.state = tried ?? migratedTo(target, this.version, this.state)
+      else if (target !== this.machine) this.state = initialState(target)
     } catch (error) {
       this.halt = upgradeFault(target, error)
       return
     }
+    this.trial = this.failedUpgrade = null
     if (!isNew) this.supersededUpTo = index
+    if (!isNew && this.format > 1) this.agree({ format: this.format, commands: commandNamesOf(target) })
     this.adopt(target, isNew ? cluster : this.cluster)
     this.comparison.replaced({ name: isNew ? 'initial' : 'upgrade.migrate', index })
+  }
+
+  private tryVersion(version: number): void {
+    const { trial, running, commandCount } = this
+    const target = version > this.version ? this.definitionFor(version) : null
+    if (target === null || (trial?.version === version && trial.commandCount === commandCount)) return
+    this.trial = tryUpgrade(running, target, this.state, commandCount)
+    this.failedUpgrade = this.trial.failure === null ? null : trialError(running, this.trial)
+  }
+
+  private upgrade(index: number, { version, commandCount, commands }: TriedUpgrade): void {
+    if (commandCount !== this.commandCount || version <= this.version) return
+    this.lead(index, this.running.name, version, this.cluster)
+    this.agree({ format: this.format, commands })
   }
 
   /** Halts this member if it lacks the definition. */
@@ -320,7 +359,7 @@ export class Applier {
       ...(this.format > 1 && { capabilities: this.capabilities, undo: this.undo.saved }),
     }
     try {
-      const parts = writeSnapshot(head, version === 0 ? [] : frozenState(running, this.state))
+      const parts = writeSnapshot(head, version === 0 ? [] : frozenState(running, this.state), this.format)
       return { parts, isAgreed: this.comparison.agreementFromNow() }
     } catch (error) {
       this.unsaveable ??= unsaveableError(running, error, '')

@@ -110,6 +110,8 @@ export function hashOfReply(reply: Uint8Array): number {
   return crc32c(ENGINE_ERRORS.includes(name) ? encode(null, name) : reply)
 }
 
+export const isRefusal = (reply: Uint8Array): boolean => reply[0] === REFUSED
+
 /** Whether the session had ended, so that this attempt did not run. An earlier attempt may have. */
 export const isExpired = (reply: Uint8Array): boolean => reply[0] === SESSION_ENDED
 

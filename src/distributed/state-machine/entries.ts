@@ -6,7 +6,17 @@ import { CborWriter } from './values/writer.ts'
 
 /** The first byte of each entry. Replication keeps 254 and 255 for its own entries. */
 const FORMAT = 1
-const KINDS = ['lead', 'open', 'close', 'calls', 'checkpoint', 'verdict', 'capabilities'] as const
+const KINDS = [
+  'lead',
+  'open',
+  'close',
+  'calls',
+  'checkpoint',
+  'verdict',
+  'capabilities',
+  'trial',
+  'upgrade',
+] as const
 
 /** One call of a command. */
 export interface CommandCall {
@@ -44,6 +54,15 @@ export interface StateVerdict {
   readonly reports: readonly Uint8Array[]
 }
 
+/** A change of version that all members have tried. */
+export interface TriedUpgrade {
+  readonly version: number
+  /** How many commands had run at the trial. After a further one, the entry has no effect. */
+  readonly commandCount: number
+  /** The commands of that version that all members have. */
+  readonly commands: readonly string[]
+}
+
 export type MachineEntry = { readonly nowMs: number } & (
   | { readonly kind: 'lead'; readonly name: string; readonly version: number; readonly cluster: bigint }
   | { readonly kind: 'open'; readonly session: number }
@@ -52,6 +71,8 @@ export type MachineEntry = { readonly nowMs: number } & (
   | ({ readonly kind: 'checkpoint' } & Checkpoint)
   | ({ readonly kind: 'verdict' } & StateVerdict)
   | ({ readonly kind: 'capabilities' } & Capabilities)
+  | { readonly kind: 'trial'; readonly version: number }
+  | ({ readonly kind: 'upgrade' } & TriedUpgrade)
 )
 
 /** The log refuses an entry that is too long. */
@@ -63,7 +84,7 @@ function begin(kind: MachineEntry['kind'], nowMs: number, ...fields: unknown[]):
   return writer
 }
 
-/** Founds the machine if it is the first of its kind, and upgrades it if `version` is higher than the running one. */
+/** Founds the machine if it is the first of its kind. A higher `version` upgrades it without a trial, as 0.7.0 does. */
 export const leadEntry = (nowMs: number, name: string, version: number, cluster: bigint): Uint8Array =>
   begin('lead', nowMs, name, version, cluster).take()
 
@@ -80,6 +101,12 @@ export const encodeVerdict = ({ checkpoint, reports }: StateVerdict): Uint8Array
 
 export const capabilitiesEntry = ({ format, commands }: Capabilities): Uint8Array =>
   begin('capabilities', 0, format, commands).take()
+
+/** Has each member that knows `version` migrate a copy of its state. It changes nothing that members share. */
+export const trialEntry = (version: number): Uint8Array => begin('trial', 0, version).take()
+
+export const upgradeEntry = ({ version, commandCount, commands }: TriedUpgrade): Uint8Array =>
+  begin('upgrade', 0, version, commandCount, commands).take()
 
 export function callsEntry(nowMs: number, batches: readonly CallBatch[]): Uint8Array {
   const out = begin('calls', nowMs)
@@ -131,5 +158,9 @@ export function readEntry(bytes: Uint8Array): MachineEntry | null {
       return { kind, nowMs, checkpoint: next(), reports: next() }
     case 'capabilities':
       return { kind, nowMs, format: next(), commands: next() }
+    case 'trial':
+      return { kind, nowMs, version: next() }
+    case 'upgrade':
+      return { kind, nowMs, version: next(), commandCount: next(), commands: next() }
   }
 }

@@ -231,18 +231,38 @@ export const reportRequestXdr: XdrCodec<ReportRequest> = xdr.struct(() => ({
 export type CommandName = string
 export const commandNameXdr: XdrCodec<CommandName> = xdr.string(255)
 
+export const TrialOutcome = {
+  UNTRIED: 0,
+  PASSED: 1,
+  FAILED: 2,
+} as const
+export type TrialOutcome = (typeof TrialOutcome)[keyof typeof TrialOutcome]
+export const trialOutcomeXdr: XdrCodec<TrialOutcome> = xdr.enum(TrialOutcome)
+
 /** What a member can run. */
 export interface CapabilitiesTold {
   readonly member: bigint
   /** the highest format of the log */
   readonly format: number
-  /** of the version that was asked for */
+  /** the highest that it has */
+  readonly machineVersion: number
+  /** it has the version that was asked for, and applies the log */
+  readonly canRun: boolean
+  /** of that version */
   readonly commands: readonly CommandName[]
+  /** of its last migration of a copy to that version */
+  readonly trial: TrialOutcome
+  /** how many commands had run then */
+  readonly triedAfter: number
 }
 export const capabilitiesToldXdr: XdrCodec<CapabilitiesTold> = xdr.struct(() => ({
   member: xdr.hyper,
   format: xdr.uint,
+  machineVersion: xdr.uint,
+  canRun: xdr.bool,
   commands: xdr.array(commandNameXdr),
+  trial: trialOutcomeXdr,
+  triedAfter: xdr.uhyperNumber,
 }))
 
 export const MACHINE = 544239122

@@ -88,11 +88,16 @@ struct report_request {
 };
 
 typedef string command_name<NAME_BYTES>;
+enum trial_outcome { UNTRIED = 0, PASSED = 1, FAILED = 2 };
 /** What a member can run. */
 struct capabilities_told {
   hyper member;
   unsigned format;                            /* the highest format of the log */
-  command_name commands<>;                    /* of the version that was asked for */
+  unsigned machine_version;                   /* the highest that it has */
+  bool can_run;                               /* it has the version that was asked for, and applies the log */
+  command_name commands<>;                    /* of that version */
+  trial_outcome trial;                        /* of its last migration of a copy to that version */
+  unsigned hyper tried_after;                 /* @number how many commands had run then */
 };
 
 program MACHINE {

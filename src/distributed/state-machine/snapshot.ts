@@ -1,25 +1,29 @@
 /**
  * The format of a snapshot. It is a stream of records, each with a 32-bit length: the head in CBOR, then the parts of
  * the state. The stream is cut into pieces of up to 1 MiB, so a user's parts may be tiny or huge. Each piece begins with
- * the format.
+ * the format of the log, so that a release which cannot run that log does not take the snapshot either.
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
 import { StackError } from '../../stack/base/errors.ts'
+import { LOG_FORMAT } from './capabilities.ts'
 import type { StateReader } from './state.ts'
 import { decodeValue } from './values/reader.ts'
 import { CborWriter } from './values/writer.ts'
 
-const FORMAT = 1
 /** A member does nothing else while it makes or reads a piece. */
 const PIECE_BYTES = 1024 * 1024
 const FIRST_PIECE_BYTES = 4_096
 const LENGTH_BYTES = 4
 
 /** Encodes the head at once, and reads the parts only as the pieces are read. */
-export function writeSnapshot(head: unknown, stateParts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+export function writeSnapshot(
+  head: unknown,
+  stateParts: Iterable<Uint8Array>,
+  format: number,
+): Iterable<Uint8Array> {
   const writer = new CborWriter(Number.POSITIVE_INFINITY)
   writer.value(head)
-  return { [Symbol.iterator]: () => piecesOf(withLengths([writer.written], stateParts)) }
+  return { [Symbol.iterator]: () => piecesOf(withLengths([writer.written], stateParts), format) }
 }
 
 function* withLengths(...lists: Iterable<Uint8Array>[]): Generator<Uint8Array> {
@@ -33,14 +37,14 @@ function* withLengths(...lists: Iterable<Uint8Array>[]): Generator<Uint8Array> {
 }
 
 /** Copies each chunk before it asks for the next, which may reuse the buffer. */
-function* piecesOf(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
-  let piece = new Uint8Array(FIRST_PIECE_BYTES).fill(FORMAT, 0, 1)
+function* piecesOf(chunks: Iterable<Uint8Array>, format: number): Generator<Uint8Array> {
+  let piece = new Uint8Array(FIRST_PIECE_BYTES).fill(format, 0, 1)
   let used = 1
   for (const bytes of chunks)
     for (let at = 0; at < bytes.length;) {
       if (used === piece.length) {
         yield piece
-        piece = new Uint8Array(PIECE_BYTES).fill(FORMAT, 0, 1)
+        piece = new Uint8Array(PIECE_BYTES).fill(format, 0, 1)
         used = 1
       }
       const count = Math.min(bytes.length - at, piece.length - used)
@@ -68,7 +72,7 @@ export class SnapshotReader<Head> {
 
   /** @param piece - is not kept */
   add(piece: Uint8Array): void {
-    this.isNewer ||= piece[0] !== FORMAT
+    this.isNewer ||= piece[0]! > LOG_FORMAT
     for (let at = 1; !this.isNewer;) {
       const some = piece.subarray(at, at + this.bytes.length - this.filled)
       this.bytes.set(some, this.filled)

@@ -1,6 +1,6 @@
 /**
- * What the leader of a state machine does besides answering calls: it begins or upgrades the machine, has the members
- * compare their states, and hands over if its own is not trusted. Each leadership has its own instance.
+ * What the leader of a state machine does besides answering calls: it begins the machine, learns what the members can
+ * run, has them compare their states, and hands over if its own is not trusted. Each leadership has its own instance.
  */
 import { delay, pause } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
@@ -31,11 +31,14 @@ export interface LeaderOptions {
   readonly electionMs: number
 }
 
+/** @returns the entry's index, once it is applied; null if this member has stopped leading */
+export type Propose = (entry: Uint8Array) => Promise<number | null>
+
 export class MachineLeader {
   /** True while this member has a fault, and a majority has one too, so that no other leader would serve. */
   hasNoHeir = false
+  readonly negotiation: Negotiation
   private readonly options: LeaderOptions
-  private readonly negotiation: Negotiation
   /** The level in this leader's last `leadEntry`. */
   private announced = 0
   private isComparing = false

@@ -7,17 +7,18 @@ const OTHERS = {
   checkpoint: 'a comparison of states',
   verdict: 'the result of a comparison',
   capabilities: 'what all members can run',
+  trial: 'a trial of the next version',
 } as const
 
 /** Never throws. */
 export function entryText(machine: string, bytes: Uint8Array): string {
   try {
     const entry = readEntry(bytes)!
-    if (entry.kind === 'lead') return `version ${entry.version} of ${machine}`
+    if (entry.kind === 'lead' || entry.kind === 'upgrade') return `version ${entry.version} of ${machine}`
     if (entry.kind !== 'calls') return `${OTHERS[entry.kind]} in ${machine}`
     const [first, ...others] = entry.batches.flatMap(({ calls }) => calls)
     if (first === undefined) return `the end of a client's unanswered calls in ${machine}`
-    return `${machine}.${first.name}${others.length === 0 ? '' : ` and ${others.length} more`}`
+    return `${machine}.${first.name.trimEnd()}${others.length === 0 ? '' : ` and ${others.length} more`}`
   } catch {
     return `an unreadable entry of ${machine}`
   }

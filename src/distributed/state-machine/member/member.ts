@@ -3,7 +3,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { type RpcCaller, RpcError, type SocketHost } from '../../rpc/index.ts'
+import type { SocketHost } from '../../rpc/index.ts'
 import type { MembersTold } from '../../store/protocol/store-types.ts'
 import { plainKind } from '../../store/replication/plain-kind.ts'
 import type { PlainReplica } from '../../store/replication/plain-replica.ts'
@@ -12,15 +12,16 @@ import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
 import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
 import type { RanCommand } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
-import { isHalt } from '../faults.ts'
 import { MachineV1Client, machineV1Service } from '../machine-types.ts'
 import { placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
-import { describeMember, textOf } from '../refusal.ts'
+import { textOf } from '../refusal.ts'
 import { AppliedMachine } from './applied.ts'
 import { Founding } from './founding.ts'
 import { MachineLeader } from './leader.ts'
 import { entryText } from './marks.ts'
+import type { Negotiation } from './negotiation.ts'
+import { objectionTo } from './objection.ts'
 import { ownPlace } from './own-place.ts'
 import { Peers } from './peers.ts'
 import { type MachineKeeper, MachineService, type ServedMember } from './service.ts'
@@ -138,17 +139,19 @@ export class MachineMember implements ServedMember {
       tooOld: used => tooOld(machine, used),
       describe: entry => ({ text: entryText(name, entry) }),
       apiOf: rpc => new MachineV1Client(rpc),
-      objectionTo: rpc => objectionTo(rpc, name),
+      objectionTo: rpc => objectionTo(rpc, name, this.keeper.state?.plain.applier),
       restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events),
     })
   }
 
-  /** A definition that cannot run the log must not raise its level, or the former one could not return. */
+  /** The level keeps former code from starting, so it must not rise before the group runs the new version. */
   private get level(): number {
     const { version } = this.machine
     const { state } = this.keeper
-    const fault = state?.plain.applier.fault
-    return fault && (isHalt(fault) || state.isLeading) ? Math.min(version, state.level) : version
+    if (state === null) return version
+    const { applier } = state.plain
+    const isNew = applier.version === 0 && applier.fault === null
+    return isNew ? version : Math.min(version, Math.max(state.level, applier.version))
   }
 
   private leads(applied: AppliedMachine, leads: boolean): void {
@@ -201,10 +204,11 @@ export class MachineMember implements ServedMember {
   private tend(): void {
     const applier = this.keeper.state?.plain.applier
     if (applier === undefined) return
-    const { fault, unsaveable } = applier
+    const { fault, unsaveable, failedUpgrade } = applier
     if (fault === null && this.logged.get('fault'))
       this.keeper.report('info', 'agrees', 'this member serves again')
     this.logOnce('error', 'fault', fault && textOf(fault.error))
+    this.logOnce('error', 'upgrade-failed', failedUpgrade && textOf(failedUpgrade))
     this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
     this.leader?.tend()
   }
@@ -249,7 +253,9 @@ export class MachineMember implements ServedMember {
     if (this.closing !== null) return 'it is closed'
     const applier = this.keeper.state?.plain.applier
     const error = applier?.fault?.error ?? applier?.unsaveable
-    return error ? textOf(error) : (this.foundingObstacle ?? this.keeper.health())
+    if (error) return textOf(error)
+    const failed = applier?.failedUpgrade
+    return this.foundingObstacle ?? this.keeper.health() ?? (failed ? textOf(failed) : null)
   }
 
   get foundingObstacle(): string | null {
@@ -257,6 +263,8 @@ export class MachineMember implements ServedMember {
     if (isWaiting) return this.founding && `it is in no group yet: ${this.founding.obstacle}`
     const applier = state?.plain.applier
     if (!state?.isLeading || applier?.version !== 0 || applier.fault !== null) return null
+    const silent = this.negotiation?.silent ?? []
+    if (silent.length > 0) return `its group is being founded, and waits for ${silent.join(', ')} to answer`
     const votes = `${replica!.log.core.members.voters.length} of ${Math.max(1, this.founders)}`
     return `its group is being founded, and ${votes} listed members have joined: start the others, or see their logs`
   }
@@ -267,6 +275,10 @@ export class MachineMember implements ServedMember {
 
   get mayFound(): boolean {
     return this.founding?.mayFound === true
+  }
+
+  get negotiation(): Negotiation | null {
+    return this.leader?.negotiation ?? null
   }
 
   get hasNoHeir(): boolean {
@@ -319,17 +331,6 @@ export class MachineMember implements ServedMember {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
-  }
-}
-
-/** @returns the refusal for a node that runs something else. It has at most 64 bytes. */
-async function objectionTo(rpc: RpcCaller, name: string): Promise<string | null> {
-  try {
-    await describeMember(rpc, name)
-    return null
-  } catch (error) {
-    if (error instanceof RpcError) throw error
-    return `no member of ${name} runs there`
   }
 }
 

@@ -31,7 +31,9 @@ import {
 } from '../machine-types.ts'
 import { type MachineReason, textOf } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
+import type { Negotiation } from './negotiation.ts'
 import { QueryRunner } from './query-runner.ts'
+import { tellCapabilities } from './survey.ts'
 
 export type MachineKeeper = ReplicaKeeper<PlainReplica<AppliedMachine>>
 
@@ -51,6 +53,8 @@ export interface ServedMember {
   readonly foundingObstacle: string | null
   readonly hasNoHeir: boolean
   readonly electionMs: number
+  /** Null unless the member leads. */
+  readonly negotiation: Negotiation | null
 }
 
 type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
@@ -124,9 +128,14 @@ export class MachineService implements MachineV1Service {
     return this.within(context, calls, async () => {
       const applied = this.serving(label)
       const batch = { session, version: label.machineVersion, firstOpen, calls }
-      const { replies } = await applied.log.propose(callsEntry(this.runtime.wallMs(), [batch]))
+      const { negotiation } = this.member
+      if (negotiation === null) throw new Refusal('not-leader')
+      const replies = await negotiation.submit(batch, async admitted => {
+        const entry = callsEntry(this.runtime.wallMs(), [admitted])
+        return (await applied.log.propose(entry)).replies[0]!
+      })
       this.refuseOnFault(applied, true)
-      return firstReplies(replies[0]!)
+      return firstReplies(replies)
     })
   }
 
@@ -155,8 +164,7 @@ export class MachineService implements MachineV1Service {
   capabilities(version: number): CapabilitiesTold {
     const { state, replica } = this.keeper
     if (state === null || replica === null) throw RpcStatusError.accepted(SYSTEM_ERR)
-    const { format, commands } = state.plain.applier.capabilitiesFor(version)
-    return { member: replica.id, format, commands: [...commands] }
+    return tellCapabilities(replica.id, state.plain.applier, version)
   }
 
   found(context: RpcContext): Promise<string> | string {

@@ -1,0 +1,78 @@
+/** A leader's question to all members: what can you run of this version? */
+import { RpcError } from '../../rpc/index.ts'
+import type { Member } from '../../store/raft/raft-types.ts'
+import type { Applier } from '../applier.ts'
+import { commandNamesOf, LOG_FORMAT, type MemberCapabilities } from '../capabilities.ts'
+import { isHalt } from '../faults.ts'
+import { type CapabilitiesTold, MachineV1Client, TrialOutcome } from '../machine-types.ts'
+import type { LeaderOptions } from './leader.ts'
+
+export interface Surveyed extends MemberCapabilities {
+  readonly id: bigint
+  readonly answer: CapabilitiesTold | 'silent' | 'halted'
+}
+
+/** One member's answer. */
+export function tellCapabilities(member: bigint, applier: Applier, version: number): CapabilitiesTold {
+  const definition = applier.definitionFor(version)
+  const trial = applier.trial?.version === version ? applier.trial : null
+  return {
+    member,
+    format: LOG_FORMAT,
+    machineVersion: applier.machine.version,
+    canRun: definition !== null && !isHalt(applier.fault),
+    commands: definition === null ? [] : commandNamesOf(definition),
+    trial:
+      trial === null
+        ? TrialOutcome.UNTRIED
+        : trial.failure === null
+          ? TrialOutcome.PASSED
+          : TrialOutcome.FAILED,
+    triedAfter: trial?.commandCount ?? 0,
+  }
+}
+
+/**
+ * Never rejects.
+ * @param onAnswer - is called as each member answers, which the silent ones would delay
+ * @returns the voters, and the learners that answer: one that is gone must not hold up the group
+ */
+export async function survey(
+  options: LeaderOptions,
+  version: number,
+  onAnswer?: (member: Surveyed) => void,
+): Promise<Surveyed[]> {
+  const { all, voters, leaving } = options.raft.core.members
+  const asked = all.map(async (member): Promise<Surveyed[]> => {
+    const { id, name } = member
+    const surveyed = { id, name, answer: await ask(options, member, version) }
+    if (surveyed.answer === 'silent' && !voters.includes(id) && !leaving.includes(id)) return []
+    onAnswer?.(surveyed)
+    return [surveyed]
+  })
+  return (await Promise.all(asked)).flat()
+}
+
+async function ask(
+  { applied, raft, peers }: LeaderOptions,
+  member: Member,
+  version: number,
+): Promise<Surveyed['answer']> {
+  const answerOf = (told: CapabilitiesTold): Surveyed['answer'] =>
+    told.member !== member.id ? 'silent' : told.canRun ? told : 'halted'
+  if (member.id === raft.core.id) return answerOf(tellCapabilities(member.id, applied.applier, version))
+  // Caught here, so that the connection to a member of 0.7.0 stays open.
+  const onError = (error: unknown): 'halted' => {
+    if (error instanceof RpcError && error.status === 'PROC_UNAVAIL') return 'halted'
+    throw error
+  }
+  return peers
+    .ask(member, rpc => new MachineV1Client(rpc).capabilities(version).then(answerOf, onError))
+    .catch(() => 'silent' as const)
+}
+
+/** @returns null unless all have answered */
+export function answersOf(members: readonly Surveyed[]): CapabilitiesTold[] | null {
+  const answers = members.map(({ answer }) => answer)
+  return answers.every(answer => typeof answer === 'object') ? answers : null
+}

@@ -1,0 +1,111 @@
+/**
+ * A leader takes its group to the version that all members have.
+ *
+ * It holds back all commands, and proposes a trial: each member migrates a copy of its state. Only if that has worked
+ * on all does it propose the upgrade, at which the copies take the place of the states. An upgrade that a command has
+ * overtaken has no effect. So the former code can replay whatever a failed attempt leaves in the log. The level of
+ * Raft's log, which keeps that code from starting, follows the upgrade.
+ */
+import { delay, pause } from '../../../stack/base/delay.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { commonCommands } from '../capabilities.ts'
+import { trialEntry, upgradeEntry } from '../entries.ts'
+import { type CapabilitiesTold, TrialOutcome } from '../machine-types.ts'
+import type { LeaderOptions, Propose } from './leader.ts'
+import { answersOf, survey } from './survey.ts'
+
+/** How long commands wait for the others' trials after this member's own, in ms. */
+const TRIAL_MS = 3_000
+/** Pause before a member that has not finished its trial is asked again, in ms. */
+const ASK_AGAIN_MS = 10
+/** Pause after a trial that has failed, in ms. Commands may have mended the state by then. */
+const FAILED_MS = 60_000
+/** Pause after a trial that a member has not finished, in ms. */
+const UNFINISHED_MS = 10_000
+
+export class Upgrader {
+  /** While this is set, no command may be proposed. It settles within a bounded time, and never rejects. */
+  hold: Promise<void> | null = null
+  private readonly options: LeaderOptions
+  private readonly propose: Propose
+  private failedUntil: Instant
+  private unfinishedUntil = 0 as Instant
+  /** The commit index at the last look. */
+  private committed: number
+
+  constructor(options: LeaderOptions, propose: Propose) {
+    this.options = options
+    this.propose = propose
+    this.failedUntil = this.afterMs(FAILED_MS)
+    this.committed = options.raft.core.commitIndex
+    // The migration of a large state may cost the leader its place. Its successor must not need another one.
+    const { trial } = options.applied.applier
+    if (trial?.state !== undefined) this.attempt(trial.version)
+  }
+
+  /** Begins an attempt if one is due. @param answers - of all members, for the running version */
+  async consider(answers: readonly CapabilitiesTold[]): Promise<void> {
+    const { runtime, applied, raft } = this.options
+    const { applier } = applied
+    const hasCaughtUp = ({ member }: CapabilitiesTold): boolean =>
+      member === raft.core.id || raft.core.matchOf(member) >= this.committed
+    const isReady = answers.every(hasCaughtUp) && runtime.clock.now() >= this.unfinishedUntil
+    this.committed = raft.core.commitIndex
+    const version = Math.min(...answers.map(({ machineVersion }) => machineVersion))
+    if (!isReady || applier.format < 2 || applier.version === 0 || version <= applier.version) return
+    const able = answersOf(await survey(this.options, version))
+    if (able === null || this.hold !== null) return
+    const failed = able.find(({ trial }) => trial === TrialOutcome.FAILED)
+    const isPointless =
+      failed !== undefined &&
+      (failed.triedAfter === applier.commandCount || runtime.clock.now() < this.failedUntil)
+    if (!isPointless) this.attempt(version)
+    await this.hold
+  }
+
+  private attempt(version: number): void {
+    this.hold = this.upgradeTo(version).then(() => {
+      this.hold = null
+    })
+  }
+
+  private async upgradeTo(version: number): Promise<void> {
+    const { applier, log } = this.options.applied
+    if (applier.fault !== null || (await this.propose(trialEntry(version))) === null) return
+    log.announceCommit()
+    const { commandCount } = applier
+    const over = new AbortController()
+    const answers = await Promise.race([
+      this.trialsOf(version, commandCount, over.signal),
+      pause(this.options.runtime, TRIAL_MS, over.signal).then(() => null),
+    ])
+    over.abort()
+    if (answers === null) this.unfinishedUntil = this.afterMs(UNFINISHED_MS)
+    else if (answers.some(({ trial }) => trial === TrialOutcome.FAILED))
+      this.failedUntil = this.afterMs(FAILED_MS)
+    else {
+      const commands = commonCommands(answers[0]!.commands, answers)
+      await this.propose(upgradeEntry({ version, commandCount, commands }))
+      log.announceCommit()
+    }
+  }
+
+  /** @returns null unless all members have tried the version after that many commands */
+  private async trialsOf(
+    version: number,
+    commandCount: number,
+    over: AbortSignal,
+  ): Promise<CapabilitiesTold[] | null> {
+    const hasTried = ({ trial, triedAfter }: CapabilitiesTold): boolean =>
+      trial !== TrialOutcome.UNTRIED && triedAfter === commandCount
+    for (; !over.aborted; await delay(this.options.runtime, ASK_AGAIN_MS)) {
+      const answers = answersOf(await survey(this.options, version))
+      if (answers === null || answers.every(hasTried)) return answers
+    }
+    return null
+  }
+
+  private afterMs(ms: number): Instant {
+    return after(this.options.runtime.clock.now(), milliseconds(ms))
+  }
+}

@@ -1,0 +1,61 @@
+/** Takes a state from one version of a definition to a later one. */
+import { StackError } from '../../stack/base/errors.ts'
+import type { StateMachine } from './definition.ts'
+import { digestOf, frozenState, migrated, restoreState, unsaveableError } from './state.ts'
+import { thrownOf } from './thrown.ts'
+
+/** A migration of a copy of the state. It holds until the next command runs. */
+export interface UpgradeTrial {
+  readonly version: number
+  /** How many commands had run. */
+  readonly commandCount: number
+  /** Null if the migration worked. */
+  readonly failure: string | null
+  /** The migrated copy; undefined after a failure, and once the trial no longer holds. */
+  state: unknown
+}
+
+/** A definition, followed by those that it upgrades from. */
+export const lineageOf = (machine: StateMachine): StateMachine[] =>
+  machine.upgrade ? [machine, ...lineageOf(machine.upgrade.from)] : [machine]
+
+/** May change `state`. @throws what `upgrade.migrate` throws */
+export const migratedTo = (target: StateMachine, version: number, state: unknown): unknown =>
+  lineageOf(target)
+    .filter(step => step.version > version)
+    .reduceRight((former, step) => migrated(step, former), state)
+
+/** Leaves `state` as it is. */
+export function tryUpgrade(
+  running: StateMachine,
+  target: StateMachine,
+  state: unknown,
+  commandCount: number,
+): UpgradeTrial {
+  const { version } = target
+  try {
+    const parts = mustSave(running, '', () =>
+      Array.from(frozenState(running, state), part => new Uint8Array(part)),
+    )
+    const copy = migratedTo(target, running.version, restoreState(running, parts))
+    mustSave(target, ' as "upgrade.migrate" returns it', () => digestOf(target, copy))
+    return { version, commandCount, failure: null, state: copy }
+  } catch (error) {
+    return { version, commandCount, failure: thrownOf(error).message, state: undefined }
+  }
+}
+
+function mustSave<T>(machine: StateMachine, when: string, save: () => T): T {
+  try {
+    return save()
+  } catch (error) {
+    throw unsaveableError(machine, error, when)
+  }
+}
+
+export const trialError = ({ name, version }: StateMachine, trial: UpgradeTrial): StackError =>
+  new StackError(
+    'ERR_MODULE_FAULT',
+    `the state machine ${name} goes on with version ${version}, because the migration to version ${trial.version} failed on a copy of its state (${trial.failure})`,
+    { hint: `restart the members one at a time, with a mended "upgrade.migrate" or with version ${version}` },
+  )
