@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { defineStateMachine, type StateMachine } from '../../src/distributed/state-machine/index.ts'
+import { defineStateMachine, type StateMachine, Table } from '../../src/distributed/state-machine/index.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 
@@ -144,21 +144,57 @@ it('a query that writes', async () => {
   expect(message).toContain(place('sorts'))
 })
 
-it('a command that changes the state and then throws, with a seed that repeats it', async () => {
+it('a command that changes a growing state and then throws, with a seed that repeats it', async () => {
   const machine = defineStateMachine({
-    ...counter,
+    name: 'mine',
+    initial: () => ({ sum: 0, sales: [] as number[] }),
     commands: {
       add(state, count: number) {
         state.sum += count
         if (state.sum > 100) throw new Error('sold out') // throws late
+        state.sales.push(count)
       },
     },
   })
   const message = await failureOf(machine, { calls: { add }, seeds: [7, 8] })
   expect(message).toMatch(/command add\(\d\) changes the state and then throws Error: sold out.*state\.sum/)
+  expect(message).toMatch(/at most 64 KiB outside tables, and state\.sales grows/)
   expect(message).toContain(place('throws late'))
   expect(message).toContain('PUTNEXT_SEED=7, or pass seeds: [7]')
   expect(await failureOf(machine, { calls: { add }, seeds: [7] })).toBe(message)
+})
+
+describe('a command that changes the state and then throws', () => {
+  const selling = (padBytes: number, note: (count: number) => unknown = count => count) =>
+    defineStateMachine({
+      name: 'mine',
+      initial: () => ({ sum: 0, sales: new Table<number, unknown>(), pad: 'x'.repeat(padBytes) }),
+      commands: {
+        add({ sales }, count: number) {
+          sales.set(sales.size, note(count))
+        },
+        sell(state, count: number) {
+          state.sales.set(state.sales.size, (state.sum += count))
+          if (state.sum % 3 === 0) throw new Error('unlucky')
+        },
+      },
+      queries: { whole: state => (state.sum > 0 && state.sum % 3 === 0 ? { half: Symbol() } : true) },
+    })
+  const calls = { add, sell: add }
+
+  it('passes if only tables grow', () => checkStateMachine(selling(0), { seeds: 1, calls }))
+
+  it('fails if the state is large from the start', async () => {
+    expect(await failureOf(selling(70_000), { calls })).toMatch(/sell\(\d\) changes.*this state is larger/)
+  })
+
+  it('fails if it is a row that cannot be stored', async () => {
+    const message = await failureOf(
+      selling(0, count => ({ get: () => count })),
+      { calls },
+    )
+    expect(message).toMatch(/a Table cannot hold the row with the key \d+: row\.get is a function/)
+  })
 })
 
 describe('a snapshot', () => {

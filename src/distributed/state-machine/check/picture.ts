@@ -89,6 +89,26 @@ export function differenceOf(
   return null
 }
 
+/** @returns the path of the first collection or object that has gained parts; null if there is none */
+export function pathOfGrowth(
+  before: Picture,
+  after: Picture,
+  path: string,
+  skipsTables: boolean,
+  met = new Set<Picture>(),
+): string | null {
+  if (!before.parts || !after.parts || met.has(after) || (skipsTables && after.type === 'a Table'))
+    return null
+  if (after.parts.size > before.parts.size) return path
+  met.add(after)
+  for (const [step, part] of after.parts) {
+    const earlier = before.parts.get(step)
+    const found = earlier && pathOfGrowth(earlier, part, path + step, skipsTables, met)
+    if (found) return found
+  }
+  return null
+}
+
 /** @returns the path of the first NaN; null if there is none */
 export function pathOfNaN(picture: Picture, path: string, met = new Set<Picture>()): string | null {
   if (picture.type === 'a number' && picture.text === 'NaN') return path

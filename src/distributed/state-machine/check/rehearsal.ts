@@ -7,8 +7,11 @@
 import { chance, logarithmic, pick } from '../../../lab/sim/fault-kinds.ts'
 import { START_WALL_MS } from '../../../lab/sim/machine.ts'
 import type { Random } from '../../../stack/base/prng.ts'
+import { bytesText } from '../../../stack/base/text/size.ts'
+import { UNDONE_BYTES_MAX } from '../limits.ts'
+import { sizeWithin } from '../state.ts'
 import type { Mistake } from './mistake.ts'
-import { differenceOf, type Picture, pictureOf } from './picture.ts'
+import { differenceOf, type Picture, pathOfGrowth, pictureOf } from './picture.ts'
 import {
   type CallerOutcome,
   type CommandMoment,
@@ -61,6 +64,11 @@ export class Rehearsal {
   private picture: Picture
   private saved: readonly Uint8Array[] = []
   private readonly scenes: Scene[] = []
+  /** The first command that changed something outside tables, and then threw. */
+  private lateThrow: { readonly call: DrawnCall; readonly text: string; readonly thrown: unknown } | null =
+    null
+  /** Why the state may be too large to undo. */
+  private largeness: string | null = null
   private nowMs = START_WALL_MS
 
   /** @throws Mistake */
@@ -157,25 +165,41 @@ export class Rehearsal {
 
   private checkChange(call: DrawnCall, { outcome, state }: Effect): void {
     const { subject } = this
-    const isCommand = subject.isCommand(call.name)
-    if (isCommand && typeof outcome !== 'string') return
+    if (subject.isCommand(call.name)) {
+      this.checkUndo(call, outcome, state)
+      return
+    }
     const change = differenceOf(this.picture, state, 'state')
     if (change === null) return
-    const text = `${subject.callText(call)} changes the state`
-    throw isCommand
-      ? subject.mistake(
-          'throws',
-          call.name,
-          `${text} and then throws ${outcome}; the change stays: ${change}`,
-          'test all conditions before the first change',
-          subject.thrown,
-        )
-      : subject.mistake(
-          'query',
-          call.name,
-          `${text}, though it runs on one member only: ${change}`,
-          'make it a command, or let it work on a copy',
-        )
+    throw subject.mistake(
+      'query',
+      call.name,
+      `${subject.callText(call)} changes the state, though it runs on one member only: ${change}`,
+      'make it a command, or let it work on a copy',
+    )
+  }
+
+  /** A rehearsal is short, so a state that grows at all is taken to outgrow the undo some day. */
+  private checkUndo(call: DrawnCall, outcome: CallerOutcome, state: Picture): void {
+    const { subject } = this
+    const { machine } = subject
+    const growing = pathOfGrowth(this.picture, state, 'state', machine.snapshot === undefined)
+    if (growing !== null) this.largeness ??= `${growing} grows`
+    const change = typeof outcome === 'string' && differenceOf(this.picture, subject.abandoned!, 'state')
+    if (change) {
+      this.lateThrow ??= { call, text: `then throws ${outcome}: ${change}`, thrown: subject.thrown }
+      const isLarge = sizeWithin(machine, this.state, UNDONE_BYTES_MAX) === null
+      if (isLarge) this.largeness ??= 'this state is larger'
+    }
+    if (this.lateThrow === null || this.largeness === null) return
+    const { call: late, text, thrown } = this.lateThrow
+    throw subject.mistake(
+      'throws',
+      late.name,
+      `${subject.callText(late)} changes the state and ${text}. That is undone only while the state has at most ${bytesText(UNDONE_BYTES_MAX)} outside tables, and ${this.largeness}`,
+      `${machine.snapshot ? '' : 'keep what grows in a Table, or '}test all conditions before the first change`,
+      thrown,
+    )
   }
 
   /** @returns a restored copy of the state */

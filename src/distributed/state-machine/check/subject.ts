@@ -7,10 +7,12 @@ import { decodeArgument, encodingError, resultReply } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
 import { commandContext } from '../run.ts'
 import { initialState, restoreState, saveState, unsaveableError } from '../state.ts'
+import { TableTransaction } from '../table/transaction.ts'
 import { dismissPromise } from '../thrown.ts'
 import { type HostRead, watchHostReads } from './host-reads.ts'
+import { mark } from './mark.ts'
 import { type MachineRule, Mistake, placeOfHook } from './mistake.ts'
-import { differenceOf, pictureOf, shown } from './picture.ts'
+import { differenceOf, type Picture, pictureOf, shown } from './picture.ts'
 
 /** Draws an argument. With null, the command or query is left out. */
 export type ArgumentMakers = Readonly<
@@ -53,6 +55,8 @@ export class Subject {
   readonly queries: readonly string[]
   /** What the last command or query threw. */
   thrown: unknown
+  /** The state as the last command that threw had left it, with only its tables undone. */
+  abandoned: Picture | null = null
   private readonly makers: ArgumentMakers
   /** The option that the makers come from. */
   private readonly option: string
@@ -182,8 +186,22 @@ export class Subject {
     return { name, argument: this.encode(value, 'argument', name) }
   }
 
-  /** Runs a command or query as a member does. */
-  perform(state: unknown, { name, argument }: DrawnCall, { nowMs, seed }: CommandMoment): CallerOutcome {
+  /** Runs a command or query as a member with a small state does, except that a query's changes stay to be seen. */
+  perform(state: unknown, call: DrawnCall, moment: CommandMoment): CallerOutcome {
+    const undo = this.isCommand(call.name) ? mark(state) : null
+    const tables = new TableTransaction()
+    const outcome = tables.run(() => this.call(state, call, moment))
+    if (undo === null || typeof outcome !== 'string')
+      this.run('snapshot', call.name, 'keep only plain values in rows', () => tables.commit())
+    else {
+      tables.rollBack()
+      this.abandoned = pictureOf(state)
+      undo()
+    }
+    return outcome
+  }
+
+  private call(state: unknown, { name, argument }: DrawnCall, { nowMs, seed }: CommandMoment): CallerOutcome {
     const handler = this.handler(name)
     const value = this.decode(argument, `the argument of ${name}`)
     let result: unknown
