@@ -1,0 +1,187 @@
+// Measures a state machine on three members, each a process on loopback with its files in the temporary folder.
+//   node scripts/measure/time-state-machine.mjs pauses [ROWS]     the longest pauses with a large Table, under load
+//   node scripts/measure/time-state-machine.mjs rate CHECKOUT...  commands a second of CPU time, for built checkouts
+// A pause is the CPU time of a member's main thread between two ticks of a timer, so other programs count for little.
+
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+
+const SELF = fileURLToPath(import.meta.url)
+const ROOT = resolve(SELF, '../../..')
+const MEMBERS = [1, 2, 3].map(number => `127.0.0.1:${27_385 + number}`)
+const FILL_ROWS = 500
+const CALLERS = 64
+const RATE_COMMANDS = 100_000
+
+const cpuMs = () => {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1_000
+}
+
+/** @param {string} checkout @param {string} kind - `Table` or `Map` */
+async function load(checkout, kind) {
+  const library = await import(resolve(checkout, 'dist/state-machine/index.js'))
+  const { kernelHost } = await import(resolve(checkout, 'dist/index.js'))
+  /** @typedef {{ lastId: number, jobs: Map<number, { id: number, body: string, tries: number }> }} State */
+  /** @param {State} state */
+  const submit = state => {
+    const id = ++state.lastId
+    state.jobs.set(id, { id, body: `job number ${id}`, tries: 0 })
+  }
+  const machine = library.defineStateMachine({
+    name: 'jobs',
+    initial: () => ({ lastId: 0, jobs: kind === 'Table' ? new library.Table() : new Map() }),
+    commands: {
+      /** @param {State} state */
+      fill(state) {
+        for (let count = 0; count < FILL_ROWS; count++) submit(state)
+      },
+      /** Adds a row, changes one and deletes the first. @param {State} state @param {{ share: number }} argument */
+      turn(state, { share }) {
+        submit(state)
+        const job = state.jobs.get(state.lastId - Math.floor(share * state.jobs.size))
+        if (job) job.tries++
+        state.jobs.delete(state.lastId - state.jobs.size + 1)
+      },
+    },
+  })
+  return { library, machine, host: kernelHost() }
+}
+
+/** @param {string[]} parameters */
+async function runMember([checkout = '', kind = '', directory = '', address = '']) {
+  const { library, machine, host } = await load(checkout, kind)
+  let [lastMs, pauseMs, lastWallMs, wallMs] = [cpuMs(), 0, performance.now(), 0]
+  const port = Number(address.split(':')[1])
+  const options = { directory, members: MEMBERS, port, snapshotBytes: kind === 'Table' ? 2 ** 20 : undefined }
+  const member = await library.startStateMachine(host, machine, options)
+  let [wasLeading, elections] = [false, 0]
+  lastMs = cpuMs()
+  lastWallMs = performance.now()
+  setInterval(() => {
+    const [nowMs, nowWallMs] = [cpuMs(), performance.now()]
+    pauseMs = Math.max(pauseMs, nowMs - lastMs)
+    wallMs = Math.max(wallMs, nowWallMs - lastWallMs)
+    lastMs = nowMs
+    lastWallMs = nowWallMs
+    const isLeading = member.status().role === 'leader'
+    if (isLeading && !wasLeading) elections++
+    wasLeading = isLeading
+  }, 2)
+  process.on('disconnect', () => process.exit())
+  process.on('message', () => {
+    const { role, applied } = member.status()
+    const snapshot = readdirSync(directory, { recursive: true }).findLast(name =>
+      /snapshot[^.]*$/.test(`${name}`),
+    )
+    process.send?.({
+      role,
+      applied,
+      elections,
+      pauseMs: Math.round(pauseMs),
+      wallMs: Math.round(wallMs),
+      cpuMs: Math.round(cpuMs()),
+      snapshot,
+    })
+    pauseMs = wallMs = elections = 0
+  })
+  process.send?.('ready')
+}
+
+/** @param {string} checkout @param {string} kind */
+async function startGroup(checkout, kind) {
+  const folder = mkdtempSync(`${tmpdir()}/time-state-machine-`)
+  /** @param {number} at */
+  const start = async at => {
+    const child = fork(SELF, ['member', checkout, kind, `${folder}/${at}`, `${MEMBERS[at]}`])
+    await once(child, 'message')
+    return child
+  }
+  const children = await Promise.all([0, 1, 2].map(start))
+  const { library, machine, host } = await load(checkout, kind)
+  const client = await library.connectStateMachine(host, machine, { members: MEMBERS, timeoutMs: 60_000 })
+  /** @param {import('node:child_process').ChildProcess} child */
+  const stop = async child => child.kill('SIGKILL') && once(child, 'exit')
+  return {
+    client,
+    /** What each running member has seen since the last report. */
+    report: () =>
+      Promise.all(
+        children.map(async child => {
+          if (!child.connected) return {}
+          child.send('report')
+          return (await once(child, 'message'))[0]
+        }),
+      ),
+    /** @param {number} count @param {string} pad - makes the log grow */
+    async turn(count, pad = '') {
+      let left = count
+      const caller = async () => {
+        while (left-- > 0) await client.turn({ share: Math.random(), pad })
+      }
+      await Promise.all(Array.from({ length: CALLERS }, caller))
+    },
+    stop: (/** @type {number} */ at) => stop(children[at] ?? process.exit(1)),
+    restart: async (/** @type {number} */ at) => void (children[at] = await start(at)),
+    async [Symbol.asyncDispose]() {
+      await client.close()
+      await Promise.all(children.map(stop))
+      await host[Symbol.asyncDispose]()
+      rmSync(folder, { recursive: true })
+    },
+  }
+}
+
+/** @param {number} rows */
+async function pauses(rows) {
+  await using group = await startGroup(ROOT, 'Table')
+  /** @param {string} title */
+  const show = async title => {
+    const reports = await group.report()
+    console.log(title)
+    console.table(reports)
+    return reports
+  }
+  await group.turn(1)
+  await group.report()
+  for (let count = 0; count < rows; count += FILL_ROWS) await group.client.fill()
+  await show(`filling ${rows} rows`)
+  // A snapshot is due when the log has grown by the size of the last one.
+  const pad = 'x'.repeat(2_000)
+  const commands = Math.ceil(rows / 25)
+  await group.turn(commands, pad)
+  const follower = (await show('commands and snapshots')).findIndex(({ role }) => role === 'follower')
+  await group.stop(follower)
+  await group.turn(2 * commands, pad)
+  const { applied } = (await show('one member is down')).find(({ role }) => role === 'leader')
+  await group.restart(follower)
+  await group.turn(commands / 2)
+  await sleep(10_000)
+  const reports = await show('it returns, and gets a snapshot')
+  if (reports[follower].applied < applied) throw new Error('the member has not caught up')
+}
+
+/** @param {string[]} checkouts */
+async function rate(checkouts) {
+  for (const checkout of checkouts) {
+    await using group = await startGroup(checkout, 'Map')
+    await group.client.fill()
+    await group.turn(RATE_COMMANDS / 4)
+    const before = await group.report()
+    await group.turn(RATE_COMMANDS)
+    const spentMs = (await group.report()).map(({ cpuMs }, at) => cpuMs - before[at].cpuMs)
+    const perSecond = Math.round((RATE_COMMANDS / Math.max(...spentMs)) * 1_000)
+    console.log(`${checkout}: ${perSecond} commands a CPU second of the busiest member (ms: ${spentMs})`)
+  }
+}
+
+const [mode, ...rest] = process.argv.slice(2)
+if (mode === 'member') await runMember(rest)
+else if (mode === 'pauses') await pauses(Number(rest[0] ?? 2_000_000))
+else if (mode === 'rate') await rate(rest)
+else throw new Error('usage: time-state-machine.mjs pauses [ROWS] | rate CHECKOUT...')
