@@ -287,7 +287,11 @@ describe('members that differ', () => {
     await world.until(client.add(1))
     await world.run(1_000)
     const restart = async (names: string[], machine: StateMachine): Promise<void> => {
-      for (const name of names) await group.restart(name, machine)
+      // After a clean stop, they would replay nothing.
+      for (const name of names) {
+        await group.kill(name)
+        await group.start(name, machine)
+      }
       await world.run(3_000)
     }
     const why = expect.stringContaining('changed without a new version')

@@ -18,12 +18,13 @@
  *    `unsaveable` is only logged and shown.
  * 6. **Save.** `snapshot` freezes the state at once, so commands may go on while the parts are written. Complete the file
  *    only when `isAgreed()` is true, and give it up on a fault. So no file holds a state that a majority did not have,
- *    and mended code, or another member, can always start from the files.
+ *    and mended code, or another member, can always start from the files. Save before a clean stop, after a comparison
+ *    that `checkpointEntry(now, true)` starts, and when `progress.replayCost` has grown; never while it `isSkipping`.
  */
 import { StackError } from '../../stack/base/errors.ts'
 import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
 import { type Capabilities, commandNamesOf, commandRefusal, LOG_FORMAT } from './capabilities.ts'
-import { type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
+import { type ComparisonProgress, type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
 import {
   type CallBatch,
@@ -83,6 +84,8 @@ interface SnapshotHead {
   readonly supersededUpTo: number
   readonly sessions: SavedSessions
   readonly comparison: SavedComparison
+  /** As in the last `leadEntry`. */
+  readonly engine?: string
   /** Missing in format 1. */
   readonly capabilities?: Capabilities
   readonly undo?: SavedUndo
@@ -147,6 +150,16 @@ export class Applier {
     else this.capabilities = { format: Math.max(format, this.format), commands }
   }
 
+  /** How far this member's state is compared, and what its replay would cost. */
+  get progress(): ComparisonProgress {
+    return this.comparison
+  }
+
+  /** Whether a majority has agreed with the present state. */
+  get isAgreed(): boolean {
+    return this.halt === null && this.comparison.agreementFromNow()()
+  }
+
   get sessionCount(): number {
     return this.sessions.count
   }
@@ -165,6 +178,7 @@ export class Applier {
     if (entry === null) this.halt ??= newerFormatFault(this.machine.name)
     else if (this.halt === null) {
       this.nowMs = Math.max(this.nowMs, entry.nowMs)
+      if (entry.kind === 'lead') this.comparison.loggedEngine = entry.engine
       this.sessions.advance(this.nowMs)
       if (entry.kind === 'calls') {
         const replies = entry.batches.map(batch => this.applyBatch(index, batch))
@@ -327,8 +341,9 @@ export class Applier {
   }
 
   /** @returns the entry that starts a comparison; null if none is due */
-  checkpointEntry(nowMs: number): Uint8Array | null {
-    const checkpoint = this.halt === null ? this.comparison.due(nowMs) : null
+  checkpointEntry(nowMs: number, isForced = false): Uint8Array | null {
+    if (this.halt !== null) return null
+    const checkpoint = isForced ? this.comparison.begin(nowMs, true) : this.comparison.due(nowMs)
     return checkpoint && encodeCheckpoint(nowMs, checkpoint)
   }
 
@@ -356,6 +371,7 @@ export class Applier {
       supersededUpTo: this.supersededUpTo,
       sessions: this.sessions.save(),
       comparison: this.comparison.save(),
+      ...(this.comparison.loggedEngine !== null && { engine: this.comparison.loggedEngine }),
       ...(this.format > 1 && { capabilities: this.capabilities, undo: this.undo.saved }),
     }
     try {
@@ -398,5 +414,6 @@ export class Applier {
     this.supersededUpTo = head.supersededUpTo
     this.sessions.restore(head.sessions, head.nowMs)
     this.comparison.restore(head.comparison)
+    this.comparison.loggedEngine = head.engine ?? null
   }
 }

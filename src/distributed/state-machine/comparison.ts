@@ -5,6 +5,8 @@
  * small state after every command, a large one rarely. The budget depends only on the log and the state, so equal
  * members digest at the same commands. At a checkpoint, the notes become the member's report. The leader puts the
  * majority's report into the log as the verdict, and each member looks for the first note in which it differs.
+ *
+ * A member that is behind skips the digests of a large state up to the last checkpoint that a majority has agreed on.
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
 import type { StateMachine } from './definition.ts'
@@ -28,12 +30,16 @@ const ARGUMENT_BUDGET_SHARE = 1 / 16
 /** A checkpoint is due after this long, or after this many commands. */
 const CHECKPOINT_MS = 500
 const CHECKPOINT_COMMANDS = 8_192
+/** Running a simple command takes about as long as restoring this many bytes. */
+const COMMAND_COST_BYTES = 16
 /** Without verdicts, further commands share the last note. */
 const NOTES_MAX = 65_536
 
 /** In place of a state's hash. */
 const NOT_DIGESTED = 0
 const UNSAVEABLE = 1
+/** It is no 32-bit number, and never leaves this member. */
+const SKIPPED = 2 ** 32
 
 /** A report has the checkpoint's index and the state's hash, and then the two hashes of each note. */
 const INDEX_BYTES = 8
@@ -60,6 +66,7 @@ export interface SavedComparison {
 }
 
 const indexOf = (report: Uint8Array): number => i32(report, 0) * 2 ** 32 + (i32(report, 4) >>> 0)
+const isDigest = (state: number): boolean => state !== NOT_DIGESTED && state !== SKIPPED
 const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
 
 /** @returns null if the reports agree, but are too few */
@@ -73,8 +80,18 @@ export function verdictOf(reports: readonly Uint8Array[], voterCount: number): S
   return other === undefined ? null : { checkpoint, reports: [first, other] }
 }
 
+export type ComparisonProgress = Pick<StateComparison, 'ownEngine' | 'skipDigestsBefore'> &
+  Readonly<Pick<StateComparison, 'lastCommandIndex' | 'replayCost' | 'isSkipping'>>
+
 export class StateComparison {
   fault: MachineFault | null = null
+  /** This member's Node.js, and that of the last leader in the log; null if unknown. */
+  ownEngine: string | null = null
+  loggedEngine: string | null = null
+  /** The entry of the last command that ran here. */
+  lastCommandIndex = 0
+  /** What a replay of the commands and digests so far would cost, in bytes of state that take as long to restore. */
+  replayCost = 0
   private readonly name: string
   private readonly acceptedUpTo: number
   private readonly digest: (last: () => string) => StateDigest | null
@@ -88,7 +105,13 @@ export class StateComparison {
 
   /** Counts whatever may have changed the state. */
   private step = 0
+  /** The step of the last command or query. */
+  private changedStep = 0
   private agreedStep = 0
+  /** Digests before this checkpoint may be skipped. */
+  private skipBefore = 0
+  /** Set from the first skipped digest to the verdict on {@link skipBefore}. */
+  isSkipping = false
   private pendingStep = 0
   private isPendingReported = false
   /**
@@ -122,6 +145,8 @@ export class StateComparison {
 
   ran(command: LoggedCommand, resultHash: number, argumentBytes: number): void {
     this.commandsSinceCheckpoint++
+    this.lastCommandIndex = command.index
+    this.replayCost += COMMAND_COST_BYTES
     this.earnedBytes += Math.max(COMMAND_BUDGET_BYTES, argumentBytes * ARGUMENT_BUDGET_SHARE)
     this.budgetBytes += COMMAND_BUDGET_BYTES
     this.note(command, resultHash, this.budgetBytes >= this.sizeBytes)
@@ -133,7 +158,8 @@ export class StateComparison {
   }
 
   queried(name: string): void {
-    this.queries.set(name, ++this.step)
+    this.changedStep = ++this.step
+    this.queries.set(name, this.step)
   }
 
   /** Makes a checkpoint due, although no command ran. */
@@ -142,11 +168,11 @@ export class StateComparison {
   }
 
   private note({ name, index }: LoggedCommand, result: number, hasState: boolean): void {
-    this.step++
+    this.changedStep = ++this.step
     const note = { name: name.slice(0, NAME_LENGTH_MAX), index, result, state: NOT_DIGESTED }
     this.last = note
     if (hasState) {
-      note.state = this.hashState()
+      note.state = this.hashState(index)
       this.budgetBytes -= this.sizeBytes
     }
     if (this.notes.length < NOTES_MAX) this.notes.push(note)
@@ -156,7 +182,19 @@ export class StateComparison {
     }
   }
 
-  private hashState(): number {
+  /** @param checkpoint - is committed, has the state, and so has a majority's verdict on it */
+  skipDigestsBefore(checkpoint: number): void {
+    this.skipBefore = Math.max(this.skipBefore, checkpoint)
+  }
+
+  private hashState(index: number): number {
+    // A small state is digested all the same, so that a difference is traced to its command.
+    const isLarge = this.sizeBytes > CHECKPOINT_BUDGET_BYTES
+    this.replayCost += Math.min(this.sizeBytes, CHECKPOINT_BUDGET_BYTES)
+    if (index < this.skipBefore && (this.isSkipping || (isLarge && this.fault === null))) {
+      this.isSkipping = true
+      return SKIPPED
+    }
     const digest = this.digest(() => (this.last ? commandText(this.last) : 'a restart'))
     if (digest === null) {
       // The failed attempt has an unknown cost, so do not repeat it for each command.
@@ -175,7 +213,11 @@ export class StateComparison {
     if (isRecent && this.commandsSinceCheckpoint < CHECKPOINT_COMMANDS) return null
     const earnedBytes = this.earnedBytes + Math.abs(nowMs - this.digestedMs) * MS_BUDGET_BYTES
     const hasState = CHECKPOINT_BUDGET_BYTES + earnedBytes >= this.costBytes
-    if (!hasState && this.notes.length === 0) return null
+    return !hasState && this.notes.length === 0 ? null : this.begin(nowMs, hasState)
+  }
+
+  /** For the leader. @returns a checkpoint, whether one is due or not */
+  begin(nowMs: number, hasState: boolean): Checkpoint {
     this.proposedMs = nowMs
     this.commandsSinceCheckpoint = 0
     return { hasState, sizeBytes: this.sizeBytes }
@@ -185,7 +227,7 @@ export class StateComparison {
     // Members that once differed must return to one schedule of digests.
     this.sizeBytes = sizeBytes
     this.budgetBytes = CHECKPOINT_BUDGET_BYTES
-    const state = hasState ? this.hashState() : NOT_DIGESTED
+    const state = hasState ? this.hashState(index) : NOT_DIGESTED
     this.pending = { index, state, noteCount: Math.min(this.notes.length, NOTES_MAX - 1) }
     this.pendingStep = this.step
     this.isPendingReported = false
@@ -193,7 +235,7 @@ export class StateComparison {
   }
 
   report(index: number): Uint8Array | null {
-    if (this.pending?.index !== index || this.isFaultFinal) return null
+    if (this.pending?.index !== index || this.isFaultFinal || this.isSkipping) return null
     this.isPendingReported = true
     const { state, noteCount } = this.pending
     const report = new Uint8Array(NOTES_OFFSET + noteCount * NOTE_BYTES)
@@ -213,6 +255,7 @@ export class StateComparison {
     this.pending = null
     const hasMajority = reports.length === 1
     const difference = this.firstDifference(pending, reports)
+    if (checkpoint >= this.skipBefore) this.isSkipping = false
     // Without a majority the notes stay, and are compared again: an absent member may return, or the code be mended.
     if (hasMajority) this.notes = this.notes.slice(pending.noteCount)
     if (difference !== null) {
@@ -221,7 +264,7 @@ export class StateComparison {
       if (isFinal && !this.isFaultFinal && difference.isReplay) this.fault = null
       this.isFaultFinal ||= isFinal
       this.fault ??= differenceFault(this.name, hasMajority, difference)
-    } else if (pending.state !== NOT_DIGESTED && !this.isFaultFinal) {
+    } else if (isDigest(pending.state) && !this.isFaultFinal) {
       this.fault = null
       this.agreedStep = this.pendingStep
       this.suspects.clear()
@@ -234,24 +277,29 @@ export class StateComparison {
       const note = this.notes[i]!
       if (!this.suspects.has(note.name)) this.suspects.set(note.name, note)
       const isResult = differs(at, note.result)
-      if (isResult || differs(at + 4, note.state)) return this.difference(note, isResult)
-      if (note.state !== NOT_DIGESTED) this.suspects.clear()
+      // A skipped digest also leaves the state's size unknown, and with it which commands are digested.
+      if (isResult || (!this.isSkipping && differs(at + 4, note.state)))
+        return this.difference(note, isResult)
+      if (!this.isSkipping && isDigest(note.state)) this.suspects.clear()
     }
     const length = NOTES_OFFSET + pending.noteCount * NOTE_BYTES
-    const isEqual = !differs(INDEX_BYTES, pending.state) && reports.every(one => one.length === length)
+    const isEqual =
+      (pending.state === SKIPPED || !differs(INDEX_BYTES, pending.state)) &&
+      reports.every(one => one.length === length)
     return isEqual ? null : this.difference(null, false)
   }
 
   private difference(at: LoggedCommand | null, isResult: boolean): StateDifference {
     const queries = [...this.queries].flatMap(([name, step]) => (step > this.agreedStep ? name : []))
     const { isRestored, isPendingReported } = this
+    const engines = { own: this.ownEngine, logged: this.loggedEngine }
     const suspects = [...this.suspects.values()]
-    return { suspects, at, isResult, queries, isRestored, isReplay: !isPendingReported }
+    return { suspects, at, isResult, queries, isRestored, isReplay: !isPendingReported, engines }
   }
 
   /** @returns a function that says whether a majority has agreed with the present state, or with a later one */
   agreementFromNow(): () => boolean {
-    const { step } = this
+    const step = this.changedStep
     return () => this.fault === null && this.agreedStep >= step
   }
 

@@ -64,7 +64,14 @@ export interface TriedUpgrade {
 }
 
 export type MachineEntry = { readonly nowMs: number } & (
-  | { readonly kind: 'lead'; readonly name: string; readonly version: number; readonly cluster: bigint }
+  | {
+      readonly kind: 'lead'
+      readonly name: string
+      readonly version: number
+      readonly cluster: bigint
+      /** The leader's Node.js; null in the logs of 0.7.0. */
+      readonly engine: string | null
+    }
   | { readonly kind: 'open'; readonly session: number }
   | { readonly kind: 'close'; readonly session: number }
   | { readonly kind: 'calls'; readonly batches: readonly CallBatch[] }
@@ -85,8 +92,14 @@ function begin(kind: MachineEntry['kind'], nowMs: number, ...fields: unknown[]):
 }
 
 /** Founds the machine if it is the first of its kind. A higher `version` upgrades it without a trial, as 0.7.0 does. */
-export const leadEntry = (nowMs: number, name: string, version: number, cluster: bigint): Uint8Array =>
-  begin('lead', nowMs, name, version, cluster).take()
+export const leadEntry = (
+  nowMs: number,
+  name: string,
+  version: number,
+  cluster: bigint,
+  engine?: string,
+): Uint8Array =>
+  begin('lead', nowMs, name, version, cluster, ...(engine === undefined ? [] : [engine])).take()
 
 /** @param session - must be unpredictable: whoever knows it can read the session's replies, and call in its name */
 export const openEntry = (nowMs: number, session: number): Uint8Array => begin('open', nowMs, session).take()
@@ -136,6 +149,10 @@ function readBatches(reader: CborReader): CallBatch[] {
   return batches
 }
 
+/** Cheaper than {@link readEntry}: CBOR has one byte for a number below 24. */
+export const kindOf = (bytes: Uint8Array): MachineEntry['kind'] | undefined =>
+  bytes[0] === FORMAT ? KINDS[bytes[1]!] : undefined
+
 /** @returns null if a later version of Putnext wrote the entry. The arguments of calls are views of `bytes` */
 export function readEntry(bytes: Uint8Array): MachineEntry | null {
   if (bytes[0] !== FORMAT) return null
@@ -146,7 +163,14 @@ export function readEntry(bytes: Uint8Array): MachineEntry | null {
   const nowMs = next<number>()
   switch (kind) {
     case 'lead':
-      return { kind, nowMs, name: next(), version: next(), cluster: next() }
+      return {
+        kind,
+        nowMs,
+        name: next(),
+        version: next(),
+        cluster: next(),
+        engine: reader.isAtEnd ? null : next(),
+      }
     case 'open':
     case 'close':
       return { kind, nowMs, session: next() }

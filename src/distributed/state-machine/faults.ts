@@ -34,6 +34,14 @@ export interface StateDifference {
   readonly isRestored: boolean
   /** Whether the comparison was made without this member, as before its restart. */
   readonly isReplay: boolean
+  readonly engines: Engines
+}
+
+/** Versions of Node.js and V8, in words; null if unknown. */
+export interface Engines {
+  readonly own: string | null
+  /** That of the leader at this point of the log. */
+  readonly logged: string | null
 }
 
 export const commandText = ({ name, index }: LoggedCommand): string => `"${name}" (entry ${index})`
@@ -64,6 +72,19 @@ const MEND_HINT =
   'a command may use only its state, argument and context (not the clock or Math.random), and a query must not ' +
   'write. Mend the code, keep its version, and restart every member. If one still differs, remove its directory'
 
+const ENGINE_HINT =
+  'start every member with the former Node.js, stop them all cleanly, so that each saves its state, and then start ' +
+  'them with the new one'
+
+/** @returns null if nothing points to the engine */
+function engineCause({ engines: { own, logged }, isReplay }: StateDifference): string | null {
+  if (own === null || own === logged) return null
+  const differently = 'which may compute ** or Math.pow differently'
+  if (logged !== null)
+    return `This member runs ${own.trim()}, and the leader ran these commands with ${logged.trim()}, ${differently}`
+  return isReplay ? `An earlier Putnext wrote the log, perhaps with another Node.js, ${differently}` : null
+}
+
 export function differenceFault(
   name: string,
   hasMajority: boolean,
@@ -73,8 +94,17 @@ export function differenceFault(
     ? `this member of the state machine ${name} differs from the majority, and has stopped serving`
     : `the members of the state machine ${name} differ and no majority agrees, so all have stopped serving`
   const isReplay = hasMajority && difference.isReplay
-  const sentences = [summary, ...causesOf(difference), ...(isReplay ? [REPLAYED] : [])]
-  const hint = isReplay ? REPLAY_HINT : MEND_HINT
+  const engine = engineCause(difference)
+  const sentences = [
+    summary,
+    ...causesOf(difference),
+    ...(isReplay ? [REPLAYED] : []),
+    ...(engine ? [engine] : []),
+  ]
+  const forCode = isReplay ? REPLAY_HINT : MEND_HINT
+  // 0.7.0 saves nothing at a stop, so only "acceptReplayUpTo" helps with its logs.
+  const isKnown = engine !== null && difference.engines.logged !== null
+  const hint = isKnown ? `${ENGINE_HINT}. If the code is the cause: ${forCode}` : forCode
   return {
     kind: hasMajority ? 'differs' : 'no-majority',
     error: new StackError('ERR_MODULE_FAULT', sentences.join('. '), { hint }),

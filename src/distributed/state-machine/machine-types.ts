@@ -265,6 +265,18 @@ export const capabilitiesToldXdr: XdrCodec<CapabilitiesTold> = xdr.struct(() => 
   triedAfter: xdr.uhyperNumber,
 }))
 
+export type LogIndex = number
+export const logIndexXdr: XdrCodec<LogIndex> = xdr.uhyperNumber
+
+export interface StoppingRequest {
+  readonly cluster: bigint
+  readonly member: bigint
+}
+export const stoppingRequestXdr: XdrCodec<StoppingRequest> = xdr.struct(() => ({
+  cluster: xdr.hyper,
+  member: xdr.hyper,
+}))
+
 export const MACHINE = 544239122
 export const MACHINE_V1 = 1
 
@@ -277,6 +289,7 @@ export const machineV1Procedures = rpcProcedures(544239122, 1, {
   closeSession: [5, 'MACHINE_CLOSE_SESSION', closeRequestXdr, xdr.void, 'idempotent'],
   report: [6, 'MACHINE_REPORT', reportRequestXdr, encodedXdr, 'idempotent'],
   capabilities: [7, 'MACHINE_CAPABILITIES', xdr.uint, capabilitiesToldXdr, 'idempotent'],
+  stopping: [12, 'MACHINE_STOPPING', stoppingRequestXdr, logIndexXdr, 'idempotent'],
   leader: [18, 'MACHINE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
   members: [19, 'MACHINE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
   found: [20, 'MACHINE_FOUND', xdr.void, refusalXdr],
@@ -294,6 +307,8 @@ export interface MachineV1Client {
   report(argument: ReportRequest, options?: RpcCallOptions): Promise<Encoded>
   /** takes a version; 0.7.0 lacks it */
   capabilities(argument: number, options?: RpcCallOptions): Promise<CapabilitiesTold>
+  /** compares the states now; 0 if not. 0.7.0 lacks it */
+  stopping(argument: StoppingRequest, options?: RpcCallOptions): Promise<LogIndex>
   leader(options?: RpcCallOptions): Promise<LeaderTold>
   members(options?: RpcCallOptions): Promise<MembersTold>
   /** begins a new group, which has this member alone */
@@ -314,6 +329,8 @@ export interface MachineV1Service {
   report(argument: ReportRequest, context: RpcContext): Awaitable<Encoded>
   /** takes a version; 0.7.0 lacks it */
   capabilities(argument: number, context: RpcContext): Awaitable<CapabilitiesTold>
+  /** compares the states now; 0 if not. 0.7.0 lacks it */
+  stopping(argument: StoppingRequest, context: RpcContext): Awaitable<LogIndex>
   leader(context: RpcContext): Awaitable<LeaderTold>
   members(context: RpcContext): Awaitable<MembersTold>
   /** begins a new group, which has this member alone */

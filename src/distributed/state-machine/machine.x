@@ -100,6 +100,9 @@ struct capabilities_told {
   unsigned hyper tried_after;                 /* @number how many commands had run then */
 };
 
+typedef unsigned hyper log_index;             /* @number */
+struct stopping_request { hyper cluster; hyper member; };
+
 program MACHINE {
   version MACHINE_V1 {
     machine_told MACHINE_DESCRIBE(void) = 1;                      /* @idempotent */
@@ -109,6 +112,7 @@ program MACHINE {
     void MACHINE_CLOSE_SESSION(close_request) = 5;                /* @idempotent */
     encoded MACHINE_REPORT(report_request) = 6;                   /* @idempotent digests of the state; empty if not yet there */
     capabilities_told MACHINE_CAPABILITIES(unsigned) = 7;         /* @idempotent takes a version; 0.7.0 lacks it */
+    log_index MACHINE_STOPPING(stopping_request) = 12;            /* @idempotent compares the states now; 0 if not. 0.7.0 lacks it */
     leader_told MACHINE_LEADER(void) = 18;                        /* @idempotent */
     members_told MACHINE_MEMBERS(void) = 19;                      /* @idempotent */
     refusal MACHINE_FOUND(void) = 20;                             /* begins a new group, which has this member alone */

@@ -3,6 +3,11 @@ import type { StackError } from '../../../stack/base/errors.ts'
 import type { PlainLog, PlainState } from '../../store/replication/replicated-state.ts'
 import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
+import { lastAgreedCheckpoint } from '../look-ahead.ts'
+import { ENGINE } from './engine.ts'
+
+/** Reading an entry takes about as long as restoring this many bytes of state. */
+const ENTRY_COST_BYTES = 32
 
 export interface AppliedEntry {
   readonly index: number
@@ -24,6 +29,11 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   /** A snapshot that is not written until a majority has agreed with its state. */
   private held: { readonly taken: TakenSnapshot; readonly decide: (mayWrite: boolean) => void } | null = null
 
+  private isStopping = false
+  private entryCount = 0
+  /** The last entry that was searched for agreed checkpoints. */
+  private lookedUpTo = 0
+
   private constructor(applier: Applier, log: PlainLog<AppliedEntry>, events: AppliedEvents) {
     this.applier = applier
     this.log = log
@@ -37,6 +47,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     events: AppliedEvents,
   ): Promise<AppliedMachine> {
     const applier = new Applier(machine, events.onCommand)
+    applier.progress.ownEngine = ENGINE
     const reader = applier.snapshotReader()
     for await (const part of saved ?? []) reader.add(part)
     if (saved !== null) applier.restore(reader)
@@ -52,13 +63,32 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     return this.applier.supersededUpTo
   }
 
+  get changedAt(): number {
+    return this.applier.progress.lastCommandIndex
+  }
+
+  get replayCost(): number {
+    return this.entryCount * ENTRY_COST_BYTES + this.applier.progress.replayCost
+  }
+
+  get isCatchingUp(): boolean {
+    return this.applier.progress.isSkipping
+  }
+
   apply(entry: Uint8Array, index: number): AppliedEntry {
+    const { log } = this
+    this.entryCount++
+    if (index > this.lookedUpTo && !log.isLeading) {
+      this.lookedUpTo = log.committedIndex
+      this.applier.progress.skipDigestsBefore(lastAgreedCheckpoint(log.commandAt, index, this.lookedUpTo))
+    }
     return { index, replies: this.applier.apply(index, entry) }
   }
 
   /** @throws StackError if the state cannot be saved */
   save(): Promise<Iterable<Uint8Array> | null> {
-    if (this.fault !== null) return Promise.resolve(null)
+    if (this.fault !== null || this.isCatchingUp || (this.isStopping && !this.applier.isAgreed))
+      return Promise.resolve(null)
     const taken = this.applier.snapshot()
     return new Promise(resolve => {
       this.held = { taken, decide: mayWrite => resolve(mayWrite ? taken.parts : null) }
@@ -74,6 +104,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   }
 
   stopSaving(): void {
+    this.isStopping = true
     this.held?.decide(false)
     this.held = null
   }

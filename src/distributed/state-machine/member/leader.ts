@@ -12,6 +12,7 @@ import { isHalt } from '../faults.ts'
 import { MachineV1Client } from '../machine-types.ts'
 import { describeMember } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
+import { ENGINE } from './engine.ts'
 import { Negotiation } from './negotiation.ts'
 import type { Peers } from './peers.ts'
 
@@ -19,12 +20,15 @@ import type { Peers } from './peers.ts'
 const REPORT_AGAIN_MS = 5
 /** Pause between attempts to hand over, in ms. */
 const HAND_OVER_MS = 500
+/** In election timeouts: how long Raft may take to find a stopped member silent, and how long calls are refused. */
+const STOPPING_TIMEOUTS = 2
+const DRAIN_TIMEOUTS = 0.25
 
 export interface LeaderOptions {
   readonly runtime: Runtime
   readonly name: string
   readonly applied: AppliedMachine
-  readonly raft: Pick<MemberLog, 'core' | 'transferTo'>
+  readonly raft: Pick<MemberLog, 'core' | 'transferTo' | 'lastIndex' | 'isSilent'>
   readonly peers: Peers
   /** Number of members that must vote before the machine begins. */
   readonly founders: number
@@ -41,7 +45,10 @@ export class MachineLeader {
   private readonly options: LeaderOptions
   /** The level in this leader's last `leadEntry`. */
   private announced = 0
-  private isComparing = false
+  private comparing: Promise<void> | null = null
+  /** The voters that have said that they stop, and until when they count as gone. */
+  private readonly stopping = new Map<bigint, Instant>()
+  private drainUntil = 0 as Instant
   private handOverAt = 0 as Instant
   private isOver = false
 
@@ -63,11 +70,47 @@ export class MachineLeader {
     if (applier.version === 0 && !this.negotiation.isSettled) return
     if (log.level > this.announced) {
       this.announced = log.level
-      void this.propose(leadEntry(runtime.wallMs(), this.options.name, log.level, log.cluster))
+      void this.propose(leadEntry(runtime.wallMs(), this.options.name, log.level, log.cluster, ENGINE))
     }
     const checkpoint =
-      this.isComparing || applier.version === 0 ? null : applier.checkpointEntry(runtime.wallMs())
-    if (checkpoint !== null) void this.compare(checkpoint)
+      this.comparing !== null || applier.version === 0 ? null : applier.checkpointEntry(runtime.wallMs())
+    if (checkpoint !== null) this.comparing = this.compare(checkpoint)
+  }
+
+  /** True while a majority is stopping. No comparison could follow further commands, so nobody could save them. */
+  get isDraining(): boolean {
+    return this.options.runtime.clock.now() < this.drainUntil
+  }
+
+  /**
+   * Compares the states now, for a member that stops and wants to save its own.
+   * @returns the entry up to which that member must apply the log; 0 if it should ask again
+   */
+  async compareForStop(member: bigint): Promise<number> {
+    const { runtime, applied, raft } = this.options
+    const { applier, log } = applied
+    if (!raft.core.members.all.some(({ id }) => id === member)) return 0
+    this.noteStop(member)
+    while (this.comparing !== null) await this.comparing
+    if (this.isOver) return 0
+    const isNeeded = applier.version > 0 && !(applier.isAgreed && raft.lastIndex === log.committedIndex)
+    const checkpoint = isNeeded ? applier.checkpointEntry(runtime.wallMs(), true) : null
+    if (checkpoint !== null) await (this.comparing = this.compare(checkpoint, true))
+    if (this.isOver) return 0
+    this.noteStop(member)
+    log.announceCommit()
+    return log.committedIndex
+  }
+
+  private noteStop(member: bigint): void {
+    const { runtime, raft, electionMs } = this.options
+    const now = runtime.clock.now()
+    const { voters } = raft.core.members
+    for (const [id, until] of this.stopping) if (until < now) this.stopping.delete(id)
+    this.stopping.set(member, after(now, milliseconds(STOPPING_TIMEOUTS * electionMs)))
+    const staying = voters.filter(id => !this.stopping.has(id) && !raft.isSilent(id))
+    if (2 * staying.length <= voters.length)
+      this.drainUntil = after(now, milliseconds(DRAIN_TIMEOUTS * electionMs))
   }
 
   /** @returns the entry's index; null if this member has stopped leading, which ends this instance */
@@ -86,16 +129,26 @@ export class MachineLeader {
     return all.filter(({ id }) => voters.includes(id))
   }
 
-  private async compare(checkpoint: Uint8Array): Promise<void> {
-    const { runtime, applied, electionMs } = this.options
-    this.isComparing = true
+  /** The voters whose majority decides. A member that goes on with the quorum device decides as in a group of one. */
+  private get judges(): readonly Member[] {
+    const { applied, raft } = this.options
+    const holders = raft.core.members.witness?.holders ?? []
+    // It must not end a dispute with the absent member in its own favour.
+    if (holders.length === 0 || applied.fault !== null) return this.voters
+    return this.voters.filter(({ id }) => holders.includes(id))
+  }
+
+  /** @param isUrgent - whether silent members are left out */
+  private async compare(checkpoint: Uint8Array, isUrgent = false): Promise<void> {
+    const { runtime, applied, raft, electionMs } = this.options
     const index = await this.propose(checkpoint)
     if (index !== null) {
       applied.log.announceCommit()
-      const { voters } = this
+      const voters = this.judges
       const reports: Uint8Array[] = []
       const round = new AbortController()
-      const asked = voters.map(async voter => {
+      const present = voters.filter(({ id }) => !isUrgent || !raft.isSilent(id))
+      const asked = present.map(async voter => {
         const report = await this.reportOf(voter, index, round.signal)
         if (report !== null) reports.push(report)
       })
@@ -104,7 +157,7 @@ export class MachineLeader {
       const verdict = applied.applier.verdictEntry(reports, voters.length)
       if (verdict !== null && (await this.propose(verdict)) !== null) applied.log.announceCommit()
     }
-    this.isComparing = false
+    this.comparing = null
   }
 
   /** @returns null if the member does not answer in time */

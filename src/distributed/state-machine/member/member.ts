@@ -18,6 +18,7 @@ import { STATE_MACHINE_PORT } from '../port.ts'
 import { textOf } from '../refusal.ts'
 import { AppliedMachine } from './applied.ts'
 import { Founding } from './founding.ts'
+import { lastComparison } from './last-comparison.ts'
 import { MachineLeader } from './leader.ts'
 import { entryText } from './marks.ts'
 import type { Negotiation } from './negotiation.ts'
@@ -311,9 +312,32 @@ export class MachineMember implements ServedMember {
     return this.keeper.state?.plain.applier.state
   }
 
+  get isDraining(): boolean {
+    return this.closing !== null || this.leader?.isDraining === true
+  }
+
+  compareForStop(member: bigint): Promise<number> | number {
+    return this.leader?.compareForStop(member) ?? 0
+  }
+
+  /** Saves the state, if commands have run since the last snapshot and a majority agrees in time. */
   close(): Promise<void> {
+    return (this.closing ??= this.compareAndClose())
+  }
+
+  private async compareAndClose(): Promise<void> {
+    const { host, keeper, peers, electionMs } = this
+    const compared = lastComparison({
+      runtime: host.runtime,
+      keeper,
+      peers,
+      electionMs,
+      leader: () => this.leader,
+    })
+    if (compared !== null) await compared
     this.stop()
-    return (this.closing ??= this.keeper.close())
+    if (keeper.state !== null) keeper.state.savesAtClose = true
+    await keeper.close()
   }
 
   /** Stops as if the process had died. */

@@ -28,6 +28,7 @@ import {
   type QueriesRequest,
   REASON_BYTES,
   type ReportRequest,
+  type StoppingRequest,
 } from '../machine-types.ts'
 import { type MachineReason, textOf } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
@@ -55,6 +56,10 @@ export interface ServedMember {
   readonly electionMs: number
   /** Null unless the member leads. */
   readonly negotiation: Negotiation | null
+  /** Whether calls are refused, because this member or the majority is stopping. */
+  readonly isDraining: boolean
+  /** As `MachineLeader.compareForStop`; 0 unless this member leads. */
+  compareForStop(member: bigint): Promise<number> | number
 }
 
 type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
@@ -167,6 +172,11 @@ export class MachineService implements MachineV1Service {
     return tellCapabilities(replica.id, state.plain.applier, version)
   }
 
+  stopping({ cluster, member }: StoppingRequest, context: RpcContext): Promise<number> | number {
+    const isAsked = this.keeper.state?.cluster === cluster && this.isNode(context)
+    return isAsked ? this.member.compareForStop(member) : 0
+  }
+
   found(context: RpcContext): Promise<string> | string {
     if (!this.mayManage(context)) return NOT_ADMINISTRATOR
     return this.member.isListed && this.keeper.isWaiting ? FOUNDS_ITSELF : this.group.found()
@@ -199,6 +209,7 @@ export class MachineService implements MachineV1Service {
       throw new Refusal('handing-over', keeper.state.distrust)
     const { plain } = keeper.current()
     this.refuseOnFault(plain, false)
+    if (member.isDraining) throw new Refusal('handing-over')
     if (plain.applier.version === 0) throw new Refusal('waiting', member.foundingObstacle ?? '')
     return plain
   }

@@ -77,6 +77,10 @@ const logOf = <State extends PlainState<unknown>>(
   get isLeading() {
     return replica().isLeading
   },
+  get committedIndex() {
+    return replica().committedIndex
+  },
+  commandAt: index => replica().commandAt(index),
   propose: command => replica().propose(command),
   confirm: () => replica().confirm(),
   announceCommit: () => replica().announceCommit(),

@@ -78,6 +78,9 @@ export class PlainReplica<State extends PlainState<unknown>>
   private readonly proposals: PlainProposals
   private readonly snapshots: Snapshotter
   private isEnded = false
+  private isAbandoned = false
+  /** Whether {@link close} calls {@link saveChanges}. Set it for a clean stop. */
+  savesAtClose = false
   /** The state's `supersededUpTo` when it was last acted on. */
   private superseded = 0
 
@@ -96,11 +99,31 @@ export class PlainReplica<State extends PlainState<unknown>>
         log,
         savedBytes: parts.savedBytes,
         applied: () => this.proposals.applied,
-        take: members => (this.distrust === null && !this.isEnded ? this.take(members) : null),
+        take: members => (this.distrust === null && this.maySave ? this.take(members) : null),
+        replayCost: () => this.plain.replayCost ?? 0,
         touch: () => (this.isLeading ? this.proposals.propose(this.record(null)) : null),
       },
       options,
     )
+    const restoredAt = this.proposals.applied
+    if (this.plain.supersededUpTo !== undefined && restoredAt > 0)
+      void this.upkeep(this.snapshots.supersede(restoredAt))
+  }
+
+  private get maySave(): boolean {
+    return !this.isEnded || (this.savesAtClose && !this.isAbandoned)
+  }
+
+  private upkeep(done: Promise<void>): Promise<void> {
+    return done.catch(this.options.onUpkeepFailed ?? (() => {}))
+  }
+
+  get committedIndex(): number {
+    return this.log.committedIndex
+  }
+
+  commandAt(index: number): Uint8Array | null {
+    return this.log.commandAt(index)
   }
 
   get findings(): readonly Finding[] {
@@ -167,6 +190,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     if (this.isEnded || this.distrust !== null) return
     this.plain.onApplied?.()
     this.snapshots.logged(bytes)
+    if (this.plain.isCatchingUp) return
     this.snapshots.look()
     this.supersede()
   }
@@ -180,7 +204,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     const { supersededUpTo = 0 } = this.plain
     if (supersededUpTo === this.superseded) return
     this.superseded = supersededUpTo
-    this.snapshots.supersede(supersededUpTo).catch(this.options.onUpkeepFailed ?? (() => {}))
+    void this.upkeep(this.snapshots.supersede(supersededUpTo))
   }
 
   private async take(members: Uint8Array | null): Promise<Taken | null> {
@@ -224,12 +248,22 @@ export class PlainReplica<State extends PlainState<unknown>>
     return this.snapshots.save()
   }
 
+  /** Whether a restart would replay the state's `changedAt`. */
+  get hasChanges(): boolean {
+    return (this.plain.changedAt ?? 0) > (this.log.journal.snapshot?.index ?? 0)
+  }
+
+  /** Makes a snapshot if {@link hasChanges}. A failure is reported, and not thrown: the log has everything. */
+  saveChanges(): Promise<void> {
+    return this.upkeep(this.snapshots.save(() => this.hasChanges))
+  }
+
   scrub(pause: Pause): Promise<void> {
     return this.snapshots.scrub(pause)
   }
 
   abandon(): Promise<void> {
-    this.isEnded = true
+    this.isEnded = this.isAbandoned = true
     const released = this.log.abandon()
     this.plain.end?.()
     return released
@@ -238,6 +272,7 @@ export class PlainReplica<State extends PlainState<unknown>>
   async close(): Promise<void> {
     this.isEnded = true
     this.plain.stopSaving?.()
+    if (this.savesAtClose) void this.saveChanges()
     await this.snapshots.end()
     await this.log.close().finally(() => this.plain.end?.())
   }

@@ -140,9 +140,18 @@ export interface PlainState<Result> {
    * promise holds the snapshot back; with null it is given up.
    */
   save(): Iterable<Uint8Array> | Promise<Iterable<Uint8Array> | null>
-  /** When this index rises, a snapshot is made. Other members then get that in place of the entries up to the index. */
+  /**
+   * When this index rises, a snapshot is made. Other members then get that in place of the entries up to the index. If a
+   * state has this field, the snapshot that it was restored from replaces its entries too: other code may have run them.
+   */
   readonly supersededUpTo?: number
-  /** Called before the state is closed, which waits for the promise of {@link save}. */
+  /** The last entry that a restart should not replay; see `PlainReplica.saveChanges`. */
+  readonly changedAt?: number
+  /** The work of all {@link apply} so far, in bytes of a snapshot that take as long to restore. It makes snapshots due. */
+  readonly replayCost?: number
+  /** While it is true, no snapshot is begun. */
+  readonly isCatchingUp?: boolean
+  /** Called before the state is closed, which waits for {@link save}. From now on, that must hold nothing back. */
   stopSaving?(): void
   /** This member answers clients from now on, and may propose. */
   lead?(): void
@@ -160,6 +169,9 @@ export interface PlainLog<Result> {
   /** The level that all members support. */
   readonly level: number
   readonly isLeading: boolean
+  readonly committedIndex: number
+  /** A committed entry that is not applied yet, or is being applied; null if it is no command. */
+  readonly commandAt: (index: number) => Uint8Array | null
   /**
    * @param command - never changes; is not empty, and begins with a byte below 254
    * @throws StoreRefusal `not-leader` or `txn-too-long`, synchronously; `leader-lost` as a rejection

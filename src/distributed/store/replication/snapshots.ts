@@ -4,6 +4,8 @@ import { damageOf, type Pause } from './scrubber.ts'
 import { staggered } from './staggered.ts'
 
 export const SNAPSHOT_BYTES = 64 * 1024 * 1024
+/** A replay may cost as much as restoring the last snapshot, or one of this size. */
+const REPLAY_COST_MIN = 1024 * 1024
 
 export interface SnapshotterOptions {
   /**
@@ -35,6 +37,8 @@ export interface Saved {
    * @returns null if the state must not be saved
    */
   take(members: Uint8Array | null): Taken | null | Promise<Taken | null>
+  /** As `PlainState.replayCost`. */
+  replayCost?(): number
   /** Adds an entry that changes nothing. @returns null if this member does not lead */
   touch(): Promise<unknown> | null
 }
@@ -44,6 +48,8 @@ export class Snapshotter {
   private readonly snapshotBytes: number
   private readonly onFailed: (error: Error) => void
   private loggedBytes = 0
+  /** The replay's cost when the last snapshot was begun. */
+  private savedCost = 0
   private savedBytes: number
   private last: Promise<unknown> = Promise.resolve()
   private isSaving = false
@@ -65,8 +71,10 @@ export class Snapshotter {
 
   /** Called when commands were applied. A failed snapshot is retried once the log has grown by the same amount again. */
   look(): void {
-    const dueBytes = Math.max(this.snapshotBytes, this.savedBytes) * staggered(this.saved.log.position)
-    if (this.isSaving || this.loggedBytes < dueBytes) return
+    const share = staggered(this.saved.log.position)
+    const isLong = this.loggedBytes >= Math.max(this.snapshotBytes, this.savedBytes) * share
+    const isDear = this.replayCost - this.savedCost >= Math.max(REPLAY_COST_MIN, this.savedBytes) * share
+    if (this.isSaving || !(isLong || isDear)) return
     this.isSaving = true
     this.save()
       .catch(error => this.onFailed(error))
@@ -75,17 +83,27 @@ export class Snapshotter {
       })
   }
 
-  /** Makes a snapshot, which speeds up the next start and shortens the log. Commands continue meanwhile. */
-  save(): Promise<void> {
+  private get replayCost(): number {
+    return this.saved.replayCost?.() ?? 0
+  }
+
+  /**
+   * Makes a snapshot, which speeds up the next start and shortens the log. Commands continue meanwhile.
+   * @param isNeeded - asked once the earlier snapshots are done
+   */
+  save(isNeeded = (): boolean => true): Promise<void> {
     const { log } = this.saved
     return this.inTurn(async () => {
+      if (!isNeeded()) return
       const index = this.saved.applied()
       const info = { index, term: log.journal.termAt(index)! }
       // Before `take`, which may throw.
-      this.loggedBytes = this.savedBytes = 0
+      this.loggedBytes = 0
+      this.savedCost = this.replayCost
       const taking = this.saved.take(log.membersAt(index))
       const taken = taking instanceof Promise ? await taking : taking
       if (taken === null) return
+      this.savedBytes = 0
       try {
         await log.journal.saveSnapshot(info, this.counted(taken.parts))
       } finally {
