@@ -16,10 +16,14 @@ const base = {
 }
 const add = (state: Account, amount: number): number => (state.sum += amount)
 const plain = defineStateMachine({ ...base, commands: { add } })
-const extended = defineStateMachine({ ...base, commands: { add, addTen: (state: Account) => add(state, 10) } })
+const extended = defineStateMachine({
+  ...base,
+  commands: { add, addTen: (state: Account) => add(state, 10) },
+})
 
 const healths = (group: MachineGroup) => MEMBERS.map(name => group.healthOf(name))
-const versions = (group: MachineGroup) => MEMBERS.map(name => group.members.get(name)!.status().runningVersion)
+const versions = (group: MachineGroup) =>
+  MEMBERS.map(name => group.members.get(name)!.status().runningVersion)
 const HEALTHY = [null, null, null]
 const refusal = (text: string) => ({
   code: 'ERR_NOT_SUPPORTED',
@@ -105,7 +109,11 @@ describe('a member that lacks an agreed command', () => {
     await world.until(client.addTen())
     await group.start('n3', plain)
     await world.run(6_000)
-    expect(healths(group)).toEqual([null, null, expect.stringMatching(/has run "addTen" .* lacks that command/)])
+    expect(healths(group)).toEqual([
+      null,
+      null,
+      expect.stringMatching(/has run "addTen" .* lacks that command/),
+    ])
     expect(await world.until(client.addTen())).toBe(21)
     await deploy(group, extended, ['n3'])
     await lead(group, 'n3')
@@ -169,12 +177,26 @@ describe('a migration', () => {
     expect(healths(group)).toEqual(HEALTHY)
   })
 
+  it('that never ends counts as failed', async () => {
+    const group = await MachineGroup.of(plain)
+    const client = await group.connect(plain)
+    const endless = secondWith(() => {
+      for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
+    })
+    await deploy(group, { ...endless, timeLimitMs: 100 })
+    expect(healths(group)).toEqual(MEMBERS.map(() => expect.stringContaining('did not end within 600 ms')))
+    expect(await group.world.until(client.add(1))).toBe(1)
+  })
+
   it('waits until it is mended on every member', async () => {
     const { group, client, world } = await failedGroup()
     await deploy(group, mended, ['n1', 'n2'])
     await lead(group, 'n1')
     await world.run(70_000)
-    expect([versions(group), healths(group)]).toEqual([[1, 1, 1], [null, null, FAILED]])
+    expect([versions(group), healths(group)]).toEqual([
+      [1, 1, 1],
+      [null, null, FAILED],
+    ])
     await deploy(group, mended, ['n3'])
     expect([versions(group), healths(group)]).toEqual([[2, 2, 2], HEALTHY])
     expect(await world.until(client.add(1))).toBe(-3)

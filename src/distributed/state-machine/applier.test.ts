@@ -4,7 +4,15 @@ import { Applier } from './applier.ts'
 import { encodeArgument, isExpired, readReply } from './calls.ts'
 import { LOG_FORMAT } from './capabilities.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
-import { callsEntry, closeEntry, leadEntry, openEntry } from './entries.ts'
+import {
+  callsEntry,
+  capabilitiesEntry,
+  closeEntry,
+  leadEntry,
+  openEntry,
+  trialEntry,
+  upgradeEntry,
+} from './entries.ts'
 import { OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX, VALUE_BYTES_MAX } from './limits.ts'
 import { commandContext } from './run.ts'
 
@@ -520,6 +528,20 @@ describe('versions', () => {
     expect(group.replay({ ...tickets, name: 'seats' }).fault!.error.message).toContain(
       'tickets, not to seats',
     )
+  })
+
+  it('stay as they are if a command runs between the trial and the upgrade, also for the former code', () => {
+    const picky = second(({ sold }) => (sold > 0 ? (undefined as never) : { total: 0 }))
+    const group = new Group(picky, [], 1)
+    group.machine = tickets
+    group.commit(capabilitiesEntry({ format: 2, commands: ['buy'] }))
+    group.commit(trialEntry(2))
+    expect(group.leader.trial).toMatchObject({ failure: null })
+    group.call('buy', 1)
+    group.commit(upgradeEntry({ version: 2, commandCount: 0, commands: ['buy'] }))
+    expect(group.call('buy', 1)).toBe(2)
+    for (const member of [group.leader, group.replay(tickets), group.restored(tickets)])
+      expect(member).toMatchObject({ version: 1, state: { sold: 2 }, fault: null })
   })
 
   it('halt at a migration that fails, and go on with a mended one', () => {

@@ -3,6 +3,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { StateMachine } from './definition.ts'
 import { digestOf, frozenState, migrated, restoreState, unsaveableError } from './state.ts'
 import { thrownOf } from './thrown.ts'
+import { EndlessCall, unlessEndless } from './time-limit.ts'
 
 /** A migration of a copy of the state. It holds until the next command runs. */
 export interface UpgradeTrial {
@@ -37,7 +38,9 @@ export function tryUpgrade(
     const parts = mustSave(running, '', () =>
       Array.from(frozenState(running, state), part => new Uint8Array(part)),
     )
-    const copy = migratedTo(target, running.version, restoreState(running, parts))
+    const former = restoreState(running, parts)
+    const copy = unlessEndless(() => migratedTo(target, running.version, former))
+    if (copy instanceof EndlessCall) throw new Error(`it did not end within ${copy.limitMs} ms`)
     mustSave(target, ' as "upgrade.migrate" returns it', () => digestOf(target, copy))
     return { version, commandCount, failure: null, state: copy }
   } catch (error) {
