@@ -98,7 +98,7 @@ export class Applier {
   version = 0
   /** What the log says that all members can run. */
   capabilities: Capabilities = { format: 1, commands: [] }
-  /** How many commands have run. */
+  /** How many commands have run, and more after a restore. It picks the next seed. */
   commandCount = 0
   /** The latest time in the log. */
   nowMs = 0
@@ -116,7 +116,7 @@ export class Applier {
   running: StateMachine
   private readonly onCommand: ((command: RanCommand) => void) | undefined
   private readonly sessions = new Sessions()
-  private readonly comparison: StateComparison
+  private comparison: StateComparison
   /** Set once this member cannot follow the log. */
   private halt: MachineFault | null = null
   private undo: Undo
@@ -389,6 +389,18 @@ export class Applier {
       const definition = lineageOf(this.machine).find(one => one.name === name && one.version === version)
       return definition ? new StateReader(definition) : null
     })
+  }
+
+  /** Goes on in the log of another group, whose entry `index` has loaded this state from a backup. */
+  takeOver(former: Applier, index: number, skippedSeeds: number): void {
+    this.agree(former.capabilities)
+    this.commandCount += skippedSeeds
+    this.supersededUpTo = index
+    for (const { id } of this.sessions.save()) this.sessions.close(id)
+    this.comparison = new StateComparison(this.machine, last => this.digest(last))
+    this.comparison.ownEngine = former.comparison.ownEngine
+    this.comparison.loggedEngine = former.comparison.loggedEngine
+    this.comparison.replaced({ name: 'the backup', index })
   }
 
   /** Call it once, before `apply`. @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails */

@@ -6,6 +6,14 @@
 
 export type { ReplicaGroup, ReplicaGroupOptions, ReplicaInfo } from '../store/client/replica-group.ts'
 export {
+  loadStateMachine,
+  rescueStateMachine,
+  type StateMachineLoadOptions,
+  type StateMachineSaveOptions,
+  saveStateMachine,
+} from './backup/program.ts'
+export type { StateMachineRescue } from './backup/survivor.ts'
+export {
   connectStateMachine,
   type StateMachineCallOptions,
   type StateMachineClient,

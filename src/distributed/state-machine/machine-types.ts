@@ -277,6 +277,76 @@ export const stoppingRequestXdr: XdrCodec<StoppingRequest> = xdr.struct(() => ({
   member: xdr.hyper,
 }))
 
+export interface SaveRequest {
+  readonly label: MachineLabel
+  /** of this backup, chosen by the caller */
+  readonly id: bigint
+  /** of the part, from 0 */
+  readonly number: number
+}
+export const saveRequestXdr: XdrCodec<SaveRequest> = xdr.struct(() => ({
+  label: machineLabelXdr,
+  id: xdr.hyper,
+  number: xdr.uint,
+}))
+
+export interface SavedPart {
+  readonly isReady: boolean
+  readonly isEnd: boolean
+  readonly data: Encoded
+}
+export const savedPartXdr: XdrCodec<SavedPart> = xdr.struct(() => ({
+  isReady: xdr.bool,
+  isEnd: xdr.bool,
+  data: encodedXdr,
+}))
+
+export type SaveReply =
+  | { readonly isDone: true; readonly part: SavedPart }
+  | { readonly isDone: false; readonly refusal: MachineRefusal }
+export const saveReplyXdr: XdrCodec<SaveReply> = xdr.union('isDone', xdr.bool, () => ({
+  true: { part: savedPartXdr },
+  false: { refusal: machineRefusalXdr },
+}))
+
+export const LoadStep = {
+  LOAD_BEGIN: 0,
+  LOAD_CHUNK: 1,
+  LOAD_CHECK: 2,
+  LOAD_COMMIT: 3,
+  LOAD_ABORT: 4,
+} as const
+export type LoadStep = (typeof LoadStep)[keyof typeof LoadStep]
+export const loadStepXdr: XdrCodec<LoadStep> = xdr.enum(LoadStep)
+
+/** The log stores it, so it must not change. */
+export interface LoadRequest {
+  readonly label: MachineLabel
+  /** of this load, chosen at random by the caller */
+  readonly id: bigint
+  /** of the request, from 0; a retry has the same */
+  readonly number: number
+  readonly step: LoadStep
+  /** even if the group has run commands */
+  readonly replaces: boolean
+  readonly chunk: Uint8Array
+}
+export const loadRequestXdr: XdrCodec<LoadRequest> = xdr.struct(() => ({
+  label: machineLabelXdr,
+  id: xdr.hyper,
+  number: xdr.uint,
+  step: loadStepXdr,
+  replaces: xdr.bool,
+  chunk: xdr.opaque(262144),
+}))
+
+export type LoadReply =
+  { readonly isDone: true } | { readonly isDone: false; readonly refusal: MachineRefusal }
+export const loadReplyXdr: XdrCodec<LoadReply> = xdr.union('isDone', xdr.bool, () => ({
+  true: {},
+  false: { refusal: machineRefusalXdr },
+}))
+
 export const MACHINE = 544239122
 export const MACHINE_V1 = 1
 
@@ -294,6 +364,8 @@ export const machineV1Procedures = rpcProcedures(544239122, 1, {
   members: [19, 'MACHINE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
   found: [20, 'MACHINE_FOUND', xdr.void, refusalXdr],
   changeMembers: [21, 'MACHINE_CHANGE_MEMBERS', memberRequestXdr, refusalXdr],
+  save: [22, 'MACHINE_SAVE', saveRequestXdr, saveReplyXdr],
+  load: [23, 'MACHINE_LOAD', loadRequestXdr, loadReplyXdr],
 })
 
 /** Calls version 1 of MACHINE: each method is a procedure on the other side. */
@@ -315,6 +387,10 @@ export interface MachineV1Client {
   found(options?: RpcCallOptions): Promise<Refusal>
   /** asks the leader */
   changeMembers(argument: MemberRequest, options?: RpcCallOptions): Promise<Refusal>
+  /** asks the leader for one part of a backup */
+  save(argument: SaveRequest, options?: RpcCallOptions): Promise<SaveReply>
+  /** one step of a restore */
+  load(argument: LoadRequest, options?: RpcCallOptions): Promise<LoadReply>
 }
 export const MachineV1Client = rpcClientClass<MachineV1Client>('MachineV1Client', machineV1Procedures)
 
@@ -337,6 +413,10 @@ export interface MachineV1Service {
   found(context: RpcContext): Awaitable<Refusal>
   /** asks the leader */
   changeMembers(argument: MemberRequest, context: RpcContext): Awaitable<Refusal>
+  /** asks the leader for one part of a backup */
+  save(argument: SaveRequest, context: RpcContext): Awaitable<SaveReply>
+  /** one step of a restore */
+  load(argument: LoadRequest, context: RpcContext): Awaitable<LoadReply>
 }
 /** The dispatch table of version 1 of MACHINE, to be registered with a server. */
 export function machineV1Service(service: MachineV1Service): RpcService {

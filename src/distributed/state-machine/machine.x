@@ -102,6 +102,30 @@ struct capabilities_told {
 
 typedef unsigned hyper log_index;             /* @number */
 struct stopping_request { hyper cluster; hyper member; };
+struct save_request {
+  machine_label label;
+  hyper id;                                   /* of this backup, chosen by the caller */
+  unsigned number;                            /* of the part, from 0 */
+};
+struct saved_part { bool is_ready; bool is_end; encoded data; };
+union save_reply switch (bool is_done) {
+case TRUE: saved_part part;
+case FALSE: machine_refusal refusal;
+};
+enum load_step { LOAD_BEGIN = 0, LOAD_CHUNK = 1, LOAD_CHECK = 2, LOAD_COMMIT = 3, LOAD_ABORT = 4 };
+/** The log stores it, so it must not change. */
+struct load_request {
+  machine_label label;
+  hyper id;                                   /* of this load, chosen at random by the caller */
+  unsigned number;                            /* of the request, from 0; a retry has the same */
+  load_step step;
+  bool replaces;                              /* even if the group has run commands */
+  opaque chunk<262144>;
+};
+union load_reply switch (bool is_done) {
+case TRUE: void;
+case FALSE: machine_refusal refusal;
+};
 
 program MACHINE {
   version MACHINE_V1 {
@@ -117,5 +141,7 @@ program MACHINE {
     members_told MACHINE_MEMBERS(void) = 19;                      /* @idempotent */
     refusal MACHINE_FOUND(void) = 20;                             /* begins a new group, which has this member alone */
     refusal MACHINE_CHANGE_MEMBERS(member_request) = 21;          /* asks the leader */
+    save_reply MACHINE_SAVE(save_request) = 22;                   /* asks the leader for one part of a backup */
+    load_reply MACHINE_LOAD(load_request) = 23;                   /* one step of a restore */
   } = 1;
 } = 0x20706e12;

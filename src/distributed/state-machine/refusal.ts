@@ -21,6 +21,21 @@ const REFUSALS = {
   'state-differs': ['ERR_MODULE_FAULT', 'its members have different states'],
   'other-version': ['ERR_NOT_SUPPORTED', 'its members have another version than its log'],
   'txn-too-long': ['ERR_MSG_TOO_LONG', 'the calls do not fit into one entry of the log'],
+  'not-administrator': ['ERR_ACCESS', 'only a node or an administrator may back up or restore it'],
+  'backups-limit': ['ERR_BUSY', 'its leader is sending too many backups'],
+  'no-snapshot': [
+    'ERR_BUSY',
+    'its leader cannot make a snapshot now, perhaps because a backup is being loaded',
+  ],
+  'backup-interrupted': [
+    'ERR_CONN_RESET',
+    'the transfer was interrupted by another, a long pause or a new leader: try again',
+  ],
+  'backup-unfit': ['ERR_NOT_SUPPORTED', 'its members cannot load the backup'],
+  'has-data': [
+    'ERR_ALREADY',
+    'the group has run commands: to discard its state, add --replace, or { replace: true } in a program',
+  ],
 } as const satisfies Record<string, readonly [ErrorCode, string]>
 
 export type MachineReason = keyof typeof REFUSALS

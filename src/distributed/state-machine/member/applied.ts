@@ -2,6 +2,7 @@
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { PlainLog, PlainState } from '../../store/replication/replicated-state.ts'
 import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
+import { BackupLoading, LOAD_MARK, type LoadRefusal } from '../backup/loading.ts'
 import type { StateMachine } from '../definition.ts'
 import { lastAgreedCheckpoint } from '../look-ahead.ts'
 import { ENGINE } from './engine.ts'
@@ -13,6 +14,8 @@ export interface AppliedEntry {
   readonly index: number
   /** For each batch of calls in the entry. */
   readonly replies: readonly (readonly Uint8Array[])[]
+  /** For an entry that loads a backup. */
+  readonly refusal?: LoadRefusal | null
 }
 
 export interface AppliedEvents {
@@ -23,9 +26,13 @@ export interface AppliedEvents {
 }
 
 export class AppliedMachine implements PlainState<AppliedEntry> {
-  readonly applier: Applier
+  /** A backup that is loaded replaces it. */
+  applier: Applier
+  readonly newApplier: () => Applier
   readonly log: PlainLog<AppliedEntry>
+  readonly loading = new BackupLoading(this)
   private readonly events: AppliedEvents
+  private isReplaced = false
   /** A snapshot that is not written until a majority has agreed with its state. */
   private held: { readonly taken: TakenSnapshot; readonly decide: (mayWrite: boolean) => void } | null = null
 
@@ -34,8 +41,9 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   /** The last entry that was searched for agreed checkpoints. */
   private lookedUpTo = 0
 
-  private constructor(applier: Applier, log: PlainLog<AppliedEntry>, events: AppliedEvents) {
-    this.applier = applier
+  private constructor(newApplier: () => Applier, log: PlainLog<AppliedEntry>, events: AppliedEvents) {
+    this.applier = newApplier()
+    this.newApplier = newApplier
     this.log = log
     this.events = events
   }
@@ -46,12 +54,17 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     log: PlainLog<AppliedEntry>,
     events: AppliedEvents,
   ): Promise<AppliedMachine> {
-    const applier = new Applier(machine, events.onCommand)
-    applier.progress.ownEngine = ENGINE
+    const newApplier = (): Applier => {
+      const applier = new Applier(machine, events.onCommand)
+      applier.progress.ownEngine = ENGINE
+      return applier
+    }
+    const applied = new AppliedMachine(newApplier, log, events)
+    const { applier } = applied
     const reader = applier.snapshotReader()
     for await (const part of saved ?? []) reader.add(part)
     if (saved !== null) applier.restore(reader)
-    return new AppliedMachine(applier, log, events)
+    return applied
   }
 
   /** Why this member must not serve; null if it may. */
@@ -82,13 +95,21 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
       this.lookedUpTo = log.committedIndex
       this.applier.progress.skipDigestsBefore(lastAgreedCheckpoint(log.commandAt, index, this.lookedUpTo))
     }
+    if (entry[0] === LOAD_MARK) return { index, replies: [], refusal: this.loading.apply(index, entry) }
     return { index, replies: this.applier.apply(index, entry) }
+  }
+
+  replaceApplier(applier: Applier): void {
+    this.stopSaving()
+    this.applier = applier
+    this.isReplaced = true
   }
 
   /** @throws StackError if the state cannot be saved */
   save(): Promise<Iterable<Uint8Array> | null> {
     if (this.fault !== null || this.isCatchingUp || (this.isStopping && !this.applier.isAgreed))
       return Promise.resolve(null)
+    if (this.loading.isUnderWay) return Promise.resolve(null)
     const taken = this.applier.snapshot()
     return new Promise(resolve => {
       this.held = { taken, decide: mayWrite => resolve(mayWrite ? taken.parts : null) }
@@ -110,6 +131,9 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   }
 
   onApplied(): void {
+    // What the leader has announced and scheduled was for the former state.
+    if (this.isReplaced && this.log.isLeading) this.lead()
+    this.isReplaced = false
     this.decideOnSnapshot()
     this.events.onApplied(this)
   }

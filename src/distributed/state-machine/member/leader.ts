@@ -62,6 +62,8 @@ export class MachineLeader {
     const { runtime, applied, raft, founders } = this.options
     const { applier, log } = applied
     if (this.isOver || !log.isLeading || log.cluster === 0n) return
+    const abort = applied.loading.abortEntry(runtime.clock.now() / 1_000)
+    if (abort !== null) void this.propose(abort)
     if (applied.fault === null) this.hasNoHeir = false
     else if (runtime.clock.now() >= this.handOverAt) void this.handOver()
     if (isHalt(applier.fault)) return

@@ -1,4 +1,5 @@
 /** Words for a state machine's entries on the timeline. They name commands, and never show arguments. */
+import { LOAD_MARK } from '../backup/loading.ts'
 import { readEntry } from '../entries.ts'
 
 const OTHERS = {
@@ -12,6 +13,7 @@ const OTHERS = {
 
 /** Never throws. */
 export function entryText(machine: string, bytes: Uint8Array): string {
+  if (bytes[0] === LOAD_MARK) return `a part of a backup of ${machine}`
   try {
     const entry = readEntry(bytes)!
     if (entry.kind === 'lead' || entry.kind === 'upgrade') return `version ${entry.version} of ${machine}`

@@ -11,6 +11,7 @@ import { ELECTION_MS } from '../../store/replication/replica.ts'
 import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
 import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
 import type { RanCommand } from '../applier.ts'
+import { identityOf } from '../backup/survivor.ts'
 import type { StateMachine } from '../definition.ts'
 import { MachineV1Client, machineV1Service } from '../machine-types.ts'
 import { placesOf } from '../places.ts'
@@ -66,6 +67,7 @@ export class MachineMember implements ServedMember {
   readonly electionMs: number
   private readonly ticking = new Timer(() => this.tick())
   private leader: MachineLeader | null = null
+  private service: MachineService | null = null
   private isAsking = false
   /** Ticks for which this member has been in no group. */
   private waited = 0
@@ -106,8 +108,8 @@ export class MachineMember implements ServedMember {
     const { keeper } = member
     try {
       await keeper.open()
-      const service = new MachineService(host.runtime, machine, keeper, member)
-      keeper.rpc.add(machineV1Service(service), {
+      member.service = new MachineService(host.runtime, machine, keeper, member)
+      keeper.rpc.add(machineV1Service(member.service), {
         concurrency: REQUESTS_MAX,
         concurrencyPerConnection: REQUESTS_MAX,
       })
@@ -135,7 +137,7 @@ export class MachineMember implements ServedMember {
         name,
         configKey: `services.stateMachines.${name}`,
       },
-      identity: `the state machine ${name}`,
+      identity: identityOf(name),
       level: () => this.level,
       tooOld: used => tooOld(machine, used),
       describe: entry => ({ text: entryText(name, entry) }),
@@ -350,6 +352,7 @@ export class MachineMember implements ServedMember {
   private stop(): void {
     this.host.runtime.timers.cancel(this.ticking)
     this.leader?.end()
+    this.service?.backups.close()
     this.peers.close()
   }
 

@@ -11,6 +11,8 @@ import { randomId } from '../../store/replication/random-id.ts'
 import type { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
 import { CLIENT_LIMITS } from '../../store/server/client-limits.ts'
 import { ClientQuotas } from '../../store/server/client-quotas.ts'
+import { loadEntry } from '../backup/loading.ts'
+import { BackupSaving, currentSnapshot } from '../backup/saving.ts'
 import type { StateMachine } from '../definition.ts'
 import { type CommandCall, callsEntry, closeEntry, openEntry } from '../entries.ts'
 import { REPLIES_BYTES } from '../limits.ts'
@@ -19,6 +21,8 @@ import {
   type CapabilitiesTold,
   type CloseRequest,
   type CommandsRequest,
+  type LoadReply,
+  type LoadRequest,
   type MachineLabel,
   type MachineRefusal,
   type MachineTold,
@@ -28,6 +32,8 @@ import {
   type QueriesRequest,
   REASON_BYTES,
   type ReportRequest,
+  type SaveReply,
+  type SaveRequest,
   type StoppingRequest,
 } from '../machine-types.ts'
 import { type MachineReason, textOf } from '../refusal.ts'
@@ -86,6 +92,7 @@ function refusedFor(error: unknown): Refused {
 export class MachineService implements MachineV1Service {
   readonly leader: GroupService['leader']
   readonly members: GroupService['members']
+  readonly backups: BackupSaving
   private readonly runtime: Runtime
   private readonly machine: StateMachine
   private readonly keeper: MachineKeeper
@@ -95,6 +102,7 @@ export class MachineService implements MachineV1Service {
   private readonly quotas = new ClientQuotas(CLIENT_LIMITS)
 
   constructor(runtime: Runtime, machine: StateMachine, keeper: MachineKeeper, member: ServedMember) {
+    this.backups = new BackupSaving(runtime)
     this.runtime = runtime
     this.machine = machine
     this.keeper = keeper
@@ -184,6 +192,28 @@ export class MachineService implements MachineV1Service {
 
   changeMembers(request: MemberRequest, context: RpcContext): Promise<string> | string {
     return this.mayManage(context) ? this.group.changeMembers(request) : NOT_ADMINISTRATOR
+  }
+
+  save(request: SaveRequest, context: RpcContext): Promise<SaveReply> {
+    return this.within(context, [], async () => {
+      if (!this.mayManage(context)) throw new Refusal(NOT_ADMINISTRATOR)
+      const { unsaveable } = this.serving(request.label).applier
+      if (unsaveable !== null) throw new Refusal('state-differs', textOf(unsaveable))
+      const part = await this.backups.part(request, () => currentSnapshot(this.keeper.member()))
+      if (typeof part === 'string') throw new Refusal(part)
+      return { isDone: true, part }
+    })
+  }
+
+  load(request: LoadRequest, context: RpcContext): Promise<LoadReply> {
+    return this.within(context, [{ argument: request.chunk }], async () => {
+      if (!this.mayManage(context)) throw new Refusal(NOT_ADMINISTRATOR)
+      const { applier, log } = this.serving(request.label)
+      if (applier.format < 2) throw new Refusal('backup-unfit', 'upgrade Putnext on all members first')
+      const { refusal } = await log.propose(loadEntry(request))
+      if (refusal) throw new Refusal(refusal.reason, refusal.detail)
+      return { isDone: true }
+    })
   }
 
   /** Without `trust`, every caller counts as one. */

@@ -33,13 +33,21 @@ export interface SnapshotInfo {
 export type SnapshotParts = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
 /** Stores a snapshot atomically. */
-export async function saveSnapshot(
+export const saveSnapshot = (
   disk: Disk,
   folder: string,
   header: FileHeader,
   parts: SnapshotParts,
+): Promise<void> => writeSnapshotFile(disk, `${folder}/${fileName('snapshot', header.index)}`, header, parts)
+
+/** Like {@link saveSnapshot}, under any name. */
+export async function writeSnapshotFile(
+  disk: Disk,
+  path: string,
+  header: FileHeader,
+  parts: SnapshotParts,
 ): Promise<void> {
-  await replaceWhole(disk, `${folder}/${fileName('snapshot', header.index)}`, async file => {
+  await replaceWhole(disk, path, async file => {
     const head = writeHeader(header)
     await file.write(head, 0)
     const out = new PartWriter(file, head.length, header.salt)

@@ -5,10 +5,8 @@ import type { Disk } from '../../../stack/machine/disk.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../client/client.ts'
 import { lookAsText } from '../client/pages.ts'
-import { fileName, refuseIncomplete } from '../journal/files.ts'
 import type { Journal } from '../journal/journal.ts'
-import { recover, recoveredEntries } from '../journal/recover.ts'
-import { readSnapshot } from '../journal/snapshot.ts'
+import { readSurvivingLog } from '../journal/survivor.ts'
 import {
   CommandKind,
   commandXdr,
@@ -83,29 +81,20 @@ export interface SurvivingStore extends Pick<StoreClient, 'look'> {
 }
 
 /**
- * Reads the state of one member, without changing its folder. It applies the whole log: a member does not record which
- * entries are committed, and leaving one out could lose an acknowledged change.
+ * Reads the state of one member, without changing its folder.
  * @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND`
  */
 export async function readSurvivor(disk: Disk, folder: string): Promise<SurvivingStore> {
-  refuseIncomplete(folder, await disk.list(folder))
-  const found = await recover(disk, folder, null)
-  const { snapshot, index: log } = found
-  const parts = () => readSnapshot(disk, `${folder}/${fileName('snapshot', snapshot!.index)}`)
-  const { state, applied } = await restore({ snapshot, readSnapshot: parts })
+  const log = await readSurvivingLog(disk, folder)
+  const { state } = await restore(log)
   const xdr = new XdrBytes()
-  let last = snapshot ?? { term: 0, index: 0 }
-  // J13: a snapshot from the leader voids a log that does not lead up to it.
-  if (snapshot === null || log.termAt(applied) === snapshot.term)
-    for await (const { at, data } of recoveredEntries(disk, folder, found, applied + 1)) {
-      // The state may keep the bytes of a value, and must not keep their whole segment.
-      if (isCommand(data)) applyEntry(state, xdr, data.slice(), () => {})
-      last = { term: log.termAt(at)!, index: at }
-    }
+  // The state may keep the bytes of a value, and must not keep their whole segment.
+  for await (const { data } of log.entries())
+    if (isCommand(data)) applyEntry(state, xdr, data.slice(), () => {})
   if (state.cluster === 0n) throw new StackError('ERR_NOT_FOUND', `${folder} has no data of a store`)
   const { history, leases, people } = state
   return {
-    ...last,
+    ...log.last,
     stores: [state.cluster, ...state.predecessors],
     people: people.saved.records,
     inDoubt: state.prepared.size,

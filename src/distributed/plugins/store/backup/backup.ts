@@ -11,6 +11,7 @@ import { SnapshotReader } from '../../../service/etcd/snapshot-reader.ts'
 import type { StoreClient } from '../../../store/client/client.ts'
 import { peopleOf } from '../../../store/client/people.ts'
 import { INCOMPLETE, isOfJournal, refuseIncomplete } from '../../../store/journal/files.ts'
+import { survivorRisk } from '../../../store/journal/survivor.ts'
 import { keyOf } from '../../../store/protocol/bytes.ts'
 import { keyAsText } from '../../../store/protocol/key-text.ts'
 import { KEY_BYTES, type PeopleRecords, VALUE_BYTES } from '../../../store/protocol/store-types.ts'
@@ -99,10 +100,7 @@ export async function openSurvivor(directory: string, warn: (text: string) => vo
     DISK,
     directory,
   )
-  warn(
-    `this member may lack acknowledged changes, and have unacknowledged ones. Its log ends in term ${term}, at entry ${index}: ` +
-      'of several survivors, use the one with the highest term, then entry',
-  )
+  warn(survivorRisk({ term, index }))
   if (inDoubt > 0)
     warn(
       `left out: this store's part of ${counted(inDoubt, 'transaction')} in doubt. Other stores may have committed theirs: compare their keys after the restore`,

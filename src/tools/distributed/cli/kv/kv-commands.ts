@@ -1,6 +1,6 @@
 /** Declarations of the commands for a node's store; see {@link CommandSpec}. */
 
-import { type ArgumentSpec, type CommandSpec, light } from '../../../cli/command.ts'
+import { type ArgumentSpec, type CommandSpec, light, portOption } from '../../../cli/command.ts'
 import { LEASE_RUN } from '../lease/lease-commands.ts'
 import { STORE, STORE_OPTIONS } from '../remote/store-arguments.ts'
 
@@ -150,16 +150,30 @@ const lock: CommandSpec = {
   ],
 }
 
+const backupOptions: CommandSpec['options'] = {
+  ...options,
+  port: portOption('port on which the members listen', "7379, or the machine's"),
+  machine: {
+    type: 'string',
+    value: 'NAME',
+    summary: 'use this state machine in place of the store. Its backup is one file',
+  },
+}
+
 const save: CommandSpec = {
   name: 'kv save',
-  summary: 'back up a store to a new directory',
+  summary: 'back up a store or a state machine',
   description:
     'The backup is a consistent snapshot of the keys and their values. It also contains the users, ' +
     'their password hashes and the groups. It does not contain revisions.\n\n' +
-    'While the backup is being written, its directory is named FOLDER.partial and cannot be loaded.',
-  arguments: [STORE, { name: 'FOLDER', summary: 'directory to create for the backup' }],
+    'While the backup is being written, its directory is named FOLDER.partial and cannot be loaded.\n\n' +
+    'With --machine, the backup has the state after every command that was acknowledged before it began.',
+  arguments: [
+    STORE,
+    { name: 'FOLDER', summary: 'directory to create for the backup; with --machine, a file' },
+  ],
   options: {
-    ...options,
+    ...backupOptions,
     survivor: {
       type: 'flag',
       summary:
@@ -169,6 +183,7 @@ const save: CommandSpec = {
   },
   examples: [
     { command: 'kv save n1 backup-monday', text: 'Back up a store while it is in use' },
+    { command: 'kv save n1 jobs-monday --machine jobs', text: 'Back up the state machine "jobs"' },
     {
       command: 'kv save --survivor /var/lib/putnext/n3 rescue',
       text: 'Recover the data from the only member whose disk survived',
@@ -179,7 +194,7 @@ const save: CommandSpec = {
 
 const load: CommandSpec = {
   name: 'kv load',
-  summary: 'restore a store from a backup',
+  summary: 'restore a store or a state machine from a backup',
   description:
     'Loads the keys in the backup. Users and groups are loaded only if the store has none, or if you give --replace.\n\n' +
     'Programs may still hold leases of the lost store. Keys with a lease therefore come back until their TTL has ' +
@@ -190,16 +205,18 @@ const load: CommandSpec = {
     'The restore is not atomic, because it uses several transactions. If it is interrupted, run the ' +
     "command again with --replace. If a centre (a fleet's controller) uses the store, the centre " +
     'pauses until the restore is complete.\n\n' +
-    'After the restore, running clients of the original store continue with the restored store.',
+    'After the restore, running clients of the original store continue with the restored store.\n\n' +
+    'With --machine, start the members with new directories first. Their state is replaced at once or not at all, ' +
+    'and a backup of an earlier version is migrated. Clients of the lost group must connect again.',
   arguments: [
     STORE,
     {
       name: 'FOLDER',
-      summary: 'directory written by "kv save", or a file written by "etcdctl snapshot save"',
+      summary: 'backup written by "kv save", or a file written by "etcdctl snapshot save"',
     },
   ],
   options: {
-    ...options,
+    ...backupOptions,
     'lease-ttl': {
       type: 'duration',
       value: 'TIME',
@@ -209,7 +226,8 @@ const load: CommandSpec = {
     },
     replace: {
       type: 'flag',
-      summary: 'restore even if the store already has keys, and remove the keys that are not in the backup',
+      summary:
+        'restore even if the store already has keys, and remove the keys that are not in the backup. With --machine, restore even if the group has run commands',
     },
     succeeds: {
       type: 'string',
@@ -223,6 +241,10 @@ const load: CommandSpec = {
     {
       command: 'kv load n1 backup-monday --lease-ttl 60s',
       text: 'Restore a backup after a majority of the disks was lost',
+    },
+    {
+      command: 'kv load n1 jobs-monday --machine jobs',
+      text: 'Restore the state machine "jobs" into a new group',
     },
     {
       command: 'kv load n1 snapshot.db --replace --lease-ttl 0',

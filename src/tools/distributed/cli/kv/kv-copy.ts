@@ -13,6 +13,7 @@ export const kvSave: CommandRun = async invocation => {
   const folder = args.required('FOLDER')
   if (args.flag('survivor') && (args.string('node') ?? args.number('port')) !== undefined)
     throw new UsageError('--survivor reads a directory', 'leave out --node and --port')
+  if (args.string('machine') !== undefined) return (await import('./kv-machine.ts')).machineSave(invocation)
   const { keys } = await makeBackup(folder, async copy => {
     const source = args.flag('survivor')
       ? await openSurvivor(args.required('NODE'), text => out.warn(text))
@@ -24,6 +25,7 @@ export const kvSave: CommandRun = async invocation => {
 
 export const kvLoad: CommandRun = async invocation => {
   const { args, out } = invocation
+  if (args.string('machine') !== undefined) return (await import('./kv-machine.ts')).machineLoad(invocation)
   const folder = args.required('FOLDER')
   const named = args.string('succeeds')
   const succeeds = named === 'none' ? named : storeIds(named)

@@ -147,9 +147,14 @@ export class NodeStoreCaller implements RpcCaller {
 
   /** For callers that follow the leader themselves. */
   get way(): WayToLeader {
-    const api = this.group.apiOf({ call: this.once.bind(this) })
+    return this.wayWith(this.group.apiOf)
+  }
+
+  /** Like {@link way}, with another client of the group's RPC program. */
+  wayWith<Api>(apiOf: (rpc: RpcCaller) => Api) {
+    const api = apiOf({ call: this.once.bind(this) })
     return {
-      call: (_, act) => act(api),
+      call: <T>(_waitsFor: string, act: (api: Api) => Promise<T>) => act(api),
       backOff: () => this.backOff(),
       nowMs: () => performance.now(),
       close: () => {},
