@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type * as Machines from '../../src/distributed/state-machine/index.ts'
 import type * as Commit from '../../src/distributed/store/commit/index.ts'
 import type * as Store from '../../src/distributed/store/index.ts'
 import type * as Lease from '../../src/distributed/store/lease/index.ts'
@@ -27,6 +28,8 @@ export function releaseIn(root: string) {
     ...store,
     ...load<typeof Commit>('store/commit'),
     host,
+    /** Loaded on demand, because releases before 0.7.0 have none. */
+    machines: () => load<typeof Machines>('state-machine'),
     attach: load<typeof Ipc>('ipc').attach,
     main: join(root, 'dist/cli/main.js'),
     connect: (number: number, timeoutMs = HANG_MS) =>

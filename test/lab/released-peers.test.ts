@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { compileCommit, hasCommit } from '../../scripts/project/build/built-commit.mjs'
 import { LAST_RELEASE, RELEASES } from '../../scripts/project/figures/releases.mjs'
+import type { StateMachineMember } from '../../src/distributed/state-machine/index.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import type { StoreClient, StoreRefusal, Transaction } from '../../src/distributed/store/index.ts'
 import { STORE_PORT } from '../../src/distributed/store/index.ts'
@@ -16,7 +17,7 @@ import { missing, titled } from '../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../src/stack/kernel/index.ts'
 import { NOT_BUILT, ROOT } from '../released/today.ts'
 import { text } from '../store/site.ts'
-import { until } from '../support/until.ts'
+import { HANG_MS, until } from '../support/until.ts'
 import { addressOf, type Release, releaseIn, Site } from './release-site.ts'
 
 const TOO_OLD = RELEASES.findLast(({ version }) => isTooOld(version))!
@@ -227,6 +228,70 @@ describe.skipIf(reason !== '')(titled(`beside ${LAST_RELEASE.version}`, reason),
     await expectCount(transfers, numberAt(seats, 'sold'), numberAt(bank, 'sold'))
     await expectTodaysCalls(seats)
     await Promise.all(clients.map(client => client.close()))
+  })
+
+  it('a state machine is upgraded member by member, with a way back until the last one', async () => {
+    const { defineStateMachine, connectStateMachine, connectStateMachineGroup } = today.machines()
+    const counter = defineStateMachine({
+      name: 'counter',
+      initial: () => ({ count: 0 }),
+      commands: {
+        add: state => ++state.count,
+        halfway(state) {
+          state.count++
+          throw new Error('halfway')
+        },
+      },
+      queries: { count: state => state.count },
+    })
+    const ports = [17_401, 17_402, 17_403] as const
+    const members = ports.map(port => `127.0.0.1:${port}`)
+    const running = new Map<number, StateMachineMember>()
+    await using cleanup = new AsyncDisposableStack()
+    cleanup.defer(async () => void (await Promise.all(running.values().map(member => member.close()))))
+    const restart = async ({ machines, host }: Release, port: number): Promise<void> => {
+      await running.get(port)?.close()
+      const options = { directory: join(site.folder, `${port}`), port, members, snapshotBytes: 1_024 }
+      running.set(port, await machines().startStateMachine(host, counter, options))
+    }
+    for (const port of ports) await restart(old, port)
+    const extended = { ...counter, commands: { ...counter.commands, unknown: () => 0 } }
+    const client = cleanup.use(
+      await connectStateMachine(today.host, extended, { members, timeoutMs: HANG_MS }),
+    )
+    let count = await client.add()
+    const group = cleanup.use(
+      await connectStateMachineGroup(today.host, 'counter', { address: '127.0.0.1', port: ports[0] }),
+    )
+    /** As 0.7.0 does, and so all members as long as one of them runs it. */
+    const keepsHalf = async (): Promise<boolean> => {
+      await expect(client.halfway()).rejects.toThrow('halfway')
+      const before = count
+      count = await client.count()
+      return count > before
+    }
+    for (const [release, port] of [
+      [today, ports[0]],
+      [today, ports[1]],
+      [old, ports[0]],
+      [today, ports[0]],
+    ] as const) {
+      await restart(release, port)
+      await until(async () => {
+        const { id } = (await group.members()).find(member => member.port === port)!
+        await group.transferTo(id).catch(() => {})
+        return running.get(port)!.status().role === 'leader'
+      }, 'the transfer')
+      for (let i = 0; i < 10; i++) expect(await client.add()).toBe(++count)
+      await expect(client.unknown()).rejects.toMatchObject({ code: 'ERR_NOT_FOUND', outcome: 'refused' })
+      expect(await keepsHalf()).toBe(true)
+    }
+    await restart(today, ports[2])
+    await until(async () => !(await keepsHalf()), 'the next format')
+    await until(() => running.values().every(member => member.health() === null), 'healthy members')
+    await restart(old, ports[1])
+    await until(() => /a later version of Putnext/.test(`${running.get(ports[1])!.health()}`), 'the refusal')
+    expect(await client.add()).toBe(count + 1)
   })
 
   it.each(['the node is older', 'its peers are older'])(
