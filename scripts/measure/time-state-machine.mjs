@@ -26,7 +26,7 @@ const cpuMs = () => {
 /** @param {string} checkout @param {string} kind - `Table` or `Map` */
 async function load(checkout, kind) {
   const library = await import(resolve(checkout, 'dist/state-machine/index.js'))
-  const { kernelHost } = await import(resolve(checkout, 'dist/index.js'))
+  const { kernelHost } = await import(resolve(checkout, 'dist/kernel/index.js'))
   /** @typedef {{ lastId: number, jobs: Map<number, { id: number, body: string, tries: number }> }} State */
   /** @param {State} state */
   const submit = state => {

@@ -1,0 +1,164 @@
+import { describe, expect, it } from 'vitest'
+import { Prng } from '../../stack/base/prng.ts'
+import { encodeArgument, readReply } from './calls.ts'
+import { defineStateMachine, type StateMachine } from './definition.ts'
+import { commandContext, runCommand } from './run.ts'
+import { digestOf, frozenState, initialState, restoreState } from './state.ts'
+import { Table } from './table/table.ts'
+import { Undo } from './undo.ts'
+
+class Member<State> {
+  readonly machine: StateMachine
+  readonly undo: Undo
+  state: State
+
+  constructor(machine: StateMachine<State, object, object>, from?: Member<State>) {
+    this.machine = machine as StateMachine
+    const state = from
+      ? restoreState(this.machine, frozenState(this.machine, from.state))
+      : initialState(this.machine)
+    this.state = state as State
+    this.undo = new Undo(this.machine, this, from && { ...from.undo.saved })
+  }
+
+  get hash(): number {
+    return digestOf(this.machine, this.state).hash
+  }
+
+  /** @returns the result, or the error's message */
+  call(name: string, value?: unknown, format = 2): unknown {
+    const { machine } = this
+    const reply = this.undo.run(
+      (state, argument) => runCommand(machine, state, name, argument, commandContext(0, 1)),
+      encodeArgument(machine, name, value),
+      format,
+    )
+    try {
+      return readReply(machine, reply)
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+}
+
+let runs = 0
+
+const bank = defineStateMachine({
+  name: 'bank',
+  initial: () => ({
+    total: 0,
+    pad: '',
+    accounts: new Map([['a', { sum: 100 }]]),
+    log: new Table<number, unknown>(),
+  }),
+  commands: {
+    pay(state, { amount, fails }: { amount: number; fails?: boolean }) {
+      runs++
+      state.accounts.get('a')!.sum -= amount
+      state.total += amount
+      if (amount === 7) state.log = new Table(state.log)
+      if (state.log.size > 5) state.log.delete(state.log.keys().next().value!)
+      state.log.set(state.total, { amount })
+      if (fails) throw new Error('halfway')
+      return state.total
+    },
+    pad: (state, length: number) => void (state.pad = 'x'.repeat(length)),
+    keepFunction: state => void state.log.set(++state.total, { run() {} }),
+    overflow(state) {
+      const descend = (): never => {
+        state.log.delete(state.total - 2)
+        state.log.set(++state.total, 0)
+        return descend()
+      }
+      descend()
+    },
+  },
+})
+
+describe('a command that throws', () => {
+  it('leaves the state as if it had never been called, also on a member that was restored', () => {
+    const random = new Prng(1)
+    const [member, spared] = [new Member(bank), new Member(bank)]
+    let restored = new Member(bank)
+    for (let step = 0; step < 1_500; step++) {
+      const call = { amount: 1 + random.below(9), fails: random.below(step < 500 ? 3 : 200) === 0 }
+      const due = call.fails ? 'halfway' : spared.call('pay', call)
+      expect([member.call('pay', call), restored.call('pay', call)]).toEqual([due, due])
+      expect([member.hash, restored.hash]).toEqual([spared.hash, spared.hash])
+      if (step % 97 === 0) restored = new Member(bank, member)
+    }
+    expect(member.state).toEqual(spared.state)
+  })
+
+  it.each([
+    ['overflow', 'Maximum call stack size exceeded'],
+    ['keepFunction', 'row.run is a function'],
+  ])('is undone after %s', (name, message) => {
+    const member = new Member(bank)
+    for (const amount of [1, 1, 1]) member.call('pay', { amount })
+    const before = new Member(bank, member)
+    expect(member.call(name)).toContain(message)
+    expect([member.state, member.hash]).toEqual([before.state, before.hash])
+  })
+
+  it("is undone through the machine's own snapshot", () => {
+    class Sum {
+      #value: number
+      constructor(value: number) {
+        this.#value = value
+      }
+      add = (amount: number): number => (this.#value += amount)
+    }
+    const member = new Member(
+      defineStateMachine({
+        name: 'sum',
+        initial: () => new Sum(0),
+        commands: {
+          add(sum, amount: number) {
+            if (sum.add(amount) > 10) throw new Error('too much')
+            return sum.add(0)
+          },
+        },
+        snapshot: { save: sum => [Uint8Array.of(sum.add(0))], restore: ([part]) => new Sum(part![0]!) },
+      }),
+    )
+    expect([4, 20, 30, 5, 2, 1].map(amount => member.call('add', amount))).toEqual([
+      4,
+      'too much',
+      'too much',
+      9,
+      'too much',
+      10,
+    ])
+  })
+
+  it('keeps its changes in format 1, as old logs expect', () => {
+    const member = new Member(bank)
+    member.call('pay', { amount: 10, fails: true }, 1)
+    expect(member.state.accounts.get('a')).toEqual({ sum: 90 })
+  })
+
+  it('makes no command run a third time', () => {
+    const member = new Member(bank)
+    runs = 0
+    for (let step = 0; step < 100; step++) member.call('pay', { amount: 1, fails: step >= 50 })
+    expect(runs).toBe(150)
+  })
+
+  it('is undone only in tables while the state is large, from the same command on all members', () => {
+    const member = new Member(bank)
+    const isUndone = (one: typeof member): boolean => {
+      const { total } = one.state
+      one.call('pay', { amount: 1, fails: true })
+      return one.state.total === total
+    }
+    member.call('pad', 70_000)
+    const restored = new Member(bank, member)
+    for (const one of [member, restored]) {
+      expect([isUndone(one), isUndone(one), one.state.log.size]).toEqual([true, false, 0])
+      one.call('pad', 0)
+      for (let step = 0; step < 4_096; step++) one.call('pad', 0)
+      expect(isUndone(one)).toBe(true)
+    }
+  })
+})
