@@ -140,8 +140,22 @@ describe('without trust', () => {
       { name: 'a', labels: { site: 'berlin' } },
       { name: 'b', version: '0.9.0', troubles: [{ trouble: 'unheard' }] },
     ])
+    const progress = () => command(C2, 'config.progress', { nodes: ['b'] })
+    expect(await progress()).toEqual({
+      nodes: [{ name: 'b', state: 'absent', reason: null, isExpected: true }],
+    })
     await world.run(30_000)
     expect(await troubles(C2)).toEqual(['absent 1'])
+    expect(await progress()).toEqual({ nodes: [{ name: 'b', state: 'absent', reason: null }] })
+  })
+
+  it('names no active centre while the store is silent', async () => {
+    await twoCentres()
+    await expect(status(C2)).rejects.toThrow('the active centre is c1')
+    world.machine('c3').isPaused = true
+    await world.run(4_000)
+    await expect(status(C2)).rejects.toThrow('no centre is active')
+    world.machine('c3').isPaused = false
   })
 
   it('hands over at once when it is stopped, and a standby sends nodes to the active centre', async () => {

@@ -188,7 +188,7 @@ export class Centre implements RunningService {
     const { succession } = this
     try {
       const term = succession.term ?? (await succession.termSoon())
-      if (term === null) return { outcome: CentreOutcome.STANDBY, active: succession.other }
+      if (term === null) return { outcome: CentreOutcome.STANDBY, active: succession.active }
       return await act(term)
     } catch (error) {
       this.totals.refused++

@@ -21,6 +21,8 @@ const NODES_PER_TURN = 128
 const WAITED_TURNS_MAX = 64
 /** Time for which a name counts as used twice, in ms. */
 const TWIN_MS = 120_000
+/** Time that nodes get to notice the death of their centre and to find this one, in ms. */
+const ARRIVAL_MS = 2 * (HOLD_MS + GRACE_MS)
 
 /** The state of a node that has called this centre. */
 interface Follower {
@@ -52,6 +54,7 @@ export class NodeTable {
   private readonly deferred: (() => void)[] = []
   private readonly reassigner = new Timer(() => this.reassignSome())
   private waitedTurns = 0
+  private readonly arrivalEnd: Instant
   /** Set once the parts are open; no node is served earlier. */
   assignments!: Assignments
 
@@ -60,13 +63,19 @@ export class NodeTable {
     this.records = records
     this.nodesMax = nodesMax
     this.counters = counters
+    this.arrivalEnd = this.in(ARRIVAL_MS)
   }
 
   onNode(listener: (node: KnownNode) => void): void {
     this.listeners.push(listener)
   }
 
-  hasCalled(name: string): boolean {
+  /** Whether a node may still be on its way from the previous centre. */
+  isExpected(name: string): boolean {
+    return !this.hasCalled(name) && this.runtime.clock.now() < this.arrivalEnd
+  }
+
+  private hasCalled(name: string): boolean {
     return this.followers.has(name)
   }
 

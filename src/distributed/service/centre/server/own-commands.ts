@@ -12,7 +12,6 @@ import {
   type NodeOverview,
   type NodesPage,
 } from '../protocol/overview.ts'
-import { GRACE_MS, HOLD_MS } from '../protocol/settings.ts'
 import { CANDIDATES } from './keys.ts'
 import type { NodeRecords } from './node-records.ts'
 import type { NodeTable } from './node-table.ts'
@@ -24,8 +23,6 @@ import { groupTroubles, troublesOf, usualVersion } from './troubles.ts'
 const PAGE_BYTES = 512 * 1024
 /** Longest time for which the status waits for the store, in ms. */
 const STORE_MS = 3_000
-/** Time that nodes get to notice the death of their centre and to find this one, in ms. */
-const ARRIVAL_MS = 2 * (HOLD_MS + GRACE_MS)
 
 export interface CommandScope {
   readonly name: string
@@ -71,7 +68,6 @@ export function ownCommands(scope: CommandScope): OwnCommands {
   /** Sorted by name. */
   function overviews(nodes: Iterable<KnownNode>): NodeOverview[] {
     const usual = usualVersion(table.nodes.values())
-    const isYoung = activeForMs() < ARRIVAL_MS
     return [...nodes]
       .sort((a, b) => (a.name < b.name ? -1 : 1))
       .map(node => {
@@ -79,7 +75,7 @@ export function ownCommands(scope: CommandScope): OwnCommands {
         const troubles = troublesOf(node, table.assignments.of(node).assignment, {
           usual,
           hasTwin: table.hasTwin(name),
-          isExpected: isYoung && !table.hasCalled(name),
+          isExpected: table.isExpected(name),
         })
         const { address, version, packages } = report
         const labels = parts.config.labelsOf(node)

@@ -25,6 +25,8 @@ const WAIT_MS = 2_000
 const HAND_OVER_MS = 250
 /** Time without an answer of the store after which a standby is unhealthy, in ms. An election is over sooner. */
 const UNREAD_MS = 15_000
+/** Time for which a read shows which centre is active, in ms. A read fails much later if the store has no majority. */
+const FRESH_MS = 3_000
 
 export interface SuccessionOptions {
   readonly runtime: Runtime
@@ -36,7 +38,7 @@ export interface SuccessionOptions {
 
 export class Succession {
   /** The other centre that was active at the last read. */
-  other: CentrePlace | null = null
+  private other: CentrePlace | null = null
   /** The reason why this centre could not become active. */
   failure: Error | null = null
   private readonly options: SuccessionOptions
@@ -62,6 +64,14 @@ export class Succession {
   get term(): CentreTerm | null {
     const { held } = this
     return held?.isOpen === true && held.lease.remainingMs > 0 ? held.term : null
+  }
+
+  /** The other centre that is active; null if there is none, or the store has not confirmed it lately. */
+  get active(): CentrePlace | null {
+    const { readAt } = this
+    const isFresh =
+      readAt !== null && this.options.runtime.clock.now() < after(readAt, milliseconds(FRESH_MS))
+    return isFresh ? this.other : null
   }
 
   /** The failure that keeps this centre from serving although no other does, and its store answers. */

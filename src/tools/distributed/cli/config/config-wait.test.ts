@@ -7,7 +7,7 @@ import { waitForNodes } from './config-wait.ts'
 
 /** @param states - of each node, one for each poll, or the failure of that poll; the last one stays */
 function wait(
-  states: Record<string, (NodeProgress['state'] | StackError)[]>,
+  states: Record<string, (NodeProgress['state'] | 'expected' | StackError)[]>,
   absent: string[],
   timeoutMs = 600_000,
 ) {
@@ -17,6 +17,7 @@ function wait(
       const left = states[name]!
       const state = left.length > 1 ? left.shift() : left[0]
       if (state instanceof StackError) throw state
+      if (state === 'expected') return { name, state: 'absent', reason: null, isExpected: true }
       return { name, state, reason: null }
     }),
   })
@@ -37,6 +38,16 @@ it('waits for nodes that restart for the change, but not for one that was absent
     isGood: true,
     lines: ['applied by 2 nodes: a, late', 'waits for the return of 1 node: off'],
   })
+})
+
+it('waits for the nodes that have not found a new centre yet', async () => {
+  expect(await wait({ a: ['expected', 'applied'], off: ['expected', 'absent'] }, ['a', 'off'])).toMatchObject(
+    {
+      isGood: true,
+      lines: ['applied by 1 node: a', 'waits for the return of 1 node: off'],
+    },
+  )
+  expect(await wait({ a: ['expected'] }, ['a'], 0)).toMatchObject({ isGood: false })
 })
 
 it('goes on after a lost connection, until its time is over, but not after a refusal', async () => {

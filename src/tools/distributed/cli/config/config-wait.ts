@@ -36,7 +36,8 @@ export interface WaitOutcome {
 
 /**
  * Waits for each node that was present at the change or has been since. Such a node may be absent for a while, since it
- * restarts for a package. After `config restart`, all nodes must return with nothing pending.
+ * restarts for a package. A new centre cannot tell yet which nodes are down, so all get time to find it.
+ * After `config restart`, all nodes must return with nothing pending.
  */
 export async function waitForNodes(
   { args, out, signal }: Invocation,
@@ -46,7 +47,8 @@ export async function waitForNodes(
   const names = [...effects.flatMap(({ nodes }) => nodes), ...restarted]
   const isRestart = restarted.length > 0
   const excused = new Set(isRestart ? [] : absent)
-  const isLost = ({ name, state }: NodeProgress): boolean => state === 'absent' && !excused.has(name)
+  const isLost = ({ name, state, isExpected }: NodeProgress): boolean =>
+    state === 'absent' && (isExpected === true || !excused.has(name))
   const isOpen = (node: NodeProgress): boolean =>
     node.state === 'behind' || isLost(node) || (isRestart && node.state === 'pending')
   const end = performance.now() + (args.number('timeout') ?? TIMEOUT_MS)
