@@ -57,8 +57,8 @@ it('under trust, admitted users call, and only nodes and root do more', async ()
   await world.run(1_000)
   const report = vi.spyOn(Applier.prototype, 'report').mockReturnValue(Uint8Array.of(1))
   onTestFinished(() => report.mockRestore())
-  const answersTo = async (node: Node) => {
-    const rpc = await RpcClient.connect(node, { address: members[0]!, port: 7386, transport: 'tcp' })
+  const answersTo = async (node: Node, way: object = {}) => {
+    const rpc = await RpcClient.connect(node, { address: members[0]!, port: 7386, transport: 'tcp', ...way })
     const api = new MachineV1Client(rpc)
     const { cluster, self } = await api.members()
     return {
@@ -70,6 +70,16 @@ it('under trust, admitted users call, and only nodes and root do more', async ()
   expect(await world.until(answersTo(n2))).toEqual({ raft: 1, digests: true, change: '' })
   expect(await world.until(answersTo(boss))).toEqual({ raft: 'ERR_ACCESS', digests: false, change: '' })
   expect(await world.until(answersTo(ann))).toEqual({
+    raft: 'ERR_ACCESS',
+    digests: false,
+    change: 'not-administrator',
+  })
+
+  // A member that relays a connection does not lend its certificate.
+  const own = await world.until(RpcClient.connect(n1, { address: members[0]!, port: 7386, transport: 'tcp' }))
+  const { cluster: group, self: member } = await world.until(new MachineV1Client(own).members())
+  const throughN2 = { address: members[1], relayedTo: { address: members[0], group, member } }
+  expect(await world.until(answersTo(ann, throughN2))).toEqual({
     raft: 'ERR_ACCESS',
     digests: false,
     change: 'not-administrator',

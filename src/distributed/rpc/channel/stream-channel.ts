@@ -8,6 +8,7 @@ import { rpcTransportOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { trustFor } from '../../../stack/socket/trusted.ts'
+import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { GateOptions } from '../../../stack/transport/gate.ts'
@@ -19,6 +20,7 @@ import {
   type Trust,
 } from '../../../stack/transport/trust.ts'
 import type { RpcChannel } from './channel.ts'
+import { isRelayAgreed, makeRelayConnect } from './relay-call.ts'
 import { type RpcmodOptions, rpcmod } from './rpcmod.ts'
 import { makeProbe, type ProbeTarget, RPC_TLS, readProbeReply, serverRefusal } from './tls-probe.ts'
 
@@ -97,10 +99,16 @@ export class StreamChannel implements RpcChannel {
     return new StreamChannel(connection, limits, true).secured(target, connection.remote.address)
   }
 
+  /** As {@link connectFirst}, but never with this node's TLS. For a relay. @internal */
+  static async connectPlain(host: SocketHost, race: AddressRace): Promise<StreamChannel> {
+    return new StreamChannel(await connectFirst(host.runtime, atOnce(host, race)), {}, true)
+  }
+
   private secured(target: ProbeTarget, address: string): this {
     const trust = trustFor(this.runtime, address)
     try {
-      if (trust !== null) this.probe(trust, target, address)
+      if (target.relayedTo !== undefined) this.askRelay(target, target.relayedTo)
+      else if (trust !== null) this.probe(trust, target, address)
     } catch (error) {
       this.abort()
       throw error
@@ -108,17 +116,42 @@ export class StreamChannel implements RpcChannel {
     return this
   }
 
-  private probe(trust: Trust, target: ProbeTarget, address: string): void {
-    const { connection, runtime } = this
-    const xid = runtime.identity.int32()
-    this.held = { onReadable: null, onWritable: null }
+  /** Sends a call before the owner gets the channel. @param onReply - consumes the reply */
+  private negotiate(call: Mblk, onReply: (reply: Mblk) => void): void {
+    const { connection } = this
+    this.held ??= { onReadable: null, onWritable: null }
     this.isOpen = false
     connection.onConnect = null
-    connection.putmsg(makeProbe(runtime.arena, xid, target))
+    connection.putmsg(call)
     connection.onReadable = () => {
       const reply = connection.getmsg()
       if (reply === null) return
       connection.onReadable = null
+      onReply(reply)
+    }
+  }
+
+  private askRelay(target: ProbeTarget, server: NonNullable<ProbeTarget['relayedTo']>): void {
+    const { runtime } = this
+    const xid = runtime.identity.int32()
+    this.negotiate(makeRelayConnect(runtime.arena, xid, server), reply => {
+      const isAgreed = isRelayAgreed(reply, xid)
+      freemsg(reply)
+      if (!isAgreed) return this.ends(new StackError('ERR_CONN_REFUSED', `${this.name} does not relay calls`))
+      const trust = trustFor(runtime, server.address)
+      if (trust === null) return this.sealed()
+      try {
+        this.probe(trust, target, server.address)
+      } catch (error) {
+        this.ends(error as StackError)
+      }
+    })
+  }
+
+  private probe(trust: Trust, target: ProbeTarget, address: string): void {
+    const { runtime } = this
+    const xid = runtime.identity.int32()
+    this.negotiate(makeProbe(runtime.arena, xid, target), reply => {
       const agreed = readProbeReply(reply, xid, this.name)
       if (agreed instanceof StackError) return this.ends(agreed)
       this.auditRun = agreed.auditRun
@@ -138,7 +171,7 @@ export class StreamChannel implements RpcChannel {
       } catch (error) {
         this.ends(error as StackError)
       }
-    }
+    })
   }
 
   private sealed(): void {
@@ -159,11 +192,17 @@ export class StreamChannel implements RpcChannel {
 
   /** Puts `tls` below a new `rpcmod`. The old one sends its last record, and forgets any plain text that it holds. */
   private startTls(trust: Trust, options: SealOptions): Seal {
-    const { stream } = this.connection
-    stream.remove(stream.find(rpcmod.name))
+    const { stream } = this.unframed()
     this.seal = trust.seal(stream, { ...RPC_TLS, ...options })
     stream.push(rpcmod, this.limits)
     return this.seal
+  }
+
+  /** Ends record marking after the messages sent so far. @returns the bare connection @internal */
+  unframed(): TcpConnection {
+    const { stream } = this.connection
+    stream.remove(stream.find(rpcmod.name))
+    return this.connection
   }
 
   /** @param connection - just accepted; owned by the channel from now on */

@@ -1,6 +1,7 @@
 /** The options of a client, and their defaults. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { AUTH_NONE, AUTH_SYS, NO_AUTH, type OpaqueAuth } from '../auth.ts'
+import type { ProbeTarget } from '../channel/tls-probe.ts'
 import type { RpcTrace } from '../trace.ts'
 import type { XdrDecoderOptions } from '../xdr/index.ts'
 
@@ -84,6 +85,8 @@ export interface RpcConnectOptions extends RpcClientOptions {
   readonly serverRule?: string
   /** On a stack with `trust`: the name that the server's certificate must contain. Default: {@link address}. */
   readonly serverName?: string | undefined
+  /** Set if `address` is that of a relay. @internal */
+  readonly relayedTo?: ProbeTarget['relayedTo']
   /** Finds the port. Called again when the server is no longer there. */
   readonly lookup?: RpcLookup
   /** Whether to delay connecting until the first call. */

@@ -58,8 +58,8 @@ const limitsOf = ({ maxMessageBytes = MAX_MESSAGE_BYTES }: RpcConnectOptions) =>
   maxRecordBytes: maxMessageBytes,
 })
 
-function targetOf({ program, version, serverRule, address, serverName = address }: RpcConnectOptions) {
-  return { program, version, serverRule, serverName }
+function targetOf({ program, version, serverRule, address, serverName, relayedTo }: RpcConnectOptions) {
+  return { program, version, serverRule, serverName: serverName ?? relayedTo?.address ?? address, relayedTo }
 }
 
 function openChannel(

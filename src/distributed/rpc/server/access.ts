@@ -15,6 +15,7 @@ export class ServerAccess {
   readonly gate: CallerGate | undefined
   readonly isKnownKey: RpcServerOptions['isKnownKey']
   readonly onRefused: RpcServerOptions['onRefused']
+  readonly relays: RpcServerOptions['relays']
   private readonly runtime: Runtime
   private readonly rule: RpcServerOptions['rule']
   private readonly service: string | null
@@ -23,11 +24,12 @@ export class ServerAccess {
   /** The rules of each port at which the server listens. */
   private readonly ports = new Map<number, readonly string[]>()
 
-  constructor(host: SocketHost, { rule, gate, isKnownKey, onRefused }: RpcServerOptions) {
+  constructor(host: SocketHost, { rule, gate, isKnownKey, onRefused, relays }: RpcServerOptions) {
     const { runtime, service, transport } = host
     this.gate = gate === undefined || gate instanceof CallerGate ? gate : new CallerGate(host, gate)
     this.isKnownKey = isKnownKey
     this.onRefused = onRefused
+    this.relays = relays
     this.service = service ?? null
     this.transport = transport
     this.runtime = runtime

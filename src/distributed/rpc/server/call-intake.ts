@@ -17,6 +17,7 @@ import { adjmsg, dropEmptyHead, messageBytes } from '../../../stack/streams/mblk
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import type { Seal, Trust } from '../../../stack/transport/trust.ts'
+import { NO_AUTH } from '../auth.ts'
 import {
   AUTH_SIGNATURE,
   argumentsOf,
@@ -25,6 +26,8 @@ import {
   serverAudits,
 } from '../call-audit.ts'
 import { takeEnvelope } from '../channel/channel.ts'
+import { RELAY_CONNECT, RELAY_FOR, RELAY_PROGRAM } from '../channel/relay-call.ts'
+import { StreamChannel } from '../channel/stream-channel.ts'
 import { AUTH_TLS, STARTTLS } from '../channel/tls-probe.ts'
 import { markDuplicate, markRun } from '../marks.ts'
 import {
@@ -117,6 +120,7 @@ export class CallIntake {
       return this.answerFault(from, envelope, body, fault)
     }
     if (header.program === CLIENTS_PROGRAM && from.isStream) return this.takeClients(from, body)
+    if (header.program === RELAY_PROGRAM && this.takeRelayCall(from, body, size)) return
     counters.calls++
     if (trust !== null && !this.admits(trust, from, envelope, body)) return
     if (this.access.gate !== undefined && !from.hasPassedGate && !this.passesGate(from, envelope, body, size))
@@ -145,6 +149,27 @@ export class CallIntake {
     if (connection === undefined) return
     forwardedClients.set(connection, withClients(forwardedClients.get(connection) ?? NO_CLIENTS, text))
     from.hasPassedGate = false
+  }
+
+  /** @returns false if this is not a valid call of `relay-call.ts`; otherwise `body` is consumed */
+  private takeRelayCall(from: CallChannel, body: Mblk, size: number): boolean {
+    const { relays, gate } = this.access
+    const { channel } = from
+    const { xid, procedure } = this.header
+    if (relays === undefined || !(channel instanceof StreamChannel)) return false
+    if (channel.seal !== null || from.calls > 0 || from.unsent > 0) return false
+    if (procedure === RELAY_FOR) {
+      this.takeClients(from, body)
+      this.answer(from, null, () => writeAccepted(this.runner.encoder, xid, SUCCESS, NO_AUTH))
+      return true
+    }
+    if (procedure !== RELAY_CONNECT || this.runner.decoder.left !== START.length) return false
+    if (gate !== undefined && !this.passesGate(from, null, body, size)) return true
+    readMessage(body, size - START.length, START, 0, START.length, 'stack')
+    this.done(body)
+    from.detach()
+    relays.open(channel, xid, { group: START.readBigInt64BE(0), member: START.readBigInt64BE(8) })
+    return true
   }
 
   /** @returns false if the call was refused; `body` and `envelope` are consumed then */

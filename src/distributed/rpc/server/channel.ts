@@ -139,7 +139,7 @@ export class ServerChannel<C extends Call<C>> {
       const mp = channel.receive()
       if (mp === null) return
       owner.take(this, mp)
-      if (!this.hasSpoken && !this.isUnadmitted) {
+      if (!this.hasSpoken && !this.isUnadmitted && !this.isOver) {
         this.hasSpoken = true
         owner.spoke(this)
       }
@@ -317,6 +317,11 @@ export class ServerChannel<C extends Call<C>> {
   abort(): void {
     if (this.isOver) return
     this.channel.abort()
+    this.end()
+  }
+
+  /** Stops serving the channel, and leaves it open for another owner. */
+  detach(): void {
     this.end()
   }
 

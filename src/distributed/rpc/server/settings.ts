@@ -17,6 +17,7 @@ import type { LatencySummary } from '../procedure-metrics.ts'
 import type { RpcTrace } from '../trace.ts'
 import type { XdrDecoderOptions } from '../xdr/decoder.ts'
 import type { Authenticate } from './auth.ts'
+import type { RpcRelays } from './relays.ts'
 import type { ServiceOptions } from './service-queue.ts'
 
 /**
@@ -74,6 +75,8 @@ export interface RpcServerOptions {
   readonly isKnownKey?: ((key: bigint, program: number) => boolean) | undefined
   /** Sees the first 16 bytes of the arguments of a call on a connection that the gate has refused. @internal */
   readonly onRefused?: ((program: number, start: Buffer, address: string) => void) | undefined
+  /** Relays the connections of clients that ask for it, and accepts those of other relays. @internal */
+  readonly relays?: RpcRelays | undefined
   /** Custom check of credentials, in addition to the server's built-in checks. */
   readonly authenticate?: Authenticate
   /**

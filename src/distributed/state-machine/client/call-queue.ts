@@ -11,7 +11,7 @@ import { OPEN_CALLS_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 import { BATCH_CALLS } from '../machine-types.ts'
 import { NO_LEADER } from '../refusal.ts'
 import { type CallFailure, CLOSED, callError, cancelled, failureOf, timedOut } from './failure.ts'
-import { type CallLink, isTemporary } from './link.ts'
+import { type CallLink, isTemporary, outOfReach } from './link.ts'
 
 /** Size of the arguments at which a batch takes no further call. */
 const BATCH_BYTES = VALUE_BYTES_MAX
@@ -207,6 +207,7 @@ export class CallQueue {
     const { obstacle, link } = this
     const lack = link.leaderLack
     if (lack === 'too-slow') return new StackError('ERR_BUSY', TOO_SLOW)
+    if (lack === 'out-of-reach') return outOfReach()
     const isVague = obstacle === null || obstacle instanceof RpcError
     return isVague && lack !== null ? new StackError('ERR_BUSY', NO_LEADER) : obstacle
   }

@@ -4,6 +4,7 @@ import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { type RpcCaller, RpcError, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { LeaderLink } from '../../store/client/leader-link.ts'
+import { OUT_OF_REACH, REACH_LEADER } from '../../store/client/leaderless.ts'
 import { type MachineTold, MachineV1Client, MemberStage, type MembersTold } from '../machine-types.ts'
 import { describeMember, errorOf } from '../refusal.ts'
 
@@ -65,6 +66,8 @@ export const isTemporary = (error: unknown): error is StackError =>
       : !FINAL.includes(error.code)
     : error instanceof StackError && PASSING.includes(error.code)
 
+export const outOfReach = (): StackError => new StackError('ERR_BUSY', OUT_OF_REACH, { hint: REACH_LEADER })
+
 /** The wait for a first leader, which its owner ends. */
 export interface LeaderSearch {
   isOver: boolean
@@ -97,7 +100,7 @@ export async function linkToLeader(
         link?.close()
         throw error
       }
-      search.obstacle = error
+      search.obstacle = link?.leaderLack === 'out-of-reach' ? outOfReach() : error
       await (link?.backOff() ?? delay(host.runtime, RETRY_MS))
     }
   link?.close()

@@ -1,7 +1,7 @@
 /**
  * A client's link to the current leader of a store or a state machine. If the leader does not answer while a caller
  * waits, the link asks the other members which one leads now. On a switch, calls in progress fail, and their callers
- * send them again.
+ * send them again. If only the client cannot reach the leader, another member relays its connection.
  *
  * The link knows its group by id, and each connection is checked against it.
  */
@@ -14,6 +14,7 @@ import type { SocketHost } from '../../rpc/index.ts'
 import { asTooOld } from '../../rpc/unknown-procedure.ts'
 import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
+import { Detour } from './detour.ts'
 import { kindOf, type MemberAddress, OtherStore, placeText, usedAfterMove } from './identity.ts'
 import { type LeaderLack, Leaderless } from './leaderless.ts'
 import { type GroupProgram, keyOfPlace, type LineOwner, MemberLine } from './member-line.ts'
@@ -74,6 +75,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private leader: { readonly id: bigint; elsewhereSince: Instant | null } | null = null
   private readonly host: SocketHost
   private readonly search: SuccessorSearch<Api>
+  private readonly detour: Detour<Api>
   private readonly lines = new Map<string, MemberLine<Api>>()
   private readonly linesApart = new Set<MemberLine<Api>>()
   /** The addresses that the link was made with. They are never forgotten. */
@@ -106,6 +108,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.program = program
     this.used = cluster === undefined ? [] : [cluster]
     this.search = new SuccessorSearch(this.lines, cluster === undefined && !staysWithFirst)
+    this.detour = new Detour(host, this)
     this.given = [...new Set(places.map(place => this.lineTo(place)))]
     this.current = this.given[0]!
     this.repliedAt = this.now
@@ -174,9 +177,9 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     return this.current.roundTripMs
   }
 
-  /** Why the store has no leader; null if it may have one. */
+  /** Why no leader serves this client; null if one may. */
   get leaderLack(): LeaderLack | null {
-    return this.leaderless.lackAt(this.now)
+    return this.leaderless.lackAt(this.now) ?? (this.detour.isNeeded ? 'out-of-reach' : null)
   }
 
   /** True if the last query of each address found no member of the store. */
@@ -231,7 +234,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
 
   /** Calls the member that leads now, on a connection that a switch to another leader does not end. */
   async callApart<T>(act: (api: Api) => Promise<T>): Promise<T> {
-    const line = new MemberLine(this.host, this.place, this)
+    const line = new MemberLine(this.host, this.place, this, this.current.relay)
     if (this.isClosed) line.close()
     this.linesApart.add(line)
     try {
@@ -271,6 +274,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
   private refresh(): void {
     if (this.isConfirmed) void this.current.ask()
     else void this.find()
+    if (this.current.relay !== null) void this.lineTo(this.place).ask()
     this.isConfirmed = false
     this.keepRefreshing()
   }
@@ -289,6 +293,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.finding ??= new Promise<boolean>(resolve => {
       this.onFound = resolve
       for (const line of this.lines.values()) void line.ask()
+      if (this.current.relay !== null) void this.current.ask()
       void delay(this.host.runtime, ASK_AGAIN_MS).then(() => resolve(false))
     }).finally(() => {
       this.finding = null
@@ -319,7 +324,9 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     if (leads || (this.members.length === 0 && reply.cluster !== 0n)) this.members = members
     for (const member of members) this.learn(member)
     if (members.length > 0) this.keepRefreshing()
-    if (!leads || this.staysAtAddress(reply)) return
+    if (!leads) return this.considerDetour(line, reply)
+    if (this.staysAtAddress(line, reply)) return
+    this.detour.end(line)
     this.term = term
     this.isConfirmed = true
     if (line !== this.current) this.follow(line)
@@ -330,12 +337,20 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.onFound(true)
   }
 
+  private considerDetour(follower: MemberLine<Api>, { members, self, term, cluster }: MembersTold): void {
+    const leader = members.find(({ leads, id }) => leads && id !== self)
+    if (leader === undefined || term < this.term || follower.relay !== null || cluster === 0n) return
+    const way = this.leader?.id === leader.id ? this.current : this.lines.get(keyOfPlace(leader))
+    if (way !== undefined) this.detour.consider(follower, leader, way)
+  }
+
   /**
    * Whether the reply comes from the current leader at another address, such as its IPv6 one, while the current address
    * may still work. A move would end the calls in progress, and cost the leader a handshake whenever it is late.
    */
-  private staysAtAddress({ self }: MembersTold): boolean {
+  private staysAtAddress(line: MemberLine<Api>, { self }: MembersTold): boolean {
     const { leader, now } = this
+    if (this.current.relay !== null && line.relay === null) return false
     if (leader?.id !== self || !this.current.isMember) return false
     leader.elsewhereSince ??= now
     return now < after(leader.elsewhereSince, milliseconds(OTHER_ADDRESS_MS))
@@ -356,17 +371,20 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.moves++
     this.repliedAt = this.now
     this.slowness = 1
-    if (before !== line) before.drop()
+    if (before === line) return
+    if (before.relay === null) before.drop()
+    else before.close()
   }
 
   onMiss(missed: MemberLine<Api>): void {
-    const heir = this.isClosed ? null : this.search.heirAfterMiss(missed, this.now)
+    const heir = this.isClosed || missed.relay !== null ? null : this.search.heirAfterMiss(missed, this.now)
     if (heir === null) return
     if (heir === 'undecided') return this.keepRefreshing()
     this.used = usedAfterMove(this.used, heir.stranger!.cluster)
     this.term = 0
     this.members = []
     this.leaderless = new Leaderless()
+    this.detour.end(null)
     this.follow(heir)
     for (const line of this.lines.values()) line.reset()
     this.host.runtime.event(
@@ -401,6 +419,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     // Pause before retrying the same member, which needs time to give a different answer.
     if (current.isRefused && this.isMissing) await delay(this.host.runtime, current.restMs)
     else if (this.lines.size === 1 || current.isRefused) await delay(this.host.runtime, RETRY_MS)
+    else if (this.detour.isNeeded) await delay(this.host.runtime, RETRY_MS)
     else if (isFound) await delay(this.host.runtime, ASK_AGAIN_MS)
   }
 
@@ -408,6 +427,7 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
     this.isClosed = true
     this.host.runtime.timers.cancel(this.timer)
     this.host.runtime.timers.cancel(this.refreshing)
-    for (const line of [...this.lines.values(), ...this.linesApart]) line.close()
+    this.detour.end(null)
+    for (const line of [this.current, ...this.lines.values(), ...this.linesApart]) line.close()
   }
 }

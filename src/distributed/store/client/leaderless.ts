@@ -6,8 +6,14 @@ import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
  * - `no-majority`: the members that answer know no leader.
  * - `too-slow`: one election follows another. A term begins only after a majority has answered a pre-vote, so the
  *   members reach each other, but not within their election timeout.
+ * - `out-of-reach`: the members have a leader, which does not answer this client.
  */
-export type LeaderLack = 'no-majority' | 'too-slow'
+export type LeaderLack = 'no-majority' | 'too-slow' | 'out-of-reach'
+
+export const OUT_OF_REACH =
+  'a member leads, but this client cannot reach it, and no other member relays its calls'
+export const REACH_LEADER =
+  'repair the network between this client and the leader, which "putnext cluster members" names; members that run 0.7.0 cannot relay'
 
 /** How long an answer without a leader counts, and how long a new term does, in ms. */
 const ANSWER_MS = 4_000

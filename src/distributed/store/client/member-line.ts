@@ -48,6 +48,13 @@ export interface LineOwner<Api extends GroupApi> {
   onMiss(line: MemberLine<Api>): void
 }
 
+/** A member that relays a line's connections. */
+interface LineRelay {
+  readonly place: MemberAddress
+  /** Id of the member at the far end. */
+  readonly member: bigint
+}
+
 interface Connection<Api> {
   readonly client: RpcClient
   readonly api: Api
@@ -58,6 +65,8 @@ interface Connection<Api> {
 
 export class MemberLine<Api extends GroupApi = StoreV1Client> {
   readonly place: MemberAddress
+  /** Null for a direct line. */
+  readonly relay: LineRelay | null
   /** Estimated round trip, in ms; 0 before the first answer. */
   roundTripMs = 0
   /** When the address last turned out to have no member of the store; null if it has answered since, or may be one. */
@@ -70,6 +79,8 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   isMember = false
   /** When the first of the queries began that have found no member, up to `missedAt`. */
   private absentFrom = 0 as Instant
+  /** When the first query since the last answer began. */
+  private unansweredFrom: Instant | null = null
   private readonly host: SocketHost
   private readonly owner: LineOwner<Api>
   private connection: Connection<Api> | null = null
@@ -87,7 +98,8 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   private slow = { redialMs: 0, until: 0 as Instant }
   private isClosed = false
 
-  constructor(host: SocketHost, place: MemberAddress, owner: LineOwner<Api>) {
+  constructor(host: SocketHost, place: MemberAddress, owner: LineOwner<Api>, relay: LineRelay | null = null) {
+    this.relay = relay
     this.host = host
     this.place = place
     this.owner = owner
@@ -112,6 +124,11 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
     return this.missedAt === null ? 0 : (this.missedAt - this.absentFrom) / 1_000
   }
 
+  /** How long queries have gone without an answer, in ms. */
+  get unansweredMs(): number {
+    return this.unansweredFrom === null ? 0 : (this.now - this.unansweredFrom) / 1_000
+  }
+
   /** Pause before the next connection, in ms. It grows with each failed check. */
   get restMs(): number {
     return this.refusals === 0 ? 0 : backoff(REST_MS, REST_MS_MAX, this.refusals - 1)
@@ -128,9 +145,12 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   private open(options?: { readonly persistent: boolean; readonly timeoutMs?: number }): Connection<Api> {
     if (this.connection !== null && (this.isClosed || !this.connection.client.isClosed))
       return this.connection
-    const { address, port } = this.place
+    const { relay, place, owner } = this
+    const { address, port } = relay?.place ?? place
+    const relayedTo =
+      relay === null ? undefined : { address: place.address, group: owner.used[0]!, member: relay.member }
     const { apiOf } = this.owner.program
-    const settings = { address, port, persistent: false, serverRule: RAFT_RULE, ...options }
+    const settings = { address, port, relayedTo, persistent: false, serverRule: RAFT_RULE, ...options }
     const client = checkedClient(this.host, settings, async server => {
       if (this.owner.used.length > 0) made.greeting = await this.check(apiOf(server))
     })
@@ -157,6 +177,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
 
   private noteAnswer(isMember: boolean): void {
     this.answeredAt = this.now
+    this.unansweredFrom = null
     this.isMember = isMember
     this.missedAt = this.stranger = null
     if (isMember) this.refusals = 0
@@ -189,6 +210,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   async ask(): Promise<void> {
     const { restMs, now: askedAt } = this
     if (this.asked !== null || this.isClosed || this.now < after(this.refusedAt, milliseconds(restMs))) return
+    this.unansweredFrom ??= askedAt
     const before = this.connection
     const connection = (this.asked = this.open())
     const roundTripMs = Math.max(this.roundTripMs, this.owner.current.roundTripMs)
@@ -271,7 +293,7 @@ export class MemberLine<Api extends GroupApi = StoreV1Client> {
   /** Ends the connections, and with them the calls in progress. */
   drop(): void {
     const connections = [this.connection, this.overdue]
-    this.connection = this.overdue = this.asked = null
+    this.connection = this.overdue = this.asked = this.unansweredFrom = null
     this.host.runtime.timers.cancel(this.redial)
     for (const connection of connections) connection?.client.close()
   }

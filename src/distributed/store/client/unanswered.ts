@@ -2,7 +2,7 @@
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { hintFor, REFUSALS, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
-import type { LeaderLack } from './leaderless.ts'
+import { type LeaderLack, OUT_OF_REACH, REACH_LEADER } from './leaderless.ts'
 
 const HINTS = {
   refused: 'nothing was done: look at address and port, and whether the node there runs and has a store',
@@ -28,18 +28,29 @@ const TOO_SLOW =
 const RAISE_TIMEOUT =
   'set services.store.electionMs to five round trips between the members, which their logs show; or make their links and disks faster'
 
-/** A member's refusal, with the reason why none leads. */
-class TooSlow extends StoreRefusal {
+/** A member's refusal, with the reason why no leader serves. */
+class NoLeader extends StoreRefusal {
   override readonly hint: string
+  readonly lack: LeaderLack
 
-  constructor({ told, mayHaveRun }: StoreRefusal) {
+  constructor({ told, mayHaveRun }: StoreRefusal, lack: LeaderLack) {
     super(told, mayHaveRun)
-    this.message = TOO_SLOW
-    this.hint = hintFor(mayHaveRun === true, RAISE_TIMEOUT)
+    this.lack = lack
+    this.message = LACKS[lack]
+    this.hint = hintFor(mayHaveRun === true, REMEDIES[lack])
   }
 }
 
-const LACKS: Record<LeaderLack, string> = { 'no-majority': REFUSALS['not-leader'][1], 'too-slow': TOO_SLOW }
+const LACKS: Record<LeaderLack, string> = {
+  'no-majority': REFUSALS['not-leader'][1],
+  'too-slow': TOO_SLOW,
+  'out-of-reach': OUT_OF_REACH,
+}
+const REMEDIES: Record<LeaderLack, string> = {
+  'no-majority': 'start members, or repair the network between them',
+  'too-slow': RAISE_TIMEOUT,
+  'out-of-reach': REACH_LEADER,
+}
 const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies RefusalReason[]
 
 /**
@@ -47,13 +58,13 @@ const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies R
  * another member.
  */
 export function withCause(error: unknown, lack: LeaderLack | null): unknown {
-  if (lack === 'too-slow' && error instanceof StoreRefusal && NOT_LEADING.includes(error.reason))
-    return new TooSlow(error)
+  if (error instanceof StoreRefusal && NOT_LEADING.includes(error.reason))
+    return lack === null || lack === 'no-majority' ? error : new NoLeader(error, lack)
   if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
   const hasMoved = error.code === 'ERR_STREAM_CLOSED'
   if (!hasMoved && lack === null) return error
   const why = lack === null ? 'its leader changed, and the next one did not answer in time' : LACKS[lack]
-  const todo = lack === 'too-slow' ? RAISE_TIMEOUT : 'start members, or repair the network between them'
+  const todo = REMEDIES[lack ?? 'no-majority']
   const cause = new StackError('ERR_BUSY', why, { cause: error, hint: `nothing was done: ${todo}` })
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
 }
@@ -74,7 +85,7 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
   if (!(error instanceof StackError) || error.mayHaveRun === mayHaveRun) return error
   if (error instanceof StoreRefusal) {
     const copy = new StoreRefusal(error.told, mayHaveRun)
-    if (error instanceof TooSlow) return new TooSlow(copy)
+    if (error instanceof NoLeader) return new NoLeader(copy, error.lack)
     // A subclass has a more specific message.
     if (error.constructor === StoreRefusal) return copy
     return Object.assign(copy, { message: error.message, hint: hintFor(mayHaveRun, error.hint) })

@@ -4,8 +4,10 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { watchFullDisk } from '../../../stack/machine/full-disk.ts'
+import type { RelayRequest } from '../../rpc/channel/relay-call.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { Callers } from '../../rpc/server/gate.ts'
+import { type RelayRoute, RpcRelays } from '../../rpc/server/relays.ts'
 import { SEGMENT_BYTES } from '../journal/journal.ts'
 import { RAFT_RULE } from '../protocol/port.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
@@ -53,6 +55,7 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
   private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
   private readonly ticking = new Timer(() => this.tick())
   private readonly scrubber: Scrubber
+  private readonly relays: RpcRelays
   /** Serializes opening and closing, so that one state is closed before the next is opened. */
   private last: Promise<void> = Promise.resolve()
   private isClosed = false
@@ -95,7 +98,9 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
       members: () => this.memberAddresses(),
       onStranger: () => this.metStranger(),
     }
+    this.relays = new RpcRelays(host, request => this.routeOf(request))
     this.rpc = new RpcServer(host, {
+      relays: this.relays,
       onError,
       gate,
       // Each call of RAFT that has arguments begins with the ids of the group and of the sender.
@@ -115,6 +120,11 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
   }
 
   protected metStranger(): void {}
+
+  /** As `RelayRoute`. */
+  protected routeOf(_request: RelayRequest): ReturnType<RelayRoute> {
+    return null
+  }
 
   protected isOwnId(_cluster: bigint): boolean {
     return false
@@ -316,6 +326,7 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
   private stop(): void {
     this.isClosed = true
     this.scrubber.end()
+    this.relays.close()
     this.host.runtime.timers.cancel(this.retry)
     this.host.runtime.timers.cancel(this.ticking)
   }

@@ -1,11 +1,12 @@
 /** One member of a group on a node: its replica, the RAFT program, its health, and the changes of members. */
 
+import type { RelayRequest } from '../../rpc/channel/relay-call.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { MembersTold } from '../protocol/store-types.ts'
 import { handOver } from '../raft/hand-over.ts'
 import { said } from '../raft/held-calls.ts'
-import { Heard, raftV1Service } from '../raft/raft-types.ts'
+import { Heard, type Member, raftV1Service } from '../raft/raft-types.ts'
 import { CallBacks } from './call-back.ts'
 import { diskService } from './disk-report.ts'
 import { type KeeperOptions, MemberKeeper } from './keeper.ts'
@@ -99,6 +100,13 @@ export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<S
 
   protected override isOwnId(cluster: bigint): boolean {
     return cluster !== 0n && cluster === this.told()?.cluster
+  }
+
+  /** A follower relays only to its leader. */
+  protected override routeOf({ group, member }: RelayRequest): Member | null {
+    const { replica } = this
+    const isLeader = replica?.leader?.id === member && member !== replica.id
+    return isLeader && this.isOwnId(group) ? replica.leader : null
   }
 
   protected override metStranger(): void {
