@@ -14,6 +14,7 @@ import {
   upgradeEntry,
 } from './entries.ts'
 import { OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX, VALUE_BYTES_MAX } from './limits.ts'
+import { lastAgreedCheckpoint } from './look-ahead.ts'
 import { commandContext } from './run.ts'
 
 const SESSION = 2
@@ -400,6 +401,46 @@ describe('the comparison', () => {
     expect(group.members[2]!.fault!.error.message).toMatch(
       /at fault is "buy" \(entry 5\)\. Later commands .*: "stamp"$/,
     )
+  })
+
+  it('lets a replay skip digests while the size of the state changes, and is in step afterwards', () => {
+    let digests = 0
+    const resized = (skew: number) =>
+      defineStateMachine({
+        name: 'resized',
+        initial: () => ({ bytes: 0 }),
+        commands: { resize: (state, bytes: number) => void (state.bytes = bytes + skew) },
+        snapshot: {
+          save({ bytes }) {
+            digests++
+            return [new Uint8Array(bytes)]
+          },
+          restore: ([part]) => ({ bytes: part!.length }),
+        },
+      })
+    const group = new Group(resized(0), [])
+    const resize = (): void => {
+      for (const bytes of [50_000, 10, 40_000, 10, 20_000, 60_000]) {
+        for (let i = 0; i < 3; i++) group.call('resize', bytes + i)
+        group.compare()
+      }
+    }
+    const replay = (skew: number): Applier => {
+      const { log } = group
+      const member = new Applier(resized(skew))
+      member.progress.skipDigestsBefore(lastAgreedCheckpoint(index => log[index - 1]!, 1, log.length))
+      digests = 0
+      for (const [i, entry] of log.entries()) member.apply(i + 1, entry)
+      return member
+    }
+    resize()
+    const member = replay(0)
+    // The initial state, the command that made it large, and the last checkpoint.
+    expect([digests, member.isAgreed]).toEqual([3, true])
+    group.members.push(member)
+    resize()
+    expect(group.faults).toEqual([undefined, undefined])
+    expect(replay(1).fault?.kind).toBe('differs')
   })
 
   it('digests a large state sooner after large commands, since the log is kept until then', () => {

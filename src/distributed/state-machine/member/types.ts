@@ -24,7 +24,10 @@ export interface StateMachineMemberOptions {
   readonly from?: readonly string[] | 'anyone' | undefined
   /** Election timeout in ms, from 10 to 60,000. Default: 500. */
   readonly electionMs?: number | undefined
-  /** Size of the log that triggers a snapshot, at least 1,024. Default: 64 MiB. */
+  /**
+   * Size of the log that triggers a snapshot, at least 1,024. Default: 64 MiB. A member also makes one at a clean stop,
+   * and when a replay would take longer than reading the last one.
+   */
   readonly snapshotBytes?: number | undefined
 }
 
@@ -53,6 +56,9 @@ export interface StateMachineMember extends AsyncDisposable {
   status(): StateMachineStatus
   /** Returns why this member does not do its job, and what to do; null if it does. */
   health(): string | null
-  /** Hands the leadership to another member, and stops. The member stays in its group. */
+  /**
+   * Hands the leadership to another member, saves the state, and stops. The member stays in its group. It saves only
+   * a state that a majority agrees with, and waits up to four election timeouts for that.
+   */
   close(): Promise<void>
 }
