@@ -139,6 +139,22 @@ describe('two of three disks are lost', () => {
   })
 })
 
+test('the survivor of a group that was itself restored a moment ago', async () => {
+  const group = await MachineGroup.of(ledger)
+  await add(group, [0])
+  await save(group, ledger)
+  await add(group, [99])
+  await group.failure(loading(group, ledger))
+  await load(group, ledger, true)
+  const { leader } = group
+  for (const name of MEMBERS) await group.kill(name)
+  await loseAll(group, ledger)
+  const node = group.lab.node(leader)
+  await group.world.until(rescueStateMachine(node, ledger, { directory: '/data', file }))
+  await group.world.until(loadStateMachine(node, ledger, { address: 'n1', file }))
+  expect(await itemsOf(group)).toEqual([0])
+})
+
 describe('a transfer', () => {
   const ends = async (group: MachineGroup) => group.world.until((await group.connect(blobs)).ends())
 
@@ -181,7 +197,7 @@ describe('a transfer', () => {
     await group.world.until(group.lab.startNode('desk'))
     const client = await group.connect(blobs)
     await group.world.until(client.put(Uint8Array.of(4)))
-    await group.world.run(20_000)
+    await group.world.run(45_000)
     await group.world.until(saveStateMachine(group.lab.node('desk'), blobs, { address: 'n1', file: '/b' }))
     expect(await ends(group)).toEqual(upTo(5))
   })

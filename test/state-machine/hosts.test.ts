@@ -4,7 +4,12 @@ import { tmpdir } from 'node:os'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { Applier } from '../../src/distributed/state-machine/applier.ts'
-import { connectStateMachine, startStateMachine } from '../../src/distributed/state-machine/index.ts'
+import {
+  connectStateMachine,
+  loadStateMachine,
+  saveStateMachine,
+  startStateMachine,
+} from '../../src/distributed/state-machine/index.ts'
 import { MachineV1Client, MemberWish } from '../../src/distributed/state-machine/machine-types.ts'
 import { RaftV1Client } from '../../src/distributed/store/raft/raft-types.ts'
 import { World } from '../../src/lab/sim/world.ts'
@@ -12,6 +17,7 @@ import { checkNodeConfig } from '../../src/node/config/config.ts'
 import type { Node } from '../../src/node/node.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
+import { readWhole, replaceWhole } from '../../src/stack/machine/whole-file.ts'
 import { routerConfig } from '../store/site.ts'
 import { freePort } from '../support/free-port.ts'
 import { TestAuthority } from '../support/trust.ts'
@@ -84,6 +90,16 @@ it('under trust, admitted users call, and only nodes and root do more', async ()
     digests: false,
     change: 'not-administrator',
   })
+
+  const backup = { address: members[0]!, file: '/backup' }
+  report.mockRestore()
+  await world.until(saveStateMachine(boss, ledger, backup))
+  await world.until(replaceWhole(ann.disk, '/copy', await world.until(readWhole(boss.disk, backup.file))))
+  for (const act of [
+    () => saveStateMachine(ann, ledger, backup),
+    () => loadStateMachine(ann, ledger, { ...backup, file: '/copy', replace: true }),
+  ])
+    expect(await world.until(act().catch(error => error))).toMatchObject({ code: 'ERR_ACCESS' })
 })
 
 it("runs on the kernel's sockets, and goes on when its leader closes", { timeout: HANG_MS }, async () => {

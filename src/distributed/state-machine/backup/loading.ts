@@ -36,7 +36,8 @@ export interface LoadRefusal {
 
 interface Draft {
   readonly id: bigint
-  readonly applier: Applier
+  /** The log of a survivor may itself have loaded a backup. */
+  readonly loading: BackupLoading
   readonly reader: BackupRecordReader
   /** Set while the parts of a snapshot arrive. */
   snapshot: ReturnType<Applier['snapshotReader']> | null
@@ -53,7 +54,7 @@ const unfit = (detail: string): LoadRefusal => ({ reason: 'backup-unfit', detail
 
 export interface LoadTarget {
   readonly applier: Applier
-  newApplier(): Applier
+  readonly newApplier: () => Applier
   replaceApplier(applier: Applier): void
 }
 
@@ -104,15 +105,22 @@ export class BackupLoading {
     if (isBarred) return HAS_DATA
     // The leader found the backup fit. A member that did not must not go on with the former state.
     if (draft.refusal !== null) throw new Error(`the restored state is missing here: ${draft.refusal.detail}`)
-    this.commit(draft.applier, index, id)
+    this.commit(draft.loading.target.applier, index, id)
     return null
   }
 
   private newDraft(id: bigint): Draft {
-    const applier = this.target.newApplier()
+    const { newApplier } = this.target
+    const target = {
+      applier: newApplier(),
+      newApplier,
+      replaceApplier(applier: Applier): void {
+        target.applier = applier
+      },
+    }
     return {
       id,
-      applier,
+      loading: new BackupLoading(target),
       reader: new BackupRecordReader(),
       snapshot: null,
       next: 0,
@@ -122,24 +130,27 @@ export class BackupLoading {
   }
 
   private build(draft: Draft, index: number, { step, label, chunk }: LoadRequest): LoadRefusal | null {
-    const { applier, reader } = draft
+    const { loading, reader } = draft
+    const { target } = loading
     const own = this.target.applier
     const endSnapshot = (): void => {
-      if (draft.snapshot !== null) applier.restore(draft.snapshot)
+      if (draft.snapshot !== null) target.applier.restore(draft.snapshot)
       draft.snapshot = null
     }
     try {
       for (const record of reader.add(chunk))
-        if (record.index === 0) (draft.snapshot ??= applier.snapshotReader()).add(record.data)
+        if (record.index === 0) (draft.snapshot ??= target.applier.snapshotReader()).add(record.data)
         else {
           endSnapshot()
-          applier.apply(record.index, record.data)
+          if (record.data[0] === LOAD_MARK) loading.apply(record.index, record.data)
+          else target.applier.apply(record.index, record.data)
         }
       if (step !== LoadStep.LOAD_CHECK) return null
       endSnapshot()
     } catch (error) {
       return unfit(`the members cannot read the backup: ${textOf(error as Error)}`)
     }
+    const { applier } = target
     if (!reader.isAtEnd) return unfit('the backup is cut off')
     if (applier.version > own.version)
       return unfit(

@@ -42,7 +42,8 @@ export interface BackupSource {
   ttlOf(lease: bigint): number | Promise<number>
 }
 
-const HINT = 'name a folder of "putnext kv save", or a file of "etcdctl snapshot save"'
+const FOR_MACHINE = 'for a state machine, add --machine NAME'
+const HINT = `name a folder of "putnext kv save", or a file of "etcdctl snapshot save"; ${FOR_MACHINE}`
 const DISK = new HostDisk(null)
 
 /**
@@ -99,7 +100,10 @@ export async function openSurvivor(directory: string, warn: (text: string) => vo
   const { stores, look, savepoints, people, term, index, inDoubt, ttlOf } = await readSurvivor(
     DISK,
     directory,
-  )
+  ).catch(cause => {
+    const isOther = cause instanceof StackError && cause.code === 'ERR_CONFLICT'
+    throw isOther ? new StackError(cause.code, cause.message, { cause, hint: FOR_MACHINE }) : cause
+  })
   warn(survivorRisk({ term, index }))
   if (inDoubt > 0)
     warn(
