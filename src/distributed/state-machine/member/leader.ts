@@ -35,9 +35,6 @@ export interface LeaderOptions {
   readonly electionMs: number
 }
 
-/** @returns the entry's index, once it is applied; null if this member has stopped leading */
-export type Propose = (entry: Uint8Array) => Promise<number | null>
-
 export class MachineLeader {
   /** True while this member has a fault, and a majority has one too, so that no other leader would serve. */
   hasNoHeir = false

@@ -4,8 +4,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { isRefusal, refusalReply } from '../calls.ts'
 import { commandRefusal, membersWithout, nextCapabilities, unusableName } from '../capabilities.ts'
 import { type CallBatch, type CommandCall, capabilitiesEntry } from '../entries.ts'
-import type { LeaderOptions, Propose } from './leader.ts'
-import { answersOf, type Surveyed, survey } from './survey.ts'
+import { answersOf, type NegotiationOptions, type Propose, type Surveyed, survey } from './survey.ts'
 import { Upgrader } from './upgrader.ts'
 
 /** Pause between two rounds of questions, in ms: while the members are alike, and while they are not. */
@@ -18,7 +17,7 @@ type Replies = readonly Uint8Array[]
 export class Negotiation {
   /** Whether all members have answered this leader, and the log has the outcome. */
   isSettled = false
-  private readonly options: LeaderOptions
+  private readonly options: NegotiationOptions
   private readonly propose: Propose
   private readonly upgrader: Upgrader
   /** The last answers, for the running version. */
@@ -27,7 +26,7 @@ export class Negotiation {
   private current: Promise<void> = Promise.resolve()
   private next: Promise<void> | null = null
 
-  constructor(options: LeaderOptions, propose: Propose) {
+  constructor(options: NegotiationOptions, propose: Propose) {
     this.options = options
     this.propose = propose
     this.upgrader = new Upgrader(options, propose)

@@ -1,11 +1,25 @@
 /** A leader's question to all members: what can you run of this version? */
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { RpcError } from '../../rpc/index.ts'
+import type { MemberLog } from '../../store/raft/member-log.ts'
 import type { Member } from '../../store/raft/raft-types.ts'
 import type { Applier } from '../applier.ts'
 import { commandNamesOf, LOG_FORMAT, type MemberCapabilities } from '../capabilities.ts'
 import { isHalt } from '../faults.ts'
 import { type CapabilitiesTold, MachineV1Client, TrialOutcome } from '../machine-types.ts'
-import type { LeaderOptions } from './leader.ts'
+import type { AppliedMachine } from './applied.ts'
+import type { Peers } from './peers.ts'
+
+export interface NegotiationOptions {
+  readonly runtime: Runtime
+  readonly applied: AppliedMachine
+  readonly raft: Pick<MemberLog, 'core'>
+  readonly peers: Peers
+  readonly electionMs: number
+}
+
+/** @returns the entry's index, once it is applied; null if this member has stopped leading */
+export type Propose = (entry: Uint8Array) => Promise<number | null>
 
 export interface Surveyed extends MemberCapabilities {
   readonly id: bigint
@@ -38,7 +52,7 @@ export function tellCapabilities(member: bigint, applier: Applier, version: numb
  * @returns the voters, and the learners that answer: one that is gone must not hold up the group
  */
 export async function survey(
-  options: LeaderOptions,
+  options: NegotiationOptions,
   version: number,
   onAnswer?: (member: Surveyed) => void,
 ): Promise<Surveyed[]> {
@@ -54,7 +68,7 @@ export async function survey(
 }
 
 async function ask(
-  { applied, raft, peers }: LeaderOptions,
+  { applied, raft, peers }: NegotiationOptions,
   member: Member,
   version: number,
 ): Promise<Surveyed['answer']> {

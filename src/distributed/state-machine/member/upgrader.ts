@@ -11,8 +11,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { commonCommands } from '../capabilities.ts'
 import { trialEntry, upgradeEntry } from '../entries.ts'
 import { type CapabilitiesTold, TrialOutcome } from '../machine-types.ts'
-import type { LeaderOptions, Propose } from './leader.ts'
-import { answersOf, survey } from './survey.ts'
+import { answersOf, type NegotiationOptions, type Propose, survey } from './survey.ts'
 
 /** How long commands wait for the others' trials after this member's own, in ms. */
 const TRIAL_MS = 3_000
@@ -26,14 +25,14 @@ const UNFINISHED_MS = 10_000
 export class Upgrader {
   /** While this is set, no command may be proposed. It settles within a bounded time, and never rejects. */
   hold: Promise<void> | null = null
-  private readonly options: LeaderOptions
+  private readonly options: NegotiationOptions
   private readonly propose: Propose
   private failedUntil: Instant
   private unfinishedUntil = 0 as Instant
   /** The commit index at the last look. */
   private committed: number
 
-  constructor(options: LeaderOptions, propose: Propose) {
+  constructor(options: NegotiationOptions, propose: Propose) {
     this.options = options
     this.propose = propose
     this.failedUntil = this.afterMs(FAILED_MS)
