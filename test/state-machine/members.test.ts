@@ -1,5 +1,5 @@
 /** Founding, replacing, upgrading and comparing the members of a state machine, in virtual time. */
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import type { StateMachine } from '../../src/distributed/state-machine/definition.ts'
 import {
@@ -169,19 +169,6 @@ describe('a first member with an empty disk', () => {
     await world.run(4_000)
     expect(healths(group)).toEqual(HEALTHY)
   })
-})
-
-it('a leader says that nowMs stands still after its clock was ahead', async () => {
-  const group = await MachineGroup.empty()
-  await group.start('n1', ledger, { members: ['n1'] })
-  const client = await group.connect(ledger, { members: ['n1'] })
-  const { runtime } = group.lab.node('n1')
-  const clock = vi.spyOn(runtime, 'wallMs').mockReturnValue(Date.UTC(2100, 0))
-  expect(await group.world.until(client.add(1))).toBe(1)
-  clock.mockRestore()
-  expect(await group.world.until(client.add(2))).toBe(2)
-  await group.world.run(1_000)
-  expect(group.events('n1', 'machine.clock-behind')).toEqual([expect.stringContaining('4102444800000')])
 })
 
 describe('versions', () => {

@@ -7,7 +7,8 @@
  *    level rises. It keeps `capabilities` at what all members can run (member/negotiation.ts), and changes the version
  *    through `trialEntry` and `upgradeEntry` (member/upgrader.ts).
  * 3. **Call.** A client gets a session through `openEntry`, sends batches that go into `callsEntry`, and ends with
- *    `closeEntry`. For a query, confirm the leadership as for a read, and call `query`.
+ *    `closeEntry`. For a query, confirm the leadership as for a read, and call `query`. At `schedule.dueMs`, propose a
+ *    `callsEntry` without calls.
  * 4. **Compare.** A leader calls `checkpointEntry(now)` after it has applied entries and a few times a second, except
  *    during a comparison. If it gets an entry, it proposes it. Once that is applied at index `i`, it asks every voter,
  *    itself too, for `report(i)`, and asks again while the answer is null. When all have answered, or after an election
@@ -22,7 +23,7 @@
  *    that `checkpointEntry(now, true)` starts, and when `progress.replayCost` has grown; never while it `isSkipping`.
  */
 import { StackError } from '../../stack/base/errors.ts'
-import { EXPIRED, hashOfReply, refusalReply, unknownReply } from './calls.ts'
+import { EXPIRED, hashOfReply, hasReturned, refusalReply, unknownReply } from './calls.ts'
 import { type Capabilities, commandNamesOf, commandRefusal, LOG_FORMAT } from './capabilities.ts'
 import { type ComparisonProgress, type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
@@ -44,6 +45,13 @@ import {
   versionFault,
 } from './faults.ts'
 import { commandContext, runCommand, runQuery } from './run.ts'
+import {
+  type SavedSchedule,
+  Schedule,
+  type ScheduleRequest,
+  scheduler,
+  scheduleTooEarly,
+} from './schedule.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
 import { SnapshotReader, writeSnapshot } from './snapshot.ts'
 import { digestOf, frozenState, initialState, StateReader, unsaveableError } from './state.ts'
@@ -62,7 +70,7 @@ export interface TakenSnapshot {
   isAgreed(): boolean
 }
 
-/** A command that ran, for a checker. `commandContext(nowMs, seed)` gives its context again. */
+/** A command that ran, for a checker. `nowMs` and `seed` give its context again. A scheduled one has session 0. */
 export interface RanCommand {
   readonly index: number
   readonly session: number
@@ -88,6 +96,8 @@ interface SnapshotHead {
   readonly engine?: string
   /** Missing in format 1. */
   readonly capabilities?: Capabilities
+  /** Missing in format 1. Its parts come before those of the state. */
+  readonly schedule?: SavedSchedule
   readonly undo?: SavedUndo
 }
 
@@ -103,6 +113,9 @@ export class Applier {
   /** The latest time in the log. */
   nowMs = 0
   state: unknown
+  readonly schedule = new Schedule()
+  /** The scheduled commands that have failed since the member last reset this. */
+  failures: { readonly first: Pick<RanCommand, 'index' | 'name' | 'reply'>; count: number } | null = null
   /** Why the state cannot be saved, with the path and the command; null if it can. */
   unsaveable: StackError | null = null
   /** The last entry that migrated the state or cleared a fault. Later code may be unable to replay the log up to it. */
@@ -160,6 +173,11 @@ export class Applier {
     return this.halt === null && this.comparison.agreementFromNow()()
   }
 
+  /** Rises whenever a query may get another answer. */
+  get changeCount(): number {
+    return this.commandCount + this.version
+  }
+
   get sessionCount(): number {
     return this.sessions.count
   }
@@ -181,6 +199,7 @@ export class Applier {
       if (entry.kind === 'lead') this.comparison.loggedEngine = entry.engine
       this.sessions.advance(this.nowMs)
       if (entry.kind === 'calls') {
+        if (this.schedule.dueMs <= this.nowMs) this.runDue(index)
         const replies = entry.batches.map(batch => this.applyBatch(index, batch))
         if (this.fault === null) return replies
       } else if (entry.kind === 'lead') this.lead(index, entry.name, entry.version, entry.cluster)
@@ -229,17 +248,34 @@ export class Applier {
     return this.halt && unknownReply(this.halt.error)
   }
 
+  private runDue(index: number): void {
+    for (const command of this.schedule.due(this.nowMs)) {
+      const reply = this.commandRefusal(index, command.name) ?? this.run(index, 0, command)
+      if (!hasReturned(reply))
+        (this.failures ??= { first: { index, name: command.name, reply }, count: 0 }).count++
+    }
+  }
+
   private run(index: number, session: number, { number, name, argument }: CommandCall): Uint8Array {
     const { nowMs } = this
     if (this.trial !== null) this.trial.state = undefined
     // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
     const seed = (this.firstSeed + this.commandCount++) >>> 0
+    const { size, bytes: scheduledBytes } = this.schedule
+    const requests: ScheduleRequest[] = []
     const reply = this.undo.run(
-      (state, bytes) => runCommand(this.running, state, name, bytes, commandContext(nowMs, seed)),
+      (state, bytes, isRepeated) => {
+        const schedule =
+          this.format > 1
+            ? scheduler(this.running, size, scheduledBytes, isRepeated ? [] : requests)
+            : scheduleTooEarly
+        return runCommand(this.running, state, name, bytes, commandContext(nowMs, seed, schedule))
+      },
       argument,
       this.format,
     )
-    this.comparison.ran({ name, index }, hashOfReply(reply), argument.length)
+    const scheduledHash = hasReturned(reply) ? this.schedule.addAll(nowMs, requests) : 0
+    this.comparison.ran({ name, index }, hashOfReply(reply) ^ scheduledHash, argument.length)
     this.onCommand?.({ index, session, number, name, argument, nowMs, seed, reply })
     return reply
   }
@@ -303,7 +339,7 @@ export class Applier {
     const { trial, running, commandCount } = this
     const target = version > this.version ? this.definitionFor(version) : null
     if (target === null || (trial?.version === version && trial.commandCount === commandCount)) return
-    this.trial = tryUpgrade(running, target, this.state, commandCount)
+    this.trial = tryUpgrade(running, target, this.state, commandCount, this.schedule.names)
     this.failedUpgrade = this.trial.failure === null ? null : trialError(running, this.trial)
   }
 
@@ -333,7 +369,7 @@ export class Applier {
     try {
       const digest = digestOf(this.running, this.state)
       this.unsaveable = null
-      return digest
+      return { ...digest, hash: digest.hash ^ this.schedule.hash }
     } catch (error) {
       this.unsaveable ??= unsaveableError(this.running, error, ` after ${last()}`)
       return null
@@ -362,6 +398,7 @@ export class Applier {
   snapshot(): TakenSnapshot {
     if (this.fault !== null) throw this.fault.error
     const { version, cluster, nowMs, commandCount, running } = this
+    const scheduled = this.schedule.save()
     const head: SnapshotHead = {
       name: running.name,
       version,
@@ -372,10 +409,19 @@ export class Applier {
       sessions: this.sessions.save(),
       comparison: this.comparison.save(),
       ...(this.comparison.loggedEngine !== null && { engine: this.comparison.loggedEngine }),
-      ...(this.format > 1 && { capabilities: this.capabilities, undo: this.undo.saved }),
+      ...(this.format > 1 && {
+        capabilities: this.capabilities,
+        undo: this.undo.saved,
+        schedule: scheduled.head,
+      }),
     }
     try {
-      const parts = writeSnapshot(head, version === 0 ? [] : frozenState(running, this.state), this.format)
+      const parts = writeSnapshot(
+        head,
+        version === 0 ? [] : frozenState(running, this.state),
+        this.format,
+        scheduled.parts,
+      )
       return { parts, isAgreed: this.comparison.agreementFromNow() }
     } catch (error) {
       this.unsaveable ??= unsaveableError(running, error, '')
@@ -385,10 +431,13 @@ export class Applier {
 
   /** Takes the parts of a snapshot as they come. Pass it to `restore` then. */
   snapshotReader(): SnapshotReader<SnapshotHead> {
-    return new SnapshotReader(({ name, version }) => {
-      const definition = lineageOf(this.machine).find(one => one.name === name && one.version === version)
-      return definition ? new StateReader(definition) : null
-    })
+    return new SnapshotReader(
+      ({ name, version }) => {
+        const definition = lineageOf(this.machine).find(one => one.name === name && one.version === version)
+        return definition ? new StateReader(definition) : null
+      },
+      ({ schedule }, part) => schedule !== undefined && this.schedule.restore(schedule, part),
+    )
   }
 
   /** Goes on in the log of another group, whose entry `index` has loaded this state from a backup. */
@@ -423,6 +472,7 @@ export class Applier {
     }
     this.nowMs = head.nowMs
     this.commandCount = head.commandCount
+    this.schedule.lastNumber = head.schedule?.lastNumber ?? 0
     this.supersededUpTo = head.supersededUpTo
     this.sessions.restore(head.sessions, head.nowMs)
     this.comparison.restore(head.comparison)

@@ -111,6 +111,14 @@ export function hashOfReply(reply: Uint8Array): number {
 }
 
 export const isRefusal = (reply: Uint8Array): boolean => reply[0] === REFUSED
+/** Whether a command returned. Its result may still have been impossible to send. */
+export const hasReturned = (reply: Uint8Array): boolean => reply[0] === RESULT || reply[0] === NO_RESULT
+
+/** @param reply - of a command that has not returned */
+export function failureText(reply: Uint8Array): string {
+  const detail = decodeValue(reply, 1) as Thrown | [ErrorCode, string]
+  return Array.isArray(detail) ? detail[1] : `${detail.name}: ${detail.message}`
+}
 
 /** Whether the session had ended, so that this attempt did not run. An earlier attempt may have. */
 export const isExpired = (reply: Uint8Array): boolean => reply[0] === SESSION_ENDED

@@ -4,6 +4,7 @@ import {
   isStateMachine,
   type StateMachine,
   type StateMachineCalls,
+  type StateMachineChange,
 } from './definition.ts'
 
 const tickets = defineStateMachine({
@@ -41,7 +42,7 @@ describe('the types of a state machine', () => {
     >()
     expectTypeOf<Client['give']>().toEqualTypeOf<(argument?: number, options?: Options) => Promise<boolean>>()
     expectTypeOf<Client['exceeds']>().toEqualTypeOf<
-      (argument: number, options?: Options) => Promise<boolean>
+      (argument: number, options?: Options & StateMachineChange<boolean>) => Promise<boolean>
     >()
     expectTypeOf(tickets).toExtend<StateMachine>()
     expect(isStateMachine(tickets)).toBe(true)

@@ -5,13 +5,26 @@ import { checkStateMachineDefinition } from './definition-rules.ts'
 /** The third parameter of a command. It is the same on every member. */
 export interface StateMachineContext {
   /**
-   * The leader's time when it accepted the command, in ms since 1970. It never goes back.
+   * The group's time when its leader accepted the command, in ms since 1970. It never goes back or stands still.
    *
-   * If a leader's clock was ahead, this time stands still until the clocks catch up.
+   * It follows the clocks of a majority of the members, so one wrong clock has no effect. A clock that is set forward
+   * while its member runs counts only after a minute. If a majority was ahead, this time stays ahead.
    */
   readonly nowMs: number
   /** Returns a number from 0 to below 1, as `Math.random` does. It is not fit for secrets. */
   readonly random: () => number
+  /**
+   * Lets a command of this machine run later, without a client. It runs once, also through failovers, restarts and
+   * upgrades, with a `nowMs` at least `afterMs` above the present one. Commands run in the order of their times, and
+   * then in the order in which they were scheduled.
+   *
+   * Nothing is scheduled if the calling command throws. The result of a scheduled command is dropped, and its error is
+   * logged. It cannot be cancelled, so let it check whether its work is still needed.
+   * @param argument - is copied at once
+   * @throws StackError `ERR_NOT_FOUND` for an unknown name; `ERR_BAD_ARGUMENT` or `ERR_MSG_TOO_LONG` for an argument that a
+   * client could not send; `ERR_BUSY` if 4,000,000 commands or 512 MiB of arguments wait already
+   */
+  readonly schedule: (name: string, argument: unknown, options: { readonly afterMs: number }) => void
 }
 
 /** Commands by name. A command changes the state in place, and returns its result. */
@@ -92,6 +105,19 @@ export interface StateMachine<
   readonly timeLimitMs?: number
 }
 
+/** The option that makes a query wait. */
+export interface StateMachineChange<Answer = unknown> {
+  /**
+   * Resolves the query with the first answer that is not deeply equal to this one, which may be `undefined`. With a
+   * codec, the bytes are compared. The leader looks after each batch of commands, so a change that is undone at once may
+   * go unseen.
+   *
+   * The wait lasts through failovers, and has no timeout unless the call has its own `timeoutMs`. One address may have
+   * 16,384 waits, and a group 65,536; further ones fail with `ERR_BUSY`.
+   */
+  readonly changedFrom?: Answer
+}
+
 /** The parameters of a client's method, from those that follow the state in a command or query. */
 type CallParameters<Rest extends readonly unknown[], Options> = Rest extends readonly []
   ? [argument?: undefined, options?: Options]
@@ -110,11 +136,21 @@ type CallMethods<Handlers, Options> = {
     : never
 }
 
+type QueryMethods<Handlers, Options> = {
+  readonly [Name in keyof Handlers]: Handlers[Name] extends (
+    state: never,
+    ...rest: infer Rest
+  ) => infer Result
+    ? (...call: CallParameters<Rest, Options & StateMachineChange<Result>>) => Promise<Result>
+    : never
+}
+
 /** A method for each command and query of a machine. The options of a call are always its second parameter. */
 export type StateMachineCalls<Machine extends StateMachine, Options> = CallMethods<
-  Machine['commands'] & Machine['queries'],
+  Machine['commands'],
   Options
->
+> &
+  QueryMethods<Machine['queries'], Options>
 
 /**
  * Defines a state machine that a group of nodes can replicate.

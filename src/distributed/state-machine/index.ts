@@ -23,6 +23,7 @@ export { connectStateMachineGroup } from './client/group.ts'
 export {
   defineStateMachine,
   type StateMachine,
+  type StateMachineChange,
   type StateMachineCodec,
   type StateMachineContext,
   type StateMachineDefinition,

@@ -32,3 +32,14 @@ export const SESSION_IDLE_MS = 3_600_000
 export const OPEN_CALLS_MAX = 65_536
 /** Most bytes of the replies that all sessions keep for retries. */
 export const KEPT_REPLY_BYTES_MAX = 64 * MIB
+/** Most scheduled commands that wait, and most bytes of their arguments. */
+export const SCHEDULED_MAX = 4_000_000
+export const SCHEDULED_BYTES_MAX = 512 * MIB
+/** Most scheduled commands that run at one entry. It is twice what a client can send, so that a backlog shrinks. */
+export const DUE_PER_ENTRY_MAX = 2_048
+/** Most queries that wait for a change at a leader: in all, from one address, and in bytes of arguments and answers. */
+export const WAITS_MAX = 65_536
+export const WAITS_PER_ADDRESS_MAX = 16_384
+export const WAITING_BYTES_MAX = 256 * MIB
+/** Time after which a leader lets a waiting client ask again, in ms. It frees the place of a client that has vanished. */
+export const WAIT_MS = 300_000

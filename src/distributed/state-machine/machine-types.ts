@@ -178,6 +178,24 @@ export const queriesRequestXdr: XdrCodec<QueriesRequest> = xdr.struct(() => ({
   calls: xdr.array(queryCallXdr, 1024),
 }))
 
+/** counts a client's requests to wait */
+export type WaitNumber = number
+export const waitNumberXdr: XdrCodec<WaitNumber> = xdr.uhyperNumber
+
+export interface WaitRequest {
+  readonly label: MachineLabel
+  readonly number: WaitNumber
+  readonly call: QueryCall
+  /** the reply that the client has */
+  readonly known: Encoded
+}
+export const waitRequestXdr: XdrCodec<WaitRequest> = xdr.struct(() => ({
+  label: machineLabelXdr,
+  number: waitNumberXdr,
+  call: queryCallXdr,
+  known: encodedXdr,
+}))
+
 export interface CloseRequest {
   readonly label: MachineLabel
   readonly session: number
@@ -347,6 +365,10 @@ export const loadReplyXdr: XdrCodec<LoadReply> = xdr.union('isDone', xdr.bool, (
   false: { refusal: machineRefusalXdr },
 }))
 
+/** since 1970 */
+export type WallMs = number
+export const wallMsXdr: XdrCodec<WallMs> = xdr.hyperNumber
+
 export const MACHINE = 544239122
 export const MACHINE_V1 = 1
 
@@ -359,6 +381,9 @@ export const machineV1Procedures = rpcProcedures(544239122, 1, {
   closeSession: [5, 'MACHINE_CLOSE_SESSION', closeRequestXdr, xdr.void, 'idempotent'],
   report: [6, 'MACHINE_REPORT', reportRequestXdr, encodedXdr, 'idempotent'],
   capabilities: [7, 'MACHINE_CAPABILITIES', xdr.uint, capabilitiesToldXdr, 'idempotent'],
+  clock: [8, 'MACHINE_CLOCK', xdr.void, wallMsXdr, 'idempotent'],
+  awaitChange: [9, 'MACHINE_AWAIT_CHANGE', waitRequestXdr, callsReplyXdr, 'idempotent'],
+  cancelWait: [10, 'MACHINE_CANCEL_WAIT', waitNumberXdr, xdr.void, 'idempotent'],
   stopping: [12, 'MACHINE_STOPPING', stoppingRequestXdr, logIndexXdr, 'idempotent'],
   leader: [18, 'MACHINE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
   members: [19, 'MACHINE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
@@ -379,6 +404,12 @@ export interface MachineV1Client {
   report(argument: ReportRequest, options?: RpcCallOptions): Promise<Encoded>
   /** takes a version; 0.7.0 lacks it */
   capabilities(argument: number, options?: RpcCallOptions): Promise<CapabilitiesTold>
+  /** 0.7.0 lacks it */
+  clock(options?: RpcCallOptions): Promise<WallMs>
+  /** without a reply, ask again; 0.7.0 lacks it */
+  awaitChange(argument: WaitRequest, options?: RpcCallOptions): Promise<CallsReply>
+  /** on the connection of the wait */
+  cancelWait(argument: WaitNumber, options?: RpcCallOptions): Promise<void>
   /** compares the states now; 0 if not. 0.7.0 lacks it */
   stopping(argument: StoppingRequest, options?: RpcCallOptions): Promise<LogIndex>
   leader(options?: RpcCallOptions): Promise<LeaderTold>
@@ -405,6 +436,12 @@ export interface MachineV1Service {
   report(argument: ReportRequest, context: RpcContext): Awaitable<Encoded>
   /** takes a version; 0.7.0 lacks it */
   capabilities(argument: number, context: RpcContext): Awaitable<CapabilitiesTold>
+  /** 0.7.0 lacks it */
+  clock(context: RpcContext): Awaitable<WallMs>
+  /** without a reply, ask again; 0.7.0 lacks it */
+  awaitChange(argument: WaitRequest, context: RpcContext): Awaitable<CallsReply>
+  /** on the connection of the wait */
+  cancelWait(argument: WaitNumber, context: RpcContext): Awaitable<void>
   /** compares the states now; 0 if not. 0.7.0 lacks it */
   stopping(argument: StoppingRequest, context: RpcContext): Awaitable<LogIndex>
   leader(context: RpcContext): Awaitable<LeaderTold>

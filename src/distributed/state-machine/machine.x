@@ -65,6 +65,13 @@ struct commands_request {
 };
 struct query_call { string name<NAME_BYTES>; encoded argument; };
 struct queries_request { machine_label label; query_call calls<BATCH_CALLS>; };
+typedef unsigned hyper wait_number;           /* @number counts a client's requests to wait */
+struct wait_request {
+  machine_label label;
+  wait_number number;
+  query_call call;
+  encoded known;                              /* the reply that the client has */
+};
 struct close_request {
   machine_label label;
   unsigned hyper session;                     /* @number */
@@ -127,6 +134,8 @@ case TRUE: void;
 case FALSE: machine_refusal refusal;
 };
 
+typedef hyper wall_ms;                        /* @number since 1970 */
+
 program MACHINE {
   version MACHINE_V1 {
     machine_told MACHINE_DESCRIBE(void) = 1;                      /* @idempotent */
@@ -136,6 +145,9 @@ program MACHINE {
     void MACHINE_CLOSE_SESSION(close_request) = 5;                /* @idempotent */
     encoded MACHINE_REPORT(report_request) = 6;                   /* @idempotent digests of the state; empty if not yet there */
     capabilities_told MACHINE_CAPABILITIES(unsigned) = 7;         /* @idempotent takes a version; 0.7.0 lacks it */
+    wall_ms MACHINE_CLOCK(void) = 8;                              /* @idempotent 0.7.0 lacks it */
+    calls_reply MACHINE_AWAIT_CHANGE(wait_request) = 9;           /* @idempotent without a reply, ask again; 0.7.0 lacks it */
+    void MACHINE_CANCEL_WAIT(wait_number) = 10;                   /* @idempotent on the connection of the wait */
     log_index MACHINE_STOPPING(stopping_request) = 12;            /* @idempotent compares the states now; 0 if not. 0.7.0 lacks it */
     leader_told MACHINE_LEADER(void) = 18;                        /* @idempotent */
     members_told MACHINE_MEMBERS(void) = 19;                      /* @idempotent */

@@ -20,11 +20,13 @@ type Handlers = Readonly<Record<string, (state: unknown, argument: unknown, cont
 class CommandContext implements StateMachineContext {
   readonly nowMs: number
   readonly random: () => number
+  readonly schedule: StateMachineContext['schedule']
 
   /** The numbers that follow from a seed are part of the log's format: a replay must get them again. */
-  constructor(nowMs: number, seed: number) {
+  constructor(nowMs: number, seed: number, schedule: StateMachineContext['schedule']) {
     let prng: Prng | undefined
     this.nowMs = nowMs
+    this.schedule = schedule
     this.random = () => {
       prng ??= new Prng(seed)
       return ((prng.int32() >>> 5) * 2 ** 26 + (prng.int32() >>> 6)) / 2 ** 53
@@ -39,8 +41,11 @@ class CommandContext implements StateMachineContext {
   }
 }
 
-export const commandContext = (nowMs: number, seed: number): StateMachineContext =>
-  new CommandContext(nowMs, seed)
+export const commandContext = (
+  nowMs: number,
+  seed: number,
+  schedule: StateMachineContext['schedule'],
+): StateMachineContext => new CommandContext(nowMs, seed, schedule)
 
 export const runCommand = (
   machine: StateMachine,

@@ -1,7 +1,7 @@
 /**
  * The format of a snapshot. It is a stream of records, each with a 32-bit length: the head in CBOR, then the parts of
- * the state. The stream is cut into pieces of up to 1 MiB, so a user's parts may be tiny or huge. Each piece begins with
- * the format of the log, so that a release which cannot run that log does not take the snapshot either.
+ * the schedule and of the state. The stream is cut into pieces of up to 1 MiB, so a user's parts may be tiny or huge. Each
+ * piece begins with the format of the log, so that a release which cannot run that log does not take the snapshot either.
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -20,10 +20,13 @@ export function writeSnapshot(
   head: unknown,
   stateParts: Iterable<Uint8Array>,
   format: number,
+  scheduleParts: Iterable<Uint8Array> = [],
 ): Iterable<Uint8Array> {
   const writer = new CborWriter(Number.POSITIVE_INFINITY)
   writer.value(head)
-  return { [Symbol.iterator]: () => piecesOf(withLengths([writer.written], stateParts), format) }
+  return {
+    [Symbol.iterator]: () => piecesOf(withLengths([writer.written], scheduleParts, stateParts), format),
+  }
 }
 
 function* withLengths(...lists: Iterable<Uint8Array>[]): Generator<Uint8Array> {
@@ -58,6 +61,7 @@ function* piecesOf(chunks: Iterable<Uint8Array>, format: number): Generator<Uint
 /** Reads a snapshot piece by piece, so that a large one does not hold up the member. */
 export class SnapshotReader<Head> {
   private readonly stateReaderOf: (head: Head) => StateReader | null
+  private readonly takesPart: (head: Head, part: Uint8Array) => boolean
   private read: { readonly head: Head; readonly state: StateReader | null } | null = null
   private isNewer = false
   /** A record or its length, of which `filled` bytes have come. */
@@ -65,8 +69,15 @@ export class SnapshotReader<Head> {
   private filled = 0
   private isLength = true
 
-  /** @param stateReaderOf - returns null to skip the state */
-  constructor(stateReaderOf: (head: Head) => StateReader | null) {
+  /**
+   * @param stateReaderOf - returns null to skip the state
+   * @param takesPart - reads a part and returns true, unless it is the state's
+   */
+  constructor(
+    stateReaderOf: (head: Head) => StateReader | null,
+    takesPart: (head: Head, part: Uint8Array) => boolean,
+  ) {
+    this.takesPart = takesPart
     this.stateReaderOf = stateReaderOf
   }
 
@@ -87,11 +98,10 @@ export class SnapshotReader<Head> {
   }
 
   private record(bytes: Uint8Array): void {
-    if (this.read !== null) this.read.state?.add(bytes)
-    else {
+    if (this.read === null) {
       const head = decodeValue(bytes) as Head
       this.read = { head, state: this.stateReaderOf(head) }
-    }
+    } else if (!this.takesPart(this.read.head, bytes)) this.read.state?.add(bytes)
   }
 
   /** @returns null if a later version of Putnext wrote it @throws StackError `ERR_DAMAGED` */

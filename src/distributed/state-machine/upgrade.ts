@@ -32,9 +32,13 @@ export function tryUpgrade(
   target: StateMachine,
   state: unknown,
   commandCount: number,
+  scheduledNames: readonly string[],
 ): UpgradeTrial {
   const { version } = target
   try {
+    const lacking = scheduledNames.find(name => !Object.hasOwn(target.commands, name))
+    if (lacking !== undefined)
+      throw new Error(`the command ${lacking} is still scheduled, so the new version must keep it`)
     const parts = mustSave(running, '', () =>
       Array.from(frozenState(running, state), part => new Uint8Array(part)),
     )

@@ -77,7 +77,9 @@ export class Rehearsals {
   }
 
   private count(name: string, { outcome }: Effect): void {
-    const tally = this.tallies.get(name)!
+    const tally = this.tallies.get(name)
+    // A command that was left out may still be scheduled.
+    if (tally === undefined) return
     if (typeof outcome !== 'string') tally.returned++
     else Object.assign(tally, { threw: tally.threw + 1, lastError: outcome })
   }

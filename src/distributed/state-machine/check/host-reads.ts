@@ -1,12 +1,16 @@
-/** Notices when a machine's code reads the host's clock, time zone or random numbers, which differ between members. */
+/** Notices when a machine's code uses the host's clock, timers, random numbers or settings, which differ between members. */
 import crypto from 'node:crypto'
+import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
+import timers from 'node:timers'
+import timerPromises from 'node:timers/promises'
 import { stackOf, traceFrames } from '../../../stack/base/stack-trace.ts'
 
 export interface HostRead {
-  /** As it is written, such as `Date.now()`. */
+  /** As it is written, such as `Date.now()` or `process.pid`. */
   readonly call: string
-  readonly gives: 'time' | 'random' | 'zone'
+  readonly gives: 'time' | 'random' | 'zone' | 'timer' | 'later' | 'host'
   /** Its stack trace begins at the caller. */
   readonly trace: Error
 }
@@ -21,7 +25,31 @@ const LOCAL_METHODS = [
   ...['getDay', 'getTimezoneOffset', 'toString', 'toDateString', 'toTimeString'],
 ]
 
+const PROCESS_FIELDS = ['pid', 'ppid', 'env', 'argv', 'execPath', 'platform', 'arch', 'version', 'versions']
+const OS_FUNCTIONS = [
+  ...['hostname', 'userInfo', 'homedir', 'tmpdir', 'platform', 'arch', 'release', 'networkInterfaces'],
+  ...['cpus', 'availableParallelism', 'totalmem', 'freemem', 'loadavg', 'uptime'],
+]
+const FS_FUNCTIONS = ['readFileSync', 'readdirSync', 'existsSync', 'statSync']
+
+const functionsOf = (
+  owner: object,
+  prefix: string,
+  keys: readonly string[],
+  gives: HostRead['gives'],
+): Source[] => keys.map(key => [owner, key, `${prefix}${key}()`, gives])
+
 const sources = (): Source[] => [
+  ...[globalThis, timers, timerPromises].flatMap(owner =>
+    functionsOf(owner, '', ['setTimeout', 'setInterval', 'setImmediate'], 'timer'),
+  ),
+  ...functionsOf(globalThis, '', ['queueMicrotask'], 'later'),
+  ...functionsOf(process, 'process.', ['nextTick'], 'later'),
+  ...functionsOf(process, 'process.', ['cwd', 'memoryUsage', 'cpuUsage'], 'host'),
+  ...functionsOf(os, 'os.', OS_FUNCTIONS, 'host'),
+  ...functionsOf(fs, 'fs.', FS_FUNCTIONS, 'host'),
+  ...functionsOf(globalThis, '', ['fetch'], 'host'),
+  ...functionsOf(Temporal.Now, 'Temporal.Now.', Object.getOwnPropertyNames(Temporal.Now), 'time'),
   [Date, 'now', 'Date.now()', 'time'],
   [performance, 'now', 'performance.now()', 'time'],
   [process.hrtime, 'bigint', 'process.hrtime.bigint()', 'time'],
@@ -37,33 +65,49 @@ const sources = (): Source[] => [
   ),
 ]
 
+const isOutput = ({ file }: { file: string }): boolean =>
+  /^node:internal\/(console|errors|util\/inspect)/.test(file)
+
 /** @returns a function that undoes it */
-function replace(owner: object, key: string, value: unknown): () => void {
+function redefine(owner: object, key: string, property: PropertyDescriptor): () => void {
   const former = Object.getOwnPropertyDescriptor(owner, key)
-  Object.defineProperty(owner, key, {
-    value,
-    configurable: true,
-    writable: true,
-    enumerable: !!former?.enumerable,
-  })
+  Object.defineProperty(owner, key, { ...property, configurable: true, enumerable: !!former?.enumerable })
   return () => (former ? Object.defineProperty(owner, key, former) : Reflect.deleteProperty(owner, key))
 }
+
+const replace = (owner: object, key: string, value: unknown): (() => void) =>
+  redefine(owner, key, { value, writable: true })
 
 /**
  * Runs `work` with the host's functions replaced by ones that report their callers. It must be synchronous, so that no
  * other code of the process meets them.
+ * @param onRead - returns whether the read is a mistake
  */
-export function watchHostReads<T>(onRead: (read: HostRead) => void, work: () => T): T {
-  const report = (call: string, gives: HostRead['gives'], spy: Callable): void => {
-    const trace = new Error()
-    Error.captureStackTrace(trace, spy)
-    // Node reads its clock for its own ends, as in `console.time`.
-    if (!traceFrames(stackOf(trace))[0]?.file.startsWith('node:')) onRead({ call, gives, trace })
+export function watchHostReads<T>(onRead: (read: HostRead) => boolean, work: () => T): T {
+  let isReporting = false
+  /** @returns whether the machine's code is at fault */
+  const report = (call: string, gives: HostRead['gives'], spy: Callable): boolean => {
+    // Source maps are read from files.
+    if (isReporting) return false
+    isReporting = true
+    try {
+      const trace = new Error()
+      Error.captureStackTrace(trace, spy)
+      const frames = traceFrames(stackOf(trace))
+      // Node reads the host for its own ends, and so do test runners that print a stack trace or a `console.log`.
+      const isOwn = frames[0]?.file.startsWith('node:') || frames.some(isOutput)
+      return !isOwn && onRead({ call, gives, trace })
+    } finally {
+      isReporting = false
+    }
   }
   const undos = sources().map(([owner, key, call, gives]) => {
     const apply = (real: Callable, self: unknown, args: unknown[]): unknown => {
-      report(call, gives, apply as Callable)
-      return Reflect.apply(real, self, args)
+      const isMistake = report(call, gives, apply as Callable)
+      // A timer would run the machine's code after the check, and might keep the process alive.
+      return isMistake && (gives === 'timer' || gives === 'later')
+        ? undefined
+        : Reflect.apply(real, self, args)
     }
     return replace(owner, key, new Proxy(Reflect.get(owner, key), { apply }))
   })
@@ -80,6 +124,14 @@ export function watchHostReads<T>(onRead: (read: HostRead) => void, work: () => 
   const watchedDate = new Proxy(Date, dates)
   undos.push(replace(Date.prototype, 'constructor', watchedDate), replace(globalThis, 'Date', watchedDate))
   syncBuiltinESMExports()
+  for (const key of PROCESS_FIELDS) {
+    const value: unknown = Reflect.get(process, key)
+    const get = (): unknown => {
+      report(`process.${key}`, 'host', get)
+      return value
+    }
+    undos.push(redefine(process, key, { get }))
+  }
   try {
     return work()
   } finally {

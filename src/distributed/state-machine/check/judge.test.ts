@@ -24,11 +24,13 @@ function judge(text: string, ids: number[], count = ids.length, stepsMax?: numbe
     const [type, f, ...numbers] = event.split(' ') as [HistoryEvent['type'], string]
     const [id, position, result] = numbers.map(Number) as [number, number, number]
     const value =
-      type === 'ok' ? { position, outcome: bytes(result) } : { id, name: f, argument: bytes(undefined) }
+      type === 'ok'
+        ? { position, scheduledCount: 0, outcome: bytes(result) }
+        : { id, name: f, argument: bytes(undefined) }
     return { type, f, process: id, value, time }
   })
   const ledger = ids.map(id => ({ id, nowMs: 0, seed: 0 }))
-  judgeGroup(subject, history, { ledger, digest: digestOf(subject, { count }) }, stepsMax)
+  judgeGroup(subject, history, { ledger, scheduled: [], digest: digestOf(subject, { count }) }, stepsMax)
 }
 
 const ONE = 'invoke up 1, ok up 1 0 1'

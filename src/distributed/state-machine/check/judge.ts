@@ -5,7 +5,9 @@
  */
 import { type HistoryEvent, type Operation, operationsOf } from '../../../lab/sim/checkers/history.ts'
 import { findNoOrder, type SequentialModel } from '../../../lab/sim/checkers/linearizable.ts'
-import { type Closing, digestOf, type LedgerAnswer, type NumberedCall } from './ledger.ts'
+import { DUE_PER_ENTRY_MAX } from '../limits.ts'
+import { type DueCommand, Schedule } from '../schedule.ts'
+import { type Closing, digestOf, type LedgerAnswer, type NumberedCall, type ScheduledLine } from './ledger.ts'
 import { type MachineRule, Mistake } from './mistake.ts'
 import { type CommandMoment, isSameOutcome, NO_MOMENT, type Subject } from './subject.ts'
 
@@ -97,7 +99,7 @@ function replay(
   subject: Subject,
   commands: readonly Operation[],
   queries: readonly Operation[],
-  { ledger, digest }: Closing,
+  { ledger, scheduled, digest }: Closing,
 ): void {
   const state = subject.initial()
   const hint = 'look for state outside the state, or for something that a snapshot leaves out'
@@ -112,13 +114,30 @@ function replay(
         hint,
       )
   }
-  for (let position = 0; position <= ledger.length; position++) {
-    for (const query of queries) if (answerOf(query)!.position === position) check(query, NO_MOMENT)
-    const line = ledger[position]
+  const schedule = new Schedule()
+  let [position, scheduledCount, nowMs] = [0, 0, 0]
+  for (;;) {
+    for (const query of queries) {
+      const answer = answerOf(query)!
+      if (answer.position === position && answer.scheduledCount === scheduledCount) check(query, NO_MOMENT)
+    }
+    const fired = scheduled[scheduledCount]?.position === position ? scheduled[scheduledCount++] : undefined
+    const line = fired ?? ledger[position]
     if (line === undefined) break
-    if (line.nowMs < (ledger[position - 1]?.nowMs ?? 0))
-      throw groupMistake('order', `the time goes back at ${subject.callText(callOf(commands[position]!))}`)
-    check(commands[position]!, line)
+    const call = fired ? dueCommand(subject, schedule, fired) : callOf(commands[position]!)
+    if (line.nowMs < nowMs) throw groupMistake('order', `the time goes back at ${subject.callText(call)}`)
+    if (fired) subject.perform(state, call, line)
+    else {
+      // Those that are due run first, unless there are more than one entry takes.
+      if (schedule.dueMs < line.nowMs && scheduledCount < DUE_PER_ENTRY_MAX)
+        throw groupMistake(
+          'once',
+          `a scheduled command was due before ${subject.callText(call)}, and did not run`,
+        )
+      check(commands[position++]!, line)
+    }
+    nowMs = line.nowMs
+    schedule.addAll(nowMs, subject.scheduled)
   }
   if (digestOf(subject, state) !== digest)
     throw new Mistake(
@@ -126,4 +145,12 @@ function replay(
       'the group ends in another state than a single copy that runs the same commands',
       { hint },
     )
+}
+
+/** @throws Mistake unless the line is that of the first command in the schedule, and its time has come */
+function dueCommand(subject: Subject, schedule: Schedule, { number, nowMs }: ScheduledLine): DueCommand {
+  const [due] = schedule.due(nowMs)
+  if (due?.number === number) return due
+  const instead = due ? `in place of ${subject.callText(due)}` : 'when none was due'
+  throw groupMistake('once', `a scheduled command ran twice, early or out of order, ${instead}`)
 }

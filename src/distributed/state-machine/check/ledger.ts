@@ -16,24 +16,44 @@ export interface LedgerLine extends CommandMoment {
   readonly id: number
 }
 
-export interface LedgerAnswer {
-  /** Number of commands that had run before. */
+/** A scheduled command that has run. */
+export interface ScheduledLine extends CommandMoment {
+  /** Counts the scheduled commands, from 1. */
+  readonly number: number
+  /** Number of the clients' commands that had run before. */
   readonly position: number
+}
+
+export interface LedgerAnswer {
+  /** Number of the clients' commands that had run before, and of the scheduled ones. */
+  readonly position: number
+  readonly scheduledCount: number
   readonly outcome: CallerOutcome
 }
 
 /** The answer to {@link CLOSING_QUERY}. */
 export interface Closing {
   readonly ledger: readonly LedgerLine[]
+  readonly scheduled: readonly ScheduledLine[]
   readonly digest: string
 }
 
 interface Ledgered {
   readonly ledger: LedgerLine[]
+  readonly scheduled: ScheduledLine[]
+  /** The number of the last command that was scheduled. */
+  lastNumber: number
   readonly state: unknown
 }
 
 export const CLOSING_QUERY = 'putnextLedger'
+
+const SCHEDULED_COMMAND = 'putnextScheduled'
+
+const momentOf = ({ nowMs, random }: StateMachineContext): CommandMoment => ({
+  nowMs,
+  seed: Math.floor(random() * 2 ** 32),
+})
 
 export function digestOf(subject: Subject, state: unknown): string {
   const hash = createHash('sha256')
@@ -50,40 +70,61 @@ export class LedgeredMachine {
 
   constructor(subject: Subject) {
     this.latest = subject.initial()
-    const answer = ({ ledger, state }: Ledgered, call: DrawnCall, moment: CommandMoment): LedgerAnswer => ({
+    const answer = (
+      { ledger, scheduled, state }: Ledgered,
+      call: DrawnCall,
+      moment: CommandMoment,
+    ): LedgerAnswer => ({
       position: ledger.length,
+      scheduledCount: scheduled.length,
       outcome: this.noting(() => subject.perform(state, call, moment)),
     })
-    const command = (
+    const run = (
       own: Ledgered,
-      call: NumberedCall,
-      { nowMs, random }: StateMachineContext,
+      call: DrawnCall,
+      moment: CommandMoment,
+      { schedule }: StateMachineContext,
     ): LedgerAnswer => {
-      const line = { id: call.id, nowMs, seed: Math.floor(random() * 2 ** 32) }
-      const given = answer(own, call, line)
-      own.ledger.push(line)
+      const given = answer(own, call, moment)
+      for (const { name, argument, afterMs } of subject.scheduled)
+        schedule(SCHEDULED_COMMAND, { id: ++own.lastNumber, name, argument }, { afterMs })
       this.latest = own.state
       return given
     }
+    const command = (own: Ledgered, call: NumberedCall, context: StateMachineContext): LedgerAnswer => {
+      const moment = momentOf(context)
+      const given = run(own, call, moment, context)
+      own.ledger.push({ id: call.id, ...moment })
+      return given
+    }
+    const scheduledCommand = (own: Ledgered, call: NumberedCall, context: StateMachineContext): void => {
+      const moment = momentOf(context)
+      run(own, call, moment, context)
+      own.scheduled.push({ number: call.id, position: own.ledger.length, ...moment })
+    }
     const query = (own: Ledgered, call: DrawnCall): LedgerAnswer => answer(own, call, NO_MOMENT)
-    const closing = ({ ledger, state }: Ledgered): Closing => ({
+    const closing = ({ ledger, scheduled, state }: Ledgered): Closing => ({
       ledger,
+      scheduled,
       digest: this.noting(() => digestOf(subject, state)),
     })
     const snapshot = {
-      save: ({ ledger, state }: Ledgered) => [
-        Buffer.from(JSON.stringify(ledger)),
+      save: ({ state, ...lists }: Ledgered) => [
+        Buffer.from(JSON.stringify(lists)),
         ...this.noting(() => subject.save(state, 'of a member')),
       ],
-      restore: ([ledger, ...parts]: readonly Uint8Array[]): Ledgered => ({
-        ledger: JSON.parse(Buffer.from(ledger!).toString()),
+      restore: ([lists, ...parts]: readonly Uint8Array[]): Ledgered => ({
+        ...JSON.parse(Buffer.from(lists!).toString()),
         state: this.noting(() => subject.restore(parts, 'of a member')),
       }),
     }
     this.machine = defineStateMachine({
       name: subject.machine.name,
-      initial: (): Ledgered => ({ ledger: [], state: subject.initial() }),
-      commands: Object.fromEntries(subject.commands.map(name => [name, command])),
+      initial: (): Ledgered => ({ ledger: [], scheduled: [], lastNumber: 0, state: subject.initial() }),
+      commands: {
+        ...Object.fromEntries(subject.commands.map(name => [name, command])),
+        [SCHEDULED_COMMAND]: scheduledCommand,
+      },
       queries: {
         ...Object.fromEntries(subject.queries.map(name => [name, query])),
         [CLOSING_QUERY]: closing,

@@ -4,11 +4,13 @@
  * copies in step agree, and that a call repeated much later does what it did.
  */
 
+import { isDeepStrictEqual } from 'node:util'
 import { chance, logarithmic, pick } from '../../../lab/sim/fault-kinds.ts'
 import { START_WALL_MS } from '../../../lab/sim/machine.ts'
 import type { Random } from '../../../stack/base/prng.ts'
 import { bytesText } from '../../../stack/base/text/size.ts'
 import { UNDONE_BYTES_MAX } from '../limits.ts'
+import { Schedule, type ScheduleRequest } from '../schedule.ts'
 import { sizeWithin } from '../state.ts'
 import type { Mistake } from './mistake.ts'
 import { differenceOf, type Picture, pathOfGrowth, pictureOf } from './picture.ts'
@@ -32,6 +34,7 @@ const OUTSIDE_HINT = 'keep it in the state, and use no variable of the module th
 export interface Effect {
   readonly outcome: CallerOutcome
   readonly state: Picture
+  readonly scheduled: readonly ScheduleRequest[]
 }
 
 /** A call, with all that is needed to repeat it. */
@@ -69,6 +72,7 @@ export class Rehearsal {
     null
   /** Why the state may be too large to undo. */
   private largeness: string | null = null
+  private readonly schedule = new Schedule()
   private nowMs = START_WALL_MS
 
   /** @throws Mistake */
@@ -91,6 +95,8 @@ export class Rehearsal {
       // Queries come first, to see the module's variables before any command has set one for good.
       const call = this.draw(queries[step] ?? pick(random, names))
       onStep(call, this.step(call))
+      // The next one only, since a command that schedules itself is always due again.
+      for (const due of this.schedule.due(this.nowMs).take(1)) onStep(due, this.step(due))
     }
     this.beginAgain()
     for (const scene of this.scenes.toReversed()) this.checkRepeats(scene)
@@ -143,6 +149,7 @@ export class Rehearsal {
     const scene = { before: this.saved, call, moment, effect }
     if (ofRestored !== null) throw this.restoredDiffers(scene, ofRestored)
     this.scenes.push({ ...scene, effect: this.repeat(scene) })
+    this.schedule.addAll(moment.nowMs, effect.scheduled)
     this.picture = effect.state
     const restored = this.checkSnapshot(`after ${subject.callText(call)}`, name)
     if (chance(random, RESTORE_CHANCE)) this.restored = restored
@@ -150,17 +157,26 @@ export class Rehearsal {
   }
 
   private effectOn(state: unknown, call: DrawnCall, moment: CommandMoment): Effect {
-    return { outcome: this.subject.perform(state, call, moment), state: pictureOf(state) }
+    const outcome = this.subject.perform(state, call, moment)
+    return { outcome, state: pictureOf(state), scheduled: this.subject.scheduled }
   }
 
   /** @returns a clause; null if the effects are equal */
   private contrast(due: Effect, found: Effect): string | null {
     const { subject } = this
-    if (isSameOutcome(due.outcome, found.outcome)) return differenceOf(due.state, found.state, 'state')
+    if (isSameOutcome(due.outcome, found.outcome))
+      return differenceOf(due.state, found.state, 'state') ?? this.contrastScheduled(due, found)
     return `it ${subject.outcomeText(found.outcome)}, where it first ${subject
       .outcomeText(due.outcome)
       .replace(/^returns/, 'returned')
       .replace(/^throws/, 'threw')}`
+  }
+
+  private contrastScheduled(due: Effect, found: Effect): string | null {
+    if (isDeepStrictEqual(due.scheduled, found.scheduled)) return null
+    const text = ({ scheduled }: Effect): string =>
+      scheduled.map(one => `${this.subject.callText(one)} after ${one.afterMs} ms`).join(' and ') || 'nothing'
+    return `it schedules ${text(found)}, where it first scheduled ${text(due)}`
   }
 
   private checkChange(call: DrawnCall, { outcome, state }: Effect): void {

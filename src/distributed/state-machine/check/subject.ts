@@ -6,6 +6,7 @@ import { placeIn, textOf } from '../../../stack/base/user-code.ts'
 import { decodeArgument, encodingError, resultReply } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
 import { commandContext } from '../run.ts'
+import { type ScheduleRequest, scheduler } from '../schedule.ts'
 import { initialState, restoreState, saveState, unsaveableError } from '../state.ts'
 import { TableTransaction } from '../table/transaction.ts'
 import { dismissPromise } from '../thrown.ts'
@@ -42,10 +43,23 @@ const SAVE_HINT = 'keep only plain values in the state, or give the definition a
 const HOST_HINTS = {
   time: 'take the time from the third parameter of a command: (state, argument, { nowMs })',
   random: 'take random numbers from the third parameter of a command: (state, argument, { random })',
+  timer:
+    "let the group run a command later: (state, argument, { schedule }) => schedule('expire', argument, { afterMs: 1_000 })",
+  later: 'do the work in the command itself, or in one that it starts with context.schedule()',
+  host: 'let a client pass the value as the argument of a command, which keeps it in the state',
   zone: 'work in UTC, as with date.getUTCHours() and date.toISOString()',
   query: 'pass the value as the argument, or let a command put it into the state',
   other: 'use a constant here, and let a command set the value from its third parameter',
   calls: 'draw from the first parameter, so that a seed repeats: random => random.below(10)',
+}
+
+const HOST_HARMS: Record<HostRead['gives'], string> = {
+  time: 'gives another value on each member and in each run',
+  random: 'gives another value on each member and in each run',
+  zone: "depends on each member's time zone",
+  timer: 'fires at another point of the log on each member, and is lost at a restart',
+  later: 'runs at another point of the log on each member',
+  host: 'may differ between members and between runs',
 }
 
 export class Subject {
@@ -57,6 +71,8 @@ export class Subject {
   thrown: unknown
   /** The state as the last command that threw had left it, with only its tables undone. */
   abandoned: Picture | null = null
+  /** What the last command scheduled; nothing if it threw. */
+  scheduled: readonly ScheduleRequest[] = []
   private readonly makers: ArgumentMakers
   /** The option that the makers come from. */
   private readonly option: string
@@ -75,7 +91,7 @@ export class Subject {
       'calls',
       lacking[0]!,
       `no arguments are given for ${lacking.join(', ')}, which would never be called`,
-      `say how to draw them, as in ${example}. For no argument, write () => undefined`,
+      `say how to draw them, as in ${example}. For no argument, write () => undefined; for a command that only schedule() calls, null`,
     )
   }
 
@@ -204,16 +220,34 @@ export class Subject {
   private call(state: unknown, { name, argument }: DrawnCall, { nowMs, seed }: CommandMoment): CallerOutcome {
     const handler = this.handler(name)
     const value = this.decode(argument, `the argument of ${name}`)
+    const requests: ScheduleRequest[] = []
+    const schedule = scheduler(this.machine, 0, 0, requests)
+    const context = commandContext(nowMs, seed, (...given) => {
+      try {
+        schedule(...given)
+      } catch (error) {
+        const hint = 'give it the name of a command, an argument that a client could send, and { afterMs }'
+        throw this.mistake(
+          'values',
+          name,
+          `the command ${name} cannot schedule: ${textOf(error)}`,
+          hint,
+          error,
+        )
+      }
+    })
+    this.scheduled = []
     let result: unknown
     try {
       result = this.isCommand(name)
-        ? this.enter(name, null, () => handler(state, value, commandContext(nowMs, seed)))
+        ? this.enter(name, null, () => handler(state, value, context))
         : this.enter(name, HOST_HINTS.query, () => handler(state, value))
     } catch (error) {
       if (error instanceof Mistake) throw error
       this.thrown = error
       return error instanceof Error ? `${error.name}: ${error.message}` : shown(error)
     }
+    this.scheduled = requests
     if (!dismissPromise(result)) return this.encode(result, 'result', name)
     throw this.mistake(
       'values',
@@ -263,18 +297,16 @@ let running: { readonly subject: Subject; readonly who: string; readonly hostHin
 /** It is not thrown at once, since the user's code might catch it. */
 let hostRead: Mistake | null = null
 
-function noteHostRead({ call, gives, trace }: HostRead): void {
-  if (running === null) return
+function noteHostRead({ call, gives, trace }: HostRead): boolean {
+  if (running === null) return false
   const { subject, who, hostHint } = running
-  const isZone = gives === 'zone'
-  const why = isZone
-    ? "depends on each member's time zone"
-    : 'gives another value on each member and in each run'
-  const text = `${whoText(subject, who)} calls ${call}, which ${why}`
+  const text = `${whoText(subject, who)} ${call.endsWith(')') ? 'calls' : 'reads'} ${call}, which ${HOST_HARMS[gives]}`
+  const isValue = gives === 'time' || gives === 'random'
   hostRead ??= new Mistake('host', text, {
-    hint: isZone ? HOST_HINTS.zone : (hostHint ?? HOST_HINTS[gives]),
+    hint: (isValue ? hostHint : null) ?? HOST_HINTS[gives],
     place: placeIn(subject.machine, trace),
   })
+  return true
 }
 
 function throwHostRead(): void {

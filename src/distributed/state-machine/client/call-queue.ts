@@ -56,6 +56,7 @@ export class CallQueue {
   private readonly link: CallLink
   private readonly machine: string
   private readonly send: SendBatch
+  private readonly timedOut: typeof timedOut
   /** In the order in which they were made. */
   private readonly calls = new Set<QueuedCall>()
   /** One listener for each signal, since many calls may share one. */
@@ -71,7 +72,9 @@ export class CallQueue {
     for (const call of this.bySignal.get(signal) ?? []) this.fail(call, cancelled(signal))
   }
 
-  constructor(runtime: Runtime, link: CallLink, machine: string, send: SendBatch) {
+  /** @param onTimeout - words the failure of a call that has expired */
+  constructor(runtime: Runtime, link: CallLink, machine: string, send: SendBatch, onTimeout = timedOut) {
+    this.timedOut = onTimeout
     this.runtime = runtime
     this.link = link
     this.machine = machine
@@ -100,7 +103,8 @@ export class CallQueue {
       this.calls.add(call)
       this.bytes += argument.length
       if (signal !== undefined) this.watch(signal).add(call)
-      if (!this.expiry.armed || endsAt < this.expiry.at) this.runtime.timers.arm(this.expiry, endsAt)
+      const isFirst = !this.expiry.armed || endsAt < this.expiry.at
+      if (isFirst && Number.isFinite(timeoutMs)) this.runtime.timers.arm(this.expiry, endsAt)
       if (this.isSending) return
       this.isSending = true
       void DONE.then(() => this.sendAll())
@@ -196,7 +200,7 @@ export class CallQueue {
     const cause = this.likelyCause()
     let next = Number.POSITIVE_INFINITY
     for (const call of this.calls)
-      if (call.endsAt <= now) this.fail(call, timedOut(call.timeoutMs, cause))
+      if (call.endsAt <= now) this.fail(call, this.timedOut(call.timeoutMs, cause))
       else next = Math.min(next, call.endsAt)
     if (this.calls.size > 0)
       timers.arm(this.expiry, Math.max(next, after(now, milliseconds(EXPIRY_STEP_MS))) as Instant)

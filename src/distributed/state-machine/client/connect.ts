@@ -5,11 +5,17 @@ import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { lookupOf } from '../../../stack/socket/lookup.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
-import { encodeArgument, readReply, withOutcome } from '../calls.ts'
-import { isStateMachine, type StateMachine, type StateMachineCalls } from '../definition.ts'
+import { encodeArgument, encodingError, readReply, resultReply, withOutcome } from '../calls.ts'
+import {
+  isStateMachine,
+  type StateMachine,
+  type StateMachineCalls,
+  type StateMachineChange,
+} from '../definition.ts'
 import { checkNames, configuredMembers, placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
+import { AwaitedChanges } from './changes.ts'
 import { callError, cancelled, failureOf, timedOut } from './failure.ts'
 import { LateLink } from './late-link.ts'
 import { type CallLink, type LeaderSearch, linkToLeader, type MachineLink } from './link.ts'
@@ -19,6 +25,7 @@ const TIMEOUT_MS = 30_000
 /** As for Node's timers. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 const CALL_OPTIONS = ['signal', 'timeoutMs']
+const QUERY_OPTIONS = [...CALL_OPTIONS, 'changedFrom']
 const CONNECT_OPTIONS = ['members', 'port', ...CALL_OPTIONS]
 
 /** Options of {@link connectStateMachine}. */
@@ -40,7 +47,7 @@ export interface StateMachineConnectOptions {
 export interface StateMachineCallOptions {
   /** Ends the wait. The error's `outcome` says whether the command may still take effect. */
   readonly signal?: AbortSignal
-  /** How long this call may take, in ms. Default: the client's `timeoutMs`. */
+  /** How long this call may take, in ms. Default: the client's `timeoutMs`; no limit with `changedFrom`. */
   readonly timeoutMs?: number
 }
 
@@ -153,22 +160,43 @@ function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usual
   const queries = new CallQueue(runtime, link, machine.name, (calls, queue) =>
     session.sendQueries(calls, queue, commands),
   )
+  const changes = new AwaitedChanges(runtime, link, machine, (call, known, signal) =>
+    session.awaitChange(call, known, signal, commands),
+  )
   const methodFor = (queue: CallQueue) => (name: string) => {
     const call = `${machine.name}.${name}()`
     const hint = 'a call has one argument, and then { signal, timeoutMs }: put several values into an object'
-    const method = async (argument?: unknown, options?: StateMachineCallOptions, ...more: unknown[]) => {
+    const method = async (
+      argument?: unknown,
+      options?: StateMachineCallOptions & StateMachineChange,
+      ...more: unknown[]
+    ) => {
       let encoded: Uint8Array
+      let former: Uint8Array | null = null
       try {
-        if (options !== undefined) checkWait(call, options, CALL_OPTIONS, hint)
+        if (options !== undefined) {
+          const waits = Object.hasOwn(options ?? {}, 'changedFrom')
+          const remedy = 'wait with a query, and then call the command'
+          need(!waits || queue === queries, `${call} is a command, so it takes no changedFrom`, remedy)
+          checkWait(call, options, queue === queries ? QUERY_OPTIONS : CALL_OPTIONS, hint)
+          if (waits) former = formerReply(machine, call, options.changedFrom)
+        }
         if (more.length > 0) need(false, `${call} got ${more.length + 2} arguments`, hint)
         encoded = encodeArgument(machine, name, argument)
       } catch (error) {
         throw withOutcome('refused', error as Error)
       }
-      return readReply(
-        machine,
-        await queue.add(name, encoded, options?.timeoutMs ?? usualMs, options?.signal),
-      )
+      const reply =
+        former === null
+          ? queue.add(name, encoded, options?.timeoutMs ?? usualMs, options?.signal)
+          : changes.add(
+              name,
+              encoded,
+              former,
+              options?.timeoutMs ?? Number.POSITIVE_INFINITY,
+              options?.signal,
+            )
+      return readReply(machine, await reply)
     }
     return [name, method]
   }
@@ -183,6 +211,7 @@ function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usual
     runtime.ends.delete(abandon)
     commands.close()
     queries.close()
+    changes.close()
     return (closing ??= session.close().then(disconnect))
   }
   // A node that has stopped runs no timers, so no call would reach its deadline.
@@ -196,6 +225,15 @@ function clientOn(host: SocketHost, machine: StateMachine, link: CallLink, usual
     ...Object.fromEntries(Object.keys(machine.queries).map(methodFor(queries))),
     close,
     [Symbol.asyncDispose]: close,
+  }
+}
+
+/** @throws StackError unless a query can give that answer */
+function formerReply(machine: StateMachine, call: string, answer: unknown): Uint8Array {
+  try {
+    return resultReply(machine, answer)
+  } catch (error) {
+    throw encodingError(error, `${call}: changedFrom`, 'changedFrom')
   }
 }
 

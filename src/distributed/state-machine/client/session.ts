@@ -2,6 +2,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { isExpired } from '../calls.ts'
+import { WAIT_MS } from '../limits.ts'
 import type { CallsReply, CommandsRequest, MachineLabel } from '../machine-types.ts'
 import { errorOf } from '../refusal.ts'
 import type { CallQueue, QueuedCall } from './call-queue.ts'
@@ -26,6 +27,7 @@ export class ClientSession {
   /** 0 while there is no session. */
   private id = 0
   private lastNumber = 0
+  private lastWait = 0
 
   constructor(link: CallLink, label: MachineLabel) {
     this.link = link
@@ -65,6 +67,25 @@ export class ClientSession {
       if (!(error instanceof RpcError) || error.outcome !== 'unknown') throw error
       queue.fail(call, { code: error.code, why: SLOW_QUERY_LOST, cause: error })
     }
+  }
+
+  /** @returns the first reply to the query that is not `known`; undefined if the leader has ended the wait */
+  async awaitChange(
+    call: QueuedCall,
+    known: Uint8Array,
+    signal: AbortSignal,
+    commands: CallQueue,
+  ): Promise<Uint8Array | undefined> {
+    if (commands.inDoubt !== null) await this.settle(commands)
+    const request = { label: this.label, number: ++this.lastWait, call, known }
+    const options = { timeoutMs: WAIT_MS + ATTEMPT.timeoutMs, signal, stepsAside: true }
+    const reply = await this.link.call('change', api =>
+      api.awaitChange(request, options).catch(error => {
+        if (signal.aborted) api.cancelWait(request.number, ATTEMPT).catch(() => {})
+        throw error
+      }),
+    )
+    return repliesIn(reply)[0]
   }
 
   async sendCommands(batch: readonly QueuedCall[], queue: CallQueue): Promise<void> {

@@ -15,6 +15,8 @@ import type { AppliedMachine } from './applied.ts'
 import { ENGINE } from './engine.ts'
 import { Negotiation } from './negotiation.ts'
 import type { Peers } from './peers.ts'
+import type { QueryRunner } from './query-runner.ts'
+import { WaitingQueries } from './waiting-queries.ts'
 
 /** Pause before a member that has not reached a checkpoint is asked again, in ms. */
 const REPORT_AGAIN_MS = 5
@@ -30,6 +32,9 @@ export interface LeaderOptions {
   readonly applied: AppliedMachine
   readonly raft: Pick<MemberLog, 'core' | 'transferTo' | 'lastIndex' | 'isSilent'>
   readonly peers: Peers
+  readonly queryRunner: QueryRunner
+  /** The time for entries. */
+  readonly time: { readonly nowMs: number; readonly hasTime: boolean }
   /** Number of members that must vote before the machine begins. */
   readonly founders: number
   readonly electionMs: number
@@ -39,6 +44,7 @@ export class MachineLeader {
   /** True while this member has a fault, and a majority has one too, so that no other leader would serve. */
   hasNoHeir = false
   readonly negotiation: Negotiation
+  readonly waiting: WaitingQueries
   private readonly options: LeaderOptions
   /** The level in this leader's last `leadEntry`. */
   private announced = 0
@@ -51,28 +57,33 @@ export class MachineLeader {
 
   constructor(options: LeaderOptions) {
     this.options = options
+    this.waiting = new WaitingQueries(options.runtime, options.applied, options.queryRunner)
     this.negotiation = new Negotiation(options, entry => this.propose(entry))
   }
 
   /** Call it after entries were applied, and a few times a second. */
   tend(): void {
-    const { runtime, applied, raft, founders } = this.options
+    const { runtime, applied, raft, founders, time } = this.options
     const { applier, log } = applied
     if (this.isOver || !log.isLeading || log.cluster === 0n) return
     const abort = applied.loading.abortEntry(runtime.clock.now() / 1_000)
     if (abort !== null) void this.propose(abort)
+    this.waiting.tend()
     if (applied.fault === null) this.hasNoHeir = false
     else if (runtime.clock.now() >= this.handOverAt) void this.handOver()
     if (isHalt(applier.fault)) return
     if (applier.version === 0 && raft.core.members.voters.length < founders) return
     this.negotiation.tend()
     if (applier.version === 0 && !this.negotiation.isSettled) return
+    if (!time.hasTime) return
     if (log.level > this.announced) {
       this.announced = log.level
-      void this.propose(leadEntry(runtime.wallMs(), this.options.name, log.level, log.cluster, ENGINE))
+      void this.propose(leadEntry(time.nowMs, this.options.name, log.level, log.cluster, ENGINE))
     }
     const checkpoint =
-      this.comparing !== null || applier.version === 0 ? null : applier.checkpointEntry(runtime.wallMs())
+      this.comparing !== null || applier.version === 0
+        ? null
+        : applier.checkpointEntry(this.options.time.nowMs)
     if (checkpoint !== null) this.comparing = this.compare(checkpoint)
   }
 
@@ -86,14 +97,14 @@ export class MachineLeader {
    * @returns the entry up to which that member must apply the log; 0 if it should ask again
    */
   async compareForStop(member: bigint): Promise<number> {
-    const { runtime, applied, raft } = this.options
+    const { applied, raft } = this.options
     const { applier, log } = applied
     if (!raft.core.members.all.some(({ id }) => id === member)) return 0
     this.noteStop(member)
     while (this.comparing !== null) await this.comparing
     if (this.isOver) return 0
     const isNeeded = applier.version > 0 && !(applier.isAgreed && raft.lastIndex === log.committedIndex)
-    const checkpoint = isNeeded ? applier.checkpointEntry(runtime.wallMs(), true) : null
+    const checkpoint = isNeeded ? applier.checkpointEntry(this.options.time.nowMs, true) : null
     if (checkpoint !== null) await (this.comparing = this.compare(checkpoint, true))
     if (this.isOver) return 0
     this.noteStop(member)
@@ -196,5 +207,6 @@ export class MachineLeader {
 
   end(): void {
     this.isOver = true
+    this.waiting.end()
   }
 }

@@ -18,6 +18,7 @@ export function entryText(machine: string, bytes: Uint8Array): string {
     const entry = readEntry(bytes)!
     if (entry.kind === 'lead' || entry.kind === 'upgrade') return `version ${entry.version} of ${machine}`
     if (entry.kind !== 'calls') return `${OTHERS[entry.kind]} in ${machine}`
+    if (entry.batches.length === 0) return `the scheduled commands of ${machine} that are due`
     const [first, ...others] = entry.batches.flatMap(({ calls }) => calls)
     if (first === undefined) return `the end of a client's unanswered calls in ${machine}`
     return `${machine}.${first.name.trimEnd()}${others.length === 0 ? '' : ` and ${others.length} more`}`

@@ -12,6 +12,7 @@ import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
 import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
 import type { RanCommand } from '../applier.ts'
 import { identityOf } from '../backup/survivor.ts'
+import { failureText } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
 import { MachineV1Client, machineV1Service } from '../machine-types.ts'
 import { placesOf } from '../places.ts'
@@ -26,7 +27,9 @@ import type { Negotiation } from './negotiation.ts'
 import { objectionTo } from './objection.ts'
 import { ownPlace } from './own-place.ts'
 import { Peers } from './peers.ts'
+import { QueryRunner } from './query-runner.ts'
 import { type MachineKeeper, MachineService, type ServedMember } from './service.ts'
+import { Timekeeper } from './timekeeper.ts'
 import type { StateMachineMemberOptions, StateMachineStatus } from './types.ts'
 
 /** Interval of the periodic work, in ms. */
@@ -34,8 +37,6 @@ const TICK_MS = 100
 /** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
 const EAGER_TICKS = 50
 const PATIENT_TICKS = 10
-/** How far a leader's clock may be behind the log's time without a warning, in ms. */
-const CLOCK_BEHIND_MS = 60_000
 /** Most concurrent requests of all clients. Most of them wait for the disk. */
 const REQUESTS_MAX = 65_536
 
@@ -58,16 +59,18 @@ export interface MachineMemberOptions extends StateMachineMemberOptions {
 
 /** Log events begin with `machine.`, and their texts with the machine's name. */
 export class MachineMember implements ServedMember {
+  readonly time: Timekeeper
+  readonly queryRunner: QueryRunner
   private readonly host: SocketHost
   private readonly machine: StateMachine
   private readonly keeper: MachineKeeper
   private readonly peers: Peers
   private readonly founding: Founding | null
   private readonly founders: number
-  readonly electionMs: number
+  private readonly electionMs: number
   private readonly ticking = new Timer(() => this.tick())
-  private leader: MachineLeader | null = null
   private service: MachineService | null = null
+  leader: MachineLeader | null = null
   private isAsking = false
   /** Ticks for which this member has been in no group. */
   private waited = 0
@@ -86,6 +89,11 @@ export class MachineMember implements ServedMember {
     this.host = host
     this.machine = machine
     this.peers = peers
+    this.queryRunner = new QueryRunner(host.runtime, machine, electionMs)
+    this.time = new Timekeeper(host.runtime, {
+      onTime: () => this.leader?.tend(),
+      holdsCommands: () => this.isDraining || this.negotiation?.isHolding === true,
+    })
     this.electionMs = electionMs
     this.founders = listed.length
     this.founding =
@@ -158,23 +166,28 @@ export class MachineMember implements ServedMember {
   }
 
   private leads(applied: AppliedMachine, leads: boolean): void {
-    const { host, machine, keeper, peers, founders, electionMs } = this
+    const { host, machine, keeper, peers, time, founders, electionMs } = this
     const raft = keeper.replica?.log
     this.leader?.end()
-    this.leader =
-      leads && raft !== undefined
-        ? new MachineLeader({
-            runtime: host.runtime,
-            name: machine.name,
-            applied,
-            raft,
-            peers,
-            founders,
-            electionMs,
-          })
-        : null
+    this.leader = null
+    time.follow()
     if (!leads) peers.disconnect()
-    this.leader?.tend()
+    if (!leads || raft === undefined) return
+    const options = {
+      runtime: host.runtime,
+      name: machine.name,
+      applied,
+      raft,
+      peers,
+      time,
+      queryRunner: this.queryRunner,
+      founders,
+      electionMs,
+    }
+    this.leader = new MachineLeader(options)
+    time.lead(options)
+    time.tend(applied.applier.nowMs)
+    this.leader.tend()
   }
 
   private tick(): void {
@@ -189,7 +202,8 @@ export class MachineMember implements ServedMember {
     }
     // The founders get their votes sooner than the keeper's own tick would give them.
     if (state?.isLeading && state.plain.applier.version === 0) membership.tend()
-    this.checkClock()
+    this.time.readWallClock()
+    this.logFailures()
     this.tend()
   }
 
@@ -213,13 +227,19 @@ export class MachineMember implements ServedMember {
     this.logOnce('error', 'fault', fault && textOf(fault.error))
     this.logOnce('error', 'upgrade-failed', failedUpgrade && textOf(failedUpgrade))
     this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
+    this.time.tend(applier.nowMs)
     this.leader?.tend()
   }
 
-  private checkClock(): void {
-    const logMs = this.keeper.state?.plain.applier.nowMs ?? 0
-    const isStuck = this.leader !== null && logMs - this.host.runtime.wallMs() > CLOCK_BEHIND_MS
-    this.logOnce('warn', 'clock-behind', isStuck ? clockBehind(logMs) : null)
+  /** Once a tick, so that many failures cannot flood the log. */
+  private logFailures(): void {
+    const applier = this.keeper.state?.plain.applier
+    if (!applier?.failures) return
+    const { first, count } = applier.failures
+    const more = count > 1 ? `; ${count - 1} more failed after it` : ''
+    const text = `the scheduled command ${first.name} failed at entry ${first.index}: ${failureText(first.reply)}${more}`
+    applier.failures = null
+    this.keeper.report('error', 'scheduled-failed', text)
   }
 
   private logOnce(level: 'warn' | 'error', event: string, text: string | null): void {
@@ -353,6 +373,7 @@ export class MachineMember implements ServedMember {
     this.host.runtime.timers.cancel(this.ticking)
     this.leader?.end()
     this.service?.backups.close()
+    this.time.follow()
     this.peers.close()
   }
 
@@ -360,9 +381,6 @@ export class MachineMember implements ServedMember {
     return this.close()
   }
 }
-
-const clockBehind = (logMs: number): string =>
-  `commands get ${logMs} as nowMs until this leader's clock reaches that time, because nowMs never goes back; check the clocks of all members`
 
 const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
   new StackError(

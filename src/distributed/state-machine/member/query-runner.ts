@@ -4,6 +4,7 @@
  * it, and asks this member again, on a connection that outlasts a change of the leader. Then it gets its whole time.
  */
 import { crc32c } from '../../../stack/base/crc32c.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { refusalReply } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
@@ -33,6 +34,16 @@ export class QueryRunner {
     this.limitMs = timeLimitOf(machine, 'query')
     // In virtual time a slow query holds up nobody, and must not change the run.
     this.brieflyMs = processorUsage === null ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
+  }
+
+  /** For a query that waits for a change. It runs after every batch of commands, so it never gets longer. */
+  briefReply(replyTo: (limitMs: number) => Uint8Array): Uint8Array {
+    const reply = unlessEndless(() => replyTo(this.brieflyMs))
+    if (!(reply instanceof EndlessCall)) return reply
+    reply.transaction?.rollBack()
+    const text = `the query ${this.machine.name}.${reply.name} needs more than ${reply.limitMs} ms, which is too slow for changedFrom`
+    const hint = 'wait with a cheap query, such as a count of changes, and then call this one'
+    return refusalReply(new StackError('ERR_TIMED_OUT', text, { hint }))
   }
 
   /** @returns the replies to the first queries; none if the very first needs longer */

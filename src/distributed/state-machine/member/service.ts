@@ -35,12 +35,15 @@ import {
   type SaveReply,
   type SaveRequest,
   type StoppingRequest,
+  type WaitRequest,
 } from '../machine-types.ts'
 import { type MachineReason, textOf } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
 import type { Negotiation } from './negotiation.ts'
-import { QueryRunner } from './query-runner.ts'
+import type { QueryRunner } from './query-runner.ts'
 import { tellCapabilities } from './survey.ts'
+import type { Timekeeper } from './timekeeper.ts'
+import type { WaitingQueries } from './waiting-queries.ts'
 
 export type MachineKeeper = ReplicaKeeper<PlainReplica<AppliedMachine>>
 
@@ -59,19 +62,24 @@ export interface ServedMember {
   /** What the member waits for before its group begins; null if nothing. */
   readonly foundingObstacle: string | null
   readonly hasNoHeir: boolean
-  readonly electionMs: number
   /** Null unless the member leads. */
   readonly negotiation: Negotiation | null
   /** Whether calls are refused, because this member or the majority is stopping. */
   readonly isDraining: boolean
   /** As `MachineLeader.compareForStop`; 0 unless this member leads. */
   compareForStop(member: bigint): Promise<number> | number
+  readonly queryRunner: QueryRunner
+  readonly time: Timekeeper
+  /** Null unless the member leads. */
+  readonly leader: { readonly waiting: WaitingQueries } | null
 }
 
 type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
 
 /** UTF-8 has at most three bytes for each code unit. */
 const fitted = (text: string): string => text.slice(0, Math.floor(REASON_BYTES / 3))
+
+const addressOf = ({ peer }: RpcContext): string => peer.slice(0, peer.lastIndexOf(':'))
 
 /** Carries a refusal to the reply. */
 class Refusal extends Error {
@@ -98,7 +106,6 @@ export class MachineService implements MachineV1Service {
   private readonly keeper: MachineKeeper
   private readonly member: ServedMember
   private readonly group: GroupService
-  private readonly queryRunner: QueryRunner
   private readonly quotas = new ClientQuotas(CLIENT_LIMITS)
 
   constructor(runtime: Runtime, machine: StateMachine, keeper: MachineKeeper, member: ServedMember) {
@@ -107,7 +114,6 @@ export class MachineService implements MachineV1Service {
     this.machine = machine
     this.keeper = keeper
     this.member = member
-    this.queryRunner = new QueryRunner(runtime, machine, member.electionMs)
     this.group = groupService(keeper.membership)
     this.leader = this.group.leader
     this.members = this.group.members
@@ -130,7 +136,7 @@ export class MachineService implements MachineV1Service {
   openSession(label: MachineLabel, context: RpcContext): Promise<OpenReply> {
     return this.within(context, [], async () => {
       const session = Number(randomId(this.runtime.identity) % SESSION_IDS) + 1
-      await this.serving(label).log.propose(openEntry(this.runtime.wallMs(), session))
+      await this.serving(label).log.propose(openEntry(this.nowMs(), session))
       return { isDone: true, session }
     })
   }
@@ -144,7 +150,7 @@ export class MachineService implements MachineV1Service {
       const { negotiation } = this.member
       if (negotiation === null) throw new Refusal('not-leader')
       const replies = await negotiation.submit(batch, async admitted => {
-        const entry = callsEntry(this.runtime.wallMs(), [admitted])
+        const entry = callsEntry(this.nowMs(), [admitted])
         return (await applied.log.propose(entry)).replies[0]!
       })
       this.refuseOnFault(applied, true)
@@ -157,11 +163,43 @@ export class MachineService implements MachineV1Service {
       const applied = this.serving(label)
       await applied.log.confirm()
       this.refuseOnFault(applied, false)
-      const replies = this.queryRunner.replies(calls, ({ name, argument }, limitMs) =>
+      const replies = this.member.queryRunner.replies(calls, ({ name, argument }, limitMs) =>
         applied.applier.query(name, argument, label.machineVersion, limitMs),
       )
       return { isDone: true, replies }
     })
+  }
+
+  async awaitChange(request: WaitRequest, context: RpcContext): Promise<CallsReply> {
+    try {
+      const applied = this.serving(request.label)
+      const waiting = this.member.leader?.waiting
+      if (waiting === undefined) throw new Refusal('not-leader')
+      context.stepAside()
+      const caller = { address: addressOf(context), peer: context.peer, signal: context.signal }
+      const reply = await waiting.wait(request, caller, async () => {
+        await applied.log.confirm()
+        this.refuseOnFault(applied, false)
+      })
+      return { isDone: true, replies: reply === null ? [] : [reply] }
+    } catch (error) {
+      return refusedFor(error)
+    }
+  }
+
+  cancelWait(number: number, { peer }: RpcContext): void {
+    this.member.leader?.waiting.cancel(peer, number)
+  }
+
+  clock(): number {
+    return this.member.time.readWallClock()
+  }
+
+  private nowMs(): number {
+    const { time, leader } = this.member
+    if (leader === null) throw new Refusal('not-leader')
+    if (!time.hasTime) throw new Refusal('waiting', "its new leader asks for the other members' clocks")
+    return time.nowMs
   }
 
   async closeSession({ label, session }: CloseRequest, context: RpcContext): Promise<void> {
@@ -252,11 +290,11 @@ export class MachineService implements MachineV1Service {
 
   /** Counts a request against the limits of its caller's address. */
   private async within<T>(
-    { peer }: RpcContext,
+    context: RpcContext,
     calls: readonly { readonly argument: Uint8Array }[],
     act: () => Promise<T>,
   ): Promise<T | Refused> {
-    const client = peer.slice(0, peer.lastIndexOf(':'))
+    const client = addressOf(context)
     let bytes = 0
     for (const { argument } of calls) bytes += CALL_BYTES + argument.length
     const limit = this.quotas.takeRequest(client, bytes)

@@ -1,0 +1,87 @@
+/** The queries with `changedFrom`. Each has a request of its own at the leader, so it holds up no other call. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { readReply } from '../calls.ts'
+import type { StateMachine } from '../definition.ts'
+import { WAITS_PER_ADDRESS_MAX } from '../limits.ts'
+import { CallQueue, type QueuedCall, type SendBatch } from './call-queue.ts'
+import { CLOSED, callError, timedOut } from './failure.ts'
+import type { CallLink } from './link.ts'
+
+/** Makes one attempt. @returns the first reply that is not `known`; undefined if the leader has ended the wait */
+export type AskForChange = (
+  call: QueuedCall,
+  known: Uint8Array,
+  signal: AbortSignal,
+) => Promise<Uint8Array | undefined>
+
+export class AwaitedChanges {
+  private readonly runtime: Runtime
+  private readonly link: CallLink
+  private readonly machine: StateMachine
+  private readonly ask: AskForChange
+  private readonly queues = new Set<CallQueue>()
+  private isClosed = false
+
+  constructor(runtime: Runtime, link: CallLink, machine: StateMachine, ask: AskForChange) {
+    this.runtime = runtime
+    this.link = link
+    this.machine = machine
+    this.ask = ask
+  }
+
+  /** @param former - the caller's `changedFrom`, as a reply @returns the encoded reply @throws RpcError */
+  async add(
+    name: string,
+    argument: Uint8Array,
+    former: Uint8Array,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<Uint8Array> {
+    const { machine, queues } = this
+    if (this.isClosed) throw callError(`${machine.name}.${name}`, CLOSED, false)
+    if (queues.size >= WAITS_PER_ADDRESS_MAX) {
+      const why = `this client waits for ${WAITS_PER_ADDRESS_MAX} changes already; let one query watch several things`
+      throw callError(`${machine.name}.${name}`, { code: 'ERR_BUSY', why }, false)
+    }
+    const ended = new AbortController()
+    let known = former
+    const send: SendBatch = async ([call], queue) => {
+      const reply = await this.ask(call!, known, ended.signal)
+      if (reply === undefined) return
+      if (this.isEqual(reply, former)) known = reply
+      else queue.answer(call!, reply)
+    }
+    // An attempt that failed long ago says nothing about the present one.
+    const queue = new CallQueue(this.runtime, this.link, machine.name, send, (ms, obstacle) =>
+      this.link.leaderLack === null
+        ? { code: 'ERR_TIMED_OUT', why: `no other answer than changedFrom within ${ms} ms` }
+        : timedOut(ms, obstacle),
+    )
+    queues.add(queue)
+    try {
+      return await queue.add(name, argument, timeoutMs, signal)
+    } finally {
+      queues.delete(queue)
+      queue.close()
+      ended.abort()
+    }
+  }
+
+  /** The leader compares bytes, which also differ if only the order of keys does. */
+  private isEqual(reply: Uint8Array, former: Uint8Array): boolean {
+    const { machine } = this
+    if (machine.codec !== undefined) return false
+    try {
+      return isDeepStrictEqual(readReply(machine, reply), readReply(machine, former))
+    } catch {
+      // The query has failed, and its caller gets that error.
+      return false
+    }
+  }
+
+  close(): void {
+    this.isClosed = true
+    for (const queue of this.queues) queue.close()
+  }
+}

@@ -1,0 +1,168 @@
+/** The queries that wait at the leader until their answers change. Equal queries are evaluated once for all callers. */
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
+import { Timer } from '../../../stack/base/timers.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { Applier } from '../applier.ts'
+import { refusalReply } from '../calls.ts'
+import { WAIT_MS, WAITING_BYTES_MAX, WAITS_MAX, WAITS_PER_ADDRESS_MAX } from '../limits.ts'
+import type { WaitRequest } from '../machine-types.ts'
+import type { QueryRunner } from './query-runner.ts'
+
+/** Evaluations that may run for each ms that passes. Many different queries then share a pass over several batches. */
+const QUERIES_PER_MS = 20
+
+interface WaitingCaller {
+  readonly address: string
+  /** With its port. */
+  readonly peer: string
+  /** Aborted when its connection ends. */
+  readonly signal: AbortSignal
+}
+
+interface WaitingQuery {
+  readonly request: WaitRequest
+  /** The answer that all these callers have. */
+  readonly known: Uint8Array
+  /** Each gets the new answer, or null if it should ask again. */
+  readonly callers: Set<(reply: Uint8Array | null) => void>
+}
+
+const TOO_MANY = refusalReply(
+  new StackError('ERR_BUSY', 'too many queries wait for a change at the leader', {
+    hint: `at most ${WAITS_MAX} may wait, ${WAITS_PER_ADDRESS_MAX} from one address, with 256 MiB of arguments and answers`,
+  }),
+)
+
+const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
+
+const keyOf = ({ label, call }: WaitRequest): string =>
+  `${label.machineVersion} ${Buffer.from(call.argument).toString('base64')} ${call.name}`
+
+/** Each leadership has its own instance. */
+export class WaitingQueries {
+  private readonly runtime: Runtime
+  /** A backup that is loaded replaces the applier. */
+  private readonly applied: { readonly applier: Applier }
+  private readonly runner: QueryRunner
+  /** By connection and the client's number for the wait. */
+  private readonly endings = new Map<string, AbortController>()
+  private readonly queries = new Map<string, WaitingQuery>()
+  private readonly countsByAddress = new Map<string, number>()
+  private count = 0
+  private bytes = 0
+  /** The state at the last pass. */
+  private seen: { readonly applier: Applier; readonly changeCount: number } | null = null
+  private passAt = 0 as Instant
+  private readonly paced = new Timer(() => this.tend())
+  private isOver = false
+
+  constructor(runtime: Runtime, applied: { readonly applier: Applier }, runner: QueryRunner) {
+    this.runner = runner
+    this.runtime = runtime
+    this.applied = applied
+  }
+
+  /**
+   * @param confirm - resolves when a read is linearizable. All later states are committed, so it is needed only once.
+   * @returns the first reply that is not `request.known`; null if the caller should ask again
+   */
+  async wait(
+    request: WaitRequest,
+    { peer, address, signal: connection }: WaitingCaller,
+    confirm: () => Promise<void>,
+  ): Promise<Uint8Array | null> {
+    const bytes = request.call.argument.length + request.known.length
+    const isFull = this.count >= WAITS_MAX || this.bytes + bytes > WAITING_BYTES_MAX
+    if (isFull || (this.countsByAddress.get(address) ?? 0) >= WAITS_PER_ADDRESS_MAX) return TOO_MANY
+    const id = `${peer} ${request.number}`
+    const ending = new AbortController()
+    const signal = AbortSignal.any([connection, ending.signal])
+    this.endings.set(id, ending)
+    this.hold(address, 1, bytes)
+    try {
+      await confirm()
+      if (this.isOver || signal.aborted) return null
+      const key = keyOf(request)
+      const equal = this.queries.get(key)
+      const isCurrent = equal !== undefined && this.isUnchanged
+      const reply = isCurrent ? equal.known : this.evaluate(request)
+      if (equal !== undefined) this.answerIfChanged(equal, reply)
+      return isSame(reply, request.known) ? await this.join(key, request, signal) : reply
+    } finally {
+      this.endings.delete(id)
+      this.hold(address, -1, -bytes)
+    }
+  }
+
+  /** Ends a wait that its client has given up. */
+  cancel(peer: string, number: number): void {
+    this.endings.get(`${peer} ${number}`)?.abort()
+  }
+
+  private get isUnchanged(): boolean {
+    const { applier } = this.applied
+    return this.seen?.applier === applier && this.seen.changeCount === applier.changeCount
+  }
+
+  private hold(address: string, count: number, bytes: number): void {
+    const held = (this.countsByAddress.get(address) ?? 0) + count
+    if (held === 0) this.countsByAddress.delete(address)
+    else this.countsByAddress.set(address, held)
+    this.count += count
+    this.bytes += bytes
+  }
+
+  private join(key: string, request: WaitRequest, signal: AbortSignal): Promise<Uint8Array | null> {
+    const { clock, timers } = this.runtime
+    const query = this.queries.getOrInsert(key, { request, known: request.known, callers: new Set() })
+    return new Promise(resolve => {
+      const answer = (reply: Uint8Array | null): void => {
+        timers.cancel(expiry)
+        signal.removeEventListener('abort', giveUp)
+        query.callers.delete(answer)
+        if (query.callers.size === 0) this.queries.delete(key)
+        resolve(reply)
+      }
+      const giveUp = (): void => answer(null)
+      const expiry = new Timer(giveUp)
+      timers.arm(expiry, after(clock.now(), milliseconds(WAIT_MS)))
+      signal.addEventListener('abort', giveUp)
+      query.callers.add(answer)
+    })
+  }
+
+  private evaluate({ label, call }: WaitRequest): Uint8Array {
+    return this.runner.briefReply(limitMs =>
+      this.applied.applier.query(call.name, call.argument, label.machineVersion, limitMs),
+    )
+  }
+
+  private answerIfChanged({ known, callers }: WaitingQuery, reply: Uint8Array): void {
+    if (!isSame(reply, known)) for (const answer of callers) answer(reply)
+  }
+
+  /** Call it after entries were applied. */
+  tend(): void {
+    const { queries } = this
+    const { applier } = this.applied
+    const { clock, timers } = this.runtime
+    if (applier.fault !== null) this.dismissAll()
+    if (this.isUnchanged) return
+    if (clock.now() < this.passAt) return timers.arm(this.paced, this.passAt)
+    const pauseMs = Math.floor(queries.size / QUERIES_PER_MS)
+    this.seen = { applier, changeCount: applier.changeCount }
+    for (const query of queries.values()) this.answerIfChanged(query, this.evaluate(query.request))
+    this.passAt = after(clock.now(), milliseconds(pauseMs))
+  }
+
+  private dismissAll(): void {
+    for (const { callers } of this.queries.values()) for (const answer of callers) answer(null)
+  }
+
+  end(): void {
+    this.isOver = true
+    this.runtime.timers.cancel(this.paced)
+    this.dismissAll()
+  }
+}
