@@ -1,6 +1,7 @@
 /** Mistakes planted in state machines. Each line that the check must name ends in a comment with the mistake's name. */
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { describe, expect, it } from 'vitest'
 import { defineStateMachine, type StateMachine, Table } from '../../src/distributed/state-machine/index.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
@@ -50,6 +51,41 @@ describe("the host's clock and random numbers", () => {
       expect(message).toContain(`mine: ${who} calls ${call}`)
       expect(message).toContain(place(call))
     }
+  })
+
+  it.each<[string, string, () => unknown]>([
+    ['calls setTimeout()', 'schedule(', () => setTimeout(() => {}, 5)], // calls setTimeout()
+    ['calls setInterval()', 'schedule(', () => setInterval(() => {}, 5)], // calls setInterval()
+    ['calls setImmediate()', 'schedule(', () => setImmediate(() => {})], // calls setImmediate()
+    ['reads process.pid', 'as the argument', () => process.pid], // reads process.pid
+    ['reads process.env', 'as the argument', () => process.env['TZ']], // reads process.env
+    ['calls os.hostname()', 'as the argument', () => hostname()], // calls os.hostname()
+    ['calls Temporal.Now.instant()', 'nowMs', () => Temporal.Now.instant()], // calls Temporal.Now.instant()
+  ])('names a command that %s', async (text, hint, read) => {
+    const before = [setTimeout, Object.getOwnPropertyDescriptor(process, 'env')]
+    const commands = { ...counter.commands, stamp: () => void read() }
+    const message = await failureOf(defineStateMachine({ ...counter, commands }))
+    for (const part of [`the command stamp ${text}`, hint, place(text)]) expect(message).toContain(part)
+    expect([setTimeout, Object.getOwnPropertyDescriptor(process, 'env')]).toEqual(before)
+  })
+
+  it('runs scheduled commands, and compares what is scheduled', async () => {
+    let calls = 0
+    const scheduling = (name: string, afterMs: () => number) =>
+      defineStateMachine({
+        ...counter,
+        commands: {
+          add: (_state, count: number, { schedule }) => schedule(name, count, { afterMs: afterMs() }),
+          later: (_state, count: number) => count * Math.random(),
+        },
+      })
+    const options = { calls: { add, later: null } }
+    for (const [machine, text] of [
+      [scheduling('later', () => 5), 'the command later calls Math.random()'],
+      [scheduling('latter', () => 5), 'add cannot schedule: schedule(): mine has no command "latter"'],
+      [scheduling('later', () => ++calls), 'after 2 ms, where it first scheduled the command later('],
+    ] as const)
+      expect(await failureOf(machine, options)).toContain(text)
   })
 
   it('sees an import from node:crypto, and puts all functions back', async () => {

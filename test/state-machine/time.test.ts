@@ -110,6 +110,16 @@ describe('scheduled commands', () => {
     expect(await world.until((await group.connect(next)).sum())).toBe(107)
   })
 
+  it('keep a version from starting that lacks them', async () => {
+    const { group, world, client } = await begin()
+    const upgrade = { from: alarms, migrate: (state: { rung: Rung[] }) => state }
+    const next = defineStateMachine({ ...definition, version: 2, commands: { other() {} }, upgrade })
+    await world.until(client.set([7, DAY_MS]))
+    for (const name of MEMBERS) await group.restart(name, next)
+    await world.run(5_000)
+    expect(group.events(group.leader, 'machine.upgrade-failed').at(-1)).toContain('ring is still scheduled')
+  })
+
   it('are logged if they throw, and the others go on', async () => {
     const { group, world, client } = await begin()
     await world.until(Promise.all([13, 13, 14].map(id => client.set([id, 100]))))

@@ -92,7 +92,7 @@ export class MachineMember implements ServedMember {
     this.queryRunner = new QueryRunner(host.runtime, machine, electionMs)
     this.time = new Timekeeper(host.runtime, {
       onTime: () => this.leader?.tend(),
-      holdsCommands: () => this.isDraining || this.negotiation?.isHolding === true,
+      holdsCommands: () => this.isDraining || this.negotiation?.holdsCommands === true,
     })
     this.electionMs = electionMs
     this.founders = listed.length

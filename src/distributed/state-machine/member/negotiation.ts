@@ -42,11 +42,6 @@ export class Negotiation {
     return this.members.flatMap(({ name, answer }) => (answer === 'silent' ? name : []))
   }
 
-  /** Whether commands wait for an upgrade. */
-  get isHolding(): boolean {
-    return this.upgrader.hold !== null
-  }
-
   tend(): void {
     if (this.options.runtime.clock.now() >= this.roundAt) void this.refresh()
   }
