@@ -1,11 +1,11 @@
 /** Puts the applier on the replication's log. A member makes a new one whenever it reopens its files. */
 import type { StackError } from '../../../stack/base/errors.ts'
+import { ENGINE } from '../../../stack/host/process/engine.ts'
 import type { PlainLog, PlainState } from '../../store/replication/replicated-state.ts'
 import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
 import { BackupLoading, LOAD_MARK, type LoadRefusal } from '../backup/loading.ts'
 import type { StateMachine } from '../definition.ts'
 import { lastAgreedCheckpoint } from '../look-ahead.ts'
-import { ENGINE } from './engine.ts'
 
 /** Reading an entry takes about as long as restoring this many bytes of state. */
 const ENTRY_COST_BYTES = 32
