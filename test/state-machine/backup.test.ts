@@ -272,3 +272,27 @@ describe('refusals', () => {
     expect(await group.world.until((await group.connect(next)).count())).toBe(count)
   })
 })
+
+test('a restore brings back scheduled commands, and wakes the clients that wait', async () => {
+  const alarm = defineStateMachine({
+    name: 'alarm',
+    initial: () => ({ rings: 0 }),
+    commands: {
+      set: (_state, afterMs: number, { schedule }) => void schedule('ring', 1, { afterMs }),
+      ring: (state, count: number) => (state.rings += count),
+    },
+    queries: { rings: state => state.rings },
+  })
+  const group = await MachineGroup.of(alarm)
+  const { world } = group
+  await world.until((await group.connect(alarm)).set(5_000))
+  await save(group, alarm)
+  await loseAll(group, alarm)
+  const client = await group.connect(alarm)
+  const rung = client.rings(undefined, { changedFrom: 0 })
+  await load(group, alarm)
+  expect(await world.until(client.rings())).toBe(0)
+  expect(await world.until(rung)).toBe(1)
+  await world.run(2_000)
+  expect(await world.until(client.rings())).toBe(1)
+})
