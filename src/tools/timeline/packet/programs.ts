@@ -67,8 +67,8 @@ const PROGRAMS: ReadonlyMap<number, ProgramNames> = new Map([
     MACHINE_PROGRAM,
     program(
       'state machine',
-      `describe open_session commands queries close_session report capabilities - - - - stopping - - - - -
-      leader members found change_members save load`,
+      `describe open_session commands queries close_session report capabilities clock await_change cancel_wait -
+      stopping - - - - - leader members found change_members save load`,
     ),
   ],
 ])
