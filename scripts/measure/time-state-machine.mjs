@@ -149,11 +149,12 @@ async function pauses(rows) {
   }
   await group.turn(1)
   await group.report()
-  for (let count = 0; count < rows; count += FILL_ROWS) await group.client.fill()
+  for (let count = 0; count < rows; count += 4 * FILL_ROWS)
+    await Promise.all([1, 2, 3, 4].map(() => group.client.fill()))
   await show(`filling ${rows} rows`)
   // A snapshot is due when the log has grown by the size of the last one.
-  const pad = 'x'.repeat(2_000)
-  const commands = Math.ceil(rows / 25)
+  const pad = 'x'.repeat(4_000)
+  const commands = Math.ceil(rows / 60)
   await group.turn(commands, pad)
   const follower = (await show('commands and snapshots')).findIndex(({ role }) => role === 'follower')
   await group.stop(follower)
@@ -161,9 +162,12 @@ async function pauses(rows) {
   const { applied } = (await show('one member is down')).find(({ role }) => role === 'leader')
   await group.restart(follower)
   await group.turn(commands / 2)
-  await sleep(10_000)
-  const reports = await show('it returns, and gets a snapshot')
-  if (reports[follower].applied < applied) throw new Error('the member has not caught up')
+  for (let left = 30; left > 0; left--) {
+    await sleep(5_000)
+    const reports = await show('it returns, and gets a snapshot')
+    if (reports[follower].applied >= applied) return
+  }
+  throw new Error('the member has not caught up')
 }
 
 /** @param {string[]} checkouts */

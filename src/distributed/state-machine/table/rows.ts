@@ -70,7 +70,8 @@ export class EncodedRows {
   }
 
   sequenceOf(key: TableKey): number | undefined {
-    return this.shardOf(key).get(key)
+    // A caller may pass anything, and the answer must not depend on whether this member has shards.
+    return typeof key === 'string' || typeof key === 'number' ? this.shardOf(key).get(key) : undefined
   }
 
   rowAt(sequence: number): EncodedRow {

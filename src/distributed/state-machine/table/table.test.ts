@@ -119,7 +119,8 @@ describe('a table', () => {
       'the key 1: row.inner is an instance of Table',
     )
     expect(() => Object.assign(table, { 1: 'row' })).toThrow(TypeError)
-    expect(table.size).toBe(0)
+    expect(() => new (class extends Table<number, number> {})()).toThrow('cannot extend Table')
+    expect([table.size, filled(5_000).has(1n as never)]).toEqual([0, false])
   })
 
   it('may come from another copy of the package', async () => {

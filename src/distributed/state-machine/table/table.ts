@@ -24,6 +24,10 @@ export class Table<Key extends string | number, Row> implements Iterable<[Key, R
   readonly #store = new TableStore()
 
   constructor(entries: Iterable<readonly [Key, Row]> = []) {
+    if (new.target !== Table)
+      throw new TypeError(
+        'a class cannot extend Table, since a snapshot would restore a plain one: use functions',
+      )
     Object.defineProperty(this, 'contents', CONTENTS)
     for (const [key, row] of entries) this.set(key, row)
     // `table[key] = row` would be lost.
