@@ -108,9 +108,9 @@ export interface StateMachine<
 /** The option that makes a query wait. */
 export interface StateMachineChange<Answer = unknown> {
   /**
-   * Resolves the query with the first answer that is not deeply equal to this one, which may be `undefined`. With a
-   * codec, the bytes are compared. The leader looks after each batch of commands, so a change that is undone at once may
-   * go unseen.
+   * Resolves the query with the first answer that differs from this one, which may be `undefined`. The order of an
+   * object's keys does not count, unless there is a codec. The leader looks after each batch of commands, so a change
+   * that is undone at once may go unseen.
    *
    * The wait lasts through failovers, and has no timeout unless the call has its own `timeoutMs`. One address may have
    * 16,384 waits, and a group 65,536; further ones fail with `ERR_BUSY`.

@@ -1,5 +1,4 @@
 /** The queries with `changedFrom`. Each has a request of its own at the leader, so it holds up no other call. */
-import { isDeepStrictEqual } from 'node:util'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { readReply } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
@@ -14,6 +13,22 @@ export type AskForChange = (
   known: Uint8Array,
   signal: AbortSignal,
 ) => Promise<Uint8Array | undefined>
+
+/** Compares two decoded plain values. The order of a map or set counts, and that of an object's keys does not. */
+function isSameAnswer(one: unknown, other: unknown): boolean {
+  if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null)
+    return Object.is(one, other)
+  if (one instanceof Uint8Array && other instanceof Uint8Array) return Buffer.compare(one, other) === 0
+  if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false
+  if (one instanceof Date) return Object.is(Number(one), Number(other))
+  if (one instanceof Map || one instanceof Set)
+    return isSameAnswer([...one], [...(other as Iterable<unknown>)])
+  const fields = Object.entries(one)
+  return (
+    fields.length === Object.keys(other).length &&
+    fields.every(([key, value]) => Object.hasOwn(other, key) && isSameAnswer(value, Reflect.get(other, key)))
+  )
+}
 
 export class AwaitedChanges {
   private readonly runtime: Runtime
@@ -73,7 +88,7 @@ export class AwaitedChanges {
     const { machine } = this
     if (machine.codec !== undefined) return false
     try {
-      return isDeepStrictEqual(readReply(machine, reply), readReply(machine, former))
+      return isSameAnswer(readReply(machine, reply), readReply(machine, former))
     } catch {
       // The query has failed, and its caller gets that error.
       return false
