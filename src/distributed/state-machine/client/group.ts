@@ -4,7 +4,7 @@ import { need } from '../../store/client/arguments.ts'
 import { ReplicaGroup, type ReplicaGroupOptions } from '../../store/client/replica-group.ts'
 import type { StateMachine } from '../definition.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
-import { errorInWordsOfMachine } from '../store-words.ts'
+import { machineGroupWords } from '../words.ts'
 import { linkToMember } from './link.ts'
 
 /**
@@ -20,10 +20,14 @@ export async function connectStateMachineGroup(
   const call = 'connectStateMachineGroup()'
   const name = typeof machine === 'string' ? machine : machine?.name
   need(typeof name === 'string', `${call} needs a definition or a name`, 'pass it before the options')
-  const reword = (error: unknown): unknown => errorInWordsOfMachine(error, name)
   return ReplicaGroup.connect(
     host,
-    { call, port: STATE_MACHINE_PORT, connect: place => linkToMember(host, name, place), reword },
+    {
+      call,
+      port: STATE_MACHINE_PORT,
+      connect: place => linkToMember(host, name, place),
+      words: machineGroupWords(name),
+    },
     options,
   )
 }

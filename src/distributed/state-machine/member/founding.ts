@@ -9,7 +9,7 @@ import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { type MachineTold, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
 import { placeText } from '../places.ts'
 import { describeMember, textOf } from '../refusal.ts'
-import { inWordsOfMachine } from '../store-words.ts'
+import { machineGroupWords } from '../words.ts'
 import type { Peers } from './peers.ts'
 
 /** What a listed member has answered, or why it has not. */
@@ -120,6 +120,6 @@ export class Founding {
     this.obstacle =
       refusal === ''
         ? 'it was added, and waits for the log'
-        : `${placeText(leader)} does not add it: ${inWordsOfMachine(textOf(new StoreRefusal(refusal)), this.options.machine)}`
+        : `${placeText(leader)} does not add it: ${textOf(new StoreRefusal(refusal, undefined, machineGroupWords(this.options.machine)))}`
   }
 }

@@ -18,6 +18,7 @@ import { MachineV1Client, machineV1Service } from '../machine-types.ts'
 import { placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { textOf } from '../refusal.ts'
+import { machineWords } from '../words.ts'
 import { AppliedMachine } from './applied.ts'
 import { Founding } from './founding.ts'
 import { lastComparison } from './last-comparison.ts'
@@ -139,12 +140,7 @@ export class MachineMember implements ServedMember {
       onLeads: (applied: AppliedMachine, leads: boolean) => this.leads(applied, leads),
     }
     return plainKind<AppliedMachine>({
-      words: {
-        noun: 'state machine',
-        eventPrefix: 'machine',
-        name,
-        configKey: `services.stateMachines.${name}`,
-      },
+      words: machineWords(name),
       identity: identityOf(name),
       level: () => this.level,
       tooOld: used => tooOld(machine, used),

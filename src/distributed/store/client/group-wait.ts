@@ -1,6 +1,6 @@
 /** The wait of one operation on a store's members: it reports what it waits for, and ends. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { StoreRefusal } from '../protocol/refusal.ts'
+import type { GroupWords } from '../protocol/group-words.ts'
 
 /** Time without progress after which an operation fails, in ms. A call that is under way then may still finish. */
 const PATIENCE_MS = 30_000
@@ -10,13 +10,12 @@ const REPORT_MS = 5_000
 /** What keeps an operation from finishing, and what to do about it. */
 export type Obstacle = Pick<StackError, 'code' | 'message' | 'hint'>
 
-export const NO_LEADER: Obstacle = new StoreRefusal('not-leader')
-
 interface GroupWaitOptions {
   /** Completes "waiting for". */
   readonly goal: string
   /** Whether the operation has changed the store before this wait. */
   readonly hasChanged: boolean
+  readonly words: GroupWords
   readonly nowMs: () => number
   readonly log: ((text: string) => void) | undefined
 }
@@ -38,13 +37,13 @@ export class GroupWait {
 
   /** @throws StackError with the obstacle's code and hint, once the wait is over */
   check({ code, message, hint }: Obstacle): void {
-    const { goal, hasChanged, log } = this.options
+    const { goal, hasChanged, log, words } = this.options
     const nowMs = this.options.nowMs()
     if (nowMs - this.progressMs >= PATIENCE_MS) {
       const seconds = Math.round((nowMs - this.beganMs) / 1_000)
       throw new StackError(code, `waited ${seconds} s for ${goal}: ${message}`, {
         mayHaveRun: hasChanged,
-        hint: hint ?? '"putnext cluster members" shows the state of each member',
+        hint: hint ?? `${words.command('members')} shows the state of each member`,
       })
     }
     if (nowMs - this.reportedMs < REPORT_MS) return

@@ -2,6 +2,7 @@
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError, type SocketHost } from '../../rpc/index.ts'
+import { type GroupWords, STORE_GROUP } from '../protocol/group-words.ts'
 import { memberIdText, membersCalled } from '../protocol/member-names.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import {
@@ -15,7 +16,7 @@ import type { GroupApi } from '../replication/group-api.ts'
 import { NOT_LEADER } from './away.ts'
 import { Effects } from './effects.ts'
 import { chooseMember, hasJoined, type MemberName, nameText, whyNotJoined } from './group-state.ts'
-import { GroupWait, NO_LEADER, type Obstacle } from './group-wait.ts'
+import { GroupWait, type Obstacle } from './group-wait.ts'
 import { LeaderLink, type MemberAddress } from './leader-link.ts'
 import { isTemporary } from './sent-changes.ts'
 import { inWordsOfStore, maybeDone, withCause } from './unanswered.ts'
@@ -27,6 +28,8 @@ export interface GroupOptions {
   readonly log?: (text: string) => void
   /** Called before each request of a group from {@link Group.over}. It ends the operation by throwing. */
   readonly beforeCall?: () => void
+  /** How messages speak of the group. Default: as of a store. */
+  readonly words?: GroupWords | undefined
 }
 
 /** A link to the leader, such as {@link LeaderLink}. */
@@ -50,10 +53,12 @@ export type LinkToGroup = Pick<WayToLeader, 'call' | 'backOff' | 'close'> &
 export class Group {
   private readonly link: WayToLeader
   private readonly options: GroupOptions
+  private readonly words: GroupWords
 
   constructor(link: WayToLeader, options: GroupOptions = {}) {
     this.link = link
     this.options = options
+    this.words = options.words ?? STORE_GROUP
   }
 
   /** Connects to the group of a store. @throws RpcError if nothing answers at `place` */
@@ -73,7 +78,10 @@ export class Group {
         return answer
       } catch (error) {
         mayHaveRun ||= error instanceof RpcError && error.mayHaveRun
-        throw link.otherStore(answeredAt, false, mayHaveRun) ?? withCause(error, link.leaderLack)
+        throw (
+          link.otherStore(answeredAt, false, mayHaveRun, options.words) ??
+          withCause(error, link.leaderLack, options.words)
+        )
       }
     }
     const backOff = async (): Promise<void> => {
@@ -103,15 +111,17 @@ export class Group {
 
   /** Founds a new store with the contacted node as its first member. */
   found(): Promise<void> {
-    const wait = this.waitFor('the store to be founded')
+    const wait = this.waitFor(`${this.words.theGroup} to be founded`)
     return Effects.of(async effects => {
       const refusal = await this.retry(wait, api => effects.note(api.found()))
       // An earlier attempt whose reply was lost may have founded the store.
       const hasBegun =
         refusal === FOUNDED && effects.mayHaveRun && (await this.ask(wait)).members.length === 1
-      if (refusal !== '' && !hasBegun) throw new StoreRefusal(refusal)
+      if (refusal !== '' && !hasBegun) throw this.refusal(refusal)
       this.options.log?.('founded')
-      await this.until(wait, ({ stage }) => (stage === MemberStage.LEADING ? null : NO_LEADER))
+      await this.until(wait, ({ stage }) =>
+        stage === MemberStage.LEADING ? null : this.refusal('not-leader'),
+      )
     })
   }
 
@@ -130,7 +140,7 @@ export class Group {
 
   /** Adds a node. The leader gives it a vote when it has caught up. */
   async addLearner({ address, port }: MemberAddress): Promise<MemberTold> {
-    const wait = this.waitFor(`the store to add ${address}`)
+    const wait = this.waitFor(`${this.words.theGroup} to add ${address}`)
     let added: MemberTold | undefined
     await Effects.of(async effects => {
       await this.change(wait, effects, { wish: MemberWish.ADD_MEMBER, name: '', address, port })
@@ -154,7 +164,7 @@ export class Group {
     const wait = this.waitFor(`${name} (${memberIdText(id)}) to get its vote`, true)
     let closest = { behind: Number.POSITIVE_INFINITY, atMs: 0 }
     const obstacleIn = ({ stage, members }: MembersTold): Obstacle | null => {
-      if (stage !== MemberStage.LEADING) return NO_LEADER
+      if (stage !== MemberStage.LEADING) return this.refusal('not-leader')
       // If the node has been replaced meanwhile, its successor is the one that answers.
       const member =
         members.find(one => one.id === id) ??
@@ -165,7 +175,7 @@ export class Group {
       const nowMs = this.link.nowMs()
       if (member.behind < closest.behind) closest = { behind: member.behind, atMs: nowMs }
       if (!member.silent && member.behind > 0 && nowMs - closest.atMs < COPY_MS) wait.progressed()
-      return whyNotJoined(member)
+      return whyNotJoined(member, this.words)
     }
     await this.until(wait, obstacleIn).catch(error => {
       throw maybeDone(error)
@@ -182,7 +192,7 @@ export class Group {
       const isDone = (reported: MembersTold): boolean =>
         isGone(reported) && (reported.stage === MemberStage.LEADING || reported.self === id)
       await this.changeMember(wait, effects, MemberWish.REMOVE_MEMBER, id, isDone)
-      await this.until(wait, reported => (isGone(reported) ? null : CHANGING))
+      await this.until(wait, reported => (isGone(reported) ? null : this.refusal('members-busy')))
     })
   }
 
@@ -195,10 +205,10 @@ export class Group {
         await this.changeMember(wait, effects, MemberWish.LEAD_NEXT, id)
         for (let polls = 0; polls < POLLS_MAX; polls++) {
           if ((await this.ask(wait)).members.some(one => one.id === id && one.leads)) return
-          await this.pause(wait, LATE)
+          await this.pause(wait, this.refusal('member-late'))
         }
       }
-      throw new StoreRefusal('member-late')
+      throw this.refusal('member-late')
     })
   }
 
@@ -210,7 +220,7 @@ export class Group {
     const wait = this.waitFor('the change of the quorum device')
     await Effects.of(async effects => {
       await this.change(wait, effects, { wish: MemberWish.SET_WITNESS, name: '', address: place, port: 0 })
-      await this.until(wait, ({ witness }) => (witness === place ? null : CHANGING))
+      await this.until(wait, ({ witness }) => (witness === place ? null : this.refusal('members-busy')))
     })
   }
 
@@ -222,7 +232,7 @@ export class Group {
       await this.request(wait, api =>
         api.changeMembers({ wish: MemberWish.LEAD_NEXT, name: '', address: '', port: 0 }),
       )
-    return chooseMember(members, member).id
+    return chooseMember(members, member, this.words).id
   }
 
   private change(wait: GroupWait, effects: Effects, request: MemberRequest): Promise<void> {
@@ -241,7 +251,7 @@ export class Group {
       if (isDone(before)) return ''
       // An ID that is also another member's name would be ambiguous.
       const isOthersName = membersCalled(before.members, memberIdText(id)).some(one => one.id !== id)
-      const name = isOthersName ? chooseMember(before.members, id).name : memberIdText(id)
+      const name = isOthersName ? chooseMember(before.members, id, this.words).name : memberIdText(id)
       const refusal = await effects.note(api.changeMembers({ wish, name, address: '', port: 0 }))
       if (refusal !== MISSING) return refusal
       const reported = await api.members()
@@ -257,19 +267,21 @@ export class Group {
   /** @param act - returns a refusal; empty for none */
   private async request(wait: GroupWait, act: (api: GroupApi) => Promise<string>): Promise<void> {
     const refusal = await this.retry(wait, act)
-    if (refusal !== '') throw new StoreRefusal(refusal)
+    if (refusal !== '') throw this.refusal(refusal)
   }
 
   private async ask(wait: GroupWait): Promise<MembersTold> {
     for (let polls = 0; ; polls++) {
       const reported = await this.retry(wait, api => api.members())
       if (reported.stage !== MemberStage.FOLLOWING || polls === POLLS_MAX) return reported
-      await this.pause(wait, NO_LEADER)
+      await this.pause(wait, this.refusal('not-leader'))
     }
   }
 
   private askLeader(wait: GroupWait): Promise<MembersTold> {
-    return this.until(wait, ({ stage }) => (stage === MemberStage.FOLLOWING ? NO_LEADER : null))
+    return this.until(wait, ({ stage }) =>
+      stage === MemberStage.FOLLOWING ? this.refusal('not-leader') : null,
+    )
   }
 
   /** @param obstacleIn - returns null when the wait is over */
@@ -291,17 +303,27 @@ export class Group {
       try {
         const answer = await this.link.call('answer', act)
         if (!RETRYABLE.has(answer as string)) return answer
-        obstacle = new StoreRefusal(answer as string)
+        obstacle = this.refusal(answer as string)
       } catch (error) {
         if (!isTemporary(error)) throw error
-        obstacle = inWordsOfStore(error, 'read') as StackError
+        obstacle = inWordsOfStore(error, 'read', this.words) as StackError
       }
       await this.pause(wait, obstacle)
     }
   }
 
+  private refusal(told: string): StoreRefusal {
+    return new StoreRefusal(told, undefined, this.words)
+  }
+
   private waitFor(goal: string, hasChanged = false): GroupWait {
-    return new GroupWait({ goal, hasChanged, nowMs: () => this.link.nowMs(), log: this.options.log })
+    return new GroupWait({
+      goal,
+      hasChanged,
+      words: this.words,
+      nowMs: () => this.link.nowMs(),
+      log: this.options.log,
+    })
   }
 
   private async pause(wait: GroupWait, obstacle: Obstacle): Promise<void> {
@@ -327,8 +349,6 @@ const POLLS_MAX = 20
 const REQUESTS_MAX = 5
 /** Time in ms for which a member that answers counts as catching up while it gets no closer, as during a snapshot. */
 const COPY_MS = 300_000
-const CHANGING: Obstacle = new StoreRefusal('members-busy')
-const LATE: Obstacle = new StoreRefusal('member-late')
 const MISSING = 'member-missing' satisfies RefusalReason
 const FOUNDED = 'founded-before' satisfies RefusalReason
 const RETRYABLE: ReadonlySet<string> = new Set(['not-leader', 'leader-lost', 'members-busy', 'reopening'])

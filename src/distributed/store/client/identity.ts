@@ -4,6 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import type { ServerCheck } from '../../rpc/client/checked-client.ts'
 import { refuseIfOld } from '../../rpc/unknown-procedure.ts'
 import { LOADING_KEY } from '../people/centre-keys.ts'
+import { STORE_GROUP } from '../protocol/group-words.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
 import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
 import { StoreClient } from './client.ts'
@@ -89,10 +90,16 @@ export class OtherStore extends StoreRefusal {
   override readonly hint: string
 
   /** @param mayHaveRun - whether the client's own store may have acted on the call */
-  constructor(own: bigint, { place, cluster }: Omit<Stranger, 'kind'>, mayHaveRun: boolean) {
-    super('other-store', mayHaveRun)
-    this.message = `another store answers at ${placeText(place)}: its id is ${cluster}, and no member of the store ${own} answers`
-    this.hint = `start the members, or connect anew. If that store was restored from a backup of this one, run "putnext kv id NODE --succeeds ${own}"`
+  constructor(
+    own: bigint,
+    { place, cluster }: Omit<Stranger, 'kind'>,
+    mayHaveRun: boolean,
+    words = STORE_GROUP,
+  ) {
+    super('other-store', mayHaveRun, words)
+    this.message = `another ${words.noun} answers at ${placeText(place)}: its id is ${cluster}, and no member of the ${words.noun} ${own} answers`
+    const succession = `. If that store was restored from a backup of this one, run "putnext kv id NODE --succeeds ${own}"`
+    this.hint = `start the members, or connect anew${words === STORE_GROUP ? succession : ''}`
   }
 }
 

@@ -12,6 +12,7 @@ import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { asTooOld } from '../../rpc/unknown-procedure.ts'
+import type { GroupWords } from '../protocol/group-words.ts'
 import { MemberStage, type MembersTold, StoreV1Client } from '../protocol/store-types.ts'
 import type { GroupApi } from '../replication/group-api.ts'
 import { Detour } from './detour.ts'
@@ -400,9 +401,9 @@ export class LeaderLink<Api extends GroupApi = StoreV1Client> implements LineOwn
    * @param since - when the call began
    * @param isLast - the call has no time left, so addresses that are silent and stores that are empty count too
    */
-  otherStore(since: Instant, isLast: boolean, mayHaveRun: boolean): OtherStore | null {
+  otherStore(since: Instant, isLast: boolean, mayHaveRun: boolean, words?: GroupWords): OtherStore | null {
     const stranger = this.search.strangerInstead(since, isLast)
-    return stranger && new OtherStore(this.cluster, stranger, mayHaveRun)
+    return stranger && new OtherStore(this.cluster, stranger, mayHaveRun, words)
   }
 
   /**

@@ -1,6 +1,7 @@
 /** How a program founds the group of a store or a state machine, and changes its members. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { SocketHost } from '../../rpc/index.ts'
+import type { GroupWords } from '../protocol/group-words.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { abortable, type StoreCallOptions, stopIfAborted } from './abortable.ts'
 import { checkOptions, need } from './arguments.ts'
@@ -39,8 +40,8 @@ export interface GroupAccess {
   readonly call: string
   readonly port: number
   connect(place: MemberAddress): Promise<LinkToGroup>
-  /** Adapts an error that speaks of a store. */
-  reword?(error: unknown): unknown
+  /** Default: those for a store. */
+  readonly words?: GroupWords
 }
 
 /**
@@ -159,12 +160,8 @@ export class ReplicaGroup {
       stopIfAborted(options)
       if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'the connection to the group is closed')
     }
-    const group = Group.over(this.host, this.link, { beforeCall })
-    return abortable(options.signal, changes, () =>
-      act(group).catch(error => {
-        throw this.kind.reword?.(error) ?? error
-      }),
-    )
+    const group = Group.over(this.host, this.link, { beforeCall, words: this.kind.words })
+    return abortable(options.signal, changes, () => act(group))
   }
 }
 

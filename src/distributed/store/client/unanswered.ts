@@ -1,13 +1,14 @@
 /** Rewords the errors of failed remote calls in terms of keys and leases, rather than RPC procedures. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
+import { type GroupWords, STORE_GROUP } from '../protocol/group-words.ts'
 import { hintFor, REFUSALS, type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import { type LeaderLack, OUT_OF_REACH, REACH_LEADER } from './leaderless.ts'
 
-const HINTS = {
-  refused: 'nothing was done: look at address and port, and whether the node there runs and has a store',
+const hintsFor = (words: GroupWords) => ({
+  refused: `nothing was done: look at address and port, and whether the node there runs and has a ${words.noun}`,
   answered: 'look at address and port, and at the log of the node there',
-} as const
+})
 
 /** Advice for each kind of request that may have taken effect. */
 const UNSURE = {
@@ -23,48 +24,49 @@ const OWN = new Map<ErrorCode, string>([
 
 export type AskedFor = keyof typeof UNSURE | 'read'
 
-const TOO_SLOW =
-  'no member leads this store for long: its members reach each other, but too slowly for services.store.electionMs'
-const RAISE_TIMEOUT =
-  'set services.store.electionMs to five round trips between the members, which their logs show; or make their links and disks faster'
+const tooSlow = (words: GroupWords): string =>
+  `no member leads ${words.thisGroup} for long: its members reach each other, but too slowly for ${words.configKey}.electionMs`
+const raiseTimeout = (words: GroupWords): string =>
+  `set ${words.configKey}.electionMs to five round trips between the members, which their logs show; or make their links and disks faster`
 
 /** A member's refusal, with the reason why no leader serves. */
 class NoLeader extends StoreRefusal {
   override readonly hint: string
   readonly lack: LeaderLack
 
-  constructor({ told, mayHaveRun }: StoreRefusal, lack: LeaderLack) {
-    super(told, mayHaveRun)
+  constructor({ told, mayHaveRun, words }: StoreRefusal, lack: LeaderLack) {
+    super(told, mayHaveRun, words)
     this.lack = lack
-    this.message = LACKS[lack]
-    this.hint = hintFor(mayHaveRun === true, REMEDIES[lack])
+    this.message = lacks(words)[lack]
+    this.hint = hintFor(mayHaveRun === true, remedies(words)[lack])
   }
 }
 
-const LACKS: Record<LeaderLack, string> = {
-  'no-majority': REFUSALS['not-leader'][1],
-  'too-slow': TOO_SLOW,
+const lacks = (words: GroupWords): Record<LeaderLack, string> => ({
+  'no-majority': REFUSALS['not-leader'][1](words),
+  'too-slow': tooSlow(words),
   'out-of-reach': OUT_OF_REACH,
-}
-const REMEDIES: Record<LeaderLack, string> = {
+})
+const remedies = (words: GroupWords): Record<LeaderLack, string> => ({
   'no-majority': 'start members, or repair the network between them',
-  'too-slow': RAISE_TIMEOUT,
+  'too-slow': raiseTimeout(words),
   'out-of-reach': REACH_LEADER,
-}
+})
 const NOT_LEADING: readonly string[] = ['not-leader', 'leader-lost'] satisfies RefusalReason[]
 
 /**
  * Explains why an attempt got no reply. The client must still be open, so a closed connection means that it switched to
  * another member.
  */
-export function withCause(error: unknown, lack: LeaderLack | null): unknown {
+export function withCause(error: unknown, lack: LeaderLack | null, words = STORE_GROUP): unknown {
   if (error instanceof StoreRefusal && NOT_LEADING.includes(error.reason))
     return lack === null || lack === 'no-majority' ? error : new NoLeader(error, lack)
   if (!(error instanceof RpcError) || error.outcome === 'answered' || OWN.has(error.code)) return error
   const hasMoved = error.code === 'ERR_STREAM_CLOSED'
   if (!hasMoved && lack === null) return error
-  const why = lack === null ? 'its leader changed, and the next one did not answer in time' : LACKS[lack]
-  const todo = REMEDIES[lack ?? 'no-majority']
+  const why =
+    lack === null ? 'its leader changed, and the next one did not answer in time' : lacks(words)[lack]
+  const todo = remedies(words)[lack ?? 'no-majority']
   const cause = new StackError('ERR_BUSY', why, { cause: error, hint: `nothing was done: ${todo}` })
   return new RpcError(error.outcome, hasMoved ? 'ERR_TIMED_OUT' : error.code, why, { cause })
 }
@@ -84,7 +86,7 @@ export const maybeDone = (error: unknown): unknown => withOutcome(error, true)
 function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
   if (!(error instanceof StackError) || error.mayHaveRun === mayHaveRun) return error
   if (error instanceof StoreRefusal) {
-    const copy = new StoreRefusal(error.told, mayHaveRun)
+    const copy = new StoreRefusal(error.told, mayHaveRun, error.words)
     if (error instanceof NoLeader) return new NoLeader(copy, error.lack)
     // A subclass has a more specific message.
     if (error.constructor === StoreRefusal) return copy
@@ -99,22 +101,24 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
 }
 
 /** Rewords an RPC error in terms of the store. A read is never reported as possibly done. */
-export function inWordsOfStore(error: unknown, asked: AskedFor): unknown {
-  const reworded = error instanceof RpcError ? reword(error, asked) : error
+export function inWordsOfStore(error: unknown, asked: AskedFor, words = STORE_GROUP): unknown {
+  const reworded = error instanceof RpcError ? reword(error, asked, words) : error
   return asked === 'read' ? notDone(reworded) : reworded
 }
 
-function reword(error: RpcError, asked: AskedFor): RpcError {
+function reword(error: RpcError, asked: AskedFor, words: GroupWords): RpcError {
   const { outcome, code, status, fault, versions, cause, mayHaveRun } = error
-  const why = error.message.replace(/^(?:STORE_\w+|connect): /, '').replace(/^the server /, 'the store ')
-  const message = outcome === 'unknown' ? `the store did not answer: ${why}` : why
+  const why = error.message
+    .replace(/^(?:STORE_\w+|connect): /, '')
+    .replace(/^the server /, `${words.theGroup} `)
+  const message = outcome === 'unknown' ? `${words.theGroup} did not answer: ${why}` : why
   const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
   const hint =
     mayHaveRun && asked !== 'read'
       ? UNSURE[asked]
       : outcome === 'unknown'
         ? hintFor(false, undefined)
-        : (known ?? OWN.get(code) ?? HINTS[outcome])
+        : (known ?? OWN.get(code) ?? hintsFor(words)[outcome])
   return new RpcError(outcome, code, message, {
     status,
     fault,

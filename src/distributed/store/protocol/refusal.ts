@@ -2,6 +2,10 @@
 
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { tooOldText, UPGRADE_HINT } from '../../../stack/base/too-old.ts'
+import { type GroupWords, STORE_GROUP } from './group-words.ts'
+
+/** A text of the shared replication takes the words for its group. */
+type Wording = string | ((words: GroupWords) => string)
 
 export const REFUSALS = {
   'key-empty': ['ERR_BAD_ARGUMENT', 'a key has at least one byte'],
@@ -76,10 +80,13 @@ export const REFUSALS = {
     'the client has the answer to this change, or does not wait for it any more: it is not done again',
   ],
   'session-full': ['ERR_BUSY', 'too many answers are kept that the client has not settled'],
-  'disk-full': ['ERR_DISK_FULL', 'the disk of the store is full; what was under way may have been done'],
+  'disk-full': [
+    'ERR_DISK_FULL',
+    words => `the disk of ${words.theGroup} is full; what was under way may have been done`,
+  ],
   'member-older': [
     'ERR_NOT_SUPPORTED',
-    'that node runs an older version, which does not know all that this store uses',
+    words => `that node runs an older version, which does not know all that ${words.thisGroup} uses`,
   ],
   'upgrade-needed': [
     'ERR_NOT_SUPPORTED',
@@ -87,45 +94,53 @@ export const REFUSALS = {
   ],
   reopening: [
     'ERR_BUSY',
-    'the disk of the store refused something, and it is opened anew; what was under way may have been done',
+    words =>
+      `the disk of ${words.theGroup} refused something, and it is opened anew; what was under way may have been done`,
   ],
   'not-leader': [
     'ERR_BUSY',
-    'no member leads this store now: that needs a majority of members that can reach each other',
+    words =>
+      `no member leads ${words.thisGroup} now: that needs a majority of members that can reach each other`,
   ],
   'leader-lost': [
     'ERR_BUSY',
-    'this member stopped leading its store meanwhile; what was under way may have been done',
+    words => `this member stopped leading its ${words.noun} meanwhile; what was under way may have been done`,
   ],
-  waiting: ['ERR_BUSY', 'this store waits to be founded, or added to one that is there'],
+  waiting: ['ERR_BUSY', words => `${words.thisGroup} waits to be founded, or added to one that is there`],
   'one-node': ['ERR_NOT_SUPPORTED', 'one node has this store alone'],
-  'founded-before': ['ERR_ALREADY', 'this node belongs to a store already'],
-  'member-taken': ['ERR_CONFLICT', 'that node belongs to another store, or was removed from this one'],
-  'member-missing': ['ERR_NOT_FOUND', 'that node is not a member of this store'],
-  'member-unreachable': ['ERR_TIMED_OUT', 'no store answers there'],
+  'founded-before': ['ERR_ALREADY', words => `this node belongs to a ${words.noun} already`],
+  'member-taken': [
+    'ERR_CONFLICT',
+    words => `that node belongs to another ${words.noun}, or was removed from this one`,
+  ],
+  'member-missing': ['ERR_NOT_FOUND', words => `that node is not a member of ${words.thisGroup}`],
+  'member-unreachable': ['ERR_TIMED_OUT', words => `no ${words.noun} answers there`],
   'member-closed': ['ERR_ACCESS', 'that node does not admit the member that leads'],
   'member-silent': ['ERR_TIMED_OUT', 'that member does not answer, so it cannot lead'],
   'member-late': ['ERR_TIMED_OUT', 'that member did not take over: it is too slow, or lacks something'],
-  'member-name': ['ERR_ALREADY', 'this store has another member of that name'],
-  'member-ambiguous': ['ERR_BAD_ARGUMENT', 'several members of this store have that name or address'],
+  'member-name': ['ERR_ALREADY', words => `${words.thisGroup} has another member of that name`],
+  'member-ambiguous': [
+    'ERR_BAD_ARGUMENT',
+    words => `several members of ${words.thisGroup} have that name or address`,
+  ],
   'member-upgrade': ['ERR_NOT_SUPPORTED', tooOldText('the leader')],
   'store-upgrade': ['ERR_NOT_SUPPORTED', tooOldText('another store of the transaction')],
   'member-learner': ['ERR_BUSY', 'that member has no vote yet, so it cannot lead'],
-  'members-full': ['ERR_BUSY', 'this store has 64 members, and cannot have more'],
-  'members-busy': ['ERR_BUSY', 'the members of this store are changing'],
+  'members-full': ['ERR_BUSY', words => `${words.thisGroup} has 64 members, and cannot have more`],
+  'members-busy': ['ERR_BUSY', words => `the members of ${words.thisGroup} are changing`],
   'members-down': [
     'ERR_BUSY',
     'the members that would be left have no majority: too many of them do not answer, or lack something',
   ],
   'witness-missing': ['ERR_NOT_FOUND', 'the member that leads finds no such folder for a quorum device'],
-  'witness-taken': ['ERR_BAD_CONFIG', 'that folder is the quorum device of another store'],
+  'witness-taken': ['ERR_BAD_CONFIG', words => `that folder is the quorum device of another ${words.noun}`],
   'witness-unwritable': [
     'ERR_ACCESS',
     "that quorum device cannot write to its folder: it is read-only, full, no folder, or another user's",
   ],
   'witness-unreachable': ['ERR_TIMED_OUT', 'no quorum device answers the member that leads at that address'],
   'witness-closed': ['ERR_ACCESS', 'that witness does not admit the member that leads'],
-  'last-member': ['ERR_BAD_ARGUMENT', 'that is the last member of this store'],
+  'last-member': ['ERR_BAD_ARGUMENT', words => `that is the last member of ${words.thisGroup}`],
   'too-deep': ['ERR_BAD_ARGUMENT', 'transactions are nested too deeply'],
   'txn-too-long': ['ERR_MSG_TOO_LONG', 'a transaction has 4 MiB at most, less 16 KiB'],
   'answer-too-long': ['ERR_MSG_TOO_LONG', 'the answer to this transaction would be too long'],
@@ -191,10 +206,10 @@ export const REFUSALS = {
   'etcd-full': ['ERR_DISK_FULL', 'the database of etcd has reached its quota'],
   'etcd-key': ['ERR_BAD_ARGUMENT', 'keys that begin with the bytes FF FF are for Putnext itself'],
   'etcd-access': ['ERR_ACCESS', 'etcd wants a user and a password, which Putnext does not send'],
-} as const satisfies Readonly<Record<string, readonly [code: ErrorCode, text: string]>>
+} as const satisfies Readonly<Record<string, readonly [code: ErrorCode, text: Wording]>>
 
-const HINTS = new Map([
-  ['disk-full', 'make room on that disk: the store goes on by itself'],
+const HINTS = new Map<string, Wording>([
+  ['disk-full', words => `make room on that disk: ${words.theGroup} goes on by itself`],
   ['rolled-back', 'acquire the lease again, and repeat the work'],
   ['release-unknown', 'acquire the lease again, and read whether the changes are there'],
   ['lease-lost', 'stop what is done under it, and acquire it again'],
@@ -260,7 +275,11 @@ const HINTS = new Map([
     'look at the addresses in services.store of the node, and whether etcd runs there; the node asks over its own links, where 127.0.0.1 is the node itself and not its host',
   ],
   ['etcd-access', 'let Putnext have a cluster without authentication'],
-  ['waiting', '"putnext cluster found" begins a store, and "putnext cluster add" takes this node into one'],
+  [
+    'waiting',
+    words =>
+      `${words.command('found')} begins a ${words.noun}, and ${words.command('add')} takes this node into one`,
+  ],
   [
     'one-node',
     'copy what it has, write "replicated: true" and a new directory in services.store, and start the node again',
@@ -269,29 +288,34 @@ const HINTS = new Map([
   ['member-taken', 'stop it, remove its directory, if its data may be deleted, and start it again'],
   [
     'not-leader',
-    'start members, or repair the network between them: "putnext cluster members" lists the members, and the event store.no-leader in their logs says why',
+    words =>
+      `start members, or repair the network between them: ${words.command('members')} lists the members, and the event ${words.eventPrefix}.no-leader in their logs says why`,
   ],
   ['leader-lost', 'read whether it was done, and do it again if not: another member leads in a moment'],
   ['reopening', 'read whether it was done, and do it again if not, in a moment'],
   ['session-lost', 'read whether it was done, and connect anew'],
-  ['member-missing', '"putnext cluster members" lists the members'],
-  ['member-unreachable', 'look at the address, and whether that node has a store with "replicated: true"'],
-  ['member-silent', 'start it, or choose another one: "putnext cluster members" shows which members answer'],
+  ['member-missing', words => `${words.command('members')} lists the members`],
+  ['member-unreachable', words => `look at the address, and whether that node has ${words.aMember}`],
+  [
+    'member-silent',
+    words => `start it, or choose another one: ${words.command('members')} shows which members answer`,
+  ],
   [
     'member-late',
-    'try again when "putnext cluster members" shows it without "behind", or choose another one',
+    words => `try again when ${words.command('members')} shows it without "behind", or choose another one`,
   ],
-  ['member-name', 'remove that one first; or give the new one another "name" in services.store'],
-  ['member-ambiguous', 'give the ID of one: "putnext cluster members" shows the IDs'],
+  ['member-name', words => `remove that one first; or give the new one another "name" in ${words.configKey}`],
+  ['member-ambiguous', words => `give the ID of one: ${words.command('members')} shows the IDs`],
   ['member-upgrade', UPGRADE_HINT],
   ['member-older', UPGRADE_HINT],
   ['store-upgrade', UPGRADE_HINT],
   ['member-learner', 'wait until it has caught up, or choose another one'],
-  ['members-full', 'remove one first: "putnext cluster members" lists the members'],
+  ['members-full', words => `remove one first: ${words.command('members')} lists the members`],
   ['members-busy', 'try again in a moment'],
   [
     'members-down',
-    'nothing was changed: start those that are down, and wait until "putnext cluster members" shows no member behind; or remove them first',
+    words =>
+      `nothing was changed: start those that are down, and wait until ${words.command('members')} shows no member behind; or remove them first`,
   ],
   [
     'member-closed',
@@ -299,13 +323,16 @@ const HINTS = new Map([
   ],
   ['witness-closed', 'list the members in services.witness of that node, as in "from: [10.0.0.0/24]"'],
   ['witness-missing', 'make it, or mount it, on all members'],
-  ['witness-taken', 'name a folder of its own for each store'],
+  ['witness-taken', words => `name a folder of its own for each ${words.noun}`],
   ['witness-unwritable', 'make room there, or let the user of the node write to it, then try again'],
   [
     'witness-unreachable',
     'start a node there with services: {witness: {directory: DIRECTORY}}, or look at address and port',
   ],
-  ['last-member', 'to end a store that is not needed, stop its node and remove its directory'],
+  [
+    'last-member',
+    words => `to end a ${words.noun} that is not needed, stop its node and remove its directory`,
+  ],
 ])
 
 export type RefusalReason = keyof typeof REFUSALS
@@ -342,18 +369,22 @@ export class StoreRefusal extends StackError {
   readonly revision: bigint | null
   /** The refusal as stores send it to each other and to their clients. */
   readonly told: string
+  readonly #words: GroupWords
 
   /**
    * @param reported - the refusal in the form that stores send, as in {@link told}
    * @param mayHaveRun - given by a caller that knows more than the reason says
    */
-  constructor(reported: string, mayHaveRun?: boolean) {
+  constructor(reported: string, mayHaveRun?: boolean, words = STORE_GROUP) {
     const [, reason = '', revision, transport] = /^(.*?)(?: (\d+)|-over:([a-z0-9-]+))?$/s.exec(reported)!
-    const [code, plain] = Object.hasOwn(REFUSALS, reason)
+    const [code, wording] = Object.hasOwn(REFUSALS, reason)
       ? REFUSALS[reason as RefusalReason]
       : (['ERR_PROTOCOL', reason] as const)
+    const plain = typeof wording === 'function' ? wording(words) : wording
+    const advice = HINTS.get(reason)
+    const general = typeof advice === 'function' ? advice(words) : advice
     const text = transport === undefined ? plain : `${plain} over the transport ${transport}`
-    const known = revision === undefined ? HINTS.get(reason) : `revision ${revision} and later ones are known`
+    const known = revision === undefined ? general : `revision ${revision} and later ones are known`
     const usual =
       transport === undefined ? known : `that node needs "transport: ${transport}" too; also ${known}`
     const isUnsure = mayHaveRun ?? UNSURE.includes(reason)
@@ -365,6 +396,12 @@ export class StoreRefusal extends StackError {
     this.reason = reason
     this.revision = revision === undefined ? null : BigInt(revision)
     this.told = reported
+    this.#words = words
+  }
+
+  /** How it speaks of the group that refused. @internal */
+  get words(): GroupWords {
+    return this.#words
   }
 }
 

@@ -1,6 +1,8 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
-import { inWordsOfMachine } from '../../../../distributed/state-machine/store-words.ts'
+import { machineGroupWords } from '../../../../distributed/state-machine/words.ts'
+import { maybeDone } from '../../../../distributed/store/client/unanswered.ts'
+import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import { groupAmong } from './chosen-group.ts'
 
 const store = { directory: 'data', port: 7379 }
@@ -30,8 +32,14 @@ describe('the group of a cluster command', () => {
   })
 
   it('is named in messages, and in the commands that they advise', () => {
-    expect(
-      inWordsOfMachine('a store of the store-1 is this store: "putnext cluster add n1 n2"', 'seats'),
-    ).toBe('a group of the store-1 is the group of seats: "putnext cluster add --machine seats n1 n2"')
+    const words = machineGroupWords('seats')
+    const refusal = new StoreRefusal('member-missing', undefined, words)
+    const worded = { message: 'that node is not a member of the group of seats' }
+    expect(refusal).toMatchObject({
+      ...worded,
+      hint: '"putnext cluster members --machine seats" lists the members',
+    })
+    expect(maybeDone(refusal)).toMatchObject({ ...worded, mayHaveRun: true })
+    expect(words.command('add', 'n1', 'n2')).toBe('"putnext cluster add --machine seats n1 n2"')
   })
 })

@@ -2,7 +2,8 @@
 import { runHere } from '../../../../distributed/service/state-machine/options.ts'
 import { MachineV1Client, machineV1Procedures } from '../../../../distributed/state-machine/machine-types.ts'
 import { STATE_MACHINE_PORT } from '../../../../distributed/state-machine/port.ts'
-import { errorInWordsOfMachine, inWordsOfMachine } from '../../../../distributed/state-machine/store-words.ts'
+import { machineGroupWords } from '../../../../distributed/state-machine/words.ts'
+import { type GroupWords, STORE_GROUP } from '../../../../distributed/store/protocol/group-words.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import type { NodeStatus } from '../../../../node/node.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -67,10 +68,11 @@ async function chooseGroup(invocation: Invocation, node: string): Promise<Chosen
 export interface GroupInvocation extends Invocation {
   /** Null for the store. */
   readonly machine: string | null
+  readonly words: GroupWords
   readonly called: Pick<StorePlace, 'port' | 'group'>
 }
 
-/** Runs a command on the chosen group. Its messages are written for the store, and reworded for a machine. */
+/** Runs a command on the chosen group. */
 export const onGroup =
   (
     run: (invocation: GroupInvocation) => Promise<void>,
@@ -78,17 +80,9 @@ export const onGroup =
   ): CommandRun =>
   async invocation => {
     const { machine, port } = await chooseGroup(invocation, nodeIn(invocation.args))
-    if (machine === null) return run({ ...invocation, machine, called: { port } })
-    const reworded = (text: string): string => inWordsOfMachine(text, machine)
-    const out = Object.assign(Object.create(invocation.out), {
-      note: (text: string) => invocation.out.note(reworded(text)),
-      warn: (text: string) => invocation.out.warn(reworded(text)),
-    })
-    try {
-      await run({ ...invocation, out, machine, called: { port, group: calledMachine(machine) } })
-    } catch (error) {
-      throw errorInWordsOfMachine(error, machine)
-    }
+    if (machine === null) return run({ ...invocation, machine, words: STORE_GROUP, called: { port } })
+    const words = machineGroupWords(machine)
+    return run({ ...invocation, machine, words, called: { port, group: calledMachine(machine) } })
   }
 
 const hintFor = (machine: string): string =>

@@ -24,9 +24,10 @@ const STAGES: Readonly<Record<MemberStage, string>> = {
 }
 
 function groupOf(invocation: GroupInvocation, node?: string): Group {
-  const { out, signal, called } = invocation
+  const { out, signal, called, words } = invocation
   return new Group(storeCallerOf(invocation, signal, node, called).way, {
     signal,
+    words,
     log: text => out.note(text),
   })
 }
@@ -34,10 +35,10 @@ function groupOf(invocation: GroupInvocation, node?: string): Group {
 /** A node on another machine is named by its address, and reached through a local node. */
 function groupAt(invocation: GroupInvocation, node: string, via: string): Group {
   if (isIP(node) === 0) return groupOf(invocation, node)
-  const { out, signal, called } = invocation
-  const place = { addresses: [node], ...called, hint: OTHER_HINT }
+  const { out, signal, called, words } = invocation
+  const place = { addresses: [node], ...called, hint: called.group?.hint ?? OTHER_HINT }
   const { way } = new NodeStoreCaller(nodeClient(invocation, via), place, signal)
-  return new Group(way, { signal, log: text => out.note(text) })
+  return new Group(way, { signal, words, log: text => out.note(text) })
 }
 
 const OTHER_HINT =
@@ -47,13 +48,14 @@ export const clusterFound = onGroup(found, args => args.list('NODE')[0]!)
 
 async function found(invocation: GroupInvocation): Promise<void> {
   const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
+  const { words } = invocation
   const places: MembersTold[] = []
   // Founding a store cannot be undone, so run all checks first.
   const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
   for (const [index, node] of [first, ...others].entries()) {
     const place = reported[index]!
-    checkWaits(node, place, first)
-    checkIsNew(node, place, places)
+    checkWaits(node, place, first, words)
+    checkIsNew(node, place, places, words)
     if (others.length > 0) checkHasAddress(node, place)
     places.push(place)
   }
@@ -61,8 +63,10 @@ async function found(invocation: GroupInvocation): Promise<void> {
   await group.found()
   for (const [index, place] of places.slice(1).entries())
     await group.add(place).catch(error => {
-      const left = others.slice(index).map(node => `"putnext cluster add ${first} ${node}"`)
-      invocation.out.warn(`the store is founded, but lacks members: continue with ${left.join(', then ')}`)
+      const left = others.slice(index).map(node => words.command('add', first, node))
+      invocation.out.warn(
+        `${words.theGroup} is founded, but lacks members: continue with ${left.join(', then ')}`,
+      )
       throw error
     })
   report(invocation, await group.members())
@@ -128,7 +132,7 @@ async function changed(invocation: GroupInvocation, act: (group: Group) => Promi
 
 /** @param hung - the members whose disks hang */
 function report(
-  { out, machine }: GroupInvocation,
+  { out, machine, words }: GroupInvocation,
   reported: MembersTold,
   hung = new Set<MemberTold>(),
 ): void {
@@ -152,7 +156,7 @@ function report(
   for (const { name } of hung)
     out.warn(`the disk of ${name} hangs: repair it, or replace the member. It returns when its disk does`)
   if (isLed) {
-    const text = hung.size > 0 ? null : ofTolerance(reported)
+    const text = hung.size > 0 ? null : ofTolerance(reported, words)
     if (text !== null) out.note(text)
     return
   }

@@ -322,7 +322,9 @@ export class NodeStoreCaller implements RpcCaller {
       })
     if (reported === null && !isAlone) this.isFound = false
     if (reported === null && (home === place || !isAlone))
-      leave.abort(new StackError('ERR_CONN_ABORTED', 'the store does not answer', { hint: home.hint }))
+      leave.abort(
+        new StackError('ERR_CONN_ABORTED', `the ${this.group.name} does not answer`, { hint: home.hint }),
+      )
     else if (reported !== null && home !== place && reported.address !== place.address)
       leave.abort(new StackError('ERR_CONN_ABORTED', 'another member leads'))
   }
