@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { defineStateMachine } from '../../src/distributed/state-machine/index.ts'
+import { defineStateMachine, Table } from '../../src/distributed/state-machine/index.ts'
+import { checkStateMachine } from '../../src/entry/testing.ts'
 import { endGroupsAfterEach, MachineGroup, MEMBERS } from './group.ts'
 
 endGroupsAfterEach()
@@ -42,6 +43,61 @@ describe('an endless call of a state machine', () => {
     expect(await group.world.until(client.add())).toBe(2)
     expect(group.leader).toBe(leader)
     expect(MEMBERS.map(name => group.healthOf(name))).toEqual([null, null, null])
+  })
+
+  it('leaves no trace in the rows that a query has read', async () => {
+    const seats = defineStateMachine({
+      name: 'seats',
+      timeLimitMs: 400,
+      initial: () => new Table([['a', { sold: 0 }]]),
+      commands: { sell: rows => ++rows.get('a')!.sold },
+      queries: {
+        stuck(rows) {
+          rows.get('a')!.sold = 100
+          forever()
+        },
+      },
+    })
+    const group = await MachineGroup.of(seats)
+    const client = await group.connect(seats)
+    expect(await group.failure(client.stuck())).toMatchObject({ code: 'ERR_TIMED_OUT' })
+    expect(await group.world.until(client.sell())).toBe(1)
+  })
+
+  it('is not taken to the next leader if it is a query that costs the first one', async () => {
+    let runs = 0
+    const stuck = (): never => {
+      // In virtual time, only a pause makes the leader miss its heartbeats.
+      if (++runs === 2) void group.lab.happen(`pause ${group.leader}`)
+      return forever()
+    }
+    const counter = defineStateMachine({ ...counterWith(forever), timeLimitMs: 1_000, queries: { stuck } })
+    const group = await MachineGroup.empty()
+    for (const name of MEMBERS) {
+      // As on a real machine, where computing takes time.
+      Object.assign(group.lab.node(name).runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
+      await group.start(name, counter)
+    }
+    const client = await group.connect(counter)
+    await group.world.until(client.add())
+    const { leader } = group
+    const failure = client.stuck().catch(error => error)
+    while (runs < 2) await group.world.run(1)
+    expect(await group.world.until(client.add())).toBe(2)
+    await group.world.until(group.lab.happen(`resume ${leader}`))
+    expect(await group.world.until(failure)).toMatchObject({
+      message: 'the query counter.stuck did not end within 500 ms',
+    })
+    expect([runs, group.leader === leader]).toEqual([2, false])
+  })
+
+  it('is named by the check, also if only a group meets it', async () => {
+    const counter = counterWith(() => {})
+    const count = (): number => (new Error().stack!.includes('/check/ledger.ts') ? forever() : 0)
+    const late = defineStateMachine({ ...counter, queries: { count } })
+    await expect(checkStateMachine(late, { seeds: 1, timeoutMs: 10_000 })).rejects.toThrow(
+      'the query count() does not end within its time limit',
+    )
   })
 
   it('is named if it is a command, also after a restart, and mended code runs it whole', async () => {

@@ -1,7 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest'
 import { Applier } from './applier.ts'
-import { encodeArgument, isExpired, readReply } from './calls.ts'
+import { encodeArgument, hashOfReply, isExpired, readReply, thrownReply } from './calls.ts'
 import { LOG_FORMAT } from './capabilities.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
 import {
@@ -146,11 +146,30 @@ describe('a command', () => {
     throw thrown
   }
 
+  it("is compared without its error's other properties, as in the logs that exist", () => {
+    const hashOf = (more: object) =>
+      hashOfReply(thrownReply(Object.assign(new Error('no \ud800'), { code: 7, ...more }), true))
+    expect(hashOf({ details: [1] })).toBe(hashOf({}))
+    expect(hashOf({ code: 8 })).not.toBe(hashOf({}))
+  })
+
   it.each<[() => unknown, object, string]>([
     [
       throwing(Object.assign(new RangeError('sold out'), { code: 'SOLD' })),
       { name: 'RangeError', code: 'SOLD' },
       'sold out',
+    ],
+    [
+      throwing(
+        Object.assign(new Error('too few'), {
+          retry() {},
+          large: Buffer.alloc(100_000),
+          outcome: 'forged',
+          details: { left: 2n, seats: new Set(['a']) },
+        }),
+      ),
+      { details: { left: 2n, seats: new Set(['a']) } },
+      'too few',
     ],
     [throwing('no'), { name: 'Error' }, 'no'],
     [throwing(undefined), { name: 'Error' }, 'undefined'],

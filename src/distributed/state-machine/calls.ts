@@ -3,8 +3,8 @@ import { crc32c } from '../../stack/base/crc32c.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { bytesText } from '../../stack/base/text/size.ts'
 import type { StateMachine } from './definition.ts'
-import { VALUE_BYTES_MAX } from './limits.ts'
-import { type Thrown, thrownOf } from './thrown.ts'
+import { ERROR_PROPERTIES_BYTES_MAX, VALUE_BYTES_MAX } from './limits.ts'
+import { propertiesOf, type Thrown, thrownOf } from './thrown.ts'
 import { decodeValue } from './values/reader.ts'
 import { CborWriter, NotPlain, TooLarge } from './values/writer.ts'
 
@@ -83,8 +83,26 @@ export function encodeArgument(machine: StateMachine, name: string, argument: un
 export const resultReply = (machine: StateMachine, result: unknown): Uint8Array =>
   encode(RESULT, result, machine.codec)
 
-export const thrownReply = (thrown: unknown, isCommand: boolean): Uint8Array =>
-  encode(isCommand ? COMMAND_THREW : QUERY_THREW, thrownOf(thrown))
+/** An error in a reply. Each of its other properties is encoded by itself, as `[key, value]`. */
+interface SentError extends Thrown {
+  readonly properties?: readonly Uint8Array[]
+}
+
+export function thrownReply(thrown: unknown, isCommand: boolean): Uint8Array {
+  const properties: Uint8Array[] = []
+  let room = ERROR_PROPERTIES_BYTES_MAX
+  for (const property of propertiesOf(thrown))
+    try {
+      const bytes = encode(null, property)
+      if (bytes.length > room) continue
+      room -= bytes.length
+      properties.push(bytes)
+    } catch {
+      // The error arrives without what is not plain.
+    }
+  const sent: SentError = { ...thrownOf(thrown), ...(properties.length > 0 && { properties }) }
+  return encode(isCommand ? COMMAND_THREW : QUERY_THREW, sent)
+}
 
 const ownReply = (kind: number, { code, message, hint }: StackError): Uint8Array =>
   encode(kind, [code, message, hint])
@@ -106,8 +124,10 @@ export function hashOfReply(reply: Uint8Array): number {
   if (reply[0] === RESULT) return crc32c(reply)
   // Putnext's own messages may be reworded, and members may run different releases.
   if (reply[0] !== COMMAND_THREW) return reply[0]!
-  const { name } = decodeValue(reply, 1) as Thrown
-  return crc32c(ENGINE_ERRORS.includes(name) ? encode(null, name) : reply)
+  const { properties, ...thrown } = decodeValue(reply, 1) as SentError
+  if (ENGINE_ERRORS.includes(thrown.name)) return crc32c(encode(null, thrown.name))
+  // The hashes in logs do not cover the other properties.
+  return crc32c(properties === undefined ? reply : encode(COMMAND_THREW, thrown))
 }
 
 export const isRefusal = (reply: Uint8Array): boolean => reply[0] === REFUSED
@@ -129,16 +149,17 @@ export const withOutcome = (outcome: 'answered' | 'refused' | 'unknown', error: 
 
 /**
  * @returns the result of a command or query
- * @throws what it threw, with the same name, message and code, and `mayHaveRun: true` for a command
+ * @throws what it threw, with the same name, message, code and plain properties, and `mayHaveRun: true` for a command
  * @throws StackError with `mayHaveRun: false` if it was refused; `ERR_TIMED_OUT` with `true` if {@link isExpired}
  */
 export function readReply(machine: StateMachine, reply: Uint8Array): unknown {
   const kind = reply[0]
   if (kind === RESULT) return decodeResult(machine, reply)
   if (kind === COMMAND_THREW || kind === QUERY_THREW) {
-    const { name, message, code } = decodeValue(reply, 1) as Thrown
+    const { name, message, code, properties = [] } = decodeValue(reply, 1) as SentError
+    const own = Object.fromEntries(properties.map(bytes => decodeValue(bytes) as [string, unknown]))
     const mayHaveRun = kind === COMMAND_THREW
-    const fields = { name, mayHaveRun, ...(code !== undefined && { code }) }
+    const fields = { ...own, name, mayHaveRun, ...(code !== undefined && { code }) }
     throw withOutcome('answered', Object.assign(new Error(message), fields))
   }
   if (kind === REFUSED || kind === FAILED || kind === NO_RESULT) {

@@ -22,6 +22,8 @@ export const OWN_SNAPSHOT_BYTES_MAX = 4096 * MIB
 export const NAME_LENGTH_MAX = 64
 /** An error's message is cut to this many characters. */
 export const MESSAGE_LENGTH_MAX = 4_096
+/** Most encoded bytes of an error's own properties that reach the caller. */
+export const ERROR_PROPERTIES_BYTES_MAX = 64 * 1024
 /** Deepest nesting of arrays, objects, maps and sets. */
 export const DEPTH_MAX = 256
 /** Most sessions. Opening another one ends the session that was idle longest. */

@@ -24,6 +24,23 @@ export function thrownOf(thrown: unknown): Thrown {
   }
 }
 
+/** What the caller's error has from elsewhere, and names that would change what it is. */
+const NOT_COPIED = ['name', 'message', 'code', 'stack', 'mayHaveRun', 'outcome', '__proto__']
+
+/** The other enumerable properties of a thrown object, such as `details`. It calls no getter, and never throws. */
+export function propertiesOf(thrown: unknown): [key: string, value: unknown][] {
+  try {
+    if (typeof thrown !== 'object' || thrown === null || Symbol.iterator in thrown) return []
+    return Object.entries(Object.getOwnPropertyDescriptors(thrown))
+      .filter(
+        ([key, { enumerable, value }]) => enumerable && value !== undefined && !NOT_COPIED.includes(key),
+      )
+      .map(([key, { value }]) => [key, value])
+  } catch {
+    return []
+  }
+}
+
 /** Whether a function returned a Promise. Its rejection is then handled, so that it cannot end the process. */
 export function dismissPromise(result: unknown): boolean {
   if (typeof (result as PromiseLike<unknown> | null | undefined)?.then !== 'function') return false

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { defineStateMachine, type StateMachine, type StateMachineContext } from '../definition.ts'
+import { TIME_LIMIT_MS } from '../limits.ts'
 import { Mistake } from './mistake.ts'
 import { type CallerOutcome, type CommandMoment, type DrawnCall, NO_MOMENT, type Subject } from './subject.ts'
 
@@ -65,10 +66,13 @@ export class LedgeredMachine {
   readonly machine: StateMachine
   /** The user's state on the member that ran a command last. */
   latest: unknown
-  /** The first mistake that showed on a member or a client. */
-  mistake: Mistake | null = null
+  private readonly subject: Subject
+  private noted: Mistake | null = null
+  /** The call that runs. It stays here if its member has stopped it. */
+  private unfinished: DrawnCall | null = null
 
   constructor(subject: Subject) {
+    this.subject = subject
     this.latest = subject.initial()
     const answer = (
       { ledger, scheduled, state }: Ledgered,
@@ -77,7 +81,7 @@ export class LedgeredMachine {
     ): LedgerAnswer => ({
       position: ledger.length,
       scheduledCount: scheduled.length,
-      outcome: this.noting(() => subject.perform(state, call, moment)),
+      outcome: this.noting(() => this.perform(state, call, moment)),
     })
     const run = (
       own: Ledgered,
@@ -120,6 +124,7 @@ export class LedgeredMachine {
     }
     this.machine = defineStateMachine({
       name: subject.machine.name,
+      timeLimitMs: subject.machine.timeLimitMs ?? TIME_LIMIT_MS,
       initial: (): Ledgered => ({ ledger: [], scheduled: [], lastNumber: 0, state: subject.initial() }),
       commands: {
         ...Object.fromEntries(subject.commands.map(name => [name, command])),
@@ -133,12 +138,36 @@ export class LedgeredMachine {
     })
   }
 
+  /** The first mistake that showed on a member or a client. */
+  get mistake(): Mistake | null {
+    const { subject, unfinished } = this
+    if (this.noted !== null || unfinished === null) return this.noted
+    const text = `${subject.callText(unfinished)} does not end within its time limit`
+    return subject.mistake(
+      'ends',
+      unfinished.name,
+      text,
+      'look for a loop; if it is only slow, raise "timeLimitMs"',
+    )
+  }
+
+  /** After an endless call it makes no other, since each might take as long. */
+  private perform(state: unknown, call: DrawnCall, moment: CommandMoment): CallerOutcome {
+    if (this.unfinished !== null) throw this.mistake
+    this.unfinished = call
+    try {
+      return this.subject.perform(state, call, moment)
+    } finally {
+      this.unfinished = null
+    }
+  }
+
   /** Keeps a mistake, which the replication would turn into the error of a call. */
   noting<T>(work: () => T): T {
     try {
       return work()
     } catch (error) {
-      if (error instanceof Mistake) this.mistake ??= error
+      if (error instanceof Mistake) this.noted ??= error
       throw error
     }
   }

@@ -325,6 +325,8 @@ function whoText(subject: Subject, who: string): string {
  * @throws Mistake if it reads the host's clock or random numbers, or does not end
  */
 export function watched(timeoutMs: number, work: () => void): void {
+  // A member may have stopped a call.
+  running = null
   watchHostReads(noteHostRead, () => {
     try {
       // On timeout V8 ends all that the script called, and no `catch` or `finally` in it runs.
