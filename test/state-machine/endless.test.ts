@@ -82,9 +82,9 @@ describe('an endless call of a state machine', () => {
     await group.world.until(client.add())
     const { leader } = group
     const failure = client.stuck().catch(error => error)
-    while (runs < 2) await group.world.run(1)
+    await group.world.run(100)
     expect(await group.world.until(client.add())).toBe(2)
-    await group.world.until(group.lab.happen(`resume ${leader}`))
+    await group.world.until(group.lab.happen(`continue ${leader}`))
     expect(await group.world.until(failure)).toMatchObject({
       message: 'the query counter.stuck did not end within 500 ms',
     })

@@ -85,6 +85,12 @@ export async function runGroup(subject: Subject, seed: number): Promise<GroupRun
   const blows = await strikeLeaders(simulation, members, randomFor('blows'))
   await simulation.runTo(CALM_MS + FAULTS_MS)
   await simulation.mend()
+  if (ledgered.mistake !== null) {
+    // A member that has stopped a call would never recover.
+    callers.stop()
+    await simulation.end().catch(() => {})
+    throw ledgered.mistake
+  }
   const ending = await recover(world, callers, members).then(
     closing => ({ closing }),
     (error: unknown) => ({ problem: textOf(error) }),
