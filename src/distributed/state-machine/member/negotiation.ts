@@ -68,7 +68,7 @@ export class Negotiation {
     this.members = members
     // A leader with a fault must leave the way back to the former code open.
     if (applier.version === running && applier.fault === null) {
-      const next = nextCapabilities(applier.capabilities, members)
+      const next = nextCapabilities(applier.capabilities, members, applier.schedule.names)
       const isLogged = next === null || (await this.propose(capabilitiesEntry(next))) !== null
       this.isSettled ||= isLogged && this.silent.length === 0
       if (answers !== null) await this.upgrader.consider(answers)
