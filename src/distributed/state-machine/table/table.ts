@@ -39,10 +39,12 @@ export class Table<Key extends string | number, Row> implements Iterable<[Key, R
     return this.#store.rows.size
   }
 
+  /** Whether the key has a row. The row is not decoded. */
   has(key: Key): boolean {
     return this.#store.rows.sequenceOf(key) !== undefined
   }
 
+  /** Returns the key's row, which the command may change in place. */
   get(key: Key): Row | undefined {
     return this.#store.get(key) as Row | undefined
   }
@@ -76,20 +78,24 @@ export class Table<Key extends string | number, Row> implements Iterable<[Key, R
     return true
   }
 
+  /** Deletes all rows. */
   clear(): void {
     this.#store.clear()
   }
 
+  /** The keys, oldest first. No row is decoded, and rows may be added or deleted meanwhile. */
   *keys(): IteratorObject<Key, undefined> {
     const store = this.#store
     for (let row = store.rows.from(0); row !== undefined; row = store.rows.from(row.sequence + 1))
       yield row.key as Key
   }
 
+  /** The rows, oldest first. Each is decoded only when it is reached, so the first is cheap. */
   *values(): IteratorObject<Row, undefined> {
     for (const key of this.keys()) yield this.get(key) as Row
   }
 
+  /** The keys with their rows, oldest first. */
   *entries(): IteratorObject<[Key, Row], undefined> {
     for (const key of this.keys()) yield [key, this.get(key) as Row]
   }
@@ -98,6 +104,7 @@ export class Table<Key extends string | number, Row> implements Iterable<[Key, R
     return this.entries()
   }
 
+  /** Calls `visit` for each row, oldest first. */
   forEach(visit: (row: Row, key: Key, table: this) => void): void {
     for (const [key, row] of this) visit(row, key, this)
   }
