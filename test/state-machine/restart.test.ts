@@ -120,6 +120,21 @@ describe('after a clean stop, no command is replayed', () => {
     expect([0, 1, 1.5]).toContain((await sumAfterUpgrade(group, MEMBERS)) - answered)
   })
 
+  it('by a member whose scheduled commands never end', async () => {
+    const ticking = defineStateMachine({
+      name: 'ticking',
+      initial: () => ({}),
+      commands: {
+        tick: (_state, _: undefined, { schedule }) => void schedule('tick', undefined, { afterMs: 0 }),
+      },
+    })
+    const group = await MachineGroup.empty()
+    const member = await group.start('n1', ticking, { members: ['n1'] })
+    await group.world.until((await group.connect(ticking, { members: ['n1'] })).tick())
+    await group.world.until(member.close())
+    expect(await snapshotsOf(group, 'n1')).toHaveLength(1)
+  })
+
   it('in a rolling restart, nor by a member that joins afterwards', async () => {
     const { group, add, sum } = await start(MEMBERS)
     await add(5)
