@@ -178,27 +178,26 @@ it('members that differ save nothing at their stop, so that mended code goes on'
 describe('after a kill', () => {
   const members = ['n1']
 
-  /** A state of 1 MB gets a command each minute. */
-  async function restartAfter(minutes: number): Promise<typeof work> {
+  /** A state of 1 MB gets commands so rarely that a digest follows each. */
+  async function restartAfter(count: number): Promise<typeof work> {
     const large = counter(1, 1_000_000)
     const { group, add, sum } = await start(members, large)
-    const { runtime } = group.lab.node('n1')
-    const { wallMs } = runtime
-    let aheadMs = 0
-    vi.spyOn(runtime, 'wallMs').mockImplementation(() => wallMs() + aheadMs)
-    for (; aheadMs < minutes * 60_000; aheadMs += 60_000) await add(1)
+    for (const _ of upTo(count)) {
+      await add(1)
+      await group.world.run(2_500)
+    }
     await group.world.run(3_000)
     await group.kill('n1')
     resetWork()
     await group.start('n1', large, { members })
-    expect(await sum()).toBe(minutes)
+    expect(await sum()).toBe(count)
     await group.world.run(3_000)
     return { ...work }
   }
 
-  it('a large state is walked no more often after hours than after a minute', async () => {
+  it('a large state is walked no more often after many digests than after one', async () => {
     const first = await restartAfter(1)
-    const late = await restartAfter(155)
+    const late = await restartAfter(90)
     expect(late.walks).toBeLessThanOrEqual(first.walks)
     expect(late.commands).toBeLessThan(40)
   })
