@@ -59,3 +59,23 @@ it('compares the last state', () => {
 it('does not pass a history that it could not decide', () => {
   expect(() => judge(`${ONE}, invoke read 2, ok read 2 1 1`, [1], 1, 1)).toThrow('could not decide')
 })
+
+it.each([
+  ['did not run', []],
+  ['when none was due', [9]],
+  ['when none was due', [10, 10]],
+])('finds a scheduled command that is lost, early or doubled: %s', (text, times) => {
+  const delayed = defineStateMachine({
+    name: 'count',
+    initial: () => ({}),
+    commands: { up: (_state, _: undefined, { schedule }) => schedule('up', undefined, { afterMs: 10 }) },
+  })
+  const history = [1, 2].map((id): HistoryEvent => {
+    const value = { id, name: 'up', argument: bytes(undefined) }
+    return { type: 'invoke', f: 'up', process: id, value, time: id }
+  })
+  const ledger = [0, 20].map((nowMs, at) => ({ id: at + 1, nowMs, seed: 0 }))
+  const scheduled = times.map(nowMs => ({ number: 1, position: 1, nowMs, seed: 0 }))
+  const judged = new Subject(delayed, { up: () => undefined })
+  expect(() => judgeGroup(judged, history, { ledger, scheduled, digest: '' })).toThrow(text)
+})
