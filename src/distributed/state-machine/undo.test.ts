@@ -29,7 +29,14 @@ class Member<State> {
   call(name: string, value?: unknown, format = 2): unknown {
     const { machine } = this
     const reply = this.undo.run(
-      (state, argument) => runCommand(machine, state, name, argument, commandContext(0, 1)),
+      (state, argument) =>
+        runCommand(
+          machine,
+          state,
+          name,
+          argument,
+          commandContext(0, 1, () => {}),
+        ),
       encodeArgument(machine, name, value),
       format,
     )
