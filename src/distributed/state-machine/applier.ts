@@ -23,7 +23,7 @@
  *    that `checkpointEntry(now, true)` starts, and when `progress.replayCost` has grown; never while it `isSkipping`.
  */
 import { StackError } from '../../stack/base/errors.ts'
-import { EXPIRED, hashOfReply, hasReturned, refusalReply, unknownReply } from './calls.ts'
+import { EXPIRED, hasReturned, refusalReply, unknownReply } from './calls.ts'
 import { type Capabilities, commandNamesOf, commandRefusal, LOG_FORMAT } from './capabilities.ts'
 import { type ComparisonProgress, type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
 import type { StateMachine } from './definition.ts'
@@ -36,6 +36,7 @@ import {
   type StateVerdict,
   type TriedUpgrade,
 } from './entries.ts'
+import { Executor } from './executor.ts'
 import {
   endlessFault,
   type MachineFault,
@@ -44,22 +45,13 @@ import {
   upgradeFault,
   versionFault,
 } from './faults.ts'
-import { commandContext, runCommand, runQuery } from './run.ts'
-import {
-  type SavedSchedule,
-  Schedule,
-  type ScheduleRequest,
-  scheduler,
-  scheduleTooEarly,
-} from './schedule.ts'
+import type { SavedSchedule, Schedule } from './schedule.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
 import { SnapshotReader, writeSnapshot } from './snapshot.ts'
-import { digestOf, frozenState, initialState, StateReader, unsaveableError } from './state.ts'
-import { readingTables } from './table/transaction.ts'
-import { EndlessCall, timeLimitOf, unlessEndless, withinLimit } from './time-limit.ts'
-import { type SavedUndo, Undo } from './undo.ts'
+import { frozenState, initialState, StateReader, unsaveableError } from './state.ts'
+import { EndlessCall, timeLimitOf, unlessEndless } from './time-limit.ts'
+import type { SavedUndo } from './undo.ts'
 import { lineageOf, migratedTo, trialError, tryUpgrade, type UpgradeTrial } from './upgrade.ts'
-import type { StateDigest } from './values/state-writers.ts'
 
 export type { MachineFault }
 
@@ -108,16 +100,10 @@ export class Applier {
   version = 0
   /** What the log says that all members can run. */
   capabilities: Capabilities = { format: 1, commands: [] }
-  /** How many commands have run, and more after a restore. It picks the next seed. */
-  commandCount = 0
   /** The latest time in the log. */
   nowMs = 0
-  state: unknown
-  readonly schedule = new Schedule()
   /** The scheduled commands that have failed since the member last reset this. */
   failures: { readonly first: Pick<RanCommand, 'index' | 'name' | 'reply'>; count: number } | null = null
-  /** Why the state cannot be saved, with the path and the command; null if it can. */
-  unsaveable: StackError | null = null
   /** The last entry that migrated the state or cleared a fault. Later code may be unable to replay the log up to it. */
   supersededUpTo = 0
   /** This member's last migration of a copy, until the version changes. */
@@ -125,23 +111,40 @@ export class Applier {
   /** Set while that migration has failed. The member goes on serving. */
   failedUpgrade: StackError | null = null
   readonly machine: StateMachine
-  /** The definition of {@link version}. */
-  running: StateMachine
+  private readonly executor: Executor
   private readonly onCommand: ((command: RanCommand) => void) | undefined
   private readonly sessions = new Sessions()
   private comparison: StateComparison
   /** Set once this member cannot follow the log. */
   private halt: MachineFault | null = null
-  private undo: Undo
-  private firstSeed = 0
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
   constructor(machine: StateMachine, onCommand?: (command: RanCommand) => void) {
-    this.machine = this.running = machine
+    this.machine = machine
     this.onCommand = onCommand
-    this.state = initialState(machine)
-    this.undo = new Undo(machine, this)
-    this.comparison = new StateComparison(machine, last => this.digest(last))
+    this.executor = new Executor(machine)
+    this.comparison = new StateComparison(machine, last => this.executor.digest(last))
+  }
+
+  /** The definition of {@link version}. */
+  get running(): StateMachine {
+    return this.executor.running
+  }
+
+  get state(): unknown {
+    return this.executor.state
+  }
+
+  get schedule(): Schedule {
+    return this.executor.schedule
+  }
+
+  get commandCount(): number {
+    return this.executor.commandCount
+  }
+
+  get unsaveable(): StackError | null {
+    return this.executor.unsaveable
   }
 
   get fault(): MachineFault | null {
@@ -256,26 +259,12 @@ export class Applier {
     }
   }
 
-  private run(index: number, session: number, { number, name, argument }: CommandCall): Uint8Array {
+  private run(index: number, session: number, call: CommandCall): Uint8Array {
+    const { number, name, argument } = call
     const { nowMs } = this
     if (this.trial !== null) this.trial.state = undefined
-    // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
-    const seed = (this.firstSeed + this.commandCount++) >>> 0
-    const { size, bytes: scheduledBytes } = this.schedule
-    const requests: ScheduleRequest[] = []
-    const reply = this.undo.run(
-      (state, bytes, isRepeated) => {
-        const schedule =
-          this.format > 1
-            ? scheduler(this.running, size, scheduledBytes, isRepeated ? [] : requests)
-            : scheduleTooEarly
-        return runCommand(this.running, state, name, bytes, commandContext(nowMs, seed, schedule))
-      },
-      argument,
-      this.format,
-    )
-    const scheduledHash = hasReturned(reply) ? this.schedule.addAll(nowMs, requests) : 0
-    this.comparison.ran({ name, index }, hashOfReply(reply) ^ scheduledHash, argument.length)
+    const { seed, reply, hash } = this.executor.run(call, nowMs, this.format)
+    this.comparison.ran({ name, index }, hash, argument.length)
     this.onCommand?.({ index, session, number, name, argument, nowMs, seed, reply })
     return reply
   }
@@ -294,9 +283,7 @@ export class Applier {
     const refusal = this.fault === null ? this.versionRefusal(version) : refusalReply(this.fault.error)
     if (refusal !== null) return refusal
     if (Object.hasOwn(this.running.queries, name)) this.comparison.queried(name)
-    return readingTables(() =>
-      withinLimit(name, limitMs, () => runQuery(this.running, this.state, name, argument)),
-    )
+    return this.executor.query(name, argument, limitMs)
   }
 
   /** An older definition would take a newer client's arguments for something else. */
@@ -321,9 +308,10 @@ export class Applier {
     if (target === null) return
     const isNew = this.version === 0
     const tried = this.trial?.version === version ? this.trial.state : undefined
+    let { state } = this
     try {
-      if (!isNew) this.state = tried ?? migratedTo(target, this.version, this.state)
-      else if (target !== this.machine) this.state = initialState(target)
+      if (!isNew) state = tried ?? migratedTo(target, this.version, state)
+      else if (target !== this.machine) state = initialState(target)
     } catch (error) {
       this.halt = upgradeFault(target, error)
       return
@@ -331,7 +319,7 @@ export class Applier {
     this.trial = this.failedUpgrade = null
     if (!isNew) this.supersededUpTo = index
     if (!isNew && this.format > 1) this.agree({ format: this.format, commands: commandNamesOf(target) })
-    this.adopt(target, isNew ? cluster : this.cluster)
+    this.adopt(target, state, isNew ? cluster : this.cluster)
     this.comparison.replaced({ name: isNew ? 'initial' : 'upgrade.migrate', index })
   }
 
@@ -356,24 +344,10 @@ export class Applier {
     return found ?? null
   }
 
-  private adopt(running: StateMachine, cluster: bigint, undo?: SavedUndo): void {
-    this.running = running
-    this.undo = new Undo(running, this, undo)
+  private adopt(running: StateMachine, state: unknown, cluster: bigint, undo?: SavedUndo): void {
+    this.executor.adopt(running, state, cluster, undo)
     this.version = running.version
     this.cluster = cluster
-    this.firstSeed = Number(BigInt.asUintN(32, cluster))
-  }
-
-  /** @param last - describes the last command */
-  private digest(last: () => string): StateDigest | null {
-    try {
-      const digest = digestOf(this.running, this.state)
-      this.unsaveable = null
-      return { ...digest, hash: digest.hash ^ this.schedule.hash }
-    } catch (error) {
-      this.unsaveable ??= unsaveableError(this.running, error, ` after ${last()}`)
-      return null
-    }
   }
 
   /** @returns the entry that starts a comparison; null if none is due */
@@ -411,7 +385,7 @@ export class Applier {
       ...(this.comparison.loggedEngine !== null && { engine: this.comparison.loggedEngine }),
       ...(this.format > 1 && {
         capabilities: this.capabilities,
-        undo: this.undo.saved,
+        undo: this.executor.savedUndo,
         schedule: scheduled.head,
       }),
     }
@@ -424,8 +398,8 @@ export class Applier {
       )
       return { parts, isAgreed: this.comparison.agreementFromNow() }
     } catch (error) {
-      this.unsaveable ??= unsaveableError(running, error, '')
-      throw this.unsaveable
+      this.executor.unsaveable ??= unsaveableError(running, error, '')
+      throw this.executor.unsaveable
     }
   }
 
@@ -443,10 +417,10 @@ export class Applier {
   /** Goes on in the log of another group, whose entry `index` has loaded this state from a backup. */
   takeOver(former: Applier, index: number, skippedSeeds: number): void {
     this.agree(former.capabilities)
-    this.commandCount += skippedSeeds
+    this.executor.commandCount += skippedSeeds
     this.supersededUpTo = index
     for (const { id } of this.sessions.save()) this.sessions.close(id)
-    this.comparison = new StateComparison(this.machine, last => this.digest(last))
+    this.comparison = new StateComparison(this.machine, last => this.executor.digest(last))
     this.comparison.ownEngine = former.comparison.ownEngine
     this.comparison.loggedEngine = former.comparison.loggedEngine
     this.comparison.replaced({ name: 'the backup', index })
@@ -467,11 +441,10 @@ export class Applier {
     if (head.version > 0) {
       const running = this.definitionOf(head.name, head.version)
       if (running === null) return
-      this.state = snapshot.state!.end()
-      this.adopt(running, head.cluster, head.undo)
+      this.adopt(running, snapshot.state!.end(), head.cluster, head.undo)
     }
     this.nowMs = head.nowMs
-    this.commandCount = head.commandCount
+    this.executor.commandCount = head.commandCount
     this.schedule.lastNumber = head.schedule?.lastNumber ?? 0
     this.supersededUpTo = head.supersededUpTo
     this.sessions.restore(head.sessions, head.nowMs)

@@ -1,0 +1,91 @@
+/** Runs a user's commands and queries on one member's state. The applier decides which of them run, and when. */
+import type { StackError } from '../../stack/base/errors.ts'
+import { hashOfReply, hasReturned } from './calls.ts'
+import type { StateMachine } from './definition.ts'
+import type { CommandCall } from './entries.ts'
+import { commandContext, runCommand, runQuery } from './run.ts'
+import { Schedule, type ScheduleRequest, scheduler, scheduleTooEarly } from './schedule.ts'
+import { digestOf, initialState, unsaveableError } from './state.ts'
+import { readingTables } from './table/transaction.ts'
+import { withinLimit } from './time-limit.ts'
+import { type SavedUndo, Undo } from './undo.ts'
+import type { StateDigest } from './values/state-writers.ts'
+
+export interface Execution {
+  readonly seed: number
+  readonly reply: Uint8Array
+  /** Covers the reply, and what the command has scheduled. */
+  readonly hash: number
+}
+
+export class Executor {
+  /** The definition of the version that runs now. */
+  running: StateMachine
+  state: unknown
+  readonly schedule = new Schedule()
+  /** How many commands have run, and more after a restore. It picks the next seed. */
+  commandCount = 0
+  /** Why the state cannot be saved, with the path and the command; null if it can. */
+  unsaveable: StackError | null = null
+  private undo: Undo
+  private firstSeed = 0
+
+  /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
+  constructor(machine: StateMachine) {
+    this.running = machine
+    this.state = initialState(machine)
+    this.undo = new Undo(machine, this)
+  }
+
+  get savedUndo(): SavedUndo {
+    return this.undo.saved
+  }
+
+  /** Goes on with another version, or with the state of a snapshot. @param cluster - the group's id */
+  adopt(running: StateMachine, state: unknown, cluster: bigint, undo?: SavedUndo): void {
+    this.running = running
+    this.state = state
+    this.undo = new Undo(running, this, undo)
+    this.firstSeed = Number(BigInt.asUintN(32, cluster))
+  }
+
+  /** @param format - of the log */
+  run({ name, argument }: CommandCall, nowMs: number, format: number): Execution {
+    // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
+    const seed = (this.firstSeed + this.commandCount++) >>> 0
+    const { size, bytes: scheduledBytes } = this.schedule
+    const requests: ScheduleRequest[] = []
+    const reply = this.undo.run(
+      (state, bytes, isRepeated) => {
+        const schedule =
+          format > 1
+            ? scheduler(this.running, size, scheduledBytes, isRepeated ? [] : requests)
+            : scheduleTooEarly
+        return runCommand(this.running, state, name, bytes, commandContext(nowMs, seed, schedule))
+      },
+      argument,
+      format,
+    )
+    const scheduledHash = hasReturned(reply) ? this.schedule.addAll(nowMs, requests) : 0
+    return { seed, reply, hash: hashOfReply(reply) ^ scheduledHash }
+  }
+
+  /** @param limitMs - holds within `unlessEndless` */
+  query(name: string, argument: Uint8Array, limitMs: number): Uint8Array {
+    return readingTables(() =>
+      withinLimit(name, limitMs, () => runQuery(this.running, this.state, name, argument)),
+    )
+  }
+
+  /** @param last - describes the last command @returns null if the state cannot be saved */
+  digest(last: () => string): StateDigest | null {
+    try {
+      const digest = digestOf(this.running, this.state)
+      this.unsaveable = null
+      return { ...digest, hash: digest.hash ^ this.schedule.hash }
+    } catch (error) {
+      this.unsaveable ??= unsaveableError(this.running, error, ` after ${last()}`)
+      return null
+    }
+  }
+}
