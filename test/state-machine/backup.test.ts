@@ -155,6 +155,48 @@ test('the survivor of a group that was itself restored a moment ago', async () =
   expect(await itemsOf(group)).toEqual([0])
 })
 
+describe('a restored group', () => {
+  async function restored(): Promise<MachineGroup> {
+    const group = await MachineGroup.of(ledger)
+    await add(group, [0])
+    await save(group, ledger)
+    await load(group, ledger, true)
+    return group
+  }
+  const hasSnapshots = ({ world, lab }: MachineGroup) =>
+    world.until(
+      Promise.all(
+        MEMBERS.map(async name => (await lab.node(name).disk.list('/data')).join().includes('snap')),
+      ),
+    )
+
+  test('saves its state without a further command', async () => {
+    const group = await restored()
+    await group.world.run(2_000)
+    expect(await hasSnapshots(group)).toEqual([true, true, true])
+  })
+
+  test('saves it if it stops at once', async () => {
+    const group = await restored()
+    await group.world.until(Promise.all([...group.members.values()].map(member => member.close())))
+    expect(await hasSnapshots(group)).toEqual([true, true, true])
+  })
+
+  test('can be backed up right after a command, and again without one', async () => {
+    const group = await restored()
+    await group.world.run(2_000)
+    await add(group, [1, 2])
+    await add(group, [3])
+    for (const file of ['/first', '/second'])
+      await group.world.until(saveStateMachine(group.lab.node('desk'), ledger, { address: 'n1', file }))
+    await loseAll(group, ledger)
+    await group.world.until(
+      loadStateMachine(group.lab.node('desk'), ledger, { address: 'n1', file: '/second' }),
+    )
+    expect(await itemsOf(group)).toEqual(upTo(4))
+  })
+})
+
 describe('a transfer', () => {
   const ends = async (group: MachineGroup) => group.world.until((await group.connect(blobs)).ends())
 

@@ -14,7 +14,7 @@ import {
   upgradeEntry,
 } from './entries.ts'
 import { OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX, VALUE_BYTES_MAX } from './limits.ts'
-import { lastAgreedCheckpoint } from './look-ahead.ts'
+import { lookAhead } from './look-ahead.ts'
 import { commandContext } from './run.ts'
 
 const SESSION = 2
@@ -447,7 +447,7 @@ describe('the comparison', () => {
     const replay = (skew: number): Applier => {
       const { log } = group
       const member = new Applier(resized(skew))
-      member.progress.skipDigestsBefore(lastAgreedCheckpoint(index => log[index - 1]!, 1, log.length))
+      member.progress.skipDigestsBefore(lookAhead(index => log[index - 1]!, 1, log.length).agreedCheckpoint)
       digests = 0
       for (const [i, entry] of log.entries()) member.apply(i + 1, entry)
       return member

@@ -1,26 +1,34 @@
-/** Finds how far a member that is behind may go without digests: a later one also shows each lasting difference. */
+/** Finds in the committed entries what a member that is behind may skip. */
 import { kindOf, readEntry } from './entries.ts'
 
-/**
- * @param entryAt - gives a committed entry; null if it is not the machine's
- * @returns the last checkpoint from `first` to `last` whose state a majority has agreed on, with no dispute before it;
- * 0 if there is none
- */
-export function lastAgreedCheckpoint(
+/** Each is the index of an entry; 0 if there is none. */
+export interface EntriesAhead {
+  /**
+   * The last checkpoint whose state a majority has agreed on, with no dispute before it. Its digest also shows each
+   * lasting difference that an earlier one would.
+   */
+  readonly agreedCheckpoint: number
+  /** Nobody asks for the outcome of an earlier trial. */
+  readonly lastTrial: number
+}
+
+/** @param entryAt - gives a committed entry; null if it is not the machine's */
+export function lookAhead(
   entryAt: (index: number) => Uint8Array | null,
   first: number,
   last: number,
-): number {
-  let [agreed, digested] = [0, 0]
+): EntriesAhead {
+  let [agreedCheckpoint, digested, lastTrial, isDisputed] = [0, 0, 0, false]
   for (let index = first; index <= last; index++) {
     const bytes = entryAt(index)
     const kind = bytes && kindOf(bytes)
     const entry = kind === 'checkpoint' || kind === 'verdict' ? readEntry(bytes!) : null
-    if (entry?.kind === 'checkpoint') digested = entry.hasState ? index : 0
+    if (kind === 'trial') lastTrial = index
+    else if (entry?.kind === 'checkpoint') digested = entry.hasState ? index : 0
     else if (entry?.kind === 'verdict') {
-      if (entry.reports.length > 1) break
-      if (entry.checkpoint === digested) agreed = digested
+      isDisputed ||= entry.reports.length > 1
+      if (!isDisputed && entry.checkpoint === digested) agreedCheckpoint = digested
     }
   }
-  return agreed
+  return { agreedCheckpoint, lastTrial }
 }

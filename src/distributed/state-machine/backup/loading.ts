@@ -6,6 +6,7 @@
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { Applier } from '../applier.ts'
 import { leadEntry } from '../entries.ts'
+import { isHalt } from '../faults.ts'
 import { type LoadRequest, LoadStep, loadRequestXdr } from '../machine-types.ts'
 import { type MachineReason, textOf } from '../refusal.ts'
 import { BackupRecordReader } from './records.ts'
@@ -36,6 +37,8 @@ export interface LoadRefusal {
 
 interface Draft {
   readonly id: bigint
+  /** The version that the group ran when the load began. */
+  readonly version: number
   /** The log of a survivor may itself have loaded a backup. */
   readonly loading: BackupLoading
   readonly reader: BackupRecordReader
@@ -61,7 +64,7 @@ export interface LoadTarget {
 export class BackupLoading {
   private readonly target: LoadTarget
   private draft: Draft | null = null
-  /** The last load that took effect. */
+  /** The last load that took effect. Snapshots lack it, so it may decide an answer, but no effect. */
   private loadedId: bigint | null = null
 
   constructor(target: LoadTarget) {
@@ -85,15 +88,16 @@ export class BackupLoading {
   apply(index: number, entry: Uint8Array): LoadRefusal | null {
     const request = xdr.decode(loadRequestXdr, entry.subarray(1))
     const { id, number, step } = request
-    if (id === this.loadedId) return null
-    const isBarred = !request.replaces && this.target.applier.commandCount > 0
+    const { commandCount, version, fault } = this.target.applier
+    const isBarred = !request.replaces && commandCount > 0
     if (step === LoadStep.LOAD_BEGIN && id !== this.draft?.id) {
       if (isBarred) return HAS_DATA
       this.draft = this.newDraft(id)
     }
     const { draft } = this
-    if (draft?.id !== id) return INTERRUPTED
-    if (step === LoadStep.LOAD_ABORT || number > draft.next) {
+    if (draft?.id !== id) return id === this.loadedId ? null : INTERRUPTED
+    // A member that has halted lacks the version, commands and time that the loaded state would take over.
+    if (step === LoadStep.LOAD_ABORT || number > draft.next || version !== draft.version || isHalt(fault)) {
       this.draft = null
       return INTERRUPTED
     }
@@ -120,6 +124,7 @@ export class BackupLoading {
     }
     return {
       id,
+      version: this.target.applier.version,
       loading: new BackupLoading(target),
       reader: new BackupRecordReader(),
       snapshot: null,

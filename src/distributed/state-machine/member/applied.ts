@@ -5,7 +5,8 @@ import type { PlainLog, PlainState } from '../../store/replication/replicated-st
 import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
 import { BackupLoading, LOAD_MARK, type LoadRefusal } from '../backup/loading.ts'
 import type { StateMachine } from '../definition.ts'
-import { lastAgreedCheckpoint } from '../look-ahead.ts'
+import { kindOf } from '../entries.ts'
+import { lookAhead } from '../look-ahead.ts'
 
 /** Reading an entry takes about as long as restoring this many bytes of state. */
 const ENTRY_COST_BYTES = 32
@@ -38,8 +39,9 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
 
   private isStopping = false
   private entryCount = 0
-  /** The last entry that was searched for agreed checkpoints. */
+  /** The last entry that was looked at ahead of its turn. */
   private lookedUpTo = 0
+  private lastTrial = 0
 
   private constructor(newApplier: () => Applier, log: PlainLog<AppliedEntry>, events: AppliedEvents) {
     this.applier = newApplier()
@@ -77,7 +79,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   }
 
   get changedAt(): number {
-    return this.applier.progress.lastCommandIndex
+    return Math.max(this.applier.progress.lastCommandIndex, this.supersededUpTo)
   }
 
   get replayCost(): number {
@@ -93,14 +95,17 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     this.entryCount++
     if (index > this.lookedUpTo && !log.isLeading) {
       this.lookedUpTo = log.committedIndex
-      this.applier.progress.skipDigestsBefore(lastAgreedCheckpoint(log.commandAt, index, this.lookedUpTo))
+      const ahead = lookAhead(log.commandAt, index, this.lookedUpTo)
+      this.applier.progress.skipDigestsBefore(ahead.agreedCheckpoint)
+      this.lastTrial = ahead.lastTrial
     }
+    if (index < this.lastTrial && kindOf(entry) === 'trial') return { index, replies: [] }
     if (entry[0] === LOAD_MARK) return { index, replies: [], refusal: this.loading.apply(index, entry) }
     return { index, replies: this.applier.apply(index, entry) }
   }
 
   replaceApplier(applier: Applier): void {
-    this.stopSaving()
+    this.dropSnapshot()
     this.applier = applier
     this.isReplaced = true
   }
@@ -126,6 +131,10 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
 
   stopSaving(): void {
     this.isStopping = true
+    this.dropSnapshot()
+  }
+
+  private dropSnapshot(): void {
     this.held?.decide(false)
     this.held = null
   }
