@@ -113,6 +113,11 @@ export const EXCEPTIONS = [
   })),
   { path: 'src/distributed/state-machine/values/reader.ts', name: 'Date', reason: 'it decodes a given time' },
   {
+    path: 'src/distributed/state-machine/client/changes.ts',
+    name: 'Date',
+    reason: 'it compares given times',
+  },
+  {
     path: 'src/distributed/state-machine/table/transaction.ts',
     name: 'globalThis',
     reason: 'copies of the package share the running transaction',

@@ -6,6 +6,7 @@ import { isTemporary } from '../../store/client/sent-changes.ts'
 import { maybeDone } from '../../store/client/unanswered.ts'
 import { LoadStep, type MachineRefusal, type MachineV1Client } from '../machine-types.ts'
 import { errorOf, type MachineReason } from '../refusal.ts'
+import { machineGroupWords } from '../words.ts'
 import { readBackup, writeBackup } from './file.ts'
 import { abortRequest } from './loading.ts'
 import type { BackupRecord } from './records.ts'
@@ -39,11 +40,17 @@ type Reply = { readonly isDone: true } | { readonly isDone: false; readonly refu
 
 /** Repeats a call until a leader answers it. */
 async function ask<Answer extends Reply>(
-  { way, signal, log }: BackupTransfer,
+  { machine, way, signal, log }: BackupTransfer,
   goal: string,
   act: (api: MachineV1Client) => Promise<Answer>,
 ): Promise<Answer & { readonly isDone: true }> {
-  const wait = new GroupWait({ goal, hasChanged: false, nowMs: () => way.nowMs(), log })
+  const wait = new GroupWait({
+    goal,
+    words: machineGroupWords(machine),
+    hasChanged: false,
+    nowMs: () => way.nowMs(),
+    log,
+  })
   for (;;) {
     signal?.throwIfAborted()
     try {

@@ -10,7 +10,7 @@ import { MachineV1Client } from '../../../../distributed/state-machine/machine-t
 import { survivorRisk } from '../../../../distributed/store/journal/survivor.ts'
 import { giveToSudoUser } from '../../../../stack/host/file/private-file.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
-import type { CommandRun } from '../../../cli/command.ts'
+import type { Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { type GroupInvocation, onGroup } from '../cluster/chosen-group.ts'
 import { storeCallerOf } from '../remote/node-store.ts'
@@ -30,7 +30,7 @@ function transferOf(invocation: GroupInvocation): BackupTransfer {
   }
 }
 
-export const machineSave: CommandRun = async invocation => {
+export async function machineSave(invocation: Invocation): Promise<void> {
   const { args, out } = invocation
   const [machine, file] = [args.string('machine')!, args.required('FOLDER')]
   if (args.flag('survivor'))
@@ -40,7 +40,7 @@ export const machineSave: CommandRun = async invocation => {
   out.report({ machine, file }, `${machine} saved in ${file}`)
 }
 
-export const machineLoad: CommandRun = async invocation => {
+export async function machineLoad(invocation: Invocation): Promise<void> {
   const { args, out } = invocation
   const [machine, file] = [args.string('machine')!, args.required('FOLDER')]
   if ((args.string('succeeds') ?? args.number('lease-ttl')) !== undefined)
