@@ -6,7 +6,7 @@
  * It also records the operations of your clients, and checks that they were linearizable or serializable: see
  * docs/reference/formats.md#histories.
  *
- * `checkStateMachine` tests a replicated state machine: see docs/reference/state-machines.md#check-it.
+ * `checkStateMachine` tests a replicated state machine: see docs/distributed/state-machine.md#test-it.
  *
  * The type `BenchArm` describes a variant for `putnext bench copies`: see
  * docs/guides/copy-avoidance.md#compare-your-own-variant.

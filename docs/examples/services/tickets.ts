@@ -1,4 +1,4 @@
-// A replicated state machine that sells 100 tickets, each only once. See docs/reference/state-machines.md.
+// A replicated state machine that sells 100 tickets, each only once. See docs/distributed/state-machine.md.
 import { defineStateMachine } from 'putnext/state-machine'
 
 const SEATS = 100

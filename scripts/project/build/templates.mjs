@@ -7,23 +7,23 @@ import { untyped } from './untyped.mjs'
 
 const EXAMPLES = 'docs/examples/modules'
 
-/** The source of each kind, its page in docs/reference, and how a node uses it. Its test is templates/KIND.spec.ts. */
+/** The source of each kind, its page in docs, and how a node uses it. Its test is templates/KIND.spec.ts. */
 export const TEMPLATES = {
-  plain: ['templates/plain.ts', 'modules.md', 'give a node `modules: [%NAME%]`'],
-  packet: ['templates/packet.ts', 'packet.md', 'give a node `modules: [%NAME%]`'],
-  connection: ['templates/connection.ts', 'packet.md', 'give a node `autopush: { tcp: [%NAME%] }`'],
-  protocol: ['templates/protocol.ts', 'protocols.md', 'every node runs it'],
+  plain: ['templates/plain.ts', 'reference/modules.md', 'give a node `modules: [%NAME%]`'],
+  packet: ['templates/packet.ts', 'reference/packet.md', 'give a node `modules: [%NAME%]`'],
+  connection: ['templates/connection.ts', 'reference/packet.md', 'give a node `autopush: { tcp: [%NAME%] }`'],
+  protocol: ['templates/protocol.ts', 'reference/protocols.md', 'every node runs it'],
   transport: [
     'selective-repeat.ts',
-    'protocols.md',
+    'reference/protocols.md',
     "give sockets `withTransport(node, '%NAME%')` in place of the node",
   ],
-  congestion: ['vegas.ts', 'congestion.md', 'give a node `tcp: { congestion: %NAME% }`'],
-  queue: ['red.ts', 'congestion.md', 'give a link `impair: { rate: 10mbit, queue: %NAME% }`'],
-  driver: ['bond.ts', 'drivers.md', 'give a link `driver: %NAME%` and `lower: [LINK, LINK]`'],
+  congestion: ['vegas.ts', 'reference/congestion.md', 'give a node `tcp: { congestion: %NAME% }`'],
+  queue: ['red.ts', 'reference/congestion.md', 'give a link `impair: { rate: 10mbit, queue: %NAME% }`'],
+  driver: ['bond.ts', 'reference/drivers.md', 'give a link `driver: %NAME%` and `lower: [LINK, LINK]`'],
   'state-machine': [
     'templates/state-machine.ts',
-    'state-machines.md',
+    'distributed/state-machine.md',
     'name three of its nodes as the members',
   ],
 }
@@ -37,7 +37,7 @@ const labEntry = (kind, file) =>
 /** @param {string} kind @param {string} file @param {string} page @param {string} use */
 const readme = (kind, file, page, use) => `# %NAME%
 
-A module for Putnext. Its interface is in \`docs/reference/${page}\` of the package \`putnext\`.
+A module for Putnext. Its interface is in \`docs/${page}\` of the package \`putnext\`.
 
 \`\`\`sh
 npm install

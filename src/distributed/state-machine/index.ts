@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/state-machine` replicates a state machine of your own on several nodes, and calls it through a typed client.
- * See docs/reference/state-machines.md.
+ * See docs/distributed/state-machine.md.
  */
 
 export type { ReplicaGroup, ReplicaGroupOptions, ReplicaInfo } from '../store/client/replica-group.ts'

@@ -72,7 +72,7 @@ export type StateMachineClient<Machine extends StateMachine = StateMachine> = St
 
 /**
  * Connects to a replicated state machine, and waits until it has a leader. The client follows the leader through
- * failovers, and each command takes effect at most once. See docs/reference/state-machines.md#calls.
+ * failovers, and each command takes effect at most once. See docs/distributed/state-machine.md#calls.
  * If the members come from the node's file, it returns at once and the calls wait, so a service can connect in `start`.
  * @throws RpcError if no leader answers in time, or something else answers at an address
  */

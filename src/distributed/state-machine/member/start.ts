@@ -27,7 +27,7 @@ type NodeParts = Partial<
 
 /**
  * Starts one member of a replicated state machine. It resolves when the member listens, and does not wait for the
- * other members. See docs/reference/state-machines.md#members.
+ * other members. See docs/distributed/state-machine.md#deploy-it.
  *
  * With `trust`, the member admits other members by the rule `raft`, and clients by the rule `rpc`.
  * @param host - a node, or `kernelHost()`
