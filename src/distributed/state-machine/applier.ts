@@ -47,7 +47,7 @@ import {
 } from './faults.ts'
 import type { SavedSchedule, Schedule } from './schedule.ts'
 import { type SavedSessions, Sessions } from './sessions.ts'
-import { SnapshotReader, writeSnapshot } from './snapshot.ts'
+import { MachineSnapshotReader, writeSnapshot } from './snapshot.ts'
 import { frozenState, initialState, StateReader, unsaveableError } from './state.ts'
 import { EndlessCall, timeLimitOf, unlessEndless } from './time-limit.ts'
 import type { SavedUndo } from './undo.ts'
@@ -404,8 +404,8 @@ export class Applier {
   }
 
   /** Takes the parts of a snapshot as they come. Pass it to `restore` then. */
-  snapshotReader(): SnapshotReader<SnapshotHead> {
-    return new SnapshotReader(
+  snapshotReader(): MachineSnapshotReader<SnapshotHead> {
+    return new MachineSnapshotReader(
       ({ name, version }) => {
         const definition = lineageOf(this.machine).find(one => one.name === name && one.version === version)
         return definition ? new StateReader(definition) : null
@@ -427,9 +427,9 @@ export class Applier {
   }
 
   /** Call it once, before `apply`. @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails */
-  restore(saved: Iterable<Uint8Array> | SnapshotReader<SnapshotHead>): void {
-    const reader = saved instanceof SnapshotReader ? saved : this.snapshotReader()
-    if (!(saved instanceof SnapshotReader)) for (const part of saved) reader.add(part)
+  restore(saved: Iterable<Uint8Array> | MachineSnapshotReader<SnapshotHead>): void {
+    const reader = saved instanceof MachineSnapshotReader ? saved : this.snapshotReader()
+    if (!(saved instanceof MachineSnapshotReader)) for (const part of saved) reader.add(part)
     const snapshot = reader.end()
     if (snapshot === null) {
       this.halt = newerFormatFault(this.machine.name)

@@ -59,7 +59,7 @@ function* piecesOf(chunks: Iterable<Uint8Array>, format: number): Generator<Uint
 }
 
 /** Reads a snapshot piece by piece, so that a large one does not hold up the member. */
-export class SnapshotReader<Head> {
+export class MachineSnapshotReader<Head> {
   private readonly stateReaderOf: (head: Head) => StateReader | null
   private readonly takesPart: (head: Head, part: Uint8Array) => boolean
   private read: { readonly head: Head; readonly state: StateReader | null } | null = null

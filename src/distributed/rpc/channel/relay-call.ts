@@ -16,7 +16,7 @@ export const RELAY_CONNECT = 1
 export const RELAY_FOR = 2
 
 /** The server to which a relay is asked to connect. The relay knows its address. */
-export interface RelayRequest {
+export interface RelayConnect {
   readonly group: bigint
   readonly member: bigint
 }
@@ -30,7 +30,7 @@ function makeCall(arena: Arena, xid: number, procedure: number, put: (encoder: X
 }
 
 /** @returns an owned message @throws XdrError `xdr-no-buffers` */
-export const makeRelayConnect = (arena: Arena, xid: number, { group, member }: RelayRequest): Mblk =>
+export const makeRelayConnect = (arena: Arena, xid: number, { group, member }: RelayConnect): Mblk =>
   makeCall(arena, xid, RELAY_CONNECT, encoder => {
     encoder.putHyper('group', group)
     encoder.putHyper('member', member)

@@ -8,7 +8,7 @@ import { AUTH_NONE, NO_AUTH, type OpaqueAuth } from '../auth.ts'
 import { optionalText, RUN_BYTES_MAX } from '../call-audit.ts'
 import { ReplyHeader, readReply, writeCall } from '../message.ts'
 import { XdrDecoder, XdrEncoder } from '../xdr/index.ts'
-import type { RelayRequest } from './relay-call.ts'
+import type { RelayConnect } from './relay-call.ts'
 
 export const AUTH_TLS = 7
 /** The verifier with which a server agrees. */
@@ -31,7 +31,7 @@ export interface ProbeTarget {
   /** True for the calls of a balancer's client, which must not get the rights of this node. */
   readonly isForwarded?: boolean
   /** Set if the connection goes to a relay. `address` is the server's. */
-  readonly relayedTo?: (RelayRequest & { readonly address: string }) | undefined
+  readonly relayedTo?: (RelayConnect & { readonly address: string }) | undefined
 }
 
 /** @returns null if the client may talk to this verified server */

@@ -8,7 +8,7 @@ import { clientText, forwardedClients, NO_CLIENTS } from '../../../stack/socket/
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import type { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
-import { isRelayAgreed, makeRelayFor, type RelayRequest } from '../channel/relay-call.ts'
+import { isRelayAgreed, makeRelayFor, type RelayConnect } from '../channel/relay-call.ts'
 import { StreamChannel } from '../channel/stream-channel.ts'
 import { isAddress } from '../client/source.ts'
 
@@ -23,7 +23,7 @@ interface RelayPlace {
 }
 
 /** Returns the place of the server that a client asks for; null to refuse. */
-export type RelayRoute = (request: RelayRequest) => RelayPlace | null
+export type RelayRoute = (request: RelayConnect) => RelayPlace | null
 
 interface RelayedPair {
   readonly client: StreamChannel
@@ -46,7 +46,7 @@ export class RpcRelays {
   }
 
   /** @param client - owned from now on; reset if the request is refused */
-  open(client: StreamChannel, xid: number, request: RelayRequest): void {
+  open(client: StreamChannel, xid: number, request: RelayConnect): void {
     const place = this.pairs.size < RELAYS_MAX ? this.route(request) : null
     const names = this.namesOf(client.connection)
     if (place === null || names === null) return client.abort()

@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { watchFullDisk } from '../../../stack/machine/full-disk.ts'
-import type { RelayRequest } from '../../rpc/channel/relay-call.ts'
+import type { RelayConnect } from '../../rpc/channel/relay-call.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { Callers } from '../../rpc/server/gate.ts'
 import { type RelayRoute, RpcRelays } from '../../rpc/server/relays.ts'
@@ -122,7 +122,7 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
   protected metStranger(): void {}
 
   /** As `RelayRoute`. */
-  protected routeOf(_request: RelayRequest): ReturnType<RelayRoute> {
+  protected routeOf(_request: RelayConnect): ReturnType<RelayRoute> {
     return null
   }
 

@@ -1,6 +1,6 @@
 /** One member of a group on a node: its replica, the RAFT program, its health, and the changes of members. */
 
-import type { RelayRequest } from '../../rpc/channel/relay-call.ts'
+import type { RelayConnect } from '../../rpc/channel/relay-call.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { MembersTold } from '../protocol/store-types.ts'
@@ -103,7 +103,7 @@ export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<S
   }
 
   /** A follower relays only to its leader. */
-  protected override routeOf({ group, member }: RelayRequest): Member | null {
+  protected override routeOf({ group, member }: RelayConnect): Member | null {
     const { replica } = this
     const isLeader = replica?.leader?.id === member && member !== replica.id
     return isLeader && this.isOwnId(group) ? replica.leader : null
