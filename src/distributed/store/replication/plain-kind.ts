@@ -33,6 +33,8 @@ export function plainKind<State extends PlainState<unknown>>(
         isSaved ? parts() : null,
         logOf(() => replica),
       )
+      // The code that wrote the covered entries may be gone. Drop them before the log reads its entries into memory.
+      if (isSaved && plain.supersededUpTo !== undefined) await journal.compact()
       const cluster = record?.cluster ?? 0n
       return {
         members: record?.members ?? null,

@@ -105,9 +105,6 @@ export class PlainReplica<State extends PlainState<unknown>>
       },
       options,
     )
-    const restoredAt = this.proposals.applied
-    if (this.plain.supersededUpTo !== undefined && restoredAt > 0)
-      void this.upkeep(this.snapshots.supersede(restoredAt))
   }
 
   private get maySave(): boolean {
