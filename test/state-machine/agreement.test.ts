@@ -1,6 +1,6 @@
 /** A group commits only what all its members can run. */
 import { describe, expect, it } from 'vitest'
-import type { StateMachine } from '../../src/distributed/state-machine/definition.ts'
+import type { StateMachine, StateMachineContext } from '../../src/distributed/state-machine/definition.ts'
 import { connectStateMachineGroup, defineStateMachine } from '../../src/distributed/state-machine/index.ts'
 import { endGroupsAfterEach, MachineGroup, MEMBERS } from './group.ts'
 
@@ -137,6 +137,56 @@ describe('a member that lacks an agreed command', () => {
   })
 })
 
+describe('a scheduled command that not all members have', () => {
+  const later = (_state: Account, afterMs: number, { schedule }: StateMachineContext): void =>
+    schedule('addTen', undefined, { afterMs })
+  const without = defineStateMachine({ ...base, commands: { add, later } })
+  const whole = defineStateMachine({ ...base, commands: { ...extended.commands, later } })
+
+  it('waits, stops nobody, and runs once when they have it again', async () => {
+    const group = await MachineGroup.of(whole)
+    const { world } = group
+    const client = await group.connect(whole)
+    await world.until(client.later(5_000))
+    await deploy(group, without)
+    expect([await world.until(client.add(1)), healths(group)]).toEqual([1, HEALTHY])
+    expect(group.events('n1', 'machine.scheduled-held').at(-1)).toContain('addTen')
+    await deploy(group, whole)
+    expect([await world.until(client.sum()), healths(group)]).toEqual([11, HEALTHY])
+  })
+
+  it.each([
+    [['n1'], ['n1']],
+    [MEMBERS, ['n1', 'n2']],
+  ])('waits too if it is overdue, and of %j, %j start without it', async (members, back) => {
+    const group = await MachineGroup.empty()
+    const { world } = group
+    for (const name of members) await group.start(name, whole, { members })
+    const client = await group.connect(whole, { members })
+    await world.until(client.later(5_000))
+    await world.until(Promise.all([...group.members.values()].map(member => member.close())))
+    await world.run(10_000)
+    const added = client.add(1)
+    for (const name of back) await group.start(name, without, { members })
+    expect(await world.until(added)).toBe(1)
+    await world.run(3_000)
+    expect(back.map(name => group.members.get(name)!.status().fault)).toEqual(back.map(() => null))
+  })
+
+  it('is not lost while a member that could confirm it is down', async () => {
+    const group = await MachineGroup.of(without)
+    const { world } = group
+    const client = await group.connect(without)
+    await deploy(group, whole, ['n1', 'n2'])
+    await group.kill('n3')
+    await world.until(client.later(100))
+    await world.run(3_000)
+    await group.start('n3', whole)
+    await world.run(5_000)
+    expect([await world.until(client.sum()), healths(group)]).toEqual([10, HEALTHY])
+  })
+})
+
 describe('a migration', () => {
   const secondWith = (migrate: (former: Account) => { cents: number }) =>
     defineStateMachine({
@@ -175,6 +225,45 @@ describe('a migration', () => {
     await deploy(group, plain, ['n2', 'n3'])
     expect(await world.until(client.add(1))).toBe(-3)
     expect(healths(group)).toEqual(HEALTHY)
+  })
+
+  it.each([[['n1']], [MEMBERS]])(
+    'is tried first, too, when %j were killed and have no snapshot',
+    async members => {
+      const group = await MachineGroup.empty()
+      const { world } = group
+      const startAll = async (machine: StateMachine) => {
+        for (const name of [...group.members.keys()]) await group.kill(name)
+        for (const name of members) await group.start(name, machine, { members })
+        await world.run(4_000)
+        return world.until((await group.connect(plain, { members })).add(-5))
+      }
+      await startAll(plain)
+      expect(await startAll(broken)).toBe(-10)
+      expect(members.map(name => group.healthOf(name))).toEqual(members.map(() => FAILED))
+      expect(await startAll(plain)).toBe(-15)
+    },
+  )
+
+  it('that has failed for a long time is not repeated as often by a replay', async () => {
+    let trials = 0
+    const counted = secondWith(() => {
+      throw new Error(`trial ${++trials}`)
+    })
+    const options = { members: ['n1'] }
+    const group = await MachineGroup.empty()
+    await group.start('n1', plain, options)
+    const client = await group.connect(plain, options)
+    await group.restart('n1', counted, options)
+    while (trials < 5) {
+      await group.world.until(client.add(1))
+      await group.world.run(61_000)
+    }
+    await group.kill('n1')
+    trials = 0
+    await group.start('n1', counted, options)
+    await group.world.run(3_000)
+    expect(group.healthOf('n1')).toContain('(trial 1)')
   })
 
   it('that never ends counts as failed', async () => {

@@ -164,6 +164,7 @@ export class Applier {
   private agree({ format, commands }: Capabilities): void {
     if (format > LOG_FORMAT) this.halt = newerFormatFault(this.machine.name)
     else this.capabilities = { format: Math.max(format, this.format), commands }
+    this.schedule.allow(this.capabilities.commands)
   }
 
   /** How far this member's state is compared, and what its replay would cost. */

@@ -30,21 +30,17 @@ export const commonCommands = (names: readonly string[], members: readonly Capab
 
 /**
  * Anything new needs an answer from every member. A command goes as soon as one member that applies the log lacks it.
- * @param scheduled - the commands that wait for their time. They stay while any member may have them, so that none is lost
  * @returns null if nothing changes
  */
 export function nextCapabilities(
   agreed: Capabilities,
   members: readonly MemberCapabilities[],
-  scheduled: readonly string[],
 ): Capabilities | null {
   const answers = members.map(({ answer }) => answer).filter(answer => typeof answer === 'object')
   const isComplete = answers.length === members.length
   const format = Math.max(agreed.format, isComplete ? Math.min(...answers.map(one => one.format)) : 1)
   const candidates = isComplete ? answers[0]!.commands : agreed.commands
-  const mayBeHad = (name: string): boolean => !isComplete || answers.some(one => one.commands.includes(name))
-  const kept = scheduled.filter(name => agreed.commands.includes(name) && mayBeHad(name))
-  const commands = [...new Set([...commonCommands(candidates, answers), ...kept])].sort()
+  const commands = commonCommands(candidates, answers)
   const isSame =
     commands.length === agreed.commands.length && commands.every((name, at) => name === agreed.commands[at])
   return format === 1 || (format === agreed.format && isSame) ? null : { format, commands }

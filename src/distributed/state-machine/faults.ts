@@ -134,7 +134,7 @@ export function versionFault(own: StateMachine, name: string, version: number): 
 export const missingCommandFault = ({ name }: StateMachine, command: LoggedCommand): MachineFault =>
   halted(
     `the group of ${name} has run ${commandText(command)}, and the code lacks that command`,
-    'start this member with code that has it. To remove a command, first stop its calls',
+    'start this member with code that has it. To remove a command, first stop its calls, and let its scheduled runs end',
   )
 
 export const upgradeFault = ({ name, version }: StateMachine, thrown: unknown): MachineFault =>

@@ -28,6 +28,21 @@ it('gives commands by time and then by number, also from a snapshot that is read
   expect(drain(copy)).toEqual(due)
 })
 
+it('holds the commands that are not allowed, also through a snapshot, and then gives them in order', () => {
+  const [schedule, copy] = [new Schedule(), new Schedule()]
+  schedule.addAll(0, [request(3), { ...request(2), name: 'other' }])
+  schedule.allow(['other'])
+  schedule.addAll(0, [request(1)])
+  expect([...schedule.due(9)].map(({ number }) => number)).toEqual([2])
+  expect([schedule.dueMs, schedule.heldNames]).toEqual([Number.POSITIVE_INFINITY, ['ring']])
+  const { head, parts } = schedule.save()
+  for (const part of parts) copy.restore(head, part)
+  copy.lastNumber = head.lastNumber
+  schedule.allow(['ring'])
+  expect([copy.hash, drain(copy)]).toEqual([schedule.hash, [3, 1]])
+  expect(drain(schedule)).toEqual([3, 1])
+})
+
 it('bounds the work of one entry, also if a command schedules itself', () => {
   const schedule = new Schedule()
   schedule.addAll(0, Array(DUE_PER_ENTRY_MAX + 1).fill(request(0)))

@@ -1,6 +1,7 @@
 /**
  * The commands that wait for their time. They are part of the replicated state, so only the log decides when one runs:
  * at the first entry of calls whose time has reached it. They run in the order of their times, and then of their numbers.
+ * A command that not all members have is held until they do: to run it would halt some, and to drop it would lose it.
  */
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -124,13 +125,16 @@ export class Schedule {
   lastNumber = 0
   /** A binary heap. */
   private readonly heap: Waiting[] = []
+  private readonly held: Waiting[] = []
+  /** The names that may run; null for all. */
+  private allowed: ReadonlySet<string> | null = null
   private readonly countsByName = new Map<string, number>()
 
   get size(): number {
-    return this.heap.length
+    return this.heap.length + this.held.length
   }
 
-  /** The time of the first command; infinite if none waits. */
+  /** The time of the first command; infinite if none waits, or all are held. */
   get dueMs(): number {
     return this.heap[0]?.dueMs ?? Number.POSITIVE_INFINITY
   }
@@ -138,6 +142,23 @@ export class Schedule {
   /** The names of the commands that wait. */
   get names(): string[] {
     return [...this.countsByName].flatMap(([name, count]) => (count > 0 ? name : [])).sort()
+  }
+
+  /** The names of the commands that are held. */
+  get heldNames(): string[] {
+    return this.held.length === 0 ? [] : this.names.filter(name => !this.allows(name))
+  }
+
+  private allows(name: string): boolean {
+    return this.allowed?.has(name) ?? true
+  }
+
+  /** Holds the commands of all other names, and releases those of these. */
+  allow(names: readonly string[]): void {
+    const isSame = this.names.every(name => this.allows(name) === names.includes(name))
+    this.allowed = new Set(names)
+    if (isSame) return
+    for (const command of this.heap.splice(0).concat(this.held.splice(0))) this.insert(command)
   }
 
   /** @returns a hash of the requests; 0 if there are none */
@@ -149,16 +170,24 @@ export class Schedule {
   }
 
   private add(dueMs: number, number: number, name: string, argument: Uint8Array): void {
-    const { heap } = this
     const hash = hashOf(dueMs, number, name, argument)
     const added: Waiting = { dueMs, number, name, argument: latin1(argument), hash }
+    this.insert(added)
+    this.count(added, 1)
+  }
+
+  private insert(added: Waiting): void {
+    const { heap } = this
+    if (!this.allows(added.name)) {
+      this.held.push(added)
+      return
+    }
     let at = heap.length
     for (let parent = (at - 1) >> 1; at > 0 && isBefore(added, heap[parent]!); parent = (at - 1) >> 1) {
       heap[at] = heap[parent]!
       at = parent
     }
     heap[at] = added
-    this.count(added, 1)
   }
 
   private count({ name, argument, hash }: Waiting, sign: 1 | -1): void {
@@ -198,7 +227,7 @@ export class Schedule {
 
   /** The parts show the schedule as it is now, however late and often they are read. Each is valid until the next is read. */
   save(): { readonly head: SavedSchedule; readonly parts: Iterable<Uint8Array> } {
-    const commands = this.heap.slice()
+    const commands = this.heap.concat(this.held)
     return {
       head: { lastNumber: this.lastNumber, count: this.size },
       parts: { [Symbol.iterator]: () => partsOf(commands) },

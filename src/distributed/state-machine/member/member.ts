@@ -223,6 +223,7 @@ export class MachineMember implements ServedMember {
     this.logOnce('error', 'fault', fault && textOf(fault.error))
     this.logOnce('error', 'upgrade-failed', failedUpgrade && textOf(failedUpgrade))
     this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
+    this.logOnce('warn', 'scheduled-held', heldText(applier.schedule.heldNames))
     this.time.tend(applier.nowMs)
     this.leader?.tend()
   }
@@ -377,6 +378,11 @@ export class MachineMember implements ServedMember {
     return this.close()
   }
 }
+
+const heldText = (names: readonly string[]): string | null =>
+  names.length === 0
+    ? null
+    : `the scheduled runs of ${names.join(', ')} wait until all members have the command; to discard them, give it an empty body`
 
 const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
   new StackError(

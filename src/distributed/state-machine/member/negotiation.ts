@@ -25,16 +25,27 @@ export class Negotiation {
   private roundAt = 0 as Instant
   private current: Promise<void> = Promise.resolve()
   private next: Promise<void> | null = null
+  /** Set until the first round has ended, if this leader lacks an agreed command. A scheduled run of it would halt it. */
+  private opening: Promise<void> | null = null
 
   constructor(options: NegotiationOptions, propose: Propose) {
     this.options = options
     this.propose = propose
     this.upgrader = new Upgrader(options, propose)
+    const { capabilities, running } = options.applied.applier
+    if (capabilities.commands.some(name => !Object.hasOwn(running.commands, name)))
+      this.opening = this.refresh().then(() => {
+        this.opening = null
+      })
   }
 
-  /** Whether a trial of `migrate` is in progress, which any command would spoil. */
   get holdsCommands(): boolean {
-    return this.upgrader.hold !== null
+    return this.hold !== null
+  }
+
+  /** While this is set, no command may be proposed. It settles within a bounded time. */
+  private get hold(): Promise<void> | null {
+    return this.upgrader.hold ?? this.opening
   }
 
   /** The voters that did not answer the last round. */
@@ -68,7 +79,7 @@ export class Negotiation {
     this.members = members
     // A leader with a fault must leave the way back to the former code open.
     if (applier.version === running && applier.fault === null) {
-      const next = nextCapabilities(applier.capabilities, members, applier.schedule.names)
+      const next = nextCapabilities(applier.capabilities, members)
       const isLogged = next === null || (await this.propose(capabilitiesEntry(next))) !== null
       this.isSettled ||= isLogged && this.silent.length === 0
       if (answers !== null) await this.upgrader.consider(answers)
@@ -95,7 +106,7 @@ export class Negotiation {
    * name that none has. It keeps its place in the session: a retry gets its first reply, and a delayed copy never runs.
    */
   submit(batch: CallBatch, log: (batch: CallBatch) => Promise<Replies>): Promise<Replies> {
-    const isPlain = this.upgrader.hold === null && batch.calls.every(({ name }) => this.admits(name))
+    const isPlain = this.hold === null && batch.calls.every(({ name }) => this.admits(name))
     return isPlain ? log(batch) : this.screen(batch, log)
   }
 
@@ -109,7 +120,7 @@ export class Negotiation {
       await Promise.race([this.refresh(), pause(runtime, electionMs, over.signal)])
       over.abort()
     }
-    while (this.upgrader.hold !== null) await this.upgrader.hold
+    while (this.hold !== null) await this.hold
     const isTooNew = batch.version > applier.version
     const calls = batch.calls.map(call =>
       isRefused(call) ? { ...call, name: unusableName(call.name), argument: NO_ARGUMENT } : call,
