@@ -1,21 +1,24 @@
 // @module-tag heavy
 /** The check on real groups: correct machines pass, and faults planted in the replication are caught. */
 import { afterEach, expect, it, vi } from 'vitest'
+import { Applier } from '../../src/distributed/state-machine/applier.ts'
 import { runGroup } from '../../src/distributed/state-machine/check/group-run.ts'
 import { Subject } from '../../src/distributed/state-machine/check/subject.ts'
+import { GroupClock } from '../../src/distributed/state-machine/group-clock.ts'
+import { Schedule } from '../../src/distributed/state-machine/schedule.ts'
 import { Sessions } from '../../src/distributed/state-machine/sessions.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
 import { SnapshotIntake } from '../../src/distributed/store/raft/snapshot-transfer.ts'
 import { PlainReplica } from '../../src/distributed/store/replication/plain-replica.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
 import '../../src/entry/with-plugins.ts'
-import { seedsOf } from '../support/run-size.ts'
-import { raffle, raffleCalls, till, tillCalls } from './machines.ts'
+import { seedsOf, sized } from '../support/run-size.ts'
+import { bank, bankCalls, raffle, raffleCalls, till, tillCalls } from './machines.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 
 it('a seed repeats its run, also the first of a process', async () => {
-  const run = () => runGroup(new Subject(raffle, raffleCalls), 2)
+  const run = async () => ({ ...(await runGroup(new Subject(raffle, raffleCalls), 3)), versions: null })
   expect(await run()).toEqual(await run())
 })
 
@@ -30,9 +33,34 @@ it.each(seedsOf(4))('correct machines pass seed %i', async seed => {
   })
 })
 
+it.each(seedsOf(sized(16, 300)))('the campaign passes seed %i', async seed => {
+  const report = await checkStateMachine(bank, { calls: bankCalls, seeds: [seed] })
+  expect(report.answered).toBeGreaterThan(10)
+})
+
 it('catches members that do not remember their replies', async () => {
   vi.spyOn(Sessions.prototype, 'keep').mockImplementation(() => {})
   await expect(checkStateMachine(raffle, { calls: raffleCalls })).rejects.toThrow('ran twice')
+})
+
+it('catches a scheduled command that runs twice', async () => {
+  const { due } = Schedule.prototype
+  const { apply } = Applier.prototype
+  // The judge has a schedule too, which must stay right.
+  vi.spyOn(Applier.prototype, 'apply').mockImplementation(function (this: Applier, index, bytes) {
+    this.schedule.due = function* (nowMs) {
+      for (const command of due.call(this, nowMs)) yield* [command, command]
+    }
+    return apply.call(this, index, bytes)
+  })
+  await expect(checkStateMachine(bank, { calls: bankCalls, seeds: [2] })).rejects.toThrow('ran twice')
+})
+
+it('catches a time that stands still', async () => {
+  vi.spyOn(GroupClock.prototype, 'read').mockReturnValue(1)
+  await expect(checkStateMachine(bank, { calls: bankCalls, seeds: [2] })).rejects.toThrow(
+    'the wait for a scheduled command does not work',
+  )
 })
 
 it('catches a leader that answers queries without confirming that it still leads', async () => {

@@ -2,8 +2,6 @@
 import { pick } from '../../../lab/sim/fault-kinds.ts'
 import { START_WALL_MS } from '../../../lab/sim/machine.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
-import { textOf } from '../../../stack/base/user-code.ts'
-import { migrated } from '../state.ts'
 import type { Mistake } from './mistake.ts'
 import { type Picture, pathOfNaN, pictureOf } from './picture.ts'
 import { type Effect, Rehearsal } from './rehearsal.ts'
@@ -94,16 +92,7 @@ export class Rehearsals {
   private runMigrated(former: Subject, random: Random): void {
     const { subject } = this
     const old = formerSnapshot(former, random)
-    const make = (): unknown => {
-      const state = former.restore(old, 'of the former version')
-      return subject.run(
-        'migrate',
-        'migrate',
-        'it must return a new state for every state of the former version',
-        () => migrated(subject.machine, state),
-        error => `migrate fails: ${textOf(error)}`,
-      )
-    }
+    const make = (): unknown => subject.migrate(former.restore(old, 'of the former version'))
     this.checkFields(pictureOf(make()))
     new Rehearsal(subject, random, { hook: 'migrate', make }).run((call, effect) => {
       this.count(call.name, effect)

@@ -1,4 +1,5 @@
 /** Programs on the nodes of a simulated lab, which call a group until they are asked to stop. */
+import { isDeepStrictEqual } from 'node:util'
 import type { Recorder } from '../../../lab/sim/checkers/recorder.ts'
 import type { Survivor } from '../../../lab/sim/checkers/recovery.ts'
 import { chance, logarithmic, pick } from '../../../lab/sim/fault-kinds.ts'
@@ -6,11 +7,15 @@ import type { Node } from '../../../node/node.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
+import { encodeArgument } from '../calls.ts'
 import { connectStateMachine, type StateMachineCallOptions } from '../client/connect.ts'
-import { CLOSING_QUERY, type Closing, type LedgeredMachine, type NumberedCall } from './ledger.ts'
-import type { Subject } from './subject.ts'
+import type { StateMachine, StateMachineChange } from '../definition.ts'
+import { groupMistake } from './judge.ts'
+import { type Closing, DOOM, type LedgerCommand, type LedgeredMachine, type NumberedCall } from './ledger.ts'
+import type { SubjectVersions } from './versions.ts'
 
-type Client = Record<string, (call?: NumberedCall, options?: StateMachineCallOptions) => Promise<unknown>>
+type CallOptions = StateMachineCallOptions & StateMachineChange
+type Client = Record<string, (call?: NumberedCall, options?: CallOptions) => Promise<unknown>>
 
 /**
  * The clients of a node, and the longest pause of each of their programs, in ms. Busy programs share a client, so their
@@ -21,10 +26,17 @@ const CLIENTS = [[250, 250], [2_000], [2_000]]
 const TIMEOUTS_MS = [300, 10_000, 10_000]
 const RECONNECT_MS = 200
 
-const hasFailed = (error: unknown): boolean => error instanceof StackError && !error.mayHaveRun
+/** Pause of a program between two waits for a change, in ms. */
+const WAIT_PAUSE_MS = 300
+
+const isDoom = (error: unknown): boolean => error instanceof Error && error.message === DOOM
+const hasFailed = (error: unknown): boolean =>
+  isDoom(error) || (error instanceof StackError && !error.mayHaveRun)
 
 export interface CallersOptions {
-  readonly subject: Subject
+  readonly versions: SubjectVersions
+  /** Whether the members get new code. The clients have its added command, and one has its version, from the start. */
+  readonly upgrades: boolean
   readonly ledgered: LedgeredMachine
   readonly recorder: Recorder
   readonly random: Random
@@ -34,7 +46,10 @@ export interface CallersOptions {
 export class CheckCallers {
   private readonly options: CallersOptions
   /** By node, of its latest life. */
-  private readonly lives = new Map<string, { clients: Promise<Client>[]; ended: Promise<unknown> }>()
+  private readonly lives = new Map<
+    string,
+    { clients: Promise<Client>[]; ended: Promise<unknown>; woken: Promise<void> }
+  >()
   private calls = 0
   private isOver = false
 
@@ -44,9 +59,13 @@ export class CheckCallers {
 
   /** Call it each time a node starts. The programs end with the node. */
   begin(node: Node): void {
-    const clients = CLIENTS.map(() => this.connect(node))
+    const { ledgered, upgrades } = this.options
+    const [first, extended, last] = ledgered.releases
+    const clients = (upgrades ? [extended, extended, last] : [first, first, first]).map(one =>
+      this.connect(node, one),
+    )
     const programs = CLIENTS.flatMap((pauses, at) => pauses.map(ms => this.run(node, clients[at]!, ms)))
-    this.lives.set(node.name, { clients, ended: Promise.all(programs) })
+    this.lives.set(node.name, { clients, ended: Promise.all(programs), woken: this.wait(node, clients[0]!) })
   }
 
   /** Stops the programs. @returns them and their clients, all of which must work again */
@@ -58,32 +77,43 @@ export class CheckCallers {
     ])
   }
 
+  /** With no further call, a scheduled command must run, and end all waits. */
+  alarm(): Survivor {
+    const ring = async (): Promise<void> => {
+      const lives = [...this.lives.values()]
+      const client = await lives[0]!.clients[0]!
+      await client['setAlarm']!()
+      await client['hasRung']!(undefined, { changedFrom: false })
+      await Promise.all(lives.map(life => life.woken))
+    }
+    let rung: Promise<void> | undefined
+    return { name: 'the wait for a scheduled command', use: () => (rung ??= ring()) }
+  }
+
   /** Reads the ledger, and closes the clients. */
   async finish(): Promise<Closing> {
     const clients = await Promise.all([...this.lives.values()].flatMap(life => life.clients))
-    const closing = await clients[0]![CLOSING_QUERY]!()
+    const closing = await clients[0]!['closing']!()
     for (const client of clients) await client['close']!()
     return closing as Closing
   }
 
-  private async connect(node: Node): Promise<Client> {
-    const { ledgered, members } = this.options
+  private async connect(node: Node, machine: StateMachine): Promise<Client> {
+    const { members } = this.options
     for (;;)
       try {
-        return (await connectStateMachine(node, ledgered.machine, { members })) as unknown as Client
+        return (await connectStateMachine(node, machine, { members })) as unknown as Client
       } catch {
         await delay(node.runtime, RECONNECT_MS)
       }
   }
 
   private async run(node: Node, connected: Promise<Client>, pauseMsMax: number): Promise<void> {
-    const { subject, random } = this.options
-    const { commands, queries } = subject
+    const { random } = this.options
     const client = await connected
     while (!this.isOver) {
-      const names = queries.length > 0 && (commands.length === 0 || chance(random, 0.4)) ? queries : commands
       // The history has the error.
-      await this.call(client, pick(random, names), pick(random, TIMEOUTS_MS)).catch(() => {})
+      await this.callAny(client, pick(random, TIMEOUTS_MS)).catch(() => {})
       await delay(
         node.runtime,
         chance(random, 0.5) ? random.below(pauseMsMax) : logarithmic(random, 1, pauseMsMax),
@@ -91,14 +121,57 @@ export class CheckCallers {
     }
   }
 
-  private async useOnce(client: Promise<Client>): Promise<unknown> {
-    const { subject, random } = this.options
-    return this.call(await client, pick(random, subject.names), Math.max(...TIMEOUTS_MS))
+  /** Waits for changes of the answers to queries. An answer has its place in the ledger, so each command changes it. */
+  private async wait(node: Node, connected: Promise<Client>): Promise<void> {
+    const { versions, ledgered } = this.options
+    const client = await connected
+    for (; !this.isOver; await delay(node.runtime, WAIT_PAUSE_MS)) {
+      try {
+        const call = this.draw('queries')
+        const changedFrom = await this.call(client, 'ask', call, {})
+        if (this.isOver) return
+        if (isDeepStrictEqual(await this.call(client, 'ask', call, { changedFrom }), changedFrom))
+          ledgered.noting(() => {
+            throw groupMistake('order', `a wait for ${versions.callText(call)} ends without a change`)
+          })
+      } catch {
+        // The history has the error.
+      }
+    }
   }
 
-  private async call(client: Client, name: string, timeoutMs: number): Promise<unknown> {
-    const { subject, ledgered, recorder, random } = this.options
-    const call = { ...ledgered.noting(() => subject.draw(name, random, ledgered.latest)), id: this.calls++ }
-    return recorder.client().do({ f: name, value: call }, () => client[name]!(call, { timeoutMs }), hasFailed)
+  private async useOnce(client: Promise<Client>): Promise<unknown> {
+    return this.callAny(await client, Math.max(...TIMEOUTS_MS))
+  }
+
+  private async callAny(client: Client, timeoutMs: number): Promise<unknown> {
+    const { versions, ledgered, upgrades, random } = this.options
+    if (versions.of(ledgered.latest).commands.length === 0 || chance(random, 0.4))
+      return this.call(client, 'ask', this.draw('queries'), { timeoutMs })
+    const way = chance(random, 0.1) ? 'doomed' : upgrades && chance(random, 0.25) ? 'added' : 'run'
+    return this.call(client, way, this.draw('commands'), { timeoutMs }).catch(error => {
+      if (!isDoom(error)) throw error
+    })
+  }
+
+  private draw(kind: 'commands' | 'queries'): NumberedCall {
+    const { versions, ledgered, random } = this.options
+    const { version, state } = ledgered.latest
+    const subject = versions.of({ version })
+    // Without a query of the user's, the answer still has its place in the ledger.
+    const call =
+      subject[kind].length === 0
+        ? { name: 'for the ledger', argument: encodeArgument(subject.machine, '', undefined) }
+        : ledgered.noting(() => subject.draw(pick(random, subject[kind]), random, state))
+    return { ...call, version, id: this.calls++ }
+  }
+
+  private call(
+    client: Client,
+    f: LedgerCommand | 'ask',
+    call: NumberedCall,
+    options: CallOptions,
+  ): Promise<unknown> {
+    return this.options.recorder.client().do({ f, value: call }, () => client[f]!(call, options), hasFailed)
   }
 }

@@ -97,10 +97,10 @@ export async function findMistake(
       seed = one
       signal?.throwIfAborted()
       watched(timeoutMs, () => rehearsals.run(one))
-      const { history, closing, faults } = await turns.take(() => runGroup(subject, one))
-      watched(timeoutMs, () => judgeGroup(subject, history, closing))
-      report.faults += faults
-      report.answered += history.filter(({ type }) => type === 'ok').length
+      const run = await turns.take(() => runGroup(subject, one, former))
+      watched(timeoutMs, () => judgeGroup(run.versions, run))
+      report.faults += run.faults
+      report.answered += run.history.filter(({ type }) => type === 'ok').length
       onSeed(++report.seeds)
     }
     seed = null

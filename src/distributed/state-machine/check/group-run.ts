@@ -1,10 +1,9 @@
 /** One run of a real group and its clients in virtual time: faults, recovery, and the history that it leaves. */
 import { parseLab } from '../../../lab/file/lab-file.ts'
-import type { HistoryEvent } from '../../../lab/sim/checkers/history.ts'
 import { Recorder } from '../../../lab/sim/checkers/recorder.ts'
 import { judgeRecovery, type Survivor } from '../../../lab/sim/checkers/recovery.ts'
 import { drawPassingFaults } from '../../../lab/sim/draw-faults.ts'
-import { pick } from '../../../lab/sim/fault-kinds.ts'
+import { chance, pick } from '../../../lab/sim/fault-kinds.ts'
 import { Simulation } from '../../../lab/sim/lab.ts'
 import { World } from '../../../lab/sim/world.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
@@ -13,14 +12,15 @@ import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import { faultCheckRules } from '../../../stack/base/verdict-rules.ts'
 import { CheckCallers } from './callers.ts'
-import { groupMistake } from './judge.ts'
+import { type GroupRecord, groupMistake } from './judge.ts'
 import { type Closing, LedgeredMachine } from './ledger.ts'
+import { MemberFaults } from './member-faults.ts'
 import { MEMBERS, SimulatedMembers } from './members.ts'
 import type { Subject } from './subject.ts'
+import { SubjectVersions } from './versions.ts'
 
-export interface GroupRun {
-  readonly history: readonly HistoryEvent[]
-  readonly closing: Closing
+export interface GroupRun extends GroupRecord {
+  readonly versions: SubjectVersions
   readonly faults: number
   /** Equal for equal runs. */
   readonly trace: string
@@ -29,7 +29,7 @@ export interface GroupRun {
 /** It also changes the members, so it is never ended. */
 const OPERATOR = 'c1'
 const CLIENT_NODES = [OPERATOR, 'c2']
-/** Time in ms to found the group before the faults, and the time in which they occur. */
+/** Time in ms to found the group before the faults, and the time of one round of them. */
 const CALM_MS = 300
 const FAULTS_MS = 4_000
 /** Faults that aim at the leader, each in its own part of the time. They outlast an election. */
@@ -52,25 +52,39 @@ function theLab(): Topology {
 const endsOperator = ({ action, targets }: LabEvent): boolean =>
   (action === 'kill' || action === 'power-off') && targets[0] === OPERATOR
 
-/** @throws Mistake if the group does not recover */
-export async function runGroup(subject: Subject, seed: number): Promise<GroupRun> {
+/**
+ * An odd seed has two rounds of faults, each with a rolling restart: the first adds a command, the second a version.
+ * @param former - the version that the user's `upgrade` starts from, with which such a run begins
+ * @throws Mistake if the group does not recover
+ */
+export async function runGroup(
+  subject: Subject,
+  seed: number,
+  former: Subject | null = null,
+): Promise<GroupRun> {
+  const upgrades = seed % 2 === 1
+  const roundsAtMs = upgrades ? [CALM_MS, CALM_MS + FAULTS_MS] : [CALM_MS]
+  const versions = new SubjectVersions(subject, upgrades ? former : null)
   const lab = theLab()
   const addressOf = (name: string): string => cidrAddress(nodeOf(lab, name).addresses[0]!)
   const randomFor = (part: string): Random => new Prng(seedOf(seed, part))
   const world = new World({ seed })
   const recorder = new Recorder(() => Math.round(world.nowMs * 1_000))
-  const ledgered = new LedgeredMachine(subject)
-  const members = new SimulatedMembers(ledgered.machine, addressOf)
+  const ledgered = new LedgeredMachine(versions)
+  const members = new SimulatedMembers(ledgered.releases[0], addressOf)
   const callers = new CheckCallers({
-    subject,
+    versions,
+    upgrades,
     ledgered,
     recorder,
     random: randomFor('calls'),
     members: MEMBERS.map(addressOf),
   })
-  const events = drawPassingFaults(lab, seed, FAULTS_MS)
-    .filter(fault => !endsOperator(fault))
-    .map(fault => ({ ...fault, atMs: fault.atMs + CALM_MS }))
+  const events = roundsAtMs.flatMap((fromMs, round) =>
+    drawPassingFaults(lab, round === 0 ? seed : seedOf(seed, 'faults'), FAULTS_MS)
+      .filter(fault => !endsOperator(fault))
+      .map(fault => ({ ...fault, atMs: fault.atMs + fromMs })),
+  )
   const simulation = await Simulation.start(
     { ...lab, seed, events },
     {
@@ -82,8 +96,17 @@ export async function runGroup(subject: Subject, seed: number): Promise<GroupRun
     },
   )
   members.change(world.node(OPERATOR), randomFor('members'), CALM_MS + FAULTS_MS / 2)
-  const blows = await strikeLeaders(simulation, members, randomFor('blows'))
-  await simulation.runTo(CALM_MS + FAULTS_MS)
+  const memberFaults = new MemberFaults(world, members, randomFor('member faults'))
+  const ofBlows = randomFor('blows')
+  let blows = 0
+  for (const [round, fromMs] of roundsAtMs.entries()) {
+    memberFaults.plan(fromMs, FAULTS_MS)
+    if (upgrades) memberFaults.roll(ledgered.releases[round + 1]!, fromMs, FAULTS_MS)
+    // Without blows, the upgrade often falls among the other faults, and not after them.
+    if (round === 0 || chance(ofBlows, 0.5))
+      blows += await strikeLeaders(simulation, members, ofBlows, fromMs)
+    await simulation.runTo(fromMs + FAULTS_MS)
+  }
   await simulation.mend()
   if (ledgered.mistake !== null) {
     // A member that has stopped a call would never recover.
@@ -102,10 +125,14 @@ export async function runGroup(subject: Subject, seed: number): Promise<GroupRun
   if (ledgered.mistake !== null) throw ledgered.mistake
   if ('problem' in ending) throw groupMistake('recovery', `after the faults, ${ending.problem}`)
   if (typeof end === 'string') throw groupMistake('recovery', `the nodes do not stop cleanly: ${end}`)
+  const skewed = events.flatMap(({ action, targets }) => (action === 'clock' ? targets : []))
+  const wrongClocks = MEMBERS.filter(name => skewed.includes(name) || memberFaults.wrongClocks.has(name))
   return {
+    versions,
+    areClocksRight: wrongClocks.length <= 1,
     history: recorder.events,
     closing: ending.closing,
-    faults: events.length + blows,
+    faults: events.length + blows + memberFaults.count,
     trace: end.trace,
   }
 }
@@ -115,11 +142,12 @@ async function strikeLeaders(
   simulation: Simulation,
   members: SimulatedMembers,
   random: Random,
+  fromMs: number,
 ): Promise<number> {
   const partMs = Math.floor(FAULTS_MS / BLOWS / 2)
   let count = 0
   for (let blow = 0; blow < BLOWS; blow++) {
-    const atMs = CALM_MS + 2 * blow * partMs + random.below(partMs)
+    const atMs = fromMs + 2 * blow * partMs + random.below(partMs)
     await simulation.runTo(atMs)
     const leader = members.leaders.find(name => simulation.lab.isRunning(name))
     if (leader === undefined) continue
@@ -140,5 +168,6 @@ async function recover(world: World, callers: CheckCallers, members: SimulatedMe
   }
   await judge([...callers.stop(), members.operator])
   await judge(members.survivors())
+  await judge([callers.alarm()])
   return world.until(callers.finish(), RECOVERY.withinMs)
 }

@@ -5,6 +5,7 @@ import { defineStateMachine } from '../definition.ts'
 import { judgeGroup } from './judge.ts'
 import { digestOf } from './ledger.ts'
 import { Subject } from './subject.ts'
+import { SubjectVersions } from './versions.ts'
 
 const machine = defineStateMachine({
   name: 'count',
@@ -25,12 +26,13 @@ function judge(text: string, ids: number[], count = ids.length, stepsMax?: numbe
     const [id, position, result] = numbers.map(Number) as [number, number, number]
     const value =
       type === 'ok'
-        ? { position, scheduledCount: 0, outcome: bytes(result) }
-        : { id, name: f, argument: bytes(undefined) }
-    return { type, f, process: id, value, time }
+        ? { position, scheduledCount: 0, isMigrated: false, outcome: bytes(result) }
+        : { id, version: 1, name: f, argument: bytes(undefined) }
+    return { type, f: f === 'read' ? 'ask' : 'run', process: id, value, time }
   })
   const ledger = ids.map(id => ({ id, nowMs: 0, seed: 0 }))
-  judgeGroup(subject, history, { ledger, scheduled: [], digest: digestOf(subject, { count }) }, stepsMax)
+  const closing = { ledger, scheduled: [], migratedAt: null, digest: digestOf(subject, { count }) }
+  judgeGroup(new SubjectVersions(subject), { history, closing, areClocksRight: false }, stepsMax)
 }
 
 const ONE = 'invoke up 1, ok up 1 0 1'
@@ -71,11 +73,12 @@ it.each([
     commands: { up: (_state, _: undefined, { schedule }) => schedule('up', undefined, { afterMs: 10 }) },
   })
   const history = [1, 2].map((id): HistoryEvent => {
-    const value = { id, name: 'up', argument: bytes(undefined) }
-    return { type: 'invoke', f: 'up', process: id, value, time: id }
+    const value = { id, version: 1, name: 'up', argument: bytes(undefined) }
+    return { type: 'invoke', f: 'run', process: id, value, time: id }
   })
   const ledger = [0, 20].map((nowMs, at) => ({ id: at + 1, nowMs, seed: 0 }))
   const scheduled = times.map(nowMs => ({ number: 1, position: 1, nowMs, seed: 0 }))
-  const judged = new Subject(delayed, { up: () => undefined })
-  expect(() => judgeGroup(judged, history, { ledger, scheduled, digest: '' })).toThrow(text)
+  const judged = new SubjectVersions(new Subject(delayed, { up: () => undefined }))
+  const closing = { ledger, scheduled, migratedAt: null, digest: '' }
+  expect(() => judgeGroup(judged, { history, closing, areClocksRight: false })).toThrow(text)
 })

@@ -7,9 +7,18 @@ import { type HistoryEvent, type Operation, operationsOf } from '../../../lab/si
 import { findNoOrder, type SequentialModel } from '../../../lab/sim/checkers/linearizable.ts'
 import { DUE_PER_ENTRY_MAX } from '../limits.ts'
 import { type DueCommand, Schedule } from '../schedule.ts'
-import { type Closing, digestOf, type LedgerAnswer, type NumberedCall, type ScheduledLine } from './ledger.ts'
+import { findWrongTime } from './judge-time.ts'
+import {
+  type Closing,
+  digestOf,
+  type LedgerAnswer,
+  type LedgerPlace,
+  type NumberedCall,
+  type ScheduledLine,
+} from './ledger.ts'
 import { type MachineRule, Mistake } from './mistake.ts'
-import { type CommandMoment, isSameOutcome, NO_MOMENT, type Subject } from './subject.ts'
+import { type CommandMoment, isSameOutcome, NO_MOMENT } from './subject.ts'
+import type { SubjectVersions, VersionedCall } from './versions.ts'
 
 /** Most steps of the search. A run needs a few thousand. */
 const SEARCH_STEPS_MAX = 1_000_000
@@ -24,28 +33,48 @@ const callOf = ({ argument }: Operation): NumberedCall => argument as NumberedCa
 const answerOf = ({ result }: Operation): LedgerAnswer | undefined =>
   result?.value as LedgerAnswer | undefined
 
+const isCommand = ({ f }: Operation): boolean => f !== 'ask'
+
+/** What a run leaves for the judge. */
+export interface GroupRecord {
+  /** Its times are in µs since the start. */
+  readonly history: readonly HistoryEvent[]
+  readonly closing: Closing
+  /** Whether at most one member ever had a wrong clock. */
+  readonly areClocksRight: boolean
+}
+
 /** @throws Mistake */
 export function judgeGroup(
-  subject: Subject,
-  history: readonly HistoryEvent[],
-  closing: Closing,
+  versions: SubjectVersions,
+  { history, closing, areClocksRight }: GroupRecord,
   stepsMax = SEARCH_STEPS_MAX,
 ): void {
   const operations = operationsOf(history)
-  const commands = commandsInOrder(subject, history, operations, closing)
-  const queries = operations.filter(({ f, result }) => !subject.isCommand(f) && result !== undefined)
-  findOrder(subject, commands, queries, stepsMax)
-  replay(subject, commands, queries, closing)
+  const commands = commandsInOrder(versions, history, operations, closing)
+  const queries = operations.filter(one => !isCommand(one) && one.result !== undefined)
+  findOrder(versions, commands, queries, stepsMax)
+  replay(versions, commands, queries, closing)
+  const msOf = (event: number): number => (history[event]?.time ?? Number.POSITIVE_INFINITY) / 1_000
+  const timed = commands.map((operation, at) => ({
+    operation,
+    nowMs: closing.ledger[at]!.nowMs,
+    startMs: msOf(operation.start),
+    endMs: msOf(operation.end),
+  }))
+  const wrong = findWrongTime(timed, areClocksRight)
+  if (wrong !== null)
+    throw groupMistake('order', `the time ${wrong.fault} at ${versions.callText(callOf(wrong.operation))}`)
 }
 
 /** @returns the operation of each line of the ledger */
 function commandsInOrder(
-  subject: Subject,
+  versions: SubjectVersions,
   history: readonly HistoryEvent[],
   operations: readonly Operation[],
   { ledger }: Closing,
 ): Operation[] {
-  const open = new Map(operations.filter(({ f }) => subject.isCommand(f)).map(one => [callOf(one).id, one]))
+  const open = new Map(operations.filter(isCommand).map(one => [callOf(one).id, one]))
   const commands = ledger.map(({ id }) => {
     const operation = open.get(id)
     if (open.delete(id)) return operation!
@@ -54,17 +83,17 @@ function commandsInOrder(
     const fault = isDoubled
       ? 'was called once, and ran twice'
       : 'ran, though its caller was told that it had not'
-    throw groupMistake('once', `${subject.callText(call)} ${fault}`)
+    throw groupMistake('once', `${versions.callText(call)} ${fault}`)
   })
   const lost = [...open.values()].find(({ result }) => result !== undefined)
   if (lost !== undefined)
-    throw groupMistake('once', `${subject.callText(callOf(lost))} was answered, and then lost`)
+    throw groupMistake('once', `${versions.callText(callOf(lost))} was answered, and then lost`)
   return commands
 }
 
 /** Each state of the model is a number of commands that have run. */
 function findOrder(
-  subject: Subject,
+  versions: SubjectVersions,
   commands: readonly Operation[],
   queries: readonly Operation[],
   stepsMax: number,
@@ -80,66 +109,72 @@ function findOrder(
           `could not decide in ${stepsMax} steps whether the history is linearizable`,
         )
       if ((answerOf(operation)?.position ?? position) !== position) return undefined
-      if (!subject.isCommand(operation.f)) return position
+      if (!isCommand(operation)) return position
       return commands[position] === operation ? position + 1 : undefined
     },
   }
   const all = [...commands, ...queries].sort((a, b) => a.start - b.start)
   const found = findNoOrder(all, model)
   if (found === null) return
-  const position = found.order.filter(({ f }) => subject.isCommand(f)).length
+  const position = found.order.filter(isCommand).length
   const stuck = found.next.reduce((a, b) => (b.end < a.end ? b : a))
   throw groupMistake(
     'order',
-    `the history is not linearizable: ${subject.callText(callOf(stuck))} saw the state after ${answerOf(stuck)?.position} commands, but the calls around it allow only the state after ${position}`,
+    `the history is not linearizable: ${versions.callText(callOf(stuck))} saw the state after ${answerOf(stuck)?.position} commands, but the calls around it allow only the state after ${position}`,
   )
 }
 
 function replay(
-  subject: Subject,
+  versions: SubjectVersions,
   commands: readonly Operation[],
   queries: readonly Operation[],
-  { ledger, scheduled, digest }: Closing,
+  { ledger, scheduled, migratedAt, digest }: Closing,
 ): void {
-  const state = subject.initial()
-  const hint = 'look for state outside the state, or for something that a snapshot leaves out'
-  const check = (operation: Operation, moment: CommandMoment): void => {
-    const due = subject.perform(state, callOf(operation), moment)
-    const found = answerOf(operation)?.outcome ?? due
-    if (!isSameOutcome(due, found))
-      throw subject.mistake(
-        'order',
-        operation.f,
-        `in the group, ${subject.callText(callOf(operation))} ${subject.outcomeText(found)}; on a single copy, after the same commands, it ${subject.outcomeText(due)}`,
-        hint,
-      )
-  }
+  let own = versions.initial()
   const schedule = new Schedule()
-  let [position, scheduledCount, nowMs] = [0, 0, 0]
+  const hint = 'look for state outside the state, or for something that a snapshot leaves out'
+  const perform = (call: VersionedCall, moment: CommandMoment, answer?: LedgerAnswer): void => {
+    const { outcome: due, scheduled: requests } = versions.perform(own, call, moment)
+    schedule.addAll(moment.nowMs, requests)
+    if (answer === undefined || isSameOutcome(due, answer.outcome)) return
+    const subject = versions.of(call)
+    throw subject.mistake(
+      'order',
+      call.name,
+      `in the group, ${subject.callText(call)} ${subject.outcomeText(answer.outcome)}; on a single copy, after the same commands, it ${subject.outcomeText(due)}`,
+      hint,
+    )
+  }
+  let [position, scheduledCount, nowMs, isMigrated] = [0, 0, 0, false]
+  const isHere = (place: LedgerPlace | null): boolean =>
+    place?.position === position && place.scheduledCount === scheduledCount
   for (;;) {
     for (const query of queries) {
       const answer = answerOf(query)!
-      if (answer.position === position && answer.scheduledCount === scheduledCount) check(query, NO_MOMENT)
+      if (isHere(answer) && answer.isMigrated === isMigrated) perform(callOf(query), NO_MOMENT, answer)
+    }
+    if (!isMigrated && isHere(migratedAt)) {
+      own = versions.migrate(own)
+      isMigrated = true
+      continue
     }
     const fired = scheduled[scheduledCount]?.position === position ? scheduled[scheduledCount++] : undefined
     const line = fired ?? ledger[position]
     if (line === undefined) break
-    const call = fired ? dueCommand(subject, schedule, fired) : callOf(commands[position]!)
-    if (line.nowMs < nowMs) throw groupMistake('order', `the time goes back at ${subject.callText(call)}`)
-    if (fired) subject.perform(state, call, line)
-    else {
-      // Those that are due run first, unless there are more than one entry takes.
-      if (schedule.dueMs < line.nowMs && scheduledCount < DUE_PER_ENTRY_MAX)
-        throw groupMistake(
-          'once',
-          `a scheduled command was due before ${subject.callText(call)}, and did not run`,
-        )
-      check(commands[position++]!, line)
-    }
+    const call = fired
+      ? { ...dueCommand(schedule, fired), version: own.version }
+      : callOf(commands[position]!)
+    if (line.nowMs < nowMs) throw groupMistake('order', `the time goes back at ${versions.callText(call)}`)
+    // Those that are due run first, unless there are more than one entry takes.
+    if (!fired && schedule.dueMs < line.nowMs && scheduledCount < DUE_PER_ENTRY_MAX)
+      throw groupMistake(
+        'once',
+        `a scheduled command was due before ${versions.callText(call)}, and did not run`,
+      )
+    perform(call, line, fired ? undefined : answerOf(commands[position++]!))
     nowMs = line.nowMs
-    schedule.addAll(nowMs, subject.scheduled)
   }
-  if (digestOf(subject, state) !== digest)
+  if (digestOf(versions.of(own), own.state) !== digest)
     throw new Mistake(
       'order',
       'the group ends in another state than a single copy that runs the same commands',
@@ -148,9 +183,9 @@ function replay(
 }
 
 /** @throws Mistake unless the line is that of the first command in the schedule, and its time has come */
-function dueCommand(subject: Subject, schedule: Schedule, { number, nowMs }: ScheduledLine): DueCommand {
+function dueCommand(schedule: Schedule, { number, nowMs }: ScheduledLine): DueCommand {
   const [due] = schedule.due(nowMs)
   if (due?.number === number) return due
-  const instead = due ? `in place of ${subject.callText(due)}` : 'when none was due'
+  const instead = due ? `in place of ${due.name}` : 'when none was due'
   throw groupMistake('once', `a scheduled command ran twice, early or out of order, ${instead}`)
 }

@@ -4,12 +4,16 @@
  */
 import { createHash } from 'node:crypto'
 import { defineStateMachine, type StateMachine, type StateMachineContext } from '../definition.ts'
-import { TIME_LIMIT_MS } from '../limits.ts'
+import { TIME_LIMIT_MS, UNDONE_BYTES_MAX } from '../limits.ts'
+import { sizeWithin } from '../state.ts'
+import { Table } from '../table/table.ts'
+import { running } from '../table/transaction.ts'
 import { Mistake } from './mistake.ts'
-import { type CallerOutcome, type CommandMoment, type DrawnCall, NO_MOMENT, type Subject } from './subject.ts'
+import { type CallerOutcome, type CommandMoment, NO_MOMENT, type Subject } from './subject.ts'
+import type { SubjectVersions, VersionedCall, VersionedState } from './versions.ts'
 
 /** A call with a number that no other call of the run has. */
-export interface NumberedCall extends DrawnCall {
+export interface NumberedCall extends VersionedCall {
   readonly id: number
 }
 
@@ -25,35 +29,53 @@ export interface ScheduledLine extends CommandMoment {
   readonly position: number
 }
 
-export interface LedgerAnswer {
+export interface LedgerPlace {
   /** Number of the clients' commands that had run before, and of the scheduled ones. */
   readonly position: number
   readonly scheduledCount: number
+}
+
+export interface LedgerAnswer extends LedgerPlace {
+  readonly isMigrated: boolean
+  /** Whether the alarm has rung. It changes every answer, and so ends every wait. */
+  readonly hasRung: boolean
   readonly outcome: CallerOutcome
 }
 
-/** The answer to {@link CLOSING_QUERY}. */
 export interface Closing {
   readonly ledger: readonly LedgerLine[]
   readonly scheduled: readonly ScheduledLine[]
+  readonly migratedAt: LedgerPlace | null
   readonly digest: string
 }
 
-interface Ledgered {
-  readonly ledger: LedgerLine[]
-  readonly scheduled: ScheduledLine[]
+interface Ledgered extends VersionedState {
+  readonly ledger: Table<number, LedgerLine>
+  readonly scheduled: Table<number, ScheduledLine>
   /** The number of the last command that was scheduled. */
   lastNumber: number
-  readonly state: unknown
+  readonly migratedAt: LedgerPlace | null
+  hasRung: boolean
+  /** Whether the user's state has always been so small that a member surely undoes a change of it. */
+  isSmall: boolean
 }
 
-export const CLOSING_QUERY = 'putnextLedger'
+/** The ways to run one of the user's commands. Only later code has `added`; `doomed` throws afterwards. */
+export type LedgerCommand = 'run' | 'added' | 'doomed'
 
-const SCHEDULED_COMMAND = 'putnextScheduled'
+/** The message of the error that `doomed` throws. */
+export const DOOM = 'the check throws after this command'
+
+const ALARM_MS = 200
 
 const momentOf = ({ nowMs, random }: StateMachineContext): CommandMoment => ({
   nowMs,
   seed: Math.floor(random() * 2 ** 32),
+})
+
+const placeOf = ({ ledger, scheduled }: Ledgered): LedgerPlace => ({
+  position: ledger.size,
+  scheduledCount: scheduled.size,
 })
 
 export function digestOf(subject: Subject, state: unknown): string {
@@ -63,102 +85,133 @@ export function digestOf(subject: Subject, state: unknown): string {
 }
 
 export class LedgeredMachine {
-  readonly machine: StateMachine
+  /** The code that members run in turn: the first, the same with the command `added`, and the next version. */
+  readonly releases: readonly [StateMachine, StateMachine, StateMachine]
   /** The user's state on the member that ran a command last. */
-  latest: unknown
-  private readonly subject: Subject
+  latest: VersionedState
+  private readonly versions: SubjectVersions
   private noted: Mistake | null = null
   /** The call that runs. It stays here if its member has stopped it. */
-  private unfinished: DrawnCall | null = null
+  private unfinished: VersionedCall | null = null
 
-  constructor(subject: Subject) {
-    this.subject = subject
-    this.latest = subject.initial()
-    const answer = (
-      { ledger, scheduled, state }: Ledgered,
-      call: DrawnCall,
-      moment: CommandMoment,
-    ): LedgerAnswer => ({
-      position: ledger.length,
-      scheduledCount: scheduled.length,
-      outcome: this.noting(() => this.perform(state, call, moment)),
-    })
-    const run = (
-      own: Ledgered,
-      call: DrawnCall,
-      moment: CommandMoment,
-      { schedule }: StateMachineContext,
-    ): LedgerAnswer => {
-      const given = answer(own, call, moment)
-      for (const { name, argument, afterMs } of subject.scheduled)
-        schedule(SCHEDULED_COMMAND, { id: ++own.lastNumber, name, argument }, { afterMs })
-      this.latest = own.state
-      return given
+  constructor(versions: SubjectVersions) {
+    this.versions = versions
+    this.latest = versions.initial()
+    const first = this.definitionOf(versions.first)
+    const commands = { ...first.commands, added: first.commands.run }
+    const extended = defineStateMachine({ ...first, commands })
+    const migrate = (own: Ledgered): Ledgered => {
+      const next = this.noting(() => versions.migrate(own))
+      return { ...own, ...next, migratedAt: placeOf(own), isSmall: own.isSmall && this.isSmall(next) }
     }
+    const upgrade = { from: extended, migrate }
+    const last = defineStateMachine({ ...this.definitionOf(versions.last), version: 2, commands, upgrade })
+    this.releases = [defineStateMachine(first), extended, last]
+  }
+
+  private definitionOf(subject: Subject) {
     const command = (own: Ledgered, call: NumberedCall, context: StateMachineContext): LedgerAnswer => {
       const moment = momentOf(context)
-      const given = run(own, call, moment, context)
-      own.ledger.push({ id: call.id, ...moment })
-      return given
+      const answer = this.run(own, call, moment, context)
+      own.ledger.set(own.ledger.size, { id: call.id, ...moment })
+      return answer
     }
-    const scheduledCommand = (own: Ledgered, call: NumberedCall, context: StateMachineContext): void => {
-      const moment = momentOf(context)
-      run(own, call, moment, context)
-      own.scheduled.push({ number: call.id, position: own.ledger.length, ...moment })
+    const commands = {
+      run: command,
+      doomed(own: Ledgered, call: NumberedCall, context: StateMachineContext): never {
+        if (own.isSmall) command(own, call, context)
+        else own.ledger.set(own.ledger.size, { id: call.id, ...momentOf(context) })
+        throw new Error(DOOM)
+      },
+      due: (own: Ledgered, call: NumberedCall, context: StateMachineContext): void => {
+        const moment = momentOf(context)
+        this.run(own, { ...call, version: own.version }, moment, context)
+        own.scheduled.set(own.scheduled.size, { number: call.id, position: own.ledger.size, ...moment })
+      },
+      setAlarm: (_own: Ledgered, _: undefined, { schedule }: StateMachineContext): void =>
+        schedule('ring', undefined, { afterMs: ALARM_MS }),
+      ring: (own: Ledgered): boolean => (own.hasRung = true),
     }
-    const query = (own: Ledgered, call: DrawnCall): LedgerAnswer => answer(own, call, NO_MOMENT)
-    const closing = ({ ledger, scheduled, state }: Ledgered): Closing => ({
-      ledger,
-      scheduled,
-      digest: this.noting(() => digestOf(subject, state)),
-    })
-    const snapshot = {
-      save: ({ state, ...lists }: Ledgered) => [
-        Buffer.from(JSON.stringify(lists)),
-        ...this.noting(() => subject.save(state, 'of a member')),
-      ],
-      restore: ([lists, ...parts]: readonly Uint8Array[]): Ledgered => ({
-        ...JSON.parse(Buffer.from(lists!).toString()),
-        state: this.noting(() => subject.restore(parts, 'of a member')),
+    const queries = {
+      ask: (own: Ledgered, call: VersionedCall): LedgerAnswer => this.answer(own, call, NO_MOMENT).answer,
+      hasRung: (own: Ledgered): boolean => own.hasRung,
+      closing: ({ ledger, scheduled, migratedAt, state }: Ledgered): Closing => ({
+        ledger: [...ledger.values()],
+        scheduled: [...scheduled.values()],
+        migratedAt,
+        digest: this.noting(() => digestOf(subject, state)),
       }),
     }
-    this.machine = defineStateMachine({
-      name: subject.machine.name,
-      timeLimitMs: subject.machine.timeLimitMs ?? TIME_LIMIT_MS,
-      initial: (): Ledgered => ({ ledger: [], scheduled: [], lastNumber: 0, state: subject.initial() }),
-      commands: {
-        ...Object.fromEntries(subject.commands.map(name => [name, command])),
-        [SCHEDULED_COMMAND]: scheduledCommand,
+    const snapshot = {
+      save: ({ state, ledger, scheduled, ...rest }: Ledgered) => [
+        Buffer.from(JSON.stringify([[...ledger], [...scheduled], rest])),
+        ...this.noting(() => subject.save(state, 'of a member')),
+      ],
+      restore: ([lists, ...parts]: readonly Uint8Array[]): Ledgered => {
+        const [ledger, scheduled, rest] = JSON.parse(Buffer.from(lists!).toString())
+        const state = this.noting(() => subject.restore(parts, 'of a member'))
+        return { ...rest, ledger: new Table(ledger), scheduled: new Table(scheduled), state }
       },
-      queries: {
-        ...Object.fromEntries(subject.queries.map(name => [name, query])),
-        [CLOSING_QUERY]: closing,
-      },
-      ...(subject.machine.snapshot && { snapshot }),
-    })
+    }
+    const initial = (): Ledgered => {
+      const own = { version: subject.machine.version, state: subject.initial() }
+      const lists = { ledger: new Table<number, LedgerLine>(), scheduled: new Table<number, ScheduledLine>() }
+      return { ...own, ...lists, lastNumber: 0, migratedAt: null, hasRung: false, isSmall: this.isSmall(own) }
+    }
+    const { name, timeLimitMs = TIME_LIMIT_MS } = subject.machine
+    return { name, timeLimitMs, initial, commands, queries, ...(subject.machine.snapshot && { snapshot }) }
+  }
+
+  /** With a snapshot of the user's, the ledger counts towards the size. */
+  private isSmall(own: VersionedState): boolean {
+    const { machine } = this.versions.of(own)
+    return machine.snapshot === undefined && sizeWithin(machine, own.state, UNDONE_BYTES_MAX / 4) !== null
+  }
+
+  private run(
+    own: Ledgered,
+    call: VersionedCall,
+    moment: CommandMoment,
+    { schedule }: StateMachineContext,
+  ): LedgerAnswer {
+    const { answer, scheduled } = this.answer(own, call, moment)
+    for (const { name, argument, afterMs } of scheduled)
+      schedule('due', { id: ++own.lastNumber, name, argument }, { afterMs })
+    own.isSmall &&= this.isSmall(own)
+    this.latest = own
+    return answer
+  }
+
+  private answer(own: Ledgered, call: VersionedCall, moment: CommandMoment) {
+    const { outcome, scheduled } = this.noting(() => this.perform(own, call, moment))
+    const answer: LedgerAnswer = {
+      ...placeOf(own),
+      isMigrated: own.migratedAt !== null,
+      hasRung: own.hasRung,
+      outcome,
+    }
+    return { answer, scheduled }
   }
 
   /** The first mistake that showed on a member or a client. */
   get mistake(): Mistake | null {
-    const { subject, unfinished } = this
+    const { versions, unfinished } = this
     if (this.noted !== null || unfinished === null) return this.noted
-    const text = `${subject.callText(unfinished)} does not end within its time limit`
-    return subject.mistake(
-      'ends',
-      unfinished.name,
-      text,
-      'look for a loop; if it is only slow, raise "timeLimitMs"',
-    )
+    const text = `${versions.callText(unfinished)} does not end within its time limit`
+    const hint = 'look for a loop; if it is only slow, raise "timeLimitMs"'
+    return versions.of(unfinished).mistake('ends', unfinished.name, text, hint)
   }
 
   /** After an endless call it makes no other, since each might take as long. */
-  private perform(state: unknown, call: DrawnCall, moment: CommandMoment): CallerOutcome {
+  private perform(own: VersionedState, call: VersionedCall, moment: CommandMoment) {
     if (this.unfinished !== null) throw this.mistake
+    const { transaction } = running
     this.unfinished = call
     try {
-      return this.subject.perform(state, call, moment)
+      return this.versions.perform(own, call, moment, transaction)
     } finally {
       this.unfinished = null
+      running.transaction = transaction
     }
   }
 

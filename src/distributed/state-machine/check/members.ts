@@ -1,4 +1,4 @@
-/** The members of a simulated group: it starts them with their nodes, and changes who belongs to the group. */
+/** The members of a simulated group: it starts them with their nodes, restarts them, and changes who belongs to the group. */
 import type { Survivor } from '../../../lab/sim/checkers/recovery.ts'
 import { chance, pick } from '../../../lab/sim/fault-kinds.ts'
 import type { Node } from '../../../node/node.ts'
@@ -19,6 +19,8 @@ export const MEMBERS = [...FOUNDERS, NEWCOMER]
 /** Small, so that a run of seconds has many elections and snapshots. */
 const SETTINGS = { directory: '/machine', electionMs: 300, snapshotBytes: 2_048 }
 const RETRY_MS = 200
+/** How often a member looks for an order to restart. Its own timer does that, so a paused or dead node does not. */
+const LOOK_MS = 50
 
 export class SimulatedMembers {
   private readonly machine: StateMachine
@@ -26,6 +28,13 @@ export class SimulatedMembers {
   /** By node. A member is missing until its node's latest life has started it. */
   private readonly running = new Map<string, StateMachineMember>()
   private readonly startErrors = new Map<string, unknown>()
+  /** By node, the last order to restart, with the code that it starts from then on. */
+  private readonly orders = new Map<string, { readonly machine: StateMachine }>()
+  /** The orders that the running members were started by. */
+  private readonly obeyed = new Map<string, object | undefined>()
+  /** By node, why a member once stopped because of its code. */
+  private readonly halts = new Map<string, string | null>()
+  private isClosed = false
   private removed: string | null = null
   private changed: Promise<void> = Promise.resolve()
   private changeError: unknown = null
@@ -37,20 +46,32 @@ export class SimulatedMembers {
 
   /** Call it each time a node starts. */
   async begin(node: Node): Promise<void> {
-    const { name } = node
+    const { name, runtime } = node
     const members = name === NEWCOMER ? undefined : FOUNDERS.map(this.addressOf)
-    this.running.delete(name)
-    for (;;)
+    while (!this.isClosed) {
+      const order = this.orders.get(name)
+      this.running.delete(name)
       try {
-        return void this.running.set(
-          name,
-          await startStateMachine(node, this.machine, { ...SETTINGS, members }),
-        )
+        const member = await startStateMachine(node, order?.machine ?? this.machine, { ...SETTINGS, members })
+        this.running.set(name, member)
+        this.obeyed.set(name, order)
+        while (this.orders.get(name) === order) {
+          await delay(runtime, LOOK_MS)
+          if (this.isClosed) return
+          if (member.status().fault === 'version') this.halts.set(name, member.health())
+        }
+        await member.close()
       } catch (error) {
         // Its disk may be failing.
         this.startErrors.set(name, error)
-        await delay(node.runtime, RETRY_MS)
+        await delay(runtime, RETRY_MS)
       }
+    }
+  }
+
+  /** Lets a member stop cleanly and start again, as soon as its node runs. */
+  restart(name: string, machine = this.orders.get(name)?.machine ?? this.machine): void {
+    this.orders.set(name, { machine })
   }
 
   /** The nodes that believe that they lead. */
@@ -109,12 +130,17 @@ export class SimulatedMembers {
     }
   }
 
-  /** Each member must be healthy, and have all commands that any member had when it was first asked. */
+  /** Each member must be healthy, run its latest code, and have all commands that any member had when it was first asked. */
   survivors(): Survivor[] {
     const due = Math.max(...[...this.running.values()].map(member => member.status().applied))
     const check = (name: string): void => {
       const member = this.running.get(name)
       if (member === undefined) throw this.startErrors.get(name) ?? new Error('it does not start')
+      if (this.obeyed.get(name) !== this.orders.get(name)) throw new Error('it does not stop')
+      // The newcomer may have been refused with its old code.
+      if (name !== NEWCOMER && this.halts.has(name)) throw new Error(`it had halted: ${this.halts.get(name)}`)
+      const { version, runningVersion } = member.status()
+      if (runningVersion !== version) throw new Error(`it does not change to version ${version}`)
       const problem = member.health()
       if (problem !== null) throw new Error(problem)
       if (member.status().applied < due) throw new Error('it lacks commands that others have applied')
@@ -126,6 +152,7 @@ export class SimulatedMembers {
   }
 
   async close(): Promise<void> {
+    this.isClosed = true
     await Promise.all([...this.running.values()].map(member => member.close()))
   }
 }

@@ -7,7 +7,7 @@ import { decodeArgument, encodingError, resultReply } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
 import { commandContext } from '../run.ts'
 import { type ScheduleRequest, scheduler } from '../schedule.ts'
-import { initialState, restoreState, saveState, unsaveableError } from '../state.ts'
+import { initialState, migrated, restoreState, saveState, unsaveableError } from '../state.ts'
 import { TableTransaction } from '../table/transaction.ts'
 import { dismissPromise } from '../thrown.ts'
 import { type HostRead, watchHostReads } from './host-reads.ts'
@@ -163,6 +163,17 @@ export class Subject {
     return this.run('snapshot', 'initial', SAVE_HINT, () => initialState(this.machine))
   }
 
+  /** @param former - a state of the version that `upgrade` starts from */
+  migrate(former: unknown): unknown {
+    return this.run(
+      'migrate',
+      'migrate',
+      'it must return a new state for every state of the former version',
+      () => migrated(this.machine, former),
+      error => `migrate fails: ${textOf(error)}`,
+    )
+  }
+
   /** @param after - the words that say which state it is */
   save(state: unknown, after: string, hook = 'save'): readonly Uint8Array[] {
     const { machine } = this
@@ -202,8 +213,16 @@ export class Subject {
     return { name, argument: this.encode(value, 'argument', name) }
   }
 
-  /** Runs a command or query as a member with a small state does, except that a query's changes stay to be seen. */
-  perform(state: unknown, call: DrawnCall, moment: CommandMoment): CallerOutcome {
+  /**
+   * Runs a command or query as a member with a small state does, except that a query's changes stay to be seen.
+   * @param outer - the transaction of a member, which may undo the call later
+   */
+  perform(
+    state: unknown,
+    call: DrawnCall,
+    moment: CommandMoment,
+    outer?: TableTransaction | null,
+  ): CallerOutcome {
     const undo = this.isCommand(call.name) ? mark(state) : null
     const tables = new TableTransaction()
     const outcome = tables.run(() => this.call(state, call, moment))
@@ -214,6 +233,7 @@ export class Subject {
       this.abandoned = pictureOf(state)
       undo()
     }
+    for (const step of tables.undos) outer?.undos.push(step)
     return outcome
   }
 
