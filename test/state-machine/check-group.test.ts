@@ -12,10 +12,15 @@ import { SnapshotIntake } from '../../src/distributed/store/raft/snapshot-transf
 import { PlainReplica } from '../../src/distributed/store/replication/plain-replica.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
 import '../../src/entry/with-plugins.ts'
+import { linkToLeader } from '../../src/distributed/state-machine/client/link.ts'
+import { STATE_MACHINE_PORT } from '../../src/distributed/state-machine/port.ts'
+import { Group } from '../../src/distributed/store/client/group.ts'
 import { seedsOf, sized } from '../support/run-size.ts'
+import { endGroupsAfterEach, MachineGroup, MEMBERS } from './group.ts'
 import { bank, bankCalls, raffle, raffleCalls, till, tillCalls } from './machines.ts'
 
 afterEach(() => void vi.restoreAllMocks())
+endGroupsAfterEach()
 
 it('a seed repeats its run, also the first of a process', async () => {
   const run = async () => ({ ...(await runGroup(new Subject(raffle, raffleCalls), 3)), versions: null })
@@ -84,6 +89,31 @@ it('a member recovers if its disk fails after the last piece of a snapshot from 
 })
 
 it('a node can be added again after its leader fell before the addition was committed', async () => {
-  // This seed powers the leader off at that moment.
-  await checkStateMachine(raffle, { calls: raffleCalls, seeds: [346] })
+  const group = await MachineGroup.of(raffle)
+  const { world } = group
+  await group.connect(raffle)
+  await group.start('n4', raffle, { members: undefined })
+  const desk = group.lab.node('desk')
+  const placeOf = (address: string) => ({ address, port: STATE_MACHINE_PORT })
+  const add = async (): Promise<void> => {
+    const link = await linkToLeader(desk, raffle.name, MEMBERS.map(placeOf), {
+      isOver: false,
+      obstacle: null,
+    })
+    const operator = Group.over(desk, link!)
+    await operator.add(placeOf('n4')).finally(() => operator.close())
+  }
+  await world.run(3_000)
+  const { leader } = group
+  group.cutOff(leader, 'n4', 'desk', 'hub')
+  add().catch(() => {})
+  await world.run(400)
+  expect(group.members.get('n4')!.status().role).toBe('follower')
+  await group.kill(leader, 'power-off')
+  group.lab.setPartition(null)
+  await world.run(10_000)
+  await group.start(leader, raffle)
+  await world.until(add())
+  await world.run(1_000)
+  expect(group.healthOf('n4')).toBeNull()
 })

@@ -8,7 +8,8 @@ import { refuseFakeTimers } from '../../lab/simulate/node/fake-timers.ts'
 
 /**
  * Tests a state machine in virtual time: alone, for mistakes that would make its members differ, and as a group that
- * goes through partitions, pauses, power-offs and changes of members. See docs/distributed/state-machine.md#test-it.
+ * goes through partitions, pauses, power-offs, hung disks, wrong clocks, upgrades and changes of members.
+ * See docs/distributed/state-machine.md#test-it.
  *
  * Without a network, the check finds these mistakes:
  * - Reading the host's clock or random numbers, in any function of the definition. A logger that reads the clock counts
