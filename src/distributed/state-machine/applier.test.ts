@@ -507,7 +507,7 @@ describe('a snapshot', () => {
     for (const length of lengths) group.call('add', length)
     const { parts } = group.leader.snapshot()
     group.call('wipe')
-    expect(Math.max(...Array.from(parts, part => part.length))).toBe(1 << 20)
+    expect(Math.max(...Array.from(parts, part => part.length))).toBe(128 * 1024)
     const member = new Applier(group.machine)
     member.restore(parts)
     const state = member.state as { blobs: Uint8Array[] }

@@ -56,7 +56,7 @@ import { lineageOf, migratedTo, trialError, tryUpgrade, type UpgradeTrial } from
 export type { MachineFault }
 
 export interface TakenSnapshot {
-  /** Each has at most 1 MiB, and is made when it is read. The first byte of each is below 255. */
+  /** Each has at most 128 KiB, and is made when it is read. The first byte of each is below 255. */
   readonly parts: Iterable<Uint8Array>
   /** Whether a majority has agreed with this state, or with a later one. */
   isAgreed(): boolean
@@ -264,8 +264,8 @@ export class Applier {
     const { number, name, argument } = call
     const { nowMs } = this
     if (this.trial !== null) this.trial.state = undefined
-    const { seed, reply, hash } = this.executor.run(call, nowMs, this.format)
-    this.comparison.ran({ name, index }, hash, argument.length)
+    const { seed, reply, hash, writeCount } = this.executor.run(call, nowMs, this.format)
+    this.comparison.ran({ name, index }, hash, argument.length, writeCount)
     this.onCommand?.({ index, session, number, name, argument, nowMs, seed, reply })
     return reply
   }

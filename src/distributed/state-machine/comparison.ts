@@ -32,6 +32,8 @@ const CHECKPOINT_MS = 500
 const CHECKPOINT_COMMANDS = 8_192
 /** Running a simple command takes about as long as restoring this many bytes. */
 const COMMAND_COST_BYTES = 16
+/** The same for writing a row of a table. */
+const WRITE_COST_BYTES = 32
 /** Without verdicts, further commands share the last note. */
 const NOTES_MAX = 65_536
 
@@ -143,10 +145,10 @@ export class StateComparison {
     this.digest = digest
   }
 
-  ran(command: LoggedCommand, resultHash: number, argumentBytes: number): void {
+  ran(command: LoggedCommand, resultHash: number, argumentBytes: number, writeCount: number): void {
     this.commandsSinceCheckpoint++
     this.lastCommandIndex = command.index
-    this.replayCost += COMMAND_COST_BYTES
+    this.replayCost += COMMAND_COST_BYTES + writeCount * WRITE_COST_BYTES
     this.earnedBytes += Math.max(COMMAND_BUDGET_BYTES, argumentBytes * ARGUMENT_BUDGET_SHARE)
     this.budgetBytes += COMMAND_BUDGET_BYTES
     this.note(command, resultHash, this.budgetBytes >= this.sizeBytes)

@@ -16,6 +16,8 @@ export interface Execution {
   readonly reply: Uint8Array
   /** Covers the reply, and what the command has scheduled. */
   readonly hash: number
+  /** How many rows of tables it has written. */
+  readonly writeCount: number
 }
 
 export class Executor {
@@ -67,7 +69,7 @@ export class Executor {
       format,
     )
     const scheduledHash = hasReturned(reply) ? this.schedule.addAll(nowMs, requests) : 0
-    return { seed, reply, hash: hashOfReply(reply) ^ scheduledHash }
+    return { seed, reply, hash: hashOfReply(reply) ^ scheduledHash, writeCount: this.undo.writeCount }
   }
 
   /** @param limitMs - holds within `unlessEndless` */

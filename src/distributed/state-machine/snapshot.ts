@@ -1,6 +1,6 @@
 /**
  * The format of a snapshot. It is a stream of records, each with a 32-bit length: the head in CBOR, then the parts of
- * the schedule and of the state. The stream is cut into pieces of up to 1 MiB, so a user's parts may be tiny or huge. Each
+ * the schedule and of the state. The stream is cut into pieces of up to 128 KiB, so a user's parts may be tiny or huge. Each
  * piece begins with the format of the log, so that a release which cannot run that log does not take the snapshot either.
  */
 import { i32, putI32 } from '../../stack/base/bytes.ts'
@@ -11,7 +11,7 @@ import { decodeValue } from './values/reader.ts'
 import { CborWriter } from './values/writer.ts'
 
 /** A member does nothing else while it makes or reads a piece. */
-const PIECE_BYTES = 1024 * 1024
+const PIECE_BYTES = 128 * 1024
 const FIRST_PIECE_BYTES = 4_096
 const LENGTH_BYTES = 4
 

@@ -69,6 +69,10 @@ const bank = defineStateMachine({
       if (fails) throw new Error('halfway')
       return state.total
     },
+    fill(state, count: number) {
+      runs++
+      for (let left = count; left > 0; left--) state.log.set(++state.total, 0)
+    },
     pad: (state, length: number) => void (state.pad = 'x'.repeat(length)),
     keepFunction: state => void state.log.set(++state.total, { run() {} }),
     overflow(state) {
@@ -148,8 +152,16 @@ describe('a command that throws', () => {
   it('makes no command run a third time', () => {
     const member = new Member(bank)
     runs = 0
-    for (let step = 0; step < 100; step++) member.call('pay', { amount: 1, fails: step >= 50 })
-    expect(runs).toBe(150)
+    for (let step = 0; step < 100; step++) member.call('pay', { amount: 1, fails: step >= 20 })
+    expect(runs).toBe(120)
+  })
+
+  it('makes no commands run again that have written many rows', () => {
+    const member = new Member(bank)
+    runs = 0
+    for (let step = 0; step < 10; step++) member.call('fill', 500)
+    member.call('pay', { amount: 1, fails: true })
+    expect([runs, member.state.total, member.state.log.size]).toEqual([11, 5_000, 5_000])
   })
 
   it('is undone only in tables while the state is large, from the same command on all members', () => {

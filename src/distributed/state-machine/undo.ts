@@ -14,8 +14,10 @@ import { UNDONE_BYTES_MAX } from './limits.ts'
 import { copyOfState, sizeWithin } from './state.ts'
 import { TableTransaction } from './table/transaction.ts'
 
-/** A command counts as this many bytes, plus its argument. */
+/** A command counts as this many bytes, and so does each of its writes to a table, which must be kept and redone. */
 const COMMAND_BYTES = 16
+/** Its argument counts with this share, since keeping a byte is far cheaper than measuring and copying one. */
+const ARGUMENT_SHARE = 1 / 32
 /** A small state is measured and copied after commands of its own size, plus this. */
 const PERIOD_BYTES_MIN = 2_048
 /** For a large state the period doubles up to this, since even a measurement that gives up may be slow. */
@@ -46,6 +48,8 @@ export interface UndoTarget {
 
 export class Undo {
   readonly saved: SavedUndo
+  /** How many rows the last command has written. */
+  writeCount = 0
   private readonly machine: StateMachine
   private readonly target: UndoTarget
   private restoreCopy: (() => unknown) | null = null
@@ -76,7 +80,7 @@ export class Undo {
     const reply = this.attempt(transaction, command, argument, false)
     if (saved.isWhole && hasThrown(reply)) this.goBack()
     else {
-      saved.ranBytes += COMMAND_BYTES + argument.length
+      saved.ranBytes += COMMAND_BYTES * (1 + this.writeCount) + Math.floor(argument.length * ARGUMENT_SHARE)
       if (saved.isWhole) this.done.push({ command, argument: new Uint8Array(argument), transaction })
     }
     return reply
@@ -94,6 +98,7 @@ export class Undo {
     } catch (error) {
       reply = thrownReply(error, true)
     }
+    if (!isRepeated) this.writeCount = transaction.undos.length
     if (hasThrown(reply)) transaction.rollBack()
     return reply
   }

@@ -3,22 +3,11 @@
  * rows lie in pages, and the index is sharded, since V8 rehashes a Map in one go.
  */
 
-export type TableKey = string | number
-
-/** A row is its CBOR as a Latin-1 string, which the garbage collector need not look into. */
-export type EncodedRow = string
-
-/** The sequence number, key and row of each, in one array, so that one `splice` changes all three or none. */
-export type RowCells = (number | TableKey | EncodedRow)[]
-export const CELLS_PER_ROW = 3
-
-interface Page {
-  readonly cells: RowCells
-  /** A page of an earlier generation is shared with a snapshot, and is copied before a change. */
-  readonly generation: number
-}
+import { CELLS_PER_ROW, type EncodedRow, offsetIn, type Page, packed, rowIn, type TableKey } from './page.ts'
 
 const PAGE_CELLS = 128 * CELLS_PER_ROW
+/** A page is packed after this many changes. */
+const LOOSE_CHANGES_MAX = 32
 const UNSHARDED_ROWS_MAX = 4_096
 const SHARDS = 1_024
 
@@ -43,17 +32,6 @@ function hashOfKey(key: TableKey): number {
 const hashOfRow = (sequence: number, key: TableKey, row: EncodedRow | undefined): number =>
   row === undefined ? 0 : mixed(hashOfText(row, hashOfKey(key) ^ Math.imul(sequence, 0x9e37_79b1)))
 
-/** @returns the offset of the first row at or after `sequence` */
-function offsetIn(cells: RowCells, sequence: number): number {
-  let low = 0
-  for (let high = cells.length / CELLS_PER_ROW; low < high;) {
-    const middle = (low + high) >> 1
-    if ((cells[middle * CELLS_PER_ROW] as number) < sequence) low = middle + 1
-    else high = middle
-  }
-  return low * CELLS_PER_ROW
-}
-
 export class EncodedRows {
   size = 0
   /** The sum of the rows' hashes. */
@@ -75,8 +53,8 @@ export class EncodedRows {
   }
 
   rowAt(sequence: number): EncodedRow {
-    const { cells } = this.pages[this.pageOf(sequence)]!
-    return cells[offsetIn(cells, sequence) + 2] as EncodedRow
+    const page = this.pages[this.pageOf(sequence)]!
+    return rowIn(page, offsetIn(page.cells, sequence))
   }
 
   /** @returns the first row at or after `sequence` */
@@ -122,9 +100,9 @@ export class EncodedRows {
   }
 
   /** @returns the rows as they are now, whatever changes later */
-  freeze(): readonly Readonly<RowCells>[] {
+  freeze(): readonly Page[] {
     this.generation++
-    return this.pages.map(page => page.cells)
+    return this.pages.slice()
   }
 
   private place(sequence: number, key: TableKey, row: EncodedRow | undefined): void {
@@ -136,11 +114,13 @@ export class EncodedRows {
     const page = pages[position]
     const at = page === undefined ? 0 : offsetIn(page.cells, sequence)
     if (page === undefined || (at >= PAGE_CELLS && at === page.cells.length)) {
-      if (row !== undefined) pages.splice(position + 1, 0, { cells: [sequence, key, row], generation })
+      if (row !== undefined)
+        pages.splice(position + 1, 0, { cells: [sequence, key, row], text: '', changes: 1, generation })
       return
     }
-    if (page.generation !== generation) pages[position] = { cells: page.cells.slice(), generation }
-    const { cells } = pages[position]!
+    if (page.generation !== generation) pages[position] = { ...page, cells: page.cells.slice(), generation }
+    const own = pages[position]!
+    const { cells } = own
     if (cells[at] === sequence) {
       if (row !== undefined) cells[at + 2] = row
       else if (cells.length === CELLS_PER_ROW) pages.splice(position, 1)
@@ -148,11 +128,12 @@ export class EncodedRows {
     } else if (row !== undefined) {
       if (at === cells.length) cells.push(sequence, key, row)
       else cells.splice(at, 0, sequence, key, row)
-      // Only an undo inserts into a full page.
-      if (cells.length < 2 * PAGE_CELLS) return
-      const halves = [cells.slice(0, PAGE_CELLS), cells.slice(PAGE_CELLS)]
-      pages.splice(position, 1, ...halves.map(half => ({ cells: half, generation })))
     }
+    // Only an undo inserts into a full page.
+    if (cells.length >= 2 * PAGE_CELLS) {
+      const halves = [cells.slice(0, PAGE_CELLS), cells.slice(PAGE_CELLS)]
+      pages.splice(position, 1, ...halves.map(half => packed({ ...own, cells: half })))
+    } else if (pages[position] === own && ++own.changes >= LOOSE_CHANGES_MAX) pages[position] = packed(own)
   }
 
   /** @returns the position of the last page that begins at or before `sequence`, or else 0 */

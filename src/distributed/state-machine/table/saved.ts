@@ -7,7 +7,7 @@ import * as cbor from '../values/cbor.ts'
 import { CborReader } from '../values/reader.ts'
 import { encodeState, TABLE_STORE } from '../values/state-writers.ts'
 import { CborWriter } from '../values/writer.ts'
-import { CELLS_PER_ROW, type RowCells, type TableKey } from './rows.ts'
+import { CELLS_PER_ROW, type Page, rowIn, type TableKey } from './page.ts'
 import type { TableStore } from './store.ts'
 import { Table } from './table.ts'
 
@@ -36,22 +36,22 @@ function* slices(
   writer: CborWriter,
   number: number,
   nextSequence: number,
-  pages: readonly Readonly<RowCells>[],
+  pages: readonly Page[],
 ): Generator<Uint8Array> {
   const begin = (): void => {
     writer.value(number)
     writer.value(nextSequence)
   }
   begin()
-  for (const cells of pages)
-    for (let at = 0; at < cells.length; at += CELLS_PER_ROW) {
+  for (const page of pages)
+    for (let at = 0; at < page.cells.length; at += CELLS_PER_ROW) {
       if (writer.length >= SLICE_BYTES) {
         yield writer.take()
         begin()
       }
-      writer.value(cells[at])
-      writer.value(cells[at + 1])
-      writer.latin1(cells[at + 2] as string)
+      writer.value(page.cells[at])
+      writer.value(page.cells[at + 1])
+      writer.latin1(rowIn(page, at))
     }
   yield writer.take()
 }

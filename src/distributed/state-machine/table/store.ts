@@ -4,7 +4,8 @@ import { ROW_BYTES_MAX } from '../limits.ts'
 import { decodeValue } from '../values/reader.ts'
 import { encodeRow, type StoredTable } from '../values/state-writers.ts'
 import { NotPlain, TooLarge } from '../values/writer.ts'
-import { EncodedRows, type TableKey } from './rows.ts'
+import type { TableKey } from './page.ts'
+import { EncodedRows } from './rows.ts'
 import { running, type TableTransaction, type TouchedTable } from './transaction.ts'
 
 /** Holds the place of a new row until it is flushed. */

@@ -55,6 +55,15 @@ describe('a table', () => {
     }
   })
 
+  it('keeps rows of any length, whether they are packed or not', () => {
+    const rows = Array.from(
+      { length: 600 },
+      (_, key) => [key, 'é'.repeat(key >> 1) + 'x'.repeat(key & 1)] as const,
+    )
+    const table = changingTables(() => new Table(rows))
+    expect([[...table], [...restored<typeof table>(savePlainState(table))]]).toEqual([rows, rows])
+  })
+
   it('has a digest that shows a changed row, key or order', () => {
     const hashes = [
       [

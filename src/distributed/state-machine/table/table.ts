@@ -1,5 +1,5 @@
 import { TABLE_STORE } from '../values/state-writers.ts'
-import type { TableKey } from './rows.ts'
+import type { TableKey } from './page.ts'
 import { TableStore } from './store.ts'
 
 /** Lets `assert.deepEqual` compare tables by their rows. */

@@ -21,6 +21,7 @@ interface Applier {
   /** @returns {@link SKIPPED} if the command had no effect here */
   run(command: Uint8Array, index: number): unknown
   afterBatch(bytes: number): void
+  cost(): number
 }
 
 const SKIPPED = Symbol('skipped')
@@ -37,6 +38,10 @@ class PlainProposals extends Proposals<Own> {
     const index = this.enter(command)
     this.log.decide()
     return new Promise((resolve, reject) => this.expect({ index, command, resolve, reject }, command.length))
+  }
+
+  protected override get cost(): number {
+    return this.applier.cost()
   }
 
   protected applyOwn({ index, command, resolve, reject }: Own): void {
@@ -93,6 +98,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.proposals = new PlainProposals(log, {
       run: (command, index) => this.run(command, index),
       afterBatch: bytes => this.afterBatch(bytes),
+      cost: () => this.plain.replayCost ?? 0,
     })
     this.snapshots = new Snapshotter(
       {

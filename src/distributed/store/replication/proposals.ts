@@ -13,6 +13,8 @@ export const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
  * snapshot, and keep answering meanwhile.
  */
 const OTHERS_BYTES_AT_ONCE = 64 * 1024
+/** The same for their {@link Proposals.cost}, since a short command may do much. */
+const OTHERS_COST_AT_ONCE = 64 * 1024
 
 /** A command whose caller waits for the result. */
 export interface Proposal {
@@ -36,6 +38,11 @@ export abstract class Proposals<Own extends Proposal> {
   constructor(log: CommandLog, applied: number) {
     this.log = log
     this.applied = applied
+  }
+
+  /** The work of applying commands so far, as `PlainState.replayCost`; 0 if it follows from their size. */
+  protected get cost(): number {
+    return 0
   }
 
   /** Applies a command of this member, and answers its caller. */
@@ -74,8 +81,8 @@ export abstract class Proposals<Own extends Proposal> {
     assert(this.applied <= committedIndex, 'only committed commands are applied')
     if (this.applied === committedIndex) return this.applied
     const enough = this.bytes + OTHERS_BYTES_AT_ONCE
-    let own = 0
-    while (this.applied < committedIndex && this.bytes < enough) {
+    let [own, othersCost] = [0, 0]
+    while (this.applied < committedIndex && this.bytes < enough && othersCost < OTHERS_COST_AT_ONCE) {
       const index = ++this.applied
       const pending = this.pending[own]
       assert(
@@ -85,7 +92,11 @@ export abstract class Proposals<Own extends Proposal> {
       if (pending?.index === index) {
         own++
         this.applyOwn(pending)
-      } else this.applyAt(index)
+      } else {
+        const { cost } = this
+        this.applyAt(index)
+        othersCost += this.cost - cost
+      }
     }
     this.pending.splice(0, own)
     const { bytes } = this
