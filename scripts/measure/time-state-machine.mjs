@@ -1,7 +1,8 @@
 // Measures a state machine on three members, each a process on loopback with its files in the temporary folder.
-//   node scripts/measure/time-state-machine.mjs pauses [ROWS]     the longest pauses with a large Table, under load
-//   node scripts/measure/time-state-machine.mjs rate CHECKOUT...  commands a second of CPU time, for built checkouts
+//   node scripts/measure/time-state-machine.mjs pauses [ROWS]    the longest pauses with a large Table, under load
+//   node scripts/measure/time-state-machine.mjs rate OTHER [ROWS] commands a second with a Map, against another build
 // A pause is the CPU time of a member's main thread between two ticks of a timer, so other programs count for little.
+// A CPU second is one of the busiest member's main thread.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,10 +14,16 @@ import { fileURLToPath } from 'node:url'
 
 const SELF = fileURLToPath(import.meta.url)
 const ROOT = resolve(SELF, '../../..')
-const MEMBERS = [1, 2, 3].map(number => `127.0.0.1:${27_385 + number}`)
+const FIRST_PORT = 27_386
 const FILL_ROWS = 500
 const CALLERS = 64
-const RATE_COMMANDS = 100_000
+const PAUSE_MS_MAX = 50
+const RATE_ROUNDS = 15
+/** The number of callers, and of their commands in a round. */
+const RATE_LOADS = [
+  { callers: CALLERS, count: 10_000 },
+  { callers: 1, count: 300 },
+]
 
 const cpuMs = () => {
   const { user, system } = process.threadCpuUsage()
@@ -37,9 +44,9 @@ async function load(checkout, kind) {
     name: 'jobs',
     initial: () => ({ lastId: 0, jobs: kind === 'Table' ? new library.Table() : new Map() }),
     commands: {
-      /** @param {State} state */
-      fill(state) {
-        for (let count = 0; count < FILL_ROWS; count++) submit(state)
+      /** @param {State} state @param {number} rows */
+      fill(state, rows) {
+        for (let count = 0; count < rows; count++) submit(state)
       },
       /** Adds a row, changes one and deletes the first. @param {State} state @param {{ share: number }} argument */
       turn(state, { share }) {
@@ -54,16 +61,16 @@ async function load(checkout, kind) {
 }
 
 /** @param {string[]} parameters */
-async function runMember([checkout = '', kind = '', directory = '', address = '']) {
+async function runMember([checkout = '', kind = '', directory = '', address = '', ...members]) {
   const { library, machine, host } = await load(checkout, kind)
   let [lastMs, pauseMs, lastWallMs, wallMs] = [cpuMs(), 0, performance.now(), 0]
   const port = Number(address.split(':')[1])
-  const options = { directory, members: MEMBERS, port, snapshotBytes: kind === 'Table' ? 2 ** 20 : undefined }
+  const options = { directory, members, port, snapshotBytes: kind === 'Table' ? 2 ** 20 : undefined }
   const member = await library.startStateMachine(host, machine, options)
   let [wasLeading, elections] = [false, 0]
   lastMs = cpuMs()
   lastWallMs = performance.now()
-  setInterval(() => {
+  const tick = () => {
     const [nowMs, nowWallMs] = [cpuMs(), performance.now()]
     pauseMs = Math.max(pauseMs, nowMs - lastMs)
     wallMs = Math.max(wallMs, nowWallMs - lastWallMs)
@@ -72,7 +79,9 @@ async function runMember([checkout = '', kind = '', directory = '', address = ''
     const isLeading = member.status().role === 'leader'
     if (isLeading && !wasLeading) elections++
     wasLeading = isLeading
-  }, 2)
+  }
+  // The ticks would count against the rate.
+  if (kind === 'Table') setInterval(tick, 2)
   process.on('disconnect', () => process.exit())
   process.on('message', () => {
     const { role, applied } = member.status()
@@ -85,7 +94,7 @@ async function runMember([checkout = '', kind = '', directory = '', address = ''
       elections,
       pauseMs: Math.round(pauseMs),
       wallMs: Math.round(wallMs),
-      cpuMs: Math.round(cpuMs()),
+      cpuMs: Math.round(cpuMs() * 10) / 10,
       snapshot,
     })
     pauseMs = wallMs = elections = 0
@@ -94,17 +103,18 @@ async function runMember([checkout = '', kind = '', directory = '', address = ''
 }
 
 /** @param {string} checkout @param {string} kind */
-async function startGroup(checkout, kind) {
+async function startGroup(checkout, kind, firstPort = FIRST_PORT) {
+  const members = [0, 1, 2].map(at => `127.0.0.1:${firstPort + at}`)
   const folder = mkdtempSync(`${tmpdir()}/time-state-machine-`)
   /** @param {number} at */
   const start = async at => {
-    const child = fork(SELF, ['member', checkout, kind, `${folder}/${at}`, `${MEMBERS[at]}`])
+    const child = fork(SELF, ['member', checkout, kind, `${folder}/${at}`, `${members[at]}`, ...members])
     await once(child, 'message')
     return child
   }
   const children = await Promise.all([0, 1, 2].map(start))
   const { library, machine, host } = await load(checkout, kind)
-  const client = await library.connectStateMachine(host, machine, { members: MEMBERS, timeoutMs: 60_000 })
+  const client = await library.connectStateMachine(host, machine, { members, timeoutMs: 60_000 })
   /** @param {import('node:child_process').ChildProcess} child */
   const stop = async child => child.kill('SIGKILL') && once(child, 'exit')
   return {
@@ -119,12 +129,12 @@ async function startGroup(checkout, kind) {
         }),
       ),
     /** @param {number} count @param {string} pad - makes the log grow */
-    async turn(count, pad = '') {
+    async turn(count, pad = '', callers = CALLERS) {
       let left = count
       const caller = async () => {
         while (left-- > 0) await client.turn({ share: Math.random(), pad })
       }
-      await Promise.all(Array.from({ length: CALLERS }, caller))
+      await Promise.all(Array.from({ length: callers }, caller))
     },
     stop: (/** @type {number} */ at) => stop(children[at] ?? process.exit(1)),
     restart: async (/** @type {number} */ at) => void (children[at] = await start(at)),
@@ -140,17 +150,22 @@ async function startGroup(checkout, kind) {
 /** @param {number} rows */
 async function pauses(rows) {
   await using group = await startGroup(ROOT, 'Table')
+  let [longestMs, elected] = [0, 0]
   /** @param {string} title */
   const show = async title => {
     const reports = await group.report()
     console.log(title)
     console.table(reports)
+    for (const { pauseMs = 0, elections = 0 } of reports) {
+      longestMs = Math.max(longestMs, pauseMs)
+      elected += elections
+    }
     return reports
   }
   await group.turn(1)
   await group.report()
   for (let count = 0; count < rows; count += 4 * FILL_ROWS)
-    await Promise.all([1, 2, 3, 4].map(() => group.client.fill()))
+    await Promise.all([1, 2, 3, 4].map(() => group.client.fill(FILL_ROWS)))
   await show(`filling ${rows} rows`)
   // A snapshot is due when the log has grown by the size of the last one.
   const pad = 'x'.repeat(4_000)
@@ -165,27 +180,51 @@ async function pauses(rows) {
   for (let left = 30; left > 0; left--) {
     await sleep(5_000)
     const reports = await show('it returns, and gets a snapshot')
-    if (reports[follower].applied >= applied) return
+    if (reports[follower].applied < applied) continue
+    const share = (longestMs / PAUSE_MS_MAX).toFixed(2)
+    console.log(
+      `longest pause: ${longestMs} ms, ${share} of ${PAUSE_MS_MAX} ms; changes of leader: ${elected}`,
+    )
+    return
   }
   throw new Error('the member has not caught up')
 }
 
-/** @param {string[]} checkouts */
-async function rate(checkouts) {
-  for (const checkout of checkouts) {
-    await using group = await startGroup(checkout, 'Map')
-    await group.client.fill()
-    await group.turn(RATE_COMMANDS / 4)
-    const before = await group.report()
-    await group.turn(RATE_COMMANDS)
-    const spentMs = (await group.report()).map(({ cpuMs }, at) => cpuMs - before[at].cpuMs)
-    const perSecond = Math.round((RATE_COMMANDS / Math.max(...spentMs)) * 1_000)
-    console.log(`${checkout}: ${perSecond} commands a CPU second of the busiest member (ms: ${spentMs})`)
+/** @param {number[]} values */
+const median = values => values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0
+
+/** The two groups take turns, so that a changing load on the machine hits both. @param {string} other @param {number} rows */
+async function rate(other, rows) {
+  await using own = await startGroup(ROOT, 'Map')
+  await using former = await startGroup(other, 'Map', FIRST_PORT + 3)
+  for (const group of [own, former]) {
+    await group.client.fill(rows)
+    await group.turn(30_000)
+  }
+  for (const { callers, count } of RATE_LOADS) {
+    /** @param {typeof own} group */
+    const round = async group => {
+      const before = await group.report()
+      const startMs = performance.now()
+      await group.turn(count, '', callers)
+      const wallMs = performance.now() - startMs
+      const spentMs = (await group.report()).map(({ cpuMs }, at) => cpuMs - before[at].cpuMs)
+      return { second: (1_000 * count) / wallMs, 'CPU second': (1_000 * count) / Math.max(...spentMs) }
+    }
+    const rounds = []
+    for (let left = RATE_ROUNDS; left > 0; left--)
+      rounds.push({ now: await round(own), was: await round(former) })
+    for (const unit of /** @type {const} */ (['second', 'CPU second'])) {
+      const rates = [rounds.map(({ now }) => now[unit]), rounds.map(({ was }) => was[unit])]
+      const text = rates.map(median).map(Math.round).join(' against ')
+      const ratio = median(rounds.map(({ now, was }) => now[unit] / was[unit])).toFixed(2)
+      console.log(`${callers} calling, commands a ${unit}: ${text}; median ratio ${ratio}`)
+    }
   }
 }
 
 const [mode, ...rest] = process.argv.slice(2)
 if (mode === 'member') await runMember(rest)
 else if (mode === 'pauses') await pauses(Number(rest[0] ?? 2_000_000))
-else if (mode === 'rate') await rate(rest)
-else throw new Error('usage: time-state-machine.mjs pauses [ROWS] | rate CHECKOUT...')
+else if (mode === 'rate' && rest[0]) await rate(rest[0], Number(rest[1] ?? FILL_ROWS))
+else throw new Error('usage: time-state-machine.mjs pauses [ROWS] | rate OTHER [ROWS]')
