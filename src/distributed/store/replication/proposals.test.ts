@@ -27,7 +27,7 @@ class Follower extends Proposals<Proposal> {
 
 it.each([
   [16, [10, 10, 10]],
-  [16 * 1024, [4, 8, 10]],
+  [4 * 1024, [4, 8, 10]],
   [1024 * 1024, [1, 2, 3]],
 ])('applies short commands that cost %i in portions up to %j', (cost, portions) => {
   const follower = new Follower(cost)

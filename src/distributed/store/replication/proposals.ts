@@ -13,8 +13,8 @@ export const COMMAND_BYTES_MAX = 4 * 1024 * 1024 - 16 * 1024
  * snapshot, and keep answering meanwhile.
  */
 const OTHERS_BYTES_AT_ONCE = 64 * 1024
-/** The same for their {@link Proposals.cost}, since a short command may do much. */
-const OTHERS_COST_AT_ONCE = 64 * 1024
+/** The same for their {@link Proposals.cost}, since a short command may do much. Each message starts another portion. */
+const OTHERS_COST_AT_ONCE = 16 * 1024
 
 /** A command whose caller waits for the result. */
 export interface Proposal {
