@@ -165,6 +165,8 @@ describe('a scheduled command that not all members have', () => {
     const client = await group.connect(whole, { members })
     await world.until(client.later(5_000))
     await world.until(Promise.all([...group.members.values()].map(member => member.close())))
+    // The leader's questions to it get no answer, and no refusal either.
+    group.cutOff('n3')
     await world.run(10_000)
     const added = client.add(1)
     for (const name of back) await group.start(name, without, { members })
