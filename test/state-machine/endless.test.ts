@@ -42,6 +42,7 @@ describe('an endless call of a state machine', () => {
     })
     expect(await group.world.until(client.add())).toBe(2)
     expect(group.leader).toBe(leader)
+    expect(group.events(leader, 'machine.endless-query')).toEqual([expect.stringContaining('counter.stuck')])
     expect(MEMBERS.map(name => group.healthOf(name))).toEqual([null, null, null])
   })
 

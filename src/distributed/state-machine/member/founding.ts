@@ -39,7 +39,7 @@ export function nextStep(isFirst: boolean, others: readonly Heard[]): FoundingSt
   if (leader !== undefined) return { kind: 'join', leader }
   if (inGroup[0] !== undefined)
     return wait(
-      `${placeText(inGroup[0].place)} is in a group that has no leader: start a majority of its members`,
+      `${placeText(inGroup[0].place)} is in a group that has no leader: start a majority of its members. If their disks are lost, rescue its data with "putnext kv save --survivor"`,
     )
   for (const { place, answer } of others)
     if (answer instanceof Error)

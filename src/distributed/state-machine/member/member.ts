@@ -90,7 +90,9 @@ export class MachineMember implements ServedMember {
     this.host = host
     this.machine = machine
     this.peers = peers
-    this.queryRunner = new QueryRunner(host.runtime, machine, electionMs)
+    this.queryRunner = new QueryRunner(host.runtime, machine, electionMs, error =>
+      this.keeper.report('error', 'endless-query', textOf(error)),
+    )
     this.time = new Timekeeper(host.runtime, {
       onTime: () => this.leader?.tend(),
       holdsCommands: () => this.isDraining || this.negotiation?.holdsCommands === true,

@@ -26,10 +26,17 @@ export class QueryRunner {
   private readonly machine: StateMachine
   private readonly limitMs: number
   private readonly brieflyMs: number
+  private readonly onEndless: (error: StackError) => void
   /** The queries that needed longer. */
   private readonly slow = new Set<string>()
 
-  constructor({ processorUsage }: Runtime, machine: StateMachine, electionMs: number) {
+  constructor(
+    { processorUsage }: Runtime,
+    machine: StateMachine,
+    electionMs: number,
+    onEndless: (error: StackError) => void,
+  ) {
+    this.onEndless = onEndless
     this.machine = machine
     this.limitMs = timeLimitOf(machine, 'query')
     // In virtual time a slow query holds up nobody, and must not change the run.
@@ -65,8 +72,11 @@ export class QueryRunner {
     })
     if (!(stopped instanceof EndlessCall)) return replies
     stopped.transaction?.rollBack()
-    if (stopped.limitMs === this.limitMs) replies.push(refusalReply(endlessQueryError(this.machine, stopped)))
-    else if (replies.length === 0) {
+    if (stopped.limitMs === this.limitMs) {
+      const error = endlessQueryError(this.machine, stopped)
+      this.onEndless(error)
+      replies.push(refusalReply(error))
+    } else if (replies.length === 0) {
       if (slow.size === SLOW_MAX) slow.delete(slow.values().next().value!)
       slow.add(keyOf(calls[0]!))
     }
