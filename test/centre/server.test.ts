@@ -140,13 +140,11 @@ describe('without trust', () => {
       { name: 'a', labels: { site: 'berlin' } },
       { name: 'b', version: '0.9.0', troubles: [{ trouble: 'unheard' }] },
     ])
-    const progress = () => command(C2, 'config.progress', { nodes: ['b'] })
-    expect(await progress()).toEqual({
-      nodes: [{ name: 'b', state: 'absent', reason: null, isExpected: true }],
+    expect(await command(C2, 'config.progress', { nodes: ['b'] })).toEqual({
+      nodes: [{ name: 'b', state: 'absent', reason: null }],
     })
     await world.run(30_000)
     expect(await troubles(C2)).toEqual(['absent 1'])
-    expect(await progress()).toEqual({ nodes: [{ name: 'b', state: 'absent', reason: null }] })
   })
 
   it('names no active centre while the store is silent', async () => {

@@ -25,7 +25,6 @@ async function open(): Promise<void> {
   const context = {
     ...{ host: world.node('router'), store, signal: new AbortController().signal, nodes, restartKeysOf },
     reassign: () => {},
-    isExpected: () => false,
     mistakesOf: (file: NodeFile) => {
       checkCount++
       return mistakesOf(file)

@@ -53,8 +53,6 @@ export interface NodeProgress {
   readonly name: string
   readonly state: 'applied' | 'pending' | 'refused' | 'absent' | 'behind'
   readonly reason: string | null
-  /** Set if it is absent only because it has not yet found this centre, which is new. */
-  readonly isExpected?: true
 }
 
 const optionsSchema = v.object({ message: v.optional(v.pipe(v.string(), v.maxLength(500))) })
@@ -280,14 +278,7 @@ class CentreConfiguration implements ConfigPart {
 
   private progressOf(name: string): NodeProgress {
     const node = this.context.nodes.get(name)
-    if (node === undefined) return { name, state: 'absent', reason: null }
-    if (!node.isPresent)
-      return {
-        name,
-        state: 'absent',
-        reason: null,
-        ...(this.context.isExpected(name) && { isExpected: true }),
-      }
+    if (node === undefined || !node.isPresent) return { name, state: 'absent', reason: null }
     const { seen, applied, refused, serving, pending } = node.report
     const { id } = this.context.assignmentOf(node)
     if (seen === id && refused !== null) return { name, state: 'refused', reason: refused }

@@ -36,8 +36,6 @@ export interface CentreContext {
   /** Aborts when this centre is no longer the active one. */
   readonly signal: AbortSignal
   readonly nodes: ReadonlyMap<string, KnownNode>
-  /** Whether a node that is not present may still be on its way from the previous centre. */
-  isExpected(name: string): boolean
   /** Calls back after each report, and when a node becomes absent. */
   onNode(listener: (node: KnownNode) => void): void
   /** Makes the server compute assignments again, for all nodes by default. */

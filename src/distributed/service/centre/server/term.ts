@@ -67,7 +67,6 @@ export class CentreTerm {
       store,
       signal,
       nodes: table.nodes,
-      isExpected: name => table.isExpected(name),
       onNode: listener =>
         table.onNode(node => {
           try {

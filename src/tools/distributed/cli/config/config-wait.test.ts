@@ -6,18 +6,13 @@ import type { CentreCall } from '../centre/call-centre.ts'
 import { waitForNodes } from './config-wait.ts'
 
 /** @param states - of each node, one for each poll, or the failure of that poll; the last one stays */
-function wait(
-  states: Record<string, (NodeProgress['state'] | 'expected' | StackError)[]>,
-  absent: string[],
-  timeoutMs = 600_000,
-) {
+function wait(states: Record<string, (NodeProgress['state'] | StackError)[]>, timeoutMs = 600_000) {
   const invocation = { args: { number: () => timeoutMs }, out: { progress() {}, progressDone() {} } }
   const call = async (_: string, { nodes }: { nodes: string[] }) => ({
     nodes: nodes.map(name => {
       const left = states[name]!
       const state = left.length > 1 ? left.shift() : left[0]
       if (state instanceof StackError) throw state
-      if (state === 'expected') return { name, state: 'absent', reason: null, isExpected: true }
       return { name, state, reason: null }
     }),
   })
@@ -25,42 +20,27 @@ function wait(
   return waitForNodes(invocation as unknown as Invocation, call as CentreCall, {
     effects,
     restarted: [],
-    absent,
   })
 }
 
-it('waits for nodes that restart for the change, but not for one that was absent before', async () => {
-  const outcome = await wait(
-    { a: ['absent', 'absent', 'applied'], late: ['behind', 'absent', 'applied'], off: ['absent'] },
-    ['late', 'off'],
-  )
-  expect(outcome).toMatchObject({
+it('waits for nodes that restart for the change, or have not found a new centre yet', async () => {
+  expect(
+    await wait({ a: ['absent', 'absent', 'applied'], b: ['behind', 'absent', 'applied'] }),
+  ).toMatchObject({
     isGood: true,
-    lines: ['applied by 2 nodes: a, late', 'waits for the return of 1 node: off'],
+    lines: ['applied by 2 nodes: a, b'],
   })
-})
-
-it('waits for the nodes that have not found a new centre yet', async () => {
-  expect(await wait({ a: ['expected', 'applied'], off: ['expected', 'absent'] }, ['a', 'off'])).toMatchObject(
-    {
-      isGood: true,
-      lines: ['applied by 1 node: a', 'waits for the return of 1 node: off'],
-    },
-  )
-  expect(await wait({ a: ['expected'] }, ['a'], 0)).toMatchObject({ isGood: false })
 })
 
 it('goes on after a lost connection, until its time is over, but not after a refusal', async () => {
   const lost = new StackError('ERR_CONN_RESET', 'the connection was lost')
-  expect(await wait({ a: ['behind', lost, lost, 'applied'] }, [])).toMatchObject({ isGood: true })
-  await expect(wait({ a: [lost] }, [], 0)).rejects.toThrow('the change is made, but no centre says')
-  await expect(wait({ a: [new StackError('ERR_ACCESS', 'refused'), 'applied'] }, [])).rejects.toThrow(
-    'refused',
-  )
+  expect(await wait({ a: ['behind', lost, lost, 'applied'] })).toMatchObject({ isGood: true })
+  await expect(wait({ a: [lost] }, 0)).rejects.toThrow('the change is made, but no centre says')
+  await expect(wait({ a: [new StackError('ERR_ACCESS', 'refused'), 'applied'] })).rejects.toThrow('refused')
 })
 
-it('fails if a node that was present does not return', async () => {
-  expect(await wait({ a: ['applied'], b: ['absent'] }, [], 0)).toMatchObject({
+it('fails if an absent node does not return', async () => {
+  expect(await wait({ a: ['applied'], b: ['absent'] }, 0)).toMatchObject({
     isGood: false,
     lines: ['applied by 1 node: a', 'no return in time of 1 node: b'],
   })

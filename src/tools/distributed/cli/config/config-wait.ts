@@ -14,13 +14,12 @@ const TIMEOUT_MS = 120_000
 
 export const nodesText = (count: number): string => `${count} node${count === 1 ? '' : 's'}`
 
-const STATE_TEXTS: Readonly<Record<NodeProgress['state'] | 'lost', string>> = {
+const STATE_TEXTS: Readonly<Record<NodeProgress['state'], string>> = {
   applied: 'applied by',
   pending: 'waits for "putnext config restart" on',
-  absent: 'waits for the return of',
   refused: 'refused by',
   behind: 'not applied in time by',
-  lost: 'no return in time of',
+  absent: 'no return in time of',
 }
 
 const noAnswer = (): StackError =>
@@ -35,22 +34,18 @@ export interface WaitOutcome {
 }
 
 /**
- * Waits for each node that was present at the change or has been since. Such a node may be absent for a while, since it
- * restarts for a package. A new centre cannot tell yet which nodes are down, so all get time to find it.
+ * Waits for each node that the change reaches, also for an absent one: it may be restarting, or looking for a new centre.
  * After `config restart`, all nodes must return with nothing pending.
  */
 export async function waitForNodes(
   { args, out, signal }: Invocation,
   call: CentreCall,
-  { effects, restarted, absent }: Pick<ChangeAnswer, 'effects' | 'restarted' | 'absent'>,
+  { effects, restarted }: Pick<ChangeAnswer, 'effects' | 'restarted'>,
 ): Promise<WaitOutcome> {
   const names = [...effects.flatMap(({ nodes }) => nodes), ...restarted]
   const isRestart = restarted.length > 0
-  const excused = new Set(isRestart ? [] : absent)
-  const isLost = ({ name, state, isExpected }: NodeProgress): boolean =>
-    state === 'absent' && (isExpected === true || !excused.has(name))
-  const isOpen = (node: NodeProgress): boolean =>
-    node.state === 'behind' || isLost(node) || (isRestart && node.state === 'pending')
+  const isOpen = ({ state }: NodeProgress): boolean =>
+    state === 'behind' || state === 'absent' || (isRestart && state === 'pending')
   const end = performance.now() + (args.number('timeout') ?? TIMEOUT_MS)
   const ask = keepAsking(call)
   const latest = new Map<string, NodeProgress>()
@@ -62,10 +57,7 @@ export async function waitForNodes(
       continue
     }
     const { nodes } = answer
-    for (const node of nodes) {
-      latest.set(node.name, node)
-      if (node.state !== 'absent') excused.delete(node.name)
-    }
+    for (const node of nodes) latest.set(node.name, node)
     open = performance.now() < end ? nodes.filter(isOpen).map(({ name }) => name) : []
     if (open.length > 0)
       out.progress(
@@ -75,7 +67,7 @@ export async function waitForNodes(
   out.progressDone()
   const nodes = [...latest.values()]
   const lines = Object.entries(STATE_TEXTS).flatMap(([state, text]) => {
-    const found = nodes.filter(node => (isLost(node) ? 'lost' : node.state) === state)
+    const found = nodes.filter(node => node.state === state)
     if (found.length === 0) return []
     const reason = found[0]!.reason === null ? '' : ` (${printable(found[0]!.reason)})`
     return `${text} ${nodesText(found.length)}: ${namesText(found.map(({ name }) => name))}${reason}`
