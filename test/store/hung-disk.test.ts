@@ -113,3 +113,19 @@ it.each([
   expect(events.filter(one => /leads|follows|disk/.test(one))).toEqual([])
   await end()
 })
+
+it('a pause of the process is not blamed on its disk', async () => {
+  const { world, events, store, end } = await start('one')
+  const machine = world.machine('n1')
+  machine.disk.hang()
+  const written = store.put('k', 'late')
+  await world.run(500)
+  machine.isPaused = true
+  await world.run(20_000)
+  machine.isPaused = false
+  await world.run(500)
+  machine.disk.resume()
+  await world.until(written)
+  expect(events.filter(one => one.includes('store.disk'))).toEqual([])
+  await end()
+})
