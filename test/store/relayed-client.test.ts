@@ -1,6 +1,7 @@
 /** A client that lacks only its link to the leader is served through another member, with its own rights. */
 import { afterEach, expect, it, vi } from 'vitest'
-import { RpcClient } from '../../src/distributed/rpc/index.ts'
+import type { RelayConnect } from '../../src/distributed/rpc/channel/relay-call.ts'
+import { RpcClient, type SocketHost } from '../../src/distributed/rpc/index.ts'
 import { RpcRelays } from '../../src/distributed/rpc/server/relays.ts'
 import { connectStateMachine, startStateMachine } from '../../src/distributed/state-machine/index.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
@@ -36,6 +37,16 @@ async function site({ trust = false, ofFirst = {} } = {}) {
   const cut = (name: string, isCut = true): void => lab.impair(`c--${name}`, isCut ? { loss: '100%' } : null)
   return { lab, client: lab.node('c'), cut }
 }
+
+/** Connects to n2, or through it to n1. */
+const callSecond = (host: SocketHost, relayedTo?: RelayConnect) =>
+  RpcClient.connect(host, {
+    ...at(2),
+    transport: 'tcp',
+    lazy: true,
+    persistent: false,
+    relayedTo: relayedTo && { ...at(1), ...relayedTo },
+  })
 
 it.each([false, true])(
   'a store: through one follower, the other, and directly again; TLS: %s',
@@ -105,14 +116,10 @@ it('the errors say what is missing if no member relays', async () => {
   )
 })
 
-it("a relay lends no address, serves no caller on its own node, and leads only to its group's leader", async () => {
+it("a relay lends no address, serves no caller on its own node or the leader's, and leads only to its group's leader", async () => {
   const { lab, client } = await site({ ofFirst: { from: [] } })
-  const ask = async (node: typeof client, relayedTo?: { group: bigint; member: bigint }) => {
-    const options = { ...at(2), transport: 'tcp', lazy: true, persistent: false } as const
-    const rpc = await RpcClient.connect(node, {
-      ...options,
-      relayedTo: relayedTo && { ...at(1), ...relayedTo },
-    })
+  const ask = async (node: typeof client, relayedTo?: RelayConnect) => {
+    const rpc = await callSecond(node, relayedTo)
     return world.until(new StoreV1Client(rpc).members()).finally(() => rpc.close())
   }
   const { cluster: group, members } = await ask(client)
@@ -121,6 +128,41 @@ it("a relay lends no address, serves no caller on its own node, and leads only t
   await expect(ask(client, { group, member })).rejects.toThrow('does not admit the host 10.77.4.2')
   const refused = { code: 'ERR_CONN_RESET' }
   await expect(ask(lab.node('n2'), { group, member })).rejects.toMatchObject(refused)
+  // The leader could not tell which of its machine's users this is.
+  await expect(ask(lab.node('n1'), { group, member })).rejects.toMatchObject(refused)
   await expect(ask(client, { group, member: third })).rejects.toMatchObject(refused)
   await expect(ask(client, { group: group + 1n, member })).rejects.toMatchObject(refused)
+})
+
+it('one host cannot take all relays of a follower', async () => {
+  const { lab, client } = await site()
+  const clients: RpcClient[] = []
+  const ask = async (node: SocketHost, relayedTo?: RelayConnect) => {
+    const rpc = await callSecond(node, relayedTo)
+    clients.push(rpc)
+    return world.until(new StoreV1Client(rpc).members())
+  }
+  const { cluster: group, members } = await ask(client)
+  const leader = { group, member: members[0]!.id }
+  for (let i = 0; i < 128; i++) await ask(client, leader)
+  await expect(ask(client, leader)).rejects.toMatchObject({ code: 'ERR_CONN_RESET' })
+  expect(await ask(lab.node('n3'), leader)).toMatchObject({ name: 'n1' })
+  for (const rpc of clients.splice(0)) rpc.close()
+  await world.run(100)
+  expect(await ask(client, leader)).toMatchObject({ name: 'n1' })
+  clients[0]!.close()
+})
+
+it("a relayed client uses its own quota, and not the follower's", async () => {
+  const { lab, client, cut } = await site({ ofFirst: { limits: { leases: 1 } } })
+  const ofFollower = await world.until(connectStore(lab.node('n2'), at(1)))
+  const relayed = await world.until(connectStore(client, at(1)))
+  cut('n1')
+  cut('n3')
+  const grant = (store: typeof relayed) => world.until(store.grant({ ttlMs: 60_000, savepoint: false }))
+  await grant(ofFollower)
+  await world.until(relayed.get('k'))
+  await grant(relayed)
+  await expect(grant(relayed)).rejects.toThrow('limits.leases')
+  for (const store of [ofFollower, relayed]) await world.until(store.close())
 })

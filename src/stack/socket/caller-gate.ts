@@ -165,6 +165,18 @@ export class CallerGate {
     return from === 'anyone' || isAmong(from, caller) || isLoopback(caller) || this.isOfNode(caller)
   }
 
+  /** Whether an address is one of this node's. @internal */
+  isOwnAddress(text: string): boolean {
+    const address = hostOf(text)
+    return address !== null && (isLoopback(address) || this.isOfNode(address))
+  }
+
+  /** Whether an address is known as a member's. @internal */
+  isMemberAddress(text: string): boolean {
+    const address = hostOf(text)
+    return address !== null && this.isMember(address)
+  }
+
   /** The list that applies, with the node's in place of a missing one. */
   get from(): Callers {
     const { runtime } = this.host

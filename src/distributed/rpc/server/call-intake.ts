@@ -56,6 +56,7 @@ import type { CallRunner } from './call-runner.ts'
 import type { Dispatch } from './dispatch.ts'
 import type { CachedCall, DuplicateCache } from './duplicate-cache.ts'
 import { replyBytes } from './kept-reply.ts'
+import { acceptRelayed } from './relays.ts'
 import { argumentsChecksum, messageChecksum } from './request-checksum.ts'
 import type { CallVerdict, SessionRecord } from './session.ts'
 import type { ProcedureCounter, ServerCounter, ServerSettings } from './settings.ts'
@@ -160,7 +161,8 @@ export class CallIntake {
     if (channel.seal !== null || from.calls > 0 || from.unsent > 0) return false
     if (procedure === RELAY_FOR) {
       this.takeClients(from, body)
-      this.answer(from, null, () => writeAccepted(this.runner.encoder, xid, SUCCESS, NO_AUTH))
+      if (gate !== undefined && !acceptRelayed(channel.connection, gate)) from.abort()
+      else this.answer(from, null, () => writeAccepted(this.runner.encoder, xid, SUCCESS, NO_AUTH))
       return true
     }
     if (procedure !== RELAY_CONNECT || this.runner.decoder.left !== START.length) return false

@@ -2,7 +2,7 @@
 import { isLoopback, parseAddress } from '../../../stack/base/address/address.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { clientAt } from '../../../stack/socket/caller-gate.ts'
+import { type CallerGate, clientAt } from '../../../stack/socket/caller-gate.ts'
 import { resolveName } from '../../../stack/socket/connect-name.ts'
 import { clientText, forwardedClients, NO_CLIENTS } from '../../../stack/socket/forwarded.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
@@ -11,8 +11,12 @@ import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { isRelayAgreed, makeRelayFor, type RelayConnect } from '../channel/relay-call.ts'
 import { StreamChannel } from '../channel/stream-channel.ts'
 import { isAddress } from '../client/source.ts'
+import { peerAddress } from '../peer-address.ts'
+import type { RpcContext } from '../stub-types.ts'
 
 const RELAYS_MAX = 1_024
+/** A relay is made before TLS shows who calls, so one host must not get them all. */
+const RELAYS_PER_HOST_MAX = 128
 /** A connection ends after one to two times this long without data from its client, in ms. */
 const IDLE_MS = 30_000
 
@@ -27,11 +31,40 @@ export type RelayRoute = (request: RelayConnect) => RelayPlace | null
 
 interface RelayedPair {
   readonly client: StreamChannel
+  /** The client's address. */
+  readonly from: string
   /** Null while it connects. */
   server: StreamChannel | null
   readonly ended: AbortController
   /** The client's `bytesRead` at the last sweep. */
   sweptAt: number
+}
+
+/** The client's address, by a connection that a member relays to this server. */
+const relayedAddresses = new WeakMap<object, string>()
+/** Cached, since the next call usually has the same peer. */
+let last = { peer: '', address: '' }
+
+/** The address under which a call counts against the limits for each client. */
+export function clientAddressOf({ connection, peer }: RpcContext): string {
+  const relayed = connection && relayedAddresses.get(connection)
+  if (relayed !== undefined) return relayed
+  if (peer !== last.peer) last = { peer, address: peerAddress(peer) }
+  return last.address
+}
+
+/**
+ * The server's side of RELAY_FOR, after it has noted the names.
+ * @returns false for a client on the server's own node: the gate could not see which user of the machine that is
+ */
+export function acceptRelayed(connection: TcpConnection, gate: CallerGate): boolean {
+  const client = forwardedClients.get(connection)!.at(-1)!
+  if (client.isOutside) return true
+  if (client.address === connection.local.address || gate.isOwnAddress(client.address)) return false
+  // Any other caller could escape its limits by naming a new client each time.
+  if (gate.isMemberAddress(connection.remote.address) && !relayedAddresses.has(connection))
+    relayedAddresses.set(connection, client.address)
+  return true
 }
 
 export class RpcRelays {
@@ -47,10 +80,11 @@ export class RpcRelays {
 
   /** @param client - owned from now on; reset if the request is refused */
   open(client: StreamChannel, xid: number, request: RelayConnect): void {
-    const place = this.pairs.size < RELAYS_MAX ? this.route(request) : null
+    const from = client.connection.remote.address
+    const place = this.hasRoomFor(from) ? this.route(request) : null
     const names = this.namesOf(client.connection)
     if (place === null || names === null) return client.abort()
-    const pair: RelayedPair = { client, server: null, ended: new AbortController(), sweptAt: -1 }
+    const pair: RelayedPair = { client, from, server: null, ended: new AbortController(), sweptAt: -1 }
     this.pairs.add(pair)
     this.sweepLater()
     client.onReadable = client.onWritable = client.onTrouble = null
@@ -58,6 +92,14 @@ export class RpcRelays {
     this.connect(place, pair.ended.signal)
       .then(server => (this.pairs.has(pair) ? this.introduce(pair, server, xid, names) : server.abort()))
       .catch(() => this.end(pair))
+  }
+
+  private hasRoomFor(address: string): boolean {
+    const { pairs } = this
+    return (
+      pairs.size < RELAYS_MAX &&
+      [...pairs].filter(({ from }) => from === address).length < RELAYS_PER_HOST_MAX
+    )
   }
 
   private async connect({ address, port }: RelayPlace, signal: AbortSignal): Promise<StreamChannel> {

@@ -2,6 +2,7 @@
 import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import { GARBAGE_ARGS, RpcStatusError, SYSTEM_ERR } from '../../rpc/index.ts'
+import { clientAddressOf } from '../../rpc/server/relays.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import { ROOT } from '../../store/people/records.ts'
 import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.ts'
@@ -78,8 +79,6 @@ type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
 
 /** UTF-8 has at most three bytes for each code unit. */
 const fitted = (text: string): string => text.slice(0, Math.floor(REASON_BYTES / 3))
-
-const addressOf = ({ peer }: RpcContext): string => peer.slice(0, peer.lastIndexOf(':'))
 
 /** Carries a refusal to the reply. */
 class Refusal extends Error {
@@ -176,7 +175,7 @@ export class MachineService implements MachineV1Service {
       const waiting = this.member.leader?.waiting
       if (waiting === undefined) throw new Refusal('not-leader')
       context.stepAside()
-      const caller = { address: addressOf(context), peer: context.peer, signal: context.signal }
+      const caller = { address: clientAddressOf(context), peer: context.peer, signal: context.signal }
       const reply = await waiting.wait(request, caller, async () => {
         await applied.log.confirm()
         this.refuseOnFault(applied, false)
@@ -294,7 +293,7 @@ export class MachineService implements MachineV1Service {
     calls: readonly { readonly argument: Uint8Array }[],
     act: () => Promise<T>,
   ): Promise<T | Refused> {
-    const client = addressOf(context)
+    const client = clientAddressOf(context)
     let bytes = 0
     for (const { argument } of calls) bytes += CALL_BYTES + argument.length
     const limit = this.quotas.takeRequest(client, bytes)

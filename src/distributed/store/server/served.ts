@@ -1,4 +1,5 @@
 /** A store's service for other nodes: the same as for local programs, but with per-client limits. */
+import { clientAddressOf } from '../../rpc/server/relays.ts'
 import type { Awaitable, RpcContext } from '../../rpc/stub-types.ts'
 import { markConstant } from '../../rpc/xdr/constant.ts'
 import { StoreRefusal } from '../protocol/refusal.ts'
@@ -28,14 +29,15 @@ interface Group {
   readonly replies: Promise<readonly TxnReply[]>
 }
 
+const clientOf = (context: RpcContext | undefined): string =>
+  context === undefined ? '' : clientAddressOf(context)
+
 export class ServedStore extends StoreService {
   private readonly quotas: ClientQuotas
   /** Pending changes, by session and number. */
   private readonly underWay = new Map<bigint, Map<number, Promise<TxnReply>>>()
   /** Pending batches of changes. */
   private readonly groups = new Set<Group>()
-  /** Peer and client of the last call, cached because the next call usually has the same. */
-  private last = { peer: '', client: '' }
 
   constructor(quotas: ClientQuotas, ...more: ConstructorParameters<typeof StoreService>) {
     super(...more)
@@ -51,7 +53,7 @@ export class ServedStore extends StoreService {
     const ofSession = request === null ? undefined : this.underWay.get(request.session)
     const before = ofSession?.get(request!.number) ?? (request === null ? undefined : this.inGroup(request))
     if (before !== undefined) return before
-    const client = this.clientOf(context)
+    const client = clientOf(context)
     const bytes = bytesOf(txn)
     const refusal = this.quotas.takeRequest(client, bytes)
     if (refusal !== null) return Promise.resolve({ isDone: false, refusal })
@@ -79,7 +81,7 @@ export class ServedStore extends StoreService {
     command: Uint8Array | null,
     context?: RpcContext,
   ): Promise<readonly TxnReply[]> {
-    const client = this.clientOf(context)
+    const client = clientOf(context)
     const taken: number[] = []
     const refusals = changes.map(({ txn }) => {
       const bytes = bytesOf(txn)
@@ -123,14 +125,6 @@ export class ServedStore extends StoreService {
     if (ofSession.size === 0) this.underWay.delete(session)
   }
 
-  /** Returns a caller's address without the port, from a peer such as `10.0.0.1:700` or `[fd00::1]:700`. */
-  private clientOf(context: RpcContext | undefined): string {
-    if (context === undefined) return ''
-    const { peer } = context
-    if (peer !== this.last.peer) this.last = { peer, client: peer.slice(0, peer.lastIndexOf(':')) }
-    return this.last.client
-  }
-
   override together(together: Together, context?: RpcContext, id?: Uint8Array): Promise<TxnReply> {
     const bytes = [together.own, ...together.parts.map(({ change }) => change)].reduce(
       (sum, { txn }) => sum + bytesOf(txn),
@@ -165,7 +159,7 @@ export class ServedStore extends StoreService {
     context: RpcContext | undefined,
     act: () => Promise<GrantReply>,
   ): Promise<GrantReply> {
-    const client = this.clientOf(context)
+    const client = clientOf(context)
     const refusal = this.quotas.take(client, { leases: 1 })
     if (refusal !== null) return { isGranted: false, refusal }
     let reply: GrantReply | null = null
@@ -182,12 +176,12 @@ export class ServedStore extends StoreService {
   }
 
   override revoke(lease: bigint, context?: RpcContext): Promise<string> {
-    const client = this.clientOf(context)
+    const client = clientOf(context)
     return super.revoke(lease).finally(() => this.announceTo(client))
   }
 
   override compact(revision: bigint, context?: RpcContext): Promise<string> {
-    const client = this.clientOf(context)
+    const client = clientOf(context)
     return super.compact(revision).finally(() => this.announceTo(client))
   }
 
@@ -197,7 +191,7 @@ export class ServedStore extends StoreService {
    */
   private announceTo(client: string): void {
     try {
-      this.current().announceCommit(client.startsWith('[') ? client.slice(1, -1) : client)
+      this.current().announceCommit(client)
     } catch (error) {
       // This member no longer leads.
       if (!(error instanceof StoreRefusal)) throw error
@@ -206,8 +200,7 @@ export class ServedStore extends StoreService {
 
   override async renew(holder: Holder, context?: RpcContext): Promise<number> {
     const leftMs = await super.renew(holder, context)
-    if (leftMs > 0 && !this.quotas.isHeld(holder.lease))
-      this.quotas.adopt(this.clientOf(context), holder.lease)
+    if (leftMs > 0 && !this.quotas.isHeld(holder.lease)) this.quotas.adopt(clientOf(context), holder.lease)
     return leftMs
   }
 
@@ -217,7 +210,7 @@ export class ServedStore extends StoreService {
     act: () => Awaitable<T>,
     refused: (refusal: string) => T,
   ): Promise<T> {
-    const client = this.clientOf(context)
+    const client = clientOf(context)
     const refusal = this.quotas.take(client, wanted)
     if (refusal !== null) return refused(refusal)
     try {
