@@ -9,7 +9,7 @@ export default defineStateMachine({
   commands: {
     /** Returns the number of the first seat that was bought. */
     buy(state, count: number) {
-      // Check first: a command that throws keeps what it has changed.
+      // The caller gets the error, and the state stays as it was.
       if (!Number.isInteger(count) || count < 1) throw new Error('buy 1 or more tickets')
       if (state.sold + count > SEATS) throw new Error(`only ${SEATS - state.sold} tickets are left`)
       state.sold += count

@@ -1,5 +1,5 @@
 /**
- * Applies the log of a state machine to its state. It does no I/O and reads no clock. A member drives it like this:
+ * Applies the log of a state machine to its state. It does no I/O, and no clock affects the state. A member drives it like this:
  *
  * 1. **Start.** Make an applier, and pass the parts of the last snapshot to `restore`. Pass each committed entry that
  *    is not about members to `apply`, in order. The leader does so too, and answers with the replies that it returns.
@@ -23,6 +23,7 @@
  *    that `checkpointEntry(now, true)` starts, and when `progress.replayCost` has grown; never while it `isSkipping`.
  */
 import { StackError } from '../../stack/base/errors.ts'
+import { type Clock, ManualClock } from '../../stack/base/time.ts'
 import { EXPIRED, hasReturned, refusalReply, unknownReply } from './calls.ts'
 import { type Capabilities, commandNamesOf, commandRefusal, LOG_FORMAT } from './capabilities.ts'
 import { type ComparisonProgress, type SavedComparison, StateComparison, verdictOf } from './comparison.ts'
@@ -119,10 +120,14 @@ export class Applier {
   private halt: MachineFault | null = null
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
-  constructor(machine: StateMachine, onCommand?: (command: RanCommand) => void) {
+  constructor(
+    machine: StateMachine,
+    onCommand?: (command: RanCommand) => void,
+    clock: Clock = new ManualClock(),
+  ) {
     this.machine = machine
     this.onCommand = onCommand
-    this.executor = new Executor(machine)
+    this.executor = new Executor(machine, clock)
     this.comparison = new StateComparison(machine, last => this.executor.digest(last))
   }
 

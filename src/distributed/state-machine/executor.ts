@@ -1,5 +1,6 @@
 /** Runs a user's commands and queries on one member's state. The applier decides which of them run, and when. */
 import type { StackError } from '../../stack/base/errors.ts'
+import type { Clock } from '../../stack/base/time.ts'
 import { hashOfReply, hasReturned } from './calls.ts'
 import type { StateMachine } from './definition.ts'
 import type { CommandCall } from './entries.ts'
@@ -29,14 +30,16 @@ export class Executor {
   commandCount = 0
   /** Why the state cannot be saved, with the path and the command; null if it can. */
   unsaveable: StackError | null = null
+  private readonly clock: Clock
   private undo: Undo
   private firstSeed = 0
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
-  constructor(machine: StateMachine) {
+  constructor(machine: StateMachine, clock: Clock) {
+    this.clock = clock
     this.running = machine
     this.state = initialState(machine)
-    this.undo = new Undo(machine, this)
+    this.undo = new Undo(machine, this, clock)
   }
 
   get savedUndo(): SavedUndo {
@@ -47,7 +50,7 @@ export class Executor {
   adopt(running: StateMachine, state: unknown, cluster: bigint, undo?: SavedUndo): void {
     this.running = running
     this.state = state
-    this.undo = new Undo(running, this, undo)
+    this.undo = new Undo(running, this, this.clock, undo)
     this.firstSeed = Number(BigInt.asUintN(32, cluster))
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../stack/base/prng.ts'
+import { ManualClock, milliseconds } from '../../stack/base/time.ts'
 import { encodeArgument, readReply } from './calls.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
 import { commandContext, runCommand } from './run.ts'
@@ -12,13 +13,13 @@ class Member<State> {
   readonly undo: Undo
   state: State
 
-  constructor(machine: StateMachine<State, object, object>, from?: Member<State>) {
+  constructor(machine: StateMachine<State, object, object>, from?: Member<State>, clock = new ManualClock()) {
     this.machine = machine as StateMachine
     const state = from
       ? restoreState(this.machine, frozenState(this.machine, from.state))
       : initialState(this.machine)
     this.state = state as State
-    this.undo = new Undo(this.machine, this, from && { ...from.undo.saved })
+    this.undo = new Undo(this.machine, this, clock, from && { ...from.undo.saved })
   }
 
   get hash(): number {
@@ -162,6 +163,35 @@ describe('a command that throws', () => {
     for (let step = 0; step < 10; step++) member.call('fill', 500)
     member.call('pay', { amount: 1, fails: true })
     expect([runs, member.state.total, member.state.log.size]).toEqual([11, 5_000, 5_000])
+  })
+
+  it('repeats only brief work, and ends as on a member whose commands took no time', () => {
+    const clock = new ManualClock()
+    const slow = defineStateMachine({
+      name: 'slow',
+      initial: () => ({ count: 0, kept: null as unknown, rows: new Table<number, number>() }),
+      commands: {
+        work(state, fails: boolean) {
+          clock.advance(milliseconds(4))
+          state.rows.set(++state.count, 0)
+          if (fails) throw new Error('halfway')
+        },
+        spoil: state => void (state.kept = () => {}),
+      },
+    })
+    const [member, fast] = [new Member(slow, undefined, clock), new Member(slow)]
+    for (let step = 0; step < 101; step++) for (const one of [member, fast]) one.call('work', false)
+    const before = clock.now()
+    member.call('work', true)
+    expect(clock.now() - before).toBeLessThanOrEqual(milliseconds(16))
+    fast.call('work', true)
+    // A state that cannot be copied is still undone.
+    for (const one of [member, fast]) {
+      one.call('spoil')
+      for (let step = 0; step < 10; step++) one.call('work', step === 9)
+      expect([one.state.count, one.state.rows.size]).toEqual([110, 110])
+    }
+    expect(member.undo.saved).toEqual(fast.undo.saved)
   })
 
   it('is undone only in tables while the state is large, from the same command on all members', () => {

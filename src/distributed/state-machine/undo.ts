@@ -8,6 +8,7 @@
  * A throw thus costs the size of that rest. Above {@link UNDONE_BYTES_MAX}, only the tables are undone. The size is
  * measured at commands that follow from the log alone, so all members decide alike.
  */
+import { type Clock, milliseconds } from '../../stack/base/time.ts'
 import { hasThrown, thrownReply } from './calls.ts'
 import type { StateMachine } from './definition.ts'
 import { UNDONE_BYTES_MAX } from './limits.ts'
@@ -22,6 +23,8 @@ const ARGUMENT_SHARE = 1 / 32
 const PERIOD_BYTES_MIN = 2_048
 /** For a large state the period doubles up to this, since even a measurement that gives up may be slow. */
 const PERIOD_BYTES_MAX = 64 * 1024 * 1024
+/** A member takes a new copy when the commands since the last one took this long, since a throw repeats them. */
+const REPEATED_TIME_MAX = milliseconds(10)
 
 /** @param isRepeated - the command has run before, and must now have no effect outside the state @returns its reply */
 export type UndoableCommand = (state: unknown, argument: Uint8Array, isRepeated: boolean) => Uint8Array
@@ -52,17 +55,25 @@ export class Undo {
   writeCount = 0
   private readonly machine: StateMachine
   private readonly target: UndoTarget
+  private readonly clock: Clock
   private restoreCopy: (() => unknown) | null = null
   private done: DoneCommand[] = []
+  /** How long those took, in µs. */
+  private doneTime = 0
 
-  /** Make a new one whenever the state is replaced. */
+  /**
+   * Make a new one whenever the state is replaced.
+   * @param clock - decides only when this member copies its state, and never what a command does
+   */
   constructor(
     machine: StateMachine,
     target: UndoTarget,
+    clock: Clock,
     saved: SavedUndo = { isWhole: true, periodBytes: 0, ranBytes: 0 },
   ) {
     this.machine = machine
     this.target = target
+    this.clock = clock
     this.saved = saved
   }
 
@@ -76,12 +87,16 @@ export class Undo {
     const transaction = new TableTransaction()
     if (format < 2) return this.attempt(transaction, command, argument, false)
     if (saved.ranBytes >= saved.periodBytes) this.measure()
+    else if (this.doneTime >= REPEATED_TIME_MAX) this.renewCopy()
     if (saved.isWhole) this.restoreCopy ??= copyOfState(this.machine, this.target.state)
+    const begunAt = this.clock.now()
     const reply = this.attempt(transaction, command, argument, false)
     if (saved.isWhole && hasThrown(reply)) this.goBack()
     else {
       saved.ranBytes += COMMAND_BYTES * (1 + this.writeCount) + Math.floor(argument.length * ARGUMENT_SHARE)
-      if (saved.isWhole) this.done.push({ command, argument: new Uint8Array(argument), transaction })
+      if (!saved.isWhole) return reply
+      this.done.push({ command, argument: new Uint8Array(argument), transaction })
+      this.doneTime += this.clock.now() - begunAt
     }
     return reply
   }
@@ -121,7 +136,18 @@ export class Undo {
         ? Math.min(PERIOD_BYTES_MAX, Math.max(UNDONE_BYTES_MAX, 2 * saved.periodBytes))
         : PERIOD_BYTES_MIN + sizeBytes
     saved.ranBytes = 0
+    this.dropCopy()
+  }
+
+  /** A state that has become too large, or cannot be saved, keeps its copy until the next measurement. */
+  private renewCopy(): void {
+    if (sizeWithin(this.machine, this.target.state, UNDONE_BYTES_MAX) !== null) this.dropCopy()
+    else this.doneTime = Number.NEGATIVE_INFINITY
+  }
+
+  private dropCopy(): void {
     this.restoreCopy = null
     this.done = []
+    this.doneTime = 0
   }
 }

@@ -1,5 +1,6 @@
 /** Puts the applier on the replication's log. A member makes a new one whenever it reopens its files. */
 import type { StackError } from '../../../stack/base/errors.ts'
+import type { Clock } from '../../../stack/base/time.ts'
 import { ENGINE } from '../../../stack/host/process/engine.ts'
 import type { PlainLog, PlainState } from '../../store/replication/replicated-state.ts'
 import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
@@ -55,9 +56,10 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     saved: AsyncIterable<Uint8Array> | null,
     log: PlainLog<AppliedEntry>,
     events: AppliedEvents,
+    clock: Clock,
   ): Promise<AppliedMachine> {
     const newApplier = (): Applier => {
-      const applier = new Applier(machine, events.onCommand)
+      const applier = new Applier(machine, events.onCommand, clock)
       applier.progress.ownEngine = ENGINE
       return applier
     }

@@ -149,7 +149,7 @@ export class MachineMember implements ServedMember {
       describe: entry => ({ text: entryText(name, entry) }),
       apiOf: rpc => new MachineV1Client(rpc),
       objectionTo: rpc => objectionTo(rpc, name, this.keeper.state?.plain.applier),
-      restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events),
+      restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events, this.host.runtime.clock),
     })
   }
 
