@@ -92,6 +92,25 @@ describe('an endless call of a state machine', () => {
     expect([runs, group.leader === leader]).toEqual([2, false])
   })
 
+  it('fails a query that waits, unless it was held up only once', async () => {
+    let stalls = 0
+    const count = (state: { count: number }): number => (stalls-- > 0 ? forever() : state.count)
+    const counter = defineStateMachine({ ...counterWith(forever), queries: { count } })
+    const group = await MachineGroup.of(counter)
+    const { world } = group
+    const client = await group.connect(counter)
+    const changeAfter = async (stallCount: number): Promise<unknown> => {
+      const changedFrom = await world.until(client.count())
+      const waiting = client.count(undefined, { changedFrom }).catch(error => error.message)
+      await world.run(100)
+      stalls = stallCount
+      await world.until(client.add())
+      return world.until(waiting)
+    }
+    expect([await changeAfter(1), await changeAfter(1)]).toEqual([1, 2])
+    expect(await changeAfter(2)).toContain('needs more than 200 ms, which is too slow for changedFrom')
+  })
+
   it('is named by the check, also if only a group meets it', async () => {
     const counter = counterWith(() => {})
     const count = (): number => (new Error().stack!.includes('/check/ledger.ts') ? forever() : 0)

@@ -22,6 +22,11 @@ interface Query {
 
 const keyOf = ({ name, argument }: Query): string => `${name} ${crc32c(argument)}`
 
+function remember(keys: Set<string>, call: Query): void {
+  if (keys.size === SLOW_MAX) keys.delete(keys.values().next().value!)
+  keys.add(keyOf(call))
+}
+
 export class QueryRunner {
   private readonly machine: StateMachine
   private readonly limitMs: number
@@ -29,6 +34,8 @@ export class QueryRunner {
   private readonly onEndless: (error: StackError) => void
   /** The queries that needed longer. */
   private readonly slow = new Set<string>()
+  /** The waiting queries whose last run was stopped. */
+  private readonly stalled = new Set<string>()
 
   constructor(
     { processorUsage }: Runtime,
@@ -43,11 +50,22 @@ export class QueryRunner {
     this.brieflyMs = processorUsage === null ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
   }
 
-  /** For a query that waits for a change. It runs after every batch of commands, so it never gets longer. */
-  briefReply(replyTo: (limitMs: number) => Uint8Array): Uint8Array {
+  /**
+   * For a query that waits for a change. It runs after every batch of commands, so it never gets longer.
+   * @returns null if its client should ask again: one slow run may be due to the garbage collector
+   */
+  briefReply(call: Query, replyTo: (limitMs: number) => Uint8Array): Uint8Array | null {
+    const { stalled } = this
     const reply = unlessEndless(() => replyTo(this.brieflyMs))
-    if (!(reply instanceof EndlessCall)) return reply
+    if (!(reply instanceof EndlessCall)) {
+      if (stalled.size > 0) stalled.delete(keyOf(call))
+      return reply
+    }
     reply.transaction?.rollBack()
+    if (!stalled.has(keyOf(call))) {
+      remember(stalled, call)
+      return null
+    }
     const text = `the query ${this.machine.name}.${reply.name} needs more than ${reply.limitMs} ms, which is too slow for changedFrom`
     const hint = 'wait with a cheap query, such as a count of changes, and then call this one'
     return refusalReply(new StackError('ERR_TIMED_OUT', text, { hint }))
@@ -76,10 +94,7 @@ export class QueryRunner {
       const error = endlessQueryError(this.machine, stopped)
       this.onEndless(error)
       replies.push(refusalReply(error))
-    } else if (replies.length === 0) {
-      if (slow.size === SLOW_MAX) slow.delete(slow.values().next().value!)
-      slow.add(keyOf(calls[0]!))
-    }
+    } else if (replies.length === 0) remember(slow, calls[0]!)
     return replies
   }
 }

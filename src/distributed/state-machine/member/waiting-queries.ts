@@ -88,7 +88,7 @@ export class WaitingQueries {
       const isCurrent = equal !== undefined && this.isUnchanged
       const reply = isCurrent ? equal.known : this.evaluate(request)
       if (equal !== undefined) this.answerIfChanged(equal, reply)
-      return isSame(reply, request.known) ? await this.join(key, request, signal) : reply
+      return reply !== null && isSame(reply, request.known) ? await this.join(key, request, signal) : reply
     } finally {
       this.endings.delete(id)
       this.hold(address, -1, -bytes)
@@ -132,14 +132,14 @@ export class WaitingQueries {
     })
   }
 
-  private evaluate({ label, call }: WaitRequest): Uint8Array {
-    return this.runner.briefReply(limitMs =>
+  private evaluate({ label, call }: WaitRequest): Uint8Array | null {
+    return this.runner.briefReply(call, limitMs =>
       this.applied.applier.query(call.name, call.argument, label.machineVersion, limitMs),
     )
   }
 
-  private answerIfChanged({ known, callers }: WaitingQuery, reply: Uint8Array): void {
-    if (!isSame(reply, known)) for (const answer of callers) answer(reply)
+  private answerIfChanged({ known, callers }: WaitingQuery, reply: Uint8Array | null): void {
+    if (reply === null || !isSame(reply, known)) for (const answer of callers) answer(reply)
   }
 
   /** Call it after entries were applied. */
