@@ -5,7 +5,6 @@
  */
 import { type HistoryEvent, type Operation, operationsOf } from '../../../lab/sim/checkers/history.ts'
 import { findNoOrder, type SequentialModel } from '../../../lab/sim/checkers/linearizable.ts'
-import { DUE_PER_ENTRY_MAX } from '../limits.ts'
 import { type DueCommand, Schedule } from '../schedule.ts'
 import { findWrongTime } from './judge-time.ts'
 import {
@@ -15,6 +14,7 @@ import {
   type LedgerPlace,
   type NumberedCall,
   type ScheduledLine,
+  takenRequests,
 } from './ledger.ts'
 import { type MachineRule, Mistake } from './mistake.ts'
 import { type CommandMoment, isSameOutcome, NO_MOMENT } from './subject.ts'
@@ -135,7 +135,7 @@ function replay(
   const hint = 'look for state outside the state, or for something that a snapshot leaves out'
   const perform = (call: VersionedCall, moment: CommandMoment, answer?: LedgerAnswer): void => {
     const { outcome: due, scheduled: requests } = versions.perform(own, call, moment)
-    schedule.addAll(moment.nowMs, requests)
+    schedule.addAll(moment.nowMs, takenRequests(requests, schedule.lastNumber))
     if (answer === undefined || isSameOutcome(due, answer.outcome)) return
     const subject = versions.of(call)
     throw subject.mistake(
@@ -165,8 +165,8 @@ function replay(
       ? { ...dueCommand(schedule, fired), version: own.version }
       : callOf(commands[position]!)
     if (line.nowMs < nowMs) throw groupMistake('order', `the time goes back at ${versions.callText(call)}`)
-    // Those that are due run first, unless there are more than one entry takes.
-    if (!fired && schedule.dueMs < line.nowMs && scheduledCount < DUE_PER_ENTRY_MAX)
+    // Those that are due run first. A run has fewer than one entry takes.
+    if (!fired && schedule.dueMs < line.nowMs)
       throw groupMistake(
         'once',
         `a scheduled command was due before ${versions.callText(call)}, and did not run`,

@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto'
 import { defineStateMachine, type StateMachine, type StateMachineContext } from '../definition.ts'
 import { TIME_LIMIT_MS, UNDONE_BYTES_MAX } from '../limits.ts'
+import type { ScheduleRequest } from '../schedule.ts'
 import { sizeWithin } from '../state.ts'
 import { Table } from '../table/table.ts'
 import { running } from '../table/transaction.ts'
@@ -67,6 +68,13 @@ export type LedgerCommand = 'run' | 'added' | 'doomed'
 export const DOOM = 'the check throws after this command'
 
 const ALARM_MS = 200
+
+/** Most commands that one run schedules. A command that schedules itself would otherwise overfill the ledger. */
+const SCHEDULED_PER_RUN_MAX = 500
+
+/** @returns the requests that a run still takes, when it has scheduled `count` commands */
+export const takenRequests = (requests: readonly ScheduleRequest[], count: number): ScheduleRequest[] =>
+  requests.slice(0, SCHEDULED_PER_RUN_MAX - count)
 
 const momentOf = ({ nowMs, random }: StateMachineContext): CommandMoment => ({
   nowMs,
@@ -175,7 +183,7 @@ export class LedgeredMachine {
     { schedule }: StateMachineContext,
   ): LedgerAnswer {
     const { answer, scheduled } = this.answer(own, call, moment)
-    for (const { name, argument, afterMs } of scheduled)
+    for (const { name, argument, afterMs } of takenRequests(scheduled, own.lastNumber))
       schedule('due', { id: ++own.lastNumber, name, argument }, { afterMs })
     own.isSmall &&= this.isSmall(own)
     this.latest = own
