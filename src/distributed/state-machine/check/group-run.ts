@@ -12,14 +12,14 @@ import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
 import { textOf } from '../../../stack/base/user-code.ts'
 import { faultCheckRules } from '../../../stack/base/verdict-rules.ts'
 import { CheckCallers } from './callers.ts'
-import { type GroupRecord, groupMistake } from './judge.ts'
+import { type GroupHistory, groupMistake } from './judge.ts'
 import { type Closing, LedgeredMachine } from './ledger.ts'
 import { MemberFaults } from './member-faults.ts'
 import { MEMBERS, SimulatedMembers } from './members.ts'
 import type { Subject } from './subject.ts'
 import { SubjectVersions } from './versions.ts'
 
-export interface GroupRun extends GroupRecord {
+export interface GroupRun extends GroupHistory {
   readonly versions: SubjectVersions
   readonly faults: number
   /** Equal for equal runs. */

@@ -36,7 +36,7 @@ const answerOf = ({ result }: Operation): LedgerAnswer | undefined =>
 const isCommand = ({ f }: Operation): boolean => f !== 'ask'
 
 /** What a run leaves for the judge. */
-export interface GroupRecord {
+export interface GroupHistory {
   /** Its times are in µs since the start. */
   readonly history: readonly HistoryEvent[]
   readonly closing: Closing
@@ -47,7 +47,7 @@ export interface GroupRecord {
 /** @throws Mistake */
 export function judgeGroup(
   versions: SubjectVersions,
-  { history, closing, areClocksRight }: GroupRecord,
+  { history, closing, areClocksRight }: GroupHistory,
   stepsMax = SEARCH_STEPS_MAX,
 ): void {
   const operations = operationsOf(history)

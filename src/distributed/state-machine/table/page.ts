@@ -18,7 +18,7 @@ export const CELLS_PER_ROW = 3
 const LENGTH_BITS = 8
 const PACKED_LENGTH_MAX = 2 ** LENGTH_BITS - 1
 
-export interface Page {
+export interface RowPage {
   readonly cells: RowCells
   /** The packed rows, some of which may have been replaced or deleted. */
   readonly text: string
@@ -40,7 +40,7 @@ export function offsetIn(cells: RowCells, sequence: number): number {
 }
 
 /** @param at - the offset of the row's first cell */
-export function rowIn({ cells, text }: Page, at: number): EncodedRow {
+export function rowIn({ cells, text }: RowPage, at: number): EncodedRow {
   const cell = cells[at + 2]!
   if (typeof cell === 'string') return cell
   const start = cell >> LENGTH_BITS
@@ -48,7 +48,7 @@ export function rowIn({ cells, text }: Page, at: number): EncodedRow {
 }
 
 /** @returns a copy in which all short rows are packed */
-export function packed(page: Page): Page {
+export function packed(page: RowPage): RowPage {
   const cells = page.cells.slice()
   const rows: EncodedRow[] = []
   for (let at = 0, start = 0; at < cells.length; at += CELLS_PER_ROW) {

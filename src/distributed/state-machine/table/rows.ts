@@ -3,7 +3,15 @@
  * rows lie in pages, and the index is sharded, since V8 rehashes a Map in one go.
  */
 
-import { CELLS_PER_ROW, type EncodedRow, offsetIn, type Page, packed, rowIn, type TableKey } from './page.ts'
+import {
+  CELLS_PER_ROW,
+  type EncodedRow,
+  offsetIn,
+  packed,
+  type RowPage,
+  rowIn,
+  type TableKey,
+} from './page.ts'
 
 const PAGE_CELLS = 128 * CELLS_PER_ROW
 /** A page is packed after this many changes. */
@@ -39,7 +47,7 @@ export class EncodedRows {
   /** The sequence number of the next new key. */
   nextSequence: number
   /** None is empty. */
-  private readonly pages: Page[] = []
+  private readonly pages: RowPage[] = []
   private shards = [new Map<TableKey, number>()]
   private generation = 0
 
@@ -100,7 +108,7 @@ export class EncodedRows {
   }
 
   /** @returns the rows as they are now, whatever changes later */
-  freeze(): readonly Page[] {
+  freeze(): readonly RowPage[] {
     this.generation++
     return this.pages.slice()
   }

@@ -7,7 +7,7 @@ import * as cbor from '../values/cbor.ts'
 import { CborReader } from '../values/reader.ts'
 import { encodeState, TABLE_STORE } from '../values/state-writers.ts'
 import { CborWriter } from '../values/writer.ts'
-import { CELLS_PER_ROW, type Page, rowIn, type TableKey } from './page.ts'
+import { CELLS_PER_ROW, type RowPage, rowIn, type TableKey } from './page.ts'
 import type { TableStore } from './store.ts'
 import { Table } from './table.ts'
 
@@ -36,7 +36,7 @@ function* slices(
   writer: CborWriter,
   number: number,
   nextSequence: number,
-  pages: readonly Page[],
+  pages: readonly RowPage[],
 ): Generator<Uint8Array> {
   const begin = (): void => {
     writer.value(number)
