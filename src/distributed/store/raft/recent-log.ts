@@ -129,7 +129,9 @@ export class RecentLog implements RaftLog {
   /** @param applied - entries up to this one are no longer needed locally */
   trim(applied: number): void {
     const { keptBytes } = this
-    while (this.bytes - this.spareBytes > keptBytes && this.first + this.spareCount <= applied)
+    // The others may commit an entry before this disk has it, and until then it cannot be read back for a lagging one.
+    const last = Math.min(applied, this.durableIndex)
+    while (this.bytes - this.spareBytes > keptBytes && this.first + this.spareCount <= last)
       this.spareBytes += this.recent[this.spareCount++]!.data.length
     if (this.spareCount < PIECE && this.bytes < 2 * keptBytes) return
     this.recent.splice(0, this.spareCount)
