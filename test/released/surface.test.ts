@@ -51,6 +51,10 @@ const BREAKS: readonly Break[] = [
     losses: ['SimulateOptions.loseUnsynced is gone', 'PrepareServer(options).loseUnsynced is gone'],
   },
   { step: 'A filter rule that cannot see its traffic is refused', losses: ['RuleFilter.unseen is gone'] },
+  {
+    step: "A command's context has the new member `schedule`",
+    losses: ['StateMachineContext.schedule is new and required'],
+  },
   { step: '`signedCode.prepare` takes only the path', losses: ['CodeGate.prepare(strip) is gone'] },
   {
     step: 'Write `lab.address(node)` for `lab.kernelAddress(node)`',

@@ -127,30 +127,23 @@ type CallParameters<Rest extends readonly unknown[], Options> = Rest extends rea
       ? [argument?: Rest[0], options?: Options]
       : [argument: Rest[0], options?: Options]
 
-type CallMethods<Handlers, Options> = {
+type CallMethods<Handlers, QueryName, Options> = {
   readonly [Name in keyof Handlers]: Handlers[Name] extends (
     state: never,
     ...rest: infer Rest
   ) => infer Result
-    ? (...call: CallParameters<Rest, Options>) => Promise<Result>
-    : never
-}
-
-type QueryMethods<Handlers, Options> = {
-  readonly [Name in keyof Handlers]: Handlers[Name] extends (
-    state: never,
-    ...rest: infer Rest
-  ) => infer Result
-    ? (...call: CallParameters<Rest, Options & StateMachineChange<Result>>) => Promise<Result>
+    ? (
+        ...call: CallParameters<Rest, Name extends QueryName ? Options & StateMachineChange<Result> : Options>
+      ) => Promise<Result>
     : never
 }
 
 /** A method for each command and query of a machine. The options of a call are always its second parameter. */
 export type StateMachineCalls<Machine extends StateMachine, Options> = CallMethods<
-  Machine['commands'],
+  Machine['commands'] & Machine['queries'],
+  keyof Machine['queries'],
   Options
-> &
-  QueryMethods<Machine['queries'], Options>
+>
 
 /**
  * Defines a state machine that a group of nodes can replicate.

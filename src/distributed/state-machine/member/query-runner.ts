@@ -38,7 +38,7 @@ export class QueryRunner {
   private readonly stalled = new Set<string>()
 
   constructor(
-    { processorUsage }: Runtime,
+    runtime: Runtime,
     machine: StateMachine,
     electionMs: number,
     onEndless: (error: StackError) => void,
@@ -47,7 +47,7 @@ export class QueryRunner {
     this.machine = machine
     this.limitMs = timeLimitOf(machine, 'query')
     // In virtual time a slow query holds up nobody, and must not change the run.
-    this.brieflyMs = processorUsage === null ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
+    this.brieflyMs = runtime.processorUsage === null ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
   }
 
   /**
