@@ -99,7 +99,7 @@ export class Applier {
   cluster = 0n
   /** The version that runs now; 0 until the first `leadEntry` is applied. */
   version = 0
-  /** What the log says that all members can run. */
+  /** The format and the commands that all members support, as the log records them. */
   capabilities: Capabilities = { format: 1, commands: [] }
   /** The latest time in the log. */
   nowMs = 0

@@ -159,7 +159,7 @@ export class RpcRelays {
     if (this.pairs.size > 0) this.sweepLater()
   }
 
-  /** What either side has accepted is still sent, such as the last reply. */
+  /** Closes both connections gracefully, so that the last reply still arrives. */
   private end(pair: RelayedPair): void {
     if (!this.pairs.delete(pair)) return
     pair.ended.abort()

@@ -6,7 +6,7 @@ import { i32, putI32 } from '../../../stack/base/bytes.ts'
 import { putU64, u64 } from '../../store/journal/record.ts'
 
 export interface BackupRecord {
-  /** Of the entry in the log of the saved group; 0 for a part of its snapshot. */
+  /** The entry's index in the saved group's log; 0 for a part of its snapshot. */
   readonly index: number
   readonly data: Uint8Array
 }

@@ -13,7 +13,7 @@ export interface StateMachineRescue {
   readonly index: number
 }
 
-/** What the files of a machine's members say that they hold. */
+/** The text in a member's files that names their state machine. */
 export const identityOf = (machine: string): string => `the state machine ${machine}`
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_DAMAGED`, `ERR_ALREADY`; `ERR_CONFLICT` if the directory has other data */
