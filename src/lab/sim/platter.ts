@@ -143,6 +143,11 @@ export class Inode {
     this.restart(size)
   }
 
+  /** Leaves the file as it was at its last sync. */
+  loseUnsynced(): void {
+    this.restart(this.stableSize)
+  }
+
   /** Gives each dirty sector its own fate. */
   private tear(random: Random, size: number): void {
     for (const at of this.dirty) {
@@ -194,6 +199,7 @@ function makeRoom(bytes: SparseBytes, size: number): void {
 type Entry = Inode | 'folder'
 /** An atomic change of names, and the folder it belongs to. */
 interface Change {
+  readonly serial: number
   readonly folder: string
   readonly names: readonly (readonly [path: string, entry: Entry | null])[]
 }
@@ -203,6 +209,8 @@ export class Platter {
   private stable = new Map<string, Entry>()
   /** Changes that no sync of their folder has made durable yet. */
   private pending: Change[] = []
+  /** Number of changes of names so far. */
+  changeCount = 0
 
   /** Total size of all files. */
   get bytes(): number {
@@ -288,9 +296,10 @@ export class Platter {
       .sort()
   }
 
-  syncFolder(path: string): void {
+  /** @param changeCount - its value when the sync began */
+  syncFolder(path: string, changeCount = this.changeCount): void {
     const name = posix.normalize(path)
-    this.keep(({ folder }) => folder === name)
+    this.keep(({ serial, folder }) => folder === name && serial <= changeCount)
   }
 
   /** Makes the changes of one name durable, and those of its file's other names. */
@@ -315,7 +324,7 @@ export class Platter {
   private change(names: Change['names'], path: string): void {
     const folder = posix.dirname(path)
     if (!this.isFolder(folder)) throw missing(folder)
-    this.pending.push({ folder, names })
+    this.pending.push({ serial: ++this.changeCount, folder, names })
     apply(names, this.names)
   }
 
@@ -355,15 +364,18 @@ export class Platter {
     this.pending = []
   }
 
-  losePower(random: Random): void {
-    this.keep(() => random.below(2) === 0)
+  /** @param random - null to lose all unsynced changes */
+  losePower(random: Random | null): void {
+    if (random) this.keep(() => random.below(2) === 0)
     this.pending = []
     this.names = new Map()
     // A name is lost if its folder is. Sorting puts folders before their contents.
     for (const [path, entry] of [...this.stable].sort(([a], [b]) => (a < b ? -1 : 1)))
       if (this.isFolder(posix.dirname(path))) this.names.set(path, entry)
       else this.stable.delete(path)
-    for (const inode of this.inodes) inode.losePower(random)
+    for (const inode of this.inodes)
+      if (random) inode.losePower(random)
+      else inode.loseUnsynced()
   }
 }
 

@@ -55,7 +55,7 @@ const WORK: Record<string, () => Promise<unknown>> = {
   },
   FileHandle: async () => {
     const handle = await promises.open(FILE, 'r+')
-    await handle.sync()
+    await handle.truncate(200_000)
     expect(await text(handle.createReadStream())).toHaveLength(200_000)
     await handle.close()
   },

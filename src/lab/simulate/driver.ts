@@ -136,6 +136,12 @@ export class Driver implements WorldDriver {
     return places[places.length > 1 ? life.random.below(places.length) : 0]!
   }
 
+  /** Moves the matching jobs of a life behind all others, unless they have begun. */
+  postpone(life: Life, what: RegExp): void {
+    const isLate = (job: RealJob): boolean => job.life === life && job.begin !== null && what.test(job.what)
+    this.jobs.sort((a, b) => Number(isLate(a)) - Number(isLate(b)))
+  }
+
   queuePromise<T>(life: Life | undefined, what: string, work: () => T | Promise<T>): Promise<T> {
     return new Promise(resolve => {
       const begin: RealJob['begin'] = finish => {

@@ -70,7 +70,8 @@ export const simulateSchema = v.strictObject({
   /**
    * Maximum virtual duration of a file operation or other background work. Synchronous calls, `opendir` and calls from
    * the test function take no time. A crash during `copyFile` leaves a partial copy. Without this option,
-   * concurrent operations still finish in an order that the seed chooses, but at the same instant.
+   * concurrent operations still finish in an order that the seed chooses, but at the same instant. An asynchronous
+   * `fsync` or `fdatasync` takes its own time in addition, also without this option.
    */
   workTime: v.optional(
     v.pipe(

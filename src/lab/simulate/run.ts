@@ -17,6 +17,7 @@ import { withAliases } from './aliases.ts'
 import { TestCalls } from './calls.ts'
 import { CrashPoints } from './disk/crash-points.ts'
 import { HostDisks } from './disk/disks.ts'
+import { transitUsOf } from './disk/sync-time.ts'
 import { Driver } from './driver.ts'
 import { type HostEnd, hostEnd } from './ending.ts'
 import { FaultEffects, type FaultOrigin, type SimFaultEffect } from './fault-effects.ts'
@@ -135,6 +136,10 @@ export class SeedRun {
     this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${messageOf(error)}`))
   }
 
+  get transitUs(): number {
+    return transitUsOf(this.stage.topology)
+  }
+
   noteWork(): void {
     this.workCount++
   }
@@ -205,7 +210,14 @@ export class SeedRun {
   async happen(text: string): Promise<void> {
     const event = readEvent('at 0s', text, this.stage.topology)
     if (event.action === 'stop') await this.stopHost(event.targets[0]!)
-    else await this.play(event, { by: 'call', place: callerPlace() })
+    else {
+      const played = this.play(event, { by: 'call', place: callerPlace() })
+      const life = this.programs.get(event.targets[0]!)?.life
+      // In every second seed, the end of a program comes before the writes that it has only begun.
+      if (life && ['kill', 'power-off', 'restart'].includes(event.action) && this.stage.world.seed % 2 === 1)
+        this.driver.postpone(life, /^fs\.write/)
+      await played
+    }
     if (event.forMs !== undefined) this.undoLater(event).catch(error => this.body.fail(error))
     if (event.action.endsWith('start')) await this.programs.get(event.targets[0]!)?.loaded
   }
@@ -297,7 +309,7 @@ export class SeedRun {
       const refusal = this.disks.refusalFor(name)
       if (refusal && !this.settings.expect?.includes('untracked')) this.driver.fail(refusal)
       // The files that are written back get virtual dates only from a life.
-      const loss = this.body.run(() => this.disks.losePower(life))
+      const loss = this.body.run(() => this.disks.losePower(life, world.seed))
       if (loss) this.programs.get(name)!.print(loss)
     }
     if (['kill', 'power-off', 'pause', 'stop'].includes(action) && !lab.names.includes(name)) return

@@ -14,6 +14,8 @@ const { O_CREAT, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants
 
 /** Most paths that the report of a power-off names. */
 const LOSSES_SHOWN = 8
+/** In one of this many seeds, starting with the first, a power-off during a sync loses all unsynced changes. */
+const SEEDS_PER_TOTAL_LOSS = 4
 
 /** Resolves the symbolic links in the part of a path that exists; in its last name only if `isFollowed`. */
 function locate(path: string, isFollowed: boolean): string {
@@ -55,7 +57,7 @@ export class HostDisks {
   }
 
   /** @returns a line for the host's log, if something was lost */
-  losePower({ name, random }: Life): string | undefined {
+  losePower({ name, random }: Life, seed: number): string | undefined {
     const mirror = this.mirrors.get(name)
     if (mirror === undefined) return undefined
     // The mirror must not follow the calls that write it back.
@@ -63,7 +65,8 @@ export class HostDisks {
     this.effect.times++
     this.effect.count += mirror.changedFiles
     this.effect.atRisk += mirror.filesAtRisk
-    const lost = losePower(mirror, random)
+    const isTotal = mirror.openSyncs > 0 && seed % SEEDS_PER_TOTAL_LOSS === 1
+    const lost = losePower(mirror, isTotal ? null : random)
     this.effect.damaged += lost.length
     this.add(name, mirror.root)
     if (lost.length === 0) return undefined
@@ -104,7 +107,10 @@ export class HostDisks {
       return this.name(mirror, call.kind, call.from, call.to)
     const file = this.files.get(call.fd)
     if (file === undefined) return undefined
-    if (call.kind === 'sync') return outcome => outcome && file.sync()
+    if (call.kind === 'sync') {
+      const end = file.beginSync()
+      return outcome => end(outcome !== undefined)
+    }
     if (call.kind === 'read')
       return outcome => {
         if (outcome) file.position += call.count(outcome.result)

@@ -79,6 +79,8 @@ const CALLS: Record<string, (args: Untyped[]) => BindingCall | undefined> = {
 
 export const readFileCall = (name: string, args: Untyped[]): BindingCall | undefined => CALLS[name]?.(args)
 
+export const isSyncCall = (name: string): boolean => CALLS[name] === sync
+
 /** Returns true for a call that changes a file or a name, or syncs one. */
 export function isChangingCall(name: string, args: Untyped[]): boolean {
   const call = readFileCall(name, args)

@@ -5,7 +5,7 @@
 import fs from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { Random } from '../../../stack/base/prng.ts'
-import { Inode, Platter } from '../../sim/platter.ts'
+import { Inode, Platter, type SyncRequest } from '../../sim/platter.ts'
 
 /** Saved, since programs may replace them. */
 const { lstatSync, readdirSync, readFileSync, readlinkSync } = fs
@@ -35,6 +35,8 @@ export class MirrorEntry extends Inode {
   ino = 0
   /** False while only the real file has the content. A power loss then leaves it alone. */
   isMirrored = false
+  /** Serial of the newest complete sync of the whole file. */
+  private syncedSerial = 0
 
   constructor(kind: NameKind, place: string) {
     super()
@@ -46,6 +48,13 @@ export class MirrorEntry extends Inode {
     const bytes = Buffer.alloc(to - from)
     this.read(bytes, from)
     return bytes
+  }
+
+  /** A sync has nothing left to do once a later one of the whole file is complete. */
+  override keep(request: SyncRequest): void {
+    if (request.serial < this.syncedSerial) return
+    if (request.end === Number.POSITIVE_INFINITY) this.syncedSerial = request.serial
+    super.keep(request)
   }
 
   sync(from?: number, to?: number): void {
@@ -86,6 +95,8 @@ export class FolderMirror {
   readonly root: string
   /** Number of files that the host has opened for writing, or changed in another way. */
   changedFiles = 0
+  /** Number of syncs that have begun and not ended. */
+  openSyncs = 0
   private readonly platter = new Platter()
   private readonly top = new MirrorEntry('folder', '/0')
   private folders = 0
@@ -188,10 +199,17 @@ export class FolderMirror {
     this.platter[call](source, target)
   }
 
-  /** Does the work of `fsync`. */
-  sync(entry: MirrorEntry): void {
-    if (entry.kind === 'folder') this.platter.syncFolder(entry.place)
-    else entry.sync()
+  /** Begins an `fsync`, which covers no later change. @returns the function that ends it, with or without success */
+  beginSync(entry: MirrorEntry): (isDone: boolean) => void {
+    const { changeCount } = this.platter
+    const request = entry.kind === 'folder' ? undefined : entry.begin()
+    this.openSyncs++
+    return isDone => {
+      this.openSyncs--
+      if (!isDone) return
+      if (request) entry.keep(request)
+      else this.platter.syncFolder(entry.place, changeCount)
+    }
   }
 
   /** Protects `path` from a power loss, until the host changes it again. */
@@ -219,7 +237,7 @@ export class FolderMirror {
     return [...this.platter.atRisk].filter(entry => (entry as MirrorEntry).kind !== 'folder').length
   }
 
-  losePower(random: Random): void {
+  losePower(random: Random | null): void {
     this.platter.losePower(random)
   }
 

@@ -49,8 +49,8 @@ export class MirroredFile {
     }
   }
 
-  sync(): void {
-    this.mirror.sync(this.entry)
+  beginSync(): (isDone: boolean) => void {
+    return this.mirror.beginSync(this.entry)
   }
 
   /** Gives the file up if an unseen write has changed the range that is about to be replaced, or the size. */

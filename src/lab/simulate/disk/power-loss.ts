@@ -6,8 +6,11 @@ import type { FolderMirror, MirrorEntry } from './mirror.ts'
 
 const { chmodSync, linkSync, mkdirSync, rmdirSync, symlinkSync, unlinkSync, writeFileSync } = fs
 
-/** @returns a phrase for each path that has changed */
-export function losePower(mirror: FolderMirror, random: Random): string[] {
+/**
+ * @param random - null to lose all unsynced changes
+ * @returns a phrase for each path that has changed
+ */
+export function losePower(mirror: FolderMirror, random: Random | null): string[] {
   mirror.compare(mirror.root, 'mirrored', false)
   const before = mirror.list()
   const contents = new Map([...before.values()].map(entry => [entry, entry.content()]))

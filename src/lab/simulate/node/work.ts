@@ -2,8 +2,9 @@
 import { AsyncResource, createHook } from 'node:async_hooks'
 import fs from 'node:fs'
 import { MessagePort, Worker } from 'node:worker_threads'
-import { isChangingCall } from '../disk/file-calls.ts'
+import { isChangingCall, isSyncCall } from '../disk/file-calls.ts'
 import { copyPartAtEnd, patchFileSteps, writeInSteps } from '../disk/steps.ts'
+import { afterSyncTime, watchSends } from '../disk/sync-time.ts'
 import { activeDriver } from '../driver.ts'
 import { fsBinding, fsOwners, WORK } from '../internals.ts'
 import { type CallEnd, currentLife, type Life } from '../life.ts'
@@ -21,6 +22,7 @@ export function patchWork(patches: Patches): void {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(owner)))
       if (value && /^(?!constructor)[a-z]/.test(name)) patches.swap(owner, name, fileCall(name))
   patchFileSteps(patches)
+  watchSends(patches)
   patches.swap(fsBinding.fileHandle, 'close', promised('fs.close'))
   for (const name of ['compile', 'instantiate'])
     patches.swap(Reflect.get(globalThis, 'WebAssembly'), name, promised(`WebAssembly.${name}`))
@@ -122,6 +124,37 @@ function callAndReport(call: () => Untyped, args: Untyped[], request: Untyped, e
   }
 }
 
+/** Queues a host's sync. It covers the changes before its start, and makes them durable only when its time is over. */
+function queueSync(
+  life: Life,
+  what: string,
+  request: Untyped,
+  call: () => Untyped,
+  begin: () => CallEnd | undefined,
+): Promise<void> | undefined {
+  let end: CallEnd | undefined
+  const start = (): Untyped => {
+    end = begin()
+    return call()
+  }
+  const complete = (error: unknown, done: (error: unknown) => void): void =>
+    afterSyncTime(life, () => {
+      end?.(error ? undefined : { result: undefined })
+      done(error)
+    })
+  if (request) {
+    const done = request[WORK.onFileDone].bind(request)
+    request[WORK.onFileDone] = (error: unknown) => complete(error, done)
+    return void queueRequest(life, what, request, WORK.onFileDone, start)
+  }
+  return new Promise((resolve, reject) => {
+    activeDriver!.queuePromise(life, what, start).then(
+      () => complete(null, () => resolve()),
+      error => complete(error, reject),
+    )
+  })
+}
+
 function fileCall(name: string): Replacement {
   const what = `fs.${name}`
   return function (life, args, original) {
@@ -131,6 +164,8 @@ function fileCall(name: string): Replacement {
     const isSynchronous = !request && !args.includes(fsBinding.usePromises)
     const { disks, crashPoints } = life.owner
     if (crashPoints && isChangingCall(name, args)) crashPoints.meet(life, isSynchronous)
+    if (!isSynchronous && life.node && isSyncCall(name))
+      return queueSync(life, what, request, call, () => disks?.begin(life, name, args))
     const isSlowCopy = name === 'copyFile' && life.hasWorkTime && !isSynchronous
     const cancelPart = isSlowCopy ? copyPartAtEnd(life, args) : undefined
     const start = (): Untyped => {

@@ -1,0 +1,48 @@
+/** The virtual time that an asynchronous sync takes, so that a power-off can find a program that does not await it. */
+import dgram from 'node:dgram'
+import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { Socket } from '../../../stack/socket/net/socket.ts'
+import { impairOf } from '../../file/impairments.ts'
+import type { Topology } from '../../topology/topology.ts'
+import type { Life } from '../life.ts'
+import type { Patches } from '../patches.ts'
+
+const SYNC_US = { shortest: 1_000, longest: 5_000 }
+/** Longest wait for a message to arrive. A busy disk can be that slow. */
+const TRANSIT_US_MAX = 250_000
+
+/** Time at which each life last wrote to a socket, on its machine's clock, in µs. */
+const lastSends = new WeakMap<Life, number>()
+
+export function watchSends(patches: Patches): void {
+  for (const [owner, name] of [
+    [Socket.prototype, '_writeGeneric'],
+    [dgram.Socket.prototype, 'send'],
+  ] as const)
+    patches.swap(owner, name, function (life, args, original) {
+      lastSends.set(life, life.machine.clock.now())
+      return original.apply(this, args)
+    })
+}
+
+/** Returns the time that a message takes between two hosts, without faults, in µs. All their links are alike. */
+export function transitUsOf({ links: [link] }: Topology): number {
+  if (link === undefined) return 0
+  const { delay, jitter } = parseImpairOptions(impairOf(link, link.ends[0]!.node)).out
+  return Math.min(delay + jitter, TRANSIT_US_MAX)
+}
+
+/**
+ * Calls back when a sync that begins now is complete. It outlasts the messages that the host has sent meanwhile, or a
+ * slow link would hide an acknowledgement that was sent too early.
+ */
+export function afterSyncTime(life: Life, callback: () => void): void {
+  const { shortest, longest } = SYNC_US
+  const us = shortest + life.random.below(longest - shortest)
+  life.afterWork(us, () => {
+    const sentAt = lastSends.get(life) ?? Number.NEGATIVE_INFINITY
+    const leftUs = Math.ceil(sentAt + (life.owner.transitUs ?? 0) - life.machine.clock.now())
+    if (leftUs >= 0) life.afterWork(leftUs + us, callback)
+    else callback()
+  })
+}
