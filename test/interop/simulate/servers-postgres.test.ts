@@ -67,6 +67,21 @@ describe.skipIf(reason)(titled('PostgreSQL as a host', reason), { timeout: 300_0
   })
 
   it.each([
+    ['alter system set synchronous_commit = off', {}, true],
+    ['alter database postgres set synchronous_commit to off', { synchronous_commit: 'on' }, true],
+    ['alter role postgres set synchronous_commit = false', {}, true],
+    ['alter system set fsync = off', { fsync: 'on' }, false],
+    ['set synchronous_commit = off; alter database postgres set synchronous_commit = local', {}, false],
+  ])('knows whether the initial data stops its syncs: %s, with %j', async (sql, settings, stops) => {
+    const work = simulate(OPTIONS, async sim => {
+      const db = await sim.server('db', postgres({ sql, settings }))
+      await db.powerOff()
+    })
+    if (stops) await expect(work).rejects.toThrow('a setting in its initial data')
+    else await work
+  })
+
+  it.each([
     ["select set_config('synchronous_commit', 'off', false)", true],
     ['user\0app\0options\0-c synchronous_commit=off\0', true],
     ['ALTER SYSTEM SET fsync = false', true],

@@ -92,6 +92,8 @@ export interface ServerDescription {
   readonly isDurable?: boolean
   /** Matches a request with which a client makes the server stop doing so. A later power-off fails the test. */
   readonly stopsSyncing?: RegExp
+  /** Returns true if a setting in the initial data makes the server stop doing so. A power-off then fails the test. */
+  stopsSyncingIn?(place: ServerPlace): boolean
   /** True if the server refuses to run as root. A test that runs as root then starts it as another user. */
   readonly refusesRoot?: boolean
   /** Keep-alive of the simulated connections, in seconds and probes. A value of 0 stands for the host's default. */
@@ -159,6 +161,7 @@ const descriptionSchema = v.strictObject({
   checkLine: v.optional(v.function()),
   hiddenLines: v.optional(pattern),
   stopsSyncing: v.optional(pattern),
+  stopsSyncingIn: v.optional(v.function()),
   checkInput: v.optional(v.function()),
   snapshot: v.optional(v.strictObject({ request: v.string(), file: v.string(), isForgotten: v.boolean() })),
 })

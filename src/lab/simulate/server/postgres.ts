@@ -6,6 +6,7 @@ import { warnOnce } from '../node/warnings.ts'
 import { checked, durationSchema, refuse } from '../options.ts'
 import { type ServerDescription, START_MS_MAX } from './description.ts'
 import { loadCommands } from './postgres-data.ts'
+import { stopsSyncing, stopsSyncingIn } from './postgres-syncing.ts'
 
 const DEBIAN = '/usr/lib/postgresql'
 const name = v.pipe(v.string(), v.regex(/^[\w-]{1,63}$/, 'must consist of letters, digits, "_" and "-"'))
@@ -136,11 +137,7 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
     return typeof value === 'number' ? value : refuse(`postgres: tcp_keepalives_${part} must be a number`)
   }
   if ('tcp_user_timeout' in settings) refuse('postgres: tcp_user_timeout is not simulated: leave it out')
-  const isOff = (name: string): boolean =>
-    Object.entries(settings).some(
-      ([key, value]) => key.toLowerCase() === name && /^(of|f|n|0)/i.test(`${value}`),
-    )
-  if (startTime && isOff('fsync'))
+  if (startTime && stopsSyncing({ fsync: settings['fsync'] }))
     refuse('postgres: "startTime" delays the syncs of a start: leave out the setting fsync')
   checkLogging(settings)
   return {
@@ -160,8 +157,9 @@ export function postgres(options: PostgresOptions = {}): ServerDescription {
     },
     ready: /database system is ready to accept connections/,
     url: host => `postgres://${user}@${host}:5432/${database}`,
-    isDurable: !['fsync', 'synchronous_commit', 'full_page_writes'].some(isOff),
+    isDurable: !stopsSyncing(settings),
     stopsSyncing: STOPS_SYNCING,
+    stopsSyncingIn: ({ data }) => stopsSyncingIn(data, settings),
     refusesRoot: true,
     overlaps: true,
     startMs: startTime,

@@ -69,6 +69,11 @@ export class RealServer {
       removeFolder(folder)
     })
     await copyData(server, await firstData(server, run.driver, limitMs), place)
+    if (server.description.stopsSyncingIn?.(place))
+      run.disks.noteUntracked(
+        this.name,
+        'a setting in its initial data lets the server acknowledge writes before it syncs them. Leave that setting out',
+      )
     return { server, place, shim, limitMs, driver: run.driver }
   }
 }
