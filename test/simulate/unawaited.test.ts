@@ -114,7 +114,7 @@ describe('a sync', () => {
   it('takes 1 to 5 ms on a host, and no time in the test function', () =>
     simulate({ record: false, seeds: 8 }, async sim => {
       const shop = await sim.host('shop', IDLE)
-      const save = () => SAVES['sync']!(join(shop.folder, 'orders'), step => step)
+      const save = () => SAVES['writeFile']!(join(shop.folder, 'orders'), step => step)
       const before = sim.now
       await save()
       expect(sim.now).toBe(before)
