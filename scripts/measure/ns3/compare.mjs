@@ -25,7 +25,7 @@ import { ordersOf } from './orders.mjs'
 const HELP = `usage: scripts/measure/compare-ns3 [--only NAME]... [--runs N] [--reno] [--linux] [--json]
 
 Runs five experiments in Putnext's simulation and in ns-3, in turns, and compares their figures and CPU times. Takes
-about two minutes. docs/benchmarks/ns3.md describes the method.
+about two minutes. docs/benchmarks.md describes the method.
 
   --only NAME   only this experiment: ${EXPERIMENTS.map(({ name }) => name).join(', ')}
   --runs N      runs of each experiment, with different starts of the flows (default: 5)

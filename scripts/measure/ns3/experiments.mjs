@@ -83,7 +83,7 @@ export function verdictOf(putnext, ns3, linux) {
   return (putnext - ns3) * (putnext - linux) < 0 ? 'between' : 'differs'
 }
 
-/** Figures that are known to exceed Linux's. docs/benchmarks/ns3.md gives the reason. */
+/** Figures that are known to exceed Linux's. docs/benchmarks.md gives the reason. */
 const KNOWN = ['dumbbell: drops, %', 'step: drops, %', 'fq-codel: drops, %']
 /** Largest ratio to Linux's figure that this reason covers. */
 const KNOWN_RATIO_MAX = 2

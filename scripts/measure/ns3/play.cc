@@ -1,4 +1,12 @@
-// Plays one experiment in ns-3, and prints its results as JSON. docs/benchmarks/ns3.md explains the settings.
+// Plays one experiment in ns-3, and prints its results as JSON.
+//
+// ns-3 is set to Putnext's defaults: segments of 1,448 bytes, delayed ACKs after 40 ms, a retransmission timeout at
+// least 200 ms above the smoothed round trip, a SYN timeout of 1 s, socket buffers that are never the limit, one queue
+// that holds all waiting packets, and a quantum of 1,514 bytes for FQ-CoDel. These differences remain:
+// - Putnext detects losses with RACK and tail loss probes, as Linux does. ns-3 counts duplicate ACKs.
+// - Putnext and Linux acknowledge each of a connection's first segments at once. ns-3 does so only for the first.
+// - Putnext leaves slow start with HyStart++. ns-3 and Linux use the older HyStart.
+// - A link's rate counts IP packets in Putnext's simulation, 2 bytes more for each in ns-3, and 14 more on Linux.
 //
 // The argument is ns-3's type of congestion control. The standard input has one order on each line. Times are in µs,
 // and rates in bit/s.

@@ -21,8 +21,6 @@ import { GROUPS, rivalVersions, summaryText } from './summary.mjs'
 export const README = 'README.md'
 export const DOCUMENTS = [
   'docs/benchmarks.md',
-  'docs/benchmarks/copies.md',
-  'docs/benchmarks/congestion.md',
   'docs/distributed/farm.md',
   'docs/guides/links.md',
   'docs/guides/machines.md',

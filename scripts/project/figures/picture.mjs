@@ -1,4 +1,4 @@
-// The picture of docs/benchmarks/copies.md: the first figure of a report, in light, sharp enough for a good screen.
+// The picture of docs/benchmarks.md: the first figure of a report, in light, sharp enough for a good screen.
 // Usage: node scripts/project/figures/picture.mjs REPORT.html PICTURE.png
 
 import { writeFileSync } from 'node:fs'

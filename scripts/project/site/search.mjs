@@ -25,7 +25,7 @@ function processTerm(word) {
  */
 function boostDocument(address) {
   if (address.startsWith('/docs/api/')) return 0.2
-  const asides = ['#', 'upgrading', 'course', 'benchmarks/', 'architecture', 'internals', 'contributing']
+  const asides = ['#', 'upgrading', 'course', 'architecture', 'internals', 'contributing']
   if (address.startsWith('/CHANGELOG') || asides.some(name => address.startsWith(`/docs/${name}`))) return 0.4
   return address.startsWith('/docs/reference/') ? 0.6 : 1
 }

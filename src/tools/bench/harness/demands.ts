@@ -11,7 +11,7 @@ export interface Demand {
   readonly against?: string
   /** That arm's figure, if it has another name. */
   readonly theirFigure?: string
-  /** If unset, the ratio is only reported. docs/benchmarks/scenarios.md has the rule for choosing a limit. */
+  /** If unset, the ratio is only reported. docs/contributing.md has the rule for choosing a limit. */
   readonly limit?: Limit
   /** The figure is a count that must hold in every round. So is any figure with a limit of at most 0. */
   readonly isCount?: boolean

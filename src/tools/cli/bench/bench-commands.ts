@@ -12,7 +12,7 @@ const benchUdp: CommandSpec = {
     "the Linux kernel's UDP, and a minimal echo program that is written in C. It measures the " +
     'userspace network stacks gVisor and lwIP too, if they are installed. The benchmark needs ' +
     'root, except with --inproc.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: {
     rounds: ROUNDS,
     seconds: seconds('1, or 3 with --inproc'),
@@ -83,7 +83,7 @@ const benchTcp: CommandSpec = {
     '- flood: whether ordinary clients can connect during a SYN flood\n' +
     '- hold: the memory that 1,000,000 open connections use\n\n' +
     'The scenario "hold" needs 5 GB of memory, so it runs only if you name it.\n\n' +
-    'For the method of each scenario, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/tcp/tcp.ts'))],
   options: {
     rounds: ROUNDS,
@@ -108,7 +108,7 @@ const benchWireguard: CommandSpec = {
     'Measures the throughput of one TCP connection through a WireGuard tunnel, in each direction. ' +
     'One end of the tunnel is a Putnext node. For comparison, the benchmark replaces that node ' +
     "with wireguard-go and the kernel's TCP. The benchmark needs root, wireguard-go and wg.\n\n" +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: { rounds: ROUNDS, seconds: seconds('2'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench wireguard', text: 'Run the benchmark (needs root, takes about a minute)' }],
   load: measuring(() => import('../../bench/wireguard/wireguard.ts')),
@@ -122,7 +122,7 @@ const benchWatch: CommandSpec = {
     'compares their packet rates. It makes this comparison twice: once while the web UI shows its ' +
     "diagram of the node's modules, and once while that diagram is closed. The benchmark needs " +
     'root.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('2'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench watch', text: 'Run the benchmark (needs root, takes about a minute)' }],
   load: measuring(() => import('../../bench/watch/watch.ts')),
@@ -138,7 +138,7 @@ const benchLink: CommandSpec = {
     '- rate: the actual throughput of links that are limited to rates from 1 Mbit/s to 2 Gbit/s\n' +
     '- queue: ping times during a download, with fq_codel and with droptail\n' +
     '- packets: the error and loss of a delayed link at up to 200,000 packets a second\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/link/link.ts'))],
   options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench link', text: 'Run all scenarios (needs root, takes about three minutes)' }],
@@ -159,7 +159,7 @@ const benchExec: CommandSpec = {
     'program does not read\n' +
     '- first: download speed in the first second after the tool has started\n' +
     '- start: the time that the tool needs to start a program\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/exec/exec.ts'))],
   options: { rounds: { ...ROUNDS, fallback: '5' }, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench exec', text: 'Run all scenarios (needs root, takes about four minutes)' }],
@@ -175,7 +175,7 @@ const benchHttp: CommandSpec = {
     'The scenarios are http1 (node:http), express, http2 (node:http2) and grpc (@grpc/grpc-js). The ' +
     'http1 and express scenarios use wrk as the client. The express and grpc scenarios run only if ' +
     'their package is installed.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/http/http.ts'))],
   options: {
     rounds: { ...ROUNDS, fallback: '7' },
@@ -202,7 +202,7 @@ const benchProcessors: CommandSpec = {
     '- http: the handler of "compute" in a node:http server, with the load generator wrk as the ' +
     'client\n' +
     '- express: an Express server, if Express is installed\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/processors/processors.ts'))],
   options: { rounds: ROUNDS, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench processors', text: 'Run all scenarios (needs root, takes about 90 seconds)' }],
@@ -217,7 +217,7 @@ const benchModules: CommandSpec = {
     'each extra module adds. It also reports the time of a module of your own, whose calls are checked. ' +
     'That measurement lasts five times as long as the others. ' +
     'The benchmark runs in one process and needs no device.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: {
     rounds: { ...ROUNDS, fallback: '7' },
     seconds: {
@@ -242,7 +242,7 @@ const benchFilter: CommandSpec = {
     'Measures two kinds of packets: packets of established connections, and the first packet of a new ' +
     'connection, which is checked against every rule. The benchmark runs in one process and needs no ' +
     'device.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: {
     rounds: { ...ROUNDS, fallback: '7' },
     seconds: {
@@ -288,7 +288,7 @@ const benchCopies: CommandSpec = {
     'The benchmark uses TUN devices if you can start labs, with or without root. Otherwise, or with ' +
     '--inproc, it uses two stacks in one process. The run in one process has one extra variant, which ' +
     'measures the cost of computing a keyed hash of each packet.\n\n' +
-    'For the variants, see docs/benchmarks/copies.md. For your own, see docs/guides/copy-avoidance.md.',
+    'For the variants, see docs/benchmarks.md. For your own, see docs/guides/copy-avoidance.md.',
   options: {
     arm: {
       type: 'string',

@@ -14,7 +14,7 @@ const benchRpc: CommandSpec = {
     '- turns: calls without arguments or results, made one at a time\n' +
     '- flight: calls without arguments or results, with 32 calls in progress at once\n' +
     '- blobs: calls that return 1 MiB\n\n' +
-    'For the method and all baselines, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/rpc/rpc.ts'))],
   options: {
     rounds: ROUNDS,
@@ -44,7 +44,7 @@ const benchTls: CommandSpec = {
     '- handshakes: new TLS connections\n' +
     '- turns: RPC calls without arguments or results, made one at a time\n' +
     '- flight: RPC calls without arguments or results, with 32 calls in progress at once\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/tls/tls.ts'))],
   options: { rounds: ROUNDS, seconds: seconds('1.5'), decide: DECIDE, check: CHECK },
   examples: [
@@ -74,7 +74,7 @@ const benchStore: CommandSpec = {
     '- keys: the restart time and memory use of a store that has 1,000,000 keys\n' +
     '- return: how a replica catches up from a 1 GB snapshot while clients use the store\n' +
     '- hold: renewal and expiry of 1,000,000 leases, which takes three minutes per round\n\n' +
-    'For the method of each scenario, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/store/store.ts'))],
   options: {
     rounds: ROUNDS,
@@ -97,7 +97,7 @@ const benchNames: CommandSpec = {
     'needs root. It has two scenarios:\n\n' +
     '- queries: DNS queries from dnsperf, compared with dnsmasq if dnsmasq is installed\n' +
     '- watchers: the time until 100 watching clients learn that an entry has changed\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/names/names.ts'))],
   options: { rounds: ROUNDS, seconds: seconds('2'), decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench names', text: 'Run both scenarios (needs root, takes about two minutes)' }],
@@ -114,7 +114,7 @@ const benchFarm: CommandSpec = {
     'forwarding the segment without load balancing.\n' +
     '- capacity: how many requests 1 to 100 simulated servers can answer, and where the bottleneck ' +
     'is. This scenario runs only once, regardless of --rounds.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   arguments: [scenarios(() => import('../../bench/balancer/farm.ts'))],
   options: { rounds: ROUNDS, seconds: seconds('1'), decide: DECIDE, check: CHECK },
   examples: [
@@ -131,7 +131,7 @@ const benchCentre: CommandSpec = {
     'Simulates a centre (the controller of a fleet) and its nodes in virtual time. Each node has a ' +
     '100 Mbit/s link with a delay of 5 ms in each direction. The simulation includes the real CPU ' +
     'time that the centre uses on this machine, so results vary slightly between runs.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: {
     nodes: {
       type: 'integer',
@@ -161,7 +161,7 @@ const benchMapreduce: CommandSpec = {
     'Counts the words in 64 MiB of text with a MapReduce job on three lab nodes. For comparison, ' +
     'the shell pipelines "tr | sort | uniq -c" and "tr | mawk" count the words of the same text. ' +
     'The benchmark needs root, and no lab named wordcount may be running.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: { rounds: ROUNDS, decide: DECIDE, check: CHECK },
   examples: [{ command: 'bench mapreduce', text: 'Run the benchmark (needs root, takes about two minutes)' }],
   load: measuring(() => import('../../bench/mapreduce/mapreduce.ts')),
@@ -175,7 +175,7 @@ const benchNfs: CommandSpec = {
     'to each server and back. The report includes the CPU time of client and server, and the ' +
     'number of bytes that the Putnext node copies in memory. The benchmark needs root and the ' +
     'Debian packages libnfs-utils, nfs-ganesha and nfs-ganesha-vfs.\n\n' +
-    'For the method, see docs/benchmarks/scenarios.md.',
+    'For the method, see docs/benchmarks.md.',
   options: {
     rounds: ROUNDS,
     bytes: {
