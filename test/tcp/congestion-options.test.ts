@@ -198,6 +198,25 @@ describe('a control that needs ECN', () => {
       { kind, place: 'tcp/needy', remedy: expect.stringContaining('timed out') },
     ])
   })
+
+  it.each([
+    ['gives ECN up after a lost SYN', 2, 'late', 'timed out'],
+    ['never requests it', 1, 'skipped', 'on both ends'],
+  ] as const)('is reported by a server in real time, whose client %s', (_, ecn, kind, remedy) => {
+    const { t, pass } = begin(needy, { queues: [losing(1)], impair: LOSSY, tcp: [{ ecn }, {}] })
+    const { runtime } = t.server
+    registerCongestionControl(runtime, needy)
+    Object.assign(runtime, { pace: {} })
+    const listener = TcpListener.open(runtime, { port: 10, settings: { congestion: 'needy' } })
+    for (let i = 0; i < 2; i++)
+      TcpConnection.connect(t.client.runtime, { address: t.server.address, port: 10 })
+    pass(5_000)
+    for (let i = 0; i < 2; i++) listener.accept()!.write(new Uint8Array(100))
+    pass(1_000)
+    expect(runtime.deviations.read().deviations).toMatchObject([
+      { kind, place: 'tcp/needy', remedy: expect.stringContaining(remedy) },
+    ])
+  })
 })
 
 describe('ECT(1)', () => {

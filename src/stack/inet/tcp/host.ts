@@ -64,7 +64,7 @@ export interface TcpHost {
   controlFailed?(name: string, reason: string, place: string | null): void
   /**
    * A connection sends data without ECN, although its congestion control needs it.
-   * @param hasGivenUp - it had requested ECN, but its SYN timed out
+   * @param hasGivenUp - its SYN with ECN timed out, or its client requested ECN in another SYN
    */
   ecnMissing?(control: string, hasGivenUp: boolean): void
   /** The core has thrown while it worked for this connection. The host must end it, and may call back for that. */

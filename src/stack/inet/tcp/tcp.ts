@@ -65,6 +65,7 @@ import {
   type TcpSettings,
 } from '../../transport/settings.ts'
 import { TimeWaitTable } from './close/time-wait.ts'
+import { EcnPeers } from './congestion/ecn-peers.ts'
 import { TCP_COUNTERS, TCP_SHORTAGES, type TcpCounters } from './counters.ts'
 import type { TcpHost } from './host.ts'
 import { HalfOpenTable } from './open/half-open.ts'
@@ -106,6 +107,7 @@ export class Tcp {
   readonly withoutEcn = new WeakSet<Tcb>()
   /** Connections that stopped requesting ECN, because their SYN timed out. */
   readonly gaveUpEcn = new WeakSet<Tcb>()
+  readonly ecnPeers = new EcnPeers()
   /** When a control's fault may be logged again, on `clockUs`. */
   faultEventUs = 0
   readonly counters: TcpCounters

@@ -13,5 +13,6 @@ export function reportMissingEcn(tcp: Tcp, tcb: Tcb, flight: Flight): void {
   flight.needsEcn = false
   if (tcp.withoutEcn.has(tcb)) return
   tcp.withoutEcn.add(tcb)
-  tcp.host.ecnMissing?.(withoutOptions(tcb.settings.congestion), tcp.gaveUpEcn.has(tcb))
+  const hasGivenUp = tcp.gaveUpEcn.has(tcb) || tcp.ecnPeers.has(tcb)
+  tcp.host.ecnMissing?.(withoutOptions(tcb.settings.congestion), hasGivenUp)
 }

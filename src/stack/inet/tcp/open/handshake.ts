@@ -14,7 +14,7 @@ import { closedIn } from '../receive/input-closed.ts'
 import { WINDOW_FIELD_MAX } from '../receive/receive-window.ts'
 import type { Segment } from '../segment.ts'
 import { emitBare, emitReset, emitSynAck } from '../send/emit-bare.ts'
-import { agreedOptions, O_TIMESTAMPS, ownOptions, ownShiftOf } from '../syn-options.ts'
+import { agreedOptions, O_ECN, O_TIMESTAMPS, ownOptions, ownShiftOf } from '../syn-options.ts'
 import { F_SYN_RETRANSMITTED } from '../tcb.ts'
 import type { Tcp } from '../tcp.ts'
 import { hasRoom, join } from './accept-queue.ts'
@@ -71,6 +71,8 @@ function synIn(tcp: Tcp, listener: Listener, seg: Segment, recycled: boolean, be
     counters['not-unicast']++
     return
   }
+  // Also if there is no room: the client may repeat this SYN without ECN.
+  if (settings.ecn !== 0 && agreedOptions(O_ECN, seg) !== 0) tcp.ecnPeers.add(seg)
   if (!hasRoom(tcp, listener, false)) return
   const cookies = listener.holder === null ? settings.synCookies : 0
   if (cookies === 2 && !recycled) return sendCookie(tcp, listener, seg)

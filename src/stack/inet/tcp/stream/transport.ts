@@ -142,7 +142,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
       unit: 'connection',
       text: `sent without ECN, which the congestion control ${control} needs`,
       remedy: hasGivenUp
-        ? 'the handshake gave up ECN after its SYN timed out; start the flow while the path and the machine are less busy'
+        ? 'the handshake gave up ECN after its SYN timed out; give both ends this control, or start the flow while the path and the machine are less busy'
         : this.tcp.settings.ecn === 0
           ? 'remove the TCP setting "ecn: 0" from this node'
           : 'set "tcp: {ecn: 2}" on both ends, or net.ipv4.tcp_ecn=1 on Linux; a handshake that loses its SYNs also gives up ECN',
