@@ -149,10 +149,21 @@ export interface BulkNetwork {
    * @throws StackError
    */
   listen(port: number, address?: string, settings?: BulkSettings): Promise<BulkListener>
-  /** @throws StackError */
-  openDatagrams(address: string, port: number, trafficClass?: number, localPort?: number): DatagramFlow
+  /** @param windowBytes - size of the receive buffer; 0 for the default. @throws StackError */
+  openDatagrams(
+    address: string,
+    port: number,
+    trafficClass?: number,
+    localPort?: number,
+    windowBytes?: number,
+  ): DatagramFlow
   /** @throws StackError `ERR_ADDR_IN_USE` */
-  listenDatagrams(port: number, address?: string, trafficClass?: number): Promise<DatagramListener>
+  listenDatagrams(
+    port: number,
+    address?: string,
+    trafficClass?: number,
+    windowBytes?: number,
+  ): Promise<DatagramListener>
   /**
    * @param isSender - whether this side sends data
    * @returns why a connection cannot have these settings; null if it can

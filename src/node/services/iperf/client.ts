@@ -6,7 +6,7 @@ import { type ClientHost, IperfClientSession } from './client-session.ts'
 import { ControlLink } from './control-link.ts'
 import { DatagramConnection } from './datagram-connection.ts'
 import type { LineReporter } from './lines.ts'
-import type { StreamPlan, TestParameters } from './parameters.ts'
+import { type StreamPlan, settingsInUse, type TestParameters } from './parameters.ts'
 import { makeCookie, streamNumber } from './protocol.ts'
 import { endLine } from './report.ts'
 import type { SideResults } from './results.ts'
@@ -63,7 +63,7 @@ class ClientRun implements ClientHost {
     this.options = options
     this.finish = finish
     const { network, parameters } = options
-    const refusal = parameters.protocol === 'tcp' ? network.refusal?.(parameters, false) : null
+    const refusal = network.refusal?.(settingsInUse(parameters), false)
     if (refusal) throw new StackError('ERR_BAD_ARGUMENT', refusal.reason)
     this.settings = parameters
     this.cookie = makeCookie(network.random(64))
@@ -138,7 +138,7 @@ class ClientRun implements ClientHost {
   private greet(onConnect: () => void): BulkConnection {
     const { network, address, port, parameters } = this.options
     const connection = new DatagramConnection(
-      network.openDatagrams(address, port, parameters.trafficClass),
+      network.openDatagrams(address, port, parameters.trafficClass, 0, parameters.windowBytes),
       network.time,
       parameters.wideCounters,
     )

@@ -134,6 +134,10 @@ function unsupportedOption(wire: v.InferOutput<typeof wireSchema>): string | nul
   return null
 }
 
+/** The parameters without those of TCP, if the test is of UDP. */
+export const settingsInUse = (parameters: TestParameters): TestParameters =>
+  parameters.protocol === 'udp' ? { ...parameters, maxSegment: 0, congestion: undefined } : parameters
+
 /** The parameters, or the reason they were refused. */
 type ReadParameters =
   | { readonly kind: 'parameters'; readonly parameters: TestParameters }

@@ -14,7 +14,7 @@ import type {
 import { ControlLink } from './control-link.ts'
 import { DatagramConnection } from './datagram-connection.ts'
 import type { LineReporter } from './lines.ts'
-import type { TestParameters } from './parameters.ts'
+import { settingsInUse, type TestParameters } from './parameters.ts'
 import { ACCESS_DENIED, COOKIE_BYTES, type Refusal } from './protocol.ts'
 import { endLine } from './report.ts'
 import type { SideResults } from './results.ts'
@@ -243,17 +243,16 @@ class ServedTest implements SessionHost {
   }
 
   refusal(parameters: TestParameters): Refusal | null {
-    const { protocol, direction } = parameters
-    return protocol === 'udp'
-      ? null
-      : (this.options.network.refusal?.(parameters, direction !== 'forward') ?? null)
+    return (
+      this.options.network.refusal?.(settingsInUse(parameters), parameters.direction !== 'forward') ?? null
+    )
   }
 
   /** Opens the UDP port for a UDP test. The port must be open before the client is asked to continue. */
   prepare(parameters: TestParameters): Promise<string | null> | null {
     if (parameters.protocol === 'tcp') return null
     const { network, port, address } = this.options
-    return network.listenDatagrams(port, address, parameters.trafficClass).then(
+    return network.listenDatagrams(port, address, parameters.trafficClass, parameters.windowBytes).then(
       listener => {
         this.datagrams = listener
         if (this.session.state === 'over') listener.close()

@@ -30,7 +30,7 @@ import type {
 } from './bulk.ts'
 import { IE_SET_BUFFER, IE_SET_CONGESTION, IE_SET_MSS, type Refusal } from './protocol.ts'
 import { stackTime } from './stack-time.ts'
-import { listenForUdpFlows, openUdpFlow } from './udp-network.ts'
+import { datagramOptions, listenForUdpFlows, openUdpFlow } from './udp-network.ts'
 
 const WINDOW_BYTES_MIN = 4_096
 const WINDOW_BYTES_MAX = 64 * 1024 * 1024
@@ -232,12 +232,36 @@ export class TcpNetwork implements BulkNetwork {
     return listener
   }
 
-  openDatagrams(address: string, port: number, trafficClass = 0, localPort = 0): DatagramFlow {
-    return openUdpFlow(this.runtime, this.shared(), address, port, trafficClass, localPort)
+  openDatagrams(
+    address: string,
+    port: number,
+    trafficClass = 0,
+    localPort = 0,
+    windowBytes = 0,
+  ): DatagramFlow {
+    return openUdpFlow(
+      this.runtime,
+      this.shared(),
+      address,
+      port,
+      localPort,
+      datagramOptions(trafficClass, windowBytes),
+    )
   }
 
-  async listenDatagrams(port: number, address?: string, trafficClass = 0): Promise<DatagramListener> {
-    return listenForUdpFlows(this.runtime, this.shared(), port, address, trafficClass)
+  async listenDatagrams(
+    port: number,
+    address?: string,
+    trafficClass = 0,
+    windowBytes = 0,
+  ): Promise<DatagramListener> {
+    return listenForUdpFlows(
+      this.runtime,
+      this.shared(),
+      port,
+      address,
+      datagramOptions(trafficClass, windowBytes),
+    )
   }
 
   refusal(settings: BulkSettings, isSender: boolean): Refusal | null {

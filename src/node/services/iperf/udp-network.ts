@@ -19,6 +19,7 @@ import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
 import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { EndpointSettings } from '../../../stack/transport/udp-options.ts'
 import { REMOTE_PORT, SEGMENT_SIZE_FIELD } from '../../../stack/transport/unitdata.ts'
 import type { PreparedBlock } from '../prepared-block.ts'
 import type { DatagramFlow, DatagramListener, EndName } from './bulk.ts'
@@ -103,19 +104,26 @@ class UdpFlow implements DatagramFlow {
 const isNarrowPath = ({ error, refusedHere }: UdpError): boolean =>
   error.code === 'ERR_FRAGMENT_NEEDED' && !refusedHere
 
+/** A node's UDP has no send buffer: it hands each datagram to IP at once. */
+export const datagramOptions = (trafficClass: number, windowBytes: number): EndpointSettings => ({
+  superDatagrams: true,
+  trafficClass,
+  ...(windowBytes > 0 && { receiveBytes: windowBytes }),
+})
+
 /** @throws StackError */
 export function openUdpFlow(
   runtime: Runtime,
   block: PreparedBlock,
   address: string,
   port: number,
-  trafficClass: number,
   localPort: number,
+  options: EndpointSettings,
 ): DatagramFlow {
   const family = address.includes(':') ? 6 : 4
   const endpoint = UdpEndpoint.open(
     runtime,
-    { family, bind: { port: localPort }, connect: { address, port }, superDatagrams: true, trafficClass },
+    { family, bind: { port: localPort }, connect: { address, port }, ...options },
     'iperf',
   )
   const flow = new UdpFlow(endpoint, block, { address, port }, null, () => endpoint.close())
@@ -135,14 +143,10 @@ export function listenForUdpFlows(
   block: PreparedBlock,
   port: number,
   address: string | undefined,
-  trafficClass: number,
+  options: EndpointSettings,
 ): DatagramListener {
   const bind = address === undefined || address === '::' ? { port } : { port, address }
-  const endpoint = UdpEndpoint.open(
-    runtime,
-    { bind, superDatagrams: true, service: null, trafficClass },
-    'iperf',
-  )
+  const endpoint = UdpEndpoint.open(runtime, { bind, service: null, ...options }, 'iperf')
   const flows = new Map<string, UdpFlow>()
   const listener: DatagramListener = { onFlow: null, close: () => endpoint.close() }
   const head = new Uint8Array(DATAGRAM_HEADER_BYTES)

@@ -291,7 +291,8 @@ const iperf: CommandSpec = {
       type: 'string',
       short: 'w',
       value: 'AMOUNT',
-      summary: 'fixed size of the socket buffers on both sides, in bytes',
+      summary:
+        'fixed size of the socket buffers on both sides, in bytes; for UDP, a node has only a receive buffer',
       fallback: 'the buffers grow automatically',
     },
     'set-mss': {

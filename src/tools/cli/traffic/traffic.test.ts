@@ -369,7 +369,7 @@ describe('cli/iperf', () => {
   })
 
   it('a window that a connection cannot have is refused, and the largest segment size is only a bound', async () => {
-    for (const size of ['1K', '500M']) {
+    for (const size of ['1K', '500M', '1K -u', '500M -u']) {
       const { code, stderr } = await run(`iperf n1 -c 10.0.0.1 -n 64K -w ${size}`)
       expect([code === 0, stderr]).toEqual([false, expect.stringContaining('have 4K to 64M bytes')])
     }
