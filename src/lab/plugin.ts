@@ -14,7 +14,7 @@ import type { Disk } from '../stack/machine/disk.ts'
 import type { Machine } from '../stack/machine/machine.ts'
 import type { Player } from './player/player.ts'
 import type { RunningNodes, SimStage } from './player/stage.ts'
-import type { Complain, LabKeyPath } from './topology/complaints.ts'
+import type { Complain, Complaint, LabKeyPath } from './topology/complaints.ts'
 import type { LabInput } from './topology/schema.ts'
 import type { LabAction, LabEvent, LabMode, LabNode, Topology } from './topology/topology.ts'
 
@@ -24,8 +24,10 @@ export interface LabPlugin extends NodePlugin, LabHooks {}
 export interface LabHooks {
   // Reading the file
 
-  /** Keys at the top level of lab files. They act in every mode. Add their types to `LabInput`. */
+  /** Keys at the top level of lab files. Add their types to `LabInput`. */
   readonly labKeys?: KeySet
+  /** Returns the plug-in's settings that cannot act in this mode. The lab then does not run. */
+  ignoredInLab?(input: LabInput, mode: LabMode): readonly Complaint[]
   /** Keys on the nodes of lab files. A key of node files that neither hook declares is passed on as it is written. */
   readonly labNodeKeys?: LabNodeKeys
   /** Returns the nodes with the plug-in's own fields, as plain JSON. Services have addresses and absolute paths by now. */

@@ -14,15 +14,18 @@ import { refuseIgnored } from '../../src/lab/topology/ignored.ts'
 import type { LabMode, Topology } from '../../src/lab/topology/topology.ts'
 import { declaredServices } from '../../src/node/config/services.ts'
 import { parseImpairOptions } from '../../src/stack/module/impair/impair-options.ts'
+import { TCP_SETTINGS } from '../../src/stack/transport/settings.ts'
 import { nodeFiles } from './node-files.ts'
 import { type Shape, shapeOf } from './schema-keys.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-nested-'))
 afterAll(() => rmSync(directory, { recursive: true }))
-mkdirSync(join(directory, 'data'))
-writeFileSync(join(directory, 'm.mjs'), '')
+for (const name of ['data', 'other']) mkdirSync(join(directory, name))
+for (const name of ['m.mjs', 'n.mjs']) writeFileSync(join(directory, name), '')
 writeFileSync(join(directory, 'rates.txt'), '1\n2\n5\n')
 writeFileSync(join(directory, 'sizes.txt'), '1000 0\n9000 1\n')
+
+const KEY = 'RWQf6LRCGA9i53mlYecO4IzT51TGPpvWucNSCh1CBM0QTaLn73Y7GFO3'
 
 type Keys = Record<string, unknown>
 const MODES = ['netns', 'inproc', 'sim'] as const
@@ -169,7 +172,10 @@ describe('a service', () => {
     dns: [{}, { ...STORE, names: {} }],
     election: [{ members: { a: '10.9.0.1', b: '10.9.0.2', c: '10.9.0.3' } }],
     nfs: [{ exports: { data: DATA } }],
-    balancer: [{ address: '10.9.9.9', port: 80, backends: ['b'] }],
+    balancer: [
+      { address: '10.9.9.9', port: 80, backends: ['b'] },
+      { ...STORE, names: {} },
+    ],
     stateMachines: [{ m: { ...DATA, module: './m.mjs', members: ['a'] } }],
     programs: [{ p: { module: './m.mjs' } }, { ...STORE, names: {} }],
     own: [{ mine: { module: './m.mjs' } }],
@@ -184,6 +190,137 @@ describe('a service', () => {
     expect(labOf({ ...lab, nodes: { ...nodes, a: { ...nodes['a'], kind: 'linux' } } }, 'netns')).toBeTypeOf(
       'string',
     )
+  })
+
+  const BY_NAME = ['stateMachines', 'programs', 'own']
+  /** The options without which another cannot act. */
+  const BESIDE: Record<string, Keys> = {
+    address: { kernel: true },
+    'balancer.address': {},
+    'balancer.service': { backends: undefined, store: '10.9.9.8' },
+    'balancer.idempotent': { mode: 'requests' },
+    'view.address': { ticket: 'a-ticket-that-is-long-enough' },
+    'nfs.virtualAddress': { store: '10.9.9.7' },
+    'authority.key': { certificate: 'ca.pem' },
+    'authority.certificate': { key: 'ca.key' },
+  }
+  /** Values for the options whose schema gives none, by `SERVICE.KEY` or `KEY`. */
+  const VALUES: Keys = {
+    address: '10.9.9.8',
+    from: ['10.9.0.0/16'],
+    directory: 'other',
+    name: 'other',
+    module: './n.mjs',
+    members: ['a', 'b'],
+    lifetime: '2h',
+    refresh: '2min',
+    names: ['a.example'],
+    nameServers: ['10.9.9.8'],
+    clientUrls: ['http://10.9.9.8:2379'],
+    nominates: 'b',
+    exports: { other: DATA },
+    virtualAddress: '10.9.9.8',
+    announce: { web: 80 },
+    domain: 'example',
+    forward: ['10.9.9.8'],
+    cluster: 'other',
+    submitters: ['10.9.0.0/16'],
+    key: 'ca.key',
+    certificate: 'ca.pem',
+    limits: { watches: 99 },
+    filesBytes: '1GiB',
+    service: 'web',
+    idempotent: [1],
+    terminals: { one: { device: '/dev/ttyS9' } },
+    centre: '10.9.9.8',
+    arguments: 'quiet',
+    networks: '10.9.0.0/16',
+    links: 'eth0',
+    machines: { m1: { mac: '02:00:00:00:09:09' } },
+    dhcp: false,
+    ticket: 'a-ticket-that-is-long-enough',
+    'stateMachines.address': '0.0.0.0',
+    'election.name': 'b',
+    backends: ['c'],
+    args: ['x'],
+    trusted: [KEY],
+    'election.members': { a: '10.9.0.1', b: '10.9.0.2', c: '10.9.0.4' },
+    store: '10.9.9.8',
+  }
+
+  /** Other values than the default, as far as the schema tells. */
+  const valuesOf = (shape: Shape): unknown[] =>
+    formsOf(shape).flatMap(({ type, enum: words, minimum = 1, maximum = Infinity }): unknown[] => {
+      if (type === 'boolean') return [shape.default !== true]
+      if (type !== 'integer' && type !== 'number') return (words ?? []).filter(word => word !== shape.default)
+      return [
+        Math.min(maximum, Math.max(minimum, typeof shape.default === 'number' ? shape.default + 1 : 70_000)),
+      ]
+    })
+  const OPTIONS = declaredServices().flatMap(([name, { options }]) => {
+    const shapes = formsOf(shapeOf(options)).flatMap(({ properties = {} }) => Object.entries(properties))
+    return [...new Map(shapes.toReversed())].map(([key, shape]) => [name, key, shape] as const)
+  })
+
+  it.each(OPTIONS)('%s.%s', (name, key, shape) => {
+    const [usual = {}, beside, lab] = NEEDS[name] ?? []
+    const value = VALUES[`${name}.${key}`] ?? VALUES[key] ?? valuesOf(shape)[0]
+    if (value === undefined) throw new Error(`add a sample of "${name}.${key}" to this test`)
+    const running = (keys: Keys): Keys => {
+      const [entry] = BY_NAME.includes(name) ? Object.entries(usual as Record<string, Keys>) : []
+      const options = entry ? { [entry[0]]: { ...entry[1], ...keys } } : { ...(usual as Keys), ...keys }
+      return { ...lab, nodes: { a: { services: { ...beside, [name]: options } }, b: {}, c: {} } }
+    }
+    const needed = BESIDE[`${name}.${key}`] ?? BESIDE[key] ?? {}
+    expectToAct(running({ ...needed, [key]: value }), running(needed), nodeFiles)
+  })
+})
+
+describe('a key under', () => {
+  const onA = (keys: Keys, lab: Keys = {}): Keys => ({ ...lab, nodes: { a: keys, b: {}, c: {} } })
+
+  it.each(keysAt('nodes', 'tcp'))('tcp: %s', key => {
+    const usual = sampleOf<string | number>({ ...TCP_SETTINGS }, key)
+    const tcp = {
+      [key]: typeof usual === 'string' ? 'bbr' : key === 'mssMin' ? 500 : usual === 0 ? 1 : usual - 1,
+    }
+    expectToAct(onA({ tcp }), onA({}), nodeFiles)
+    for (const kind of ['linux', 'switch']) expectRefusal(onA({ kind, tcp }, { ethernet: true }))
+  })
+
+  const TRUST = { allow: { echo: ['node:b'] }, plain: ['10.9.9.9'], lifetime: '1h' }
+
+  it.each(keysAt('trust'))('trust: %s', key => {
+    const trust = { [key]: sampleOf<unknown>(TRUST, key) }
+    // The lab completes a node's file when it has issued the certificate.
+    const view = (lab: Topology): unknown => lab.nodes[0]!.trust
+    const echo = { services: ['echo'] }
+    expectToAct(onA(echo, { trust }), onA(echo, { trust: true }), view)
+    expectToAct(onA({ ...echo, trust }, { trust: true }), onA(echo, { trust: true }), view)
+    expectRefusal(onA({ kind: 'switch', trust }, { trust: true, ethernet: true }))
+  })
+
+  const CENTRE = {
+    nodes: ['b', 'c'],
+    directory: 'data',
+    trusted: [KEY],
+    catchUpMs: 9,
+    hangMs: 9_000,
+    takeBackMs: 9_000,
+  }
+
+  it.each(keysAt('centre'))('centre: %s', key => {
+    const services = { store: { directory: 'data' }, centre: {} }
+    const lab = (centre: Keys): Keys => ({
+      trust: true,
+      centre: { nodes: 'b', ...centre },
+      nodes: { a: {}, b: { services }, c: { services } },
+    })
+    const keys = lab({ [key]: sampleOf<unknown>(CENTRE, key) })
+    expectToAct(keys, lab({}), nodeFiles)
+    if (key === 'hangMs')
+      for (const mode of ['inproc', 'sim'] as const)
+        expect(labOf(keys, mode)).toMatch(/hangMs: .* needs --mode netns/)
   })
 })
 
@@ -206,6 +343,63 @@ describe('an event', () => {
       expectRefusal(withEvent(`${action} ${targets} colour=red`))
     },
   )
+
+  const OPTIONS = [...labActions()].flatMap(([action, { options = {} }]) =>
+    ['flows', 'iperf'].includes(action) ? [] : Object.keys(options).map(key => [action, key] as const),
+  )
+  /** A value, and one that cannot act if there is such a one. */
+  const VALUES: Record<string, [good: string, bad?: string]> = {
+    from: ['a', 'c'],
+    keep: ['yes', 'maybe'],
+    speed: ['2', '0'],
+    wall: ['+1s', 'soon'],
+    error: ['1%', '101%'],
+    stall: ['1s', 'long'],
+    full: ['yes', 'maybe'],
+    every: ['70ms', 'often'],
+    timeout: ['70ms', 'soon'],
+    name: ['first', '?'],
+    at: ['10.9.9.9', 'nobody'],
+    as: ['master', 'chief'],
+    by: ['e3pc', 'nobody'],
+    device: ['c', 'nobody'],
+    majority: ['no', 'maybe'],
+    target: ['a'],
+    set: ['limits.ttl=9', 'nothing'],
+    file: ['m.mjs'],
+    that: ['latency', 'nothing'],
+    'attack.that': ['replay', 'nothing'],
+    pieces: ['3', '0'],
+    times: ['2', '0'],
+  }
+  const NEEDED: Record<string, Keys> = {
+    impair: { delay: '1ms' },
+    configure: { target: 'all', set: 'limits.ttl=8' },
+    believe: { that: 'reliable' },
+  }
+
+  it.each(OPTIONS)('%s with %s', (action, key) => {
+    const [good, bad] = VALUES[`${action}.${key}`] ?? sampleOf(VALUES, key)
+    const [kind, count] = labActions().get(action)!.targets
+    const targets = kind === 'link' ? 'a--b' : ['a', 'b', 'c'].slice(0, count).join(' ')
+    const store = { directory: 'data', replicated: true }
+    const lab = (values: Keys): Keys => ({
+      nodes: {
+        a: { services: { store } },
+        b: { services: { store, centre: {} } },
+        c: { services: { witness: { directory: 'data' } } },
+      },
+      ...withEvent(
+        [
+          action,
+          targets,
+          ...Object.entries({ ...NEEDED[action], ...values }).map(pair => pair.join('=')),
+        ].join(' '),
+      ),
+    })
+    expectToAct(lab({ [key]: good }), lab({}), ({ events }) => events)
+    if (bad !== undefined) expectRefusal(lab({ [key]: bad }))
+  })
 })
 
 describe('a workload', () => {

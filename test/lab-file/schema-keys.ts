@@ -4,6 +4,11 @@ import { labSchema } from '../../src/lab/file/plugin-settings.ts'
 
 export interface Shape {
   readonly properties?: Record<string, Shape>
+  readonly type?: string
+  readonly enum?: unknown[]
+  readonly default?: unknown
+  readonly minimum?: number
+  readonly maximum?: number
   readonly anyOf?: Shape[]
   readonly items?: Shape
   readonly additionalProperties?: Shape

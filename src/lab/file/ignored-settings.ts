@@ -7,6 +7,7 @@ import { eventPlaces, splitWords } from '../../node/config/impair-words.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { type ConfigFile, NO_FILE } from '../../node/config/yaml-reader.ts'
 import type { IgnoredSetting } from '../../stack/base/ignored-setting.ts'
+import { labPlugins } from '../plugin.ts'
 import type { Complaint } from '../topology/complaints.ts'
 import { HOST_REPLACED } from '../topology/ignored.ts'
 import type { LabInput } from '../topology/schema.ts'
@@ -88,6 +89,7 @@ export function ignoredSettings(
     ...loneLinkValues(written),
     ...loneShareModules(input, topology),
     ...idleKeys(written, mode, onMachines),
+    ...labPlugins().flatMap(plugin => plugin.ignoredInLab?.(written, mode) ?? []),
     ...namedOnce(mode === 'sim' ? realTimeServices(input) : []).map(asWritten),
   ]
   const inPlay = [

@@ -63,6 +63,11 @@ export const centreInLab: LabHooks = {
     actOn: 'stacks',
     addedUp: ['labels'],
   },
+  // Only a node in its own process has a supervisor that watches its heartbeat.
+  ignoredInLab: ({ centre }, mode) =>
+    mode !== 'netns' && typeof centre === 'object' && 'hangMs' in centre
+      ? [{ path: ['centre', 'hangMs'], message: `has no effect in mode ${mode}; it needs --mode netns` }]
+      : [],
   placeInLab: withCentreKeys,
   inNodeFile: ({ centre }) => (centre === undefined ? undefined : { centre }),
   untilServing: ({ centre }, control) => (centre === undefined ? undefined : control.announced()),

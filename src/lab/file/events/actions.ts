@@ -44,7 +44,7 @@ const OWN: LabActions<PartActions['core']> = {
   disk: {
     targets: NODE,
     options: {
-      error: /^\d+(?:\.\d+)?%$/,
+      error: /^(?:100(?:\.0+)?|\d{1,2}(?:\.\d+)?)%$/,
       stall: /^\d+(?:\.\d+)?(?:[mu\u00b5\u03bc]?s|min|[mhd])$/,
       full: /^yes$/,
     },
