@@ -294,3 +294,9 @@ it('10,000 nodes in few groups share their values, and the checks of a change', 
   expect(checkCount).toBe(2)
   expect(new Set([...nodes.values()].map(node => part.valuesOf(node))).size).toBe(2)
 })
+
+it('refuses an impairment that only modifies a missing one, also before a node has it', async () => {
+  const values = (impair: object) => ({ 'links.eth0.modules': [{ impair }] })
+  await expect(set('all', values({ burst: '9kb' }))).rejects.toThrow('burst does nothing without rate')
+  await set('all', values({ burst: '9kb', rate: '1mbit' }))
+})

@@ -4,7 +4,6 @@ import { fileURLToPath } from 'node:url'
 import * as v from 'valibot'
 import { hasMisplacedPolicy } from '../../node/base/fault-policy.ts'
 import { checkCallOptions, optional } from '../../node/config/call-options.ts'
-import { refuseLoneChange } from '../../node/control/change-warnings.ts'
 import type { ControlClient } from '../../node/control/client.ts'
 import { moduleName } from '../../node/control/module-changes.ts'
 import { isLabImpairment, isNeeded, isTrafficFault } from '../../node/plumbing/needed-modules.ts'
@@ -116,7 +115,6 @@ export async function pushModule(
   const pushed: string[] = []
   try {
     for (const stream of streamsOf(lab, node, link)) {
-      await refuseLoneChange({ ...request, stream })
       await control.change({ ...request, stream })
       pushed.push(stream)
     }

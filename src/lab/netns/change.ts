@@ -250,7 +250,7 @@ async function updateRunning(
     const config = await prepareNode(place, node)
     const client = new ControlClient(lab.directory.socket(node.name))
     const reopen = [...(summary.newInterfaces.get(node.name) ?? [])]
-    await client.configure(config, reopen)
+    await client.configure(config, reopen, true)
     journal.write({ kind: 'settled', node: node.name })
   }
 }

@@ -198,5 +198,6 @@ async function changeEnd(lab: RunningLab, link: LabLink, end: LinkEnd, more?: ob
       stream,
       module: there,
       options: { ...options, reset: true, ...more },
+      fault: true,
     })
 }

@@ -72,7 +72,13 @@ async function updateStream(client: ControlClient, stream: string, wanted: Traff
   })
   for (const { module, options } of there)
     if (options)
-      await client.change({ op: 'configure', stream, module, options: { ...options, reset: true } })
+      await client.change({
+        op: 'configure',
+        stream,
+        module,
+        options: { ...options, reset: true },
+        fault: true,
+      })
   for (const { module, options } of there.toReversed())
     if (!options) await client.change({ op: 'remove', stream, module })
   for (const options of wanted.filter(({ only }) => !there.some(({ name }) => name === only.name)))

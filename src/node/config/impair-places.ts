@@ -70,6 +70,16 @@ export function refuseLoneKeys(values: unknown, kept: ImpairPlace[1] = {}, hint 
   if (lone !== undefined) throw new StackError('ERR_BAD_CONFIG', `impair: ${lone.message}`, { hint })
 }
 
+/** The same for a whole configuration. @throws StackError `ERR_BAD_CONFIG` */
+export function refuseLoneKeysIn(config: unknown): void {
+  const lines = loneKeyLines(config)
+  if (lines.length > 0) throw new StackError('ERR_BAD_CONFIG', lines.join('\n'), { hint: 'give both' })
+}
+
+/** @returns a line for each key that only modifies a missing one, which begins with its path */
+export const loneKeyLines = (content: unknown): string[] =>
+  loneImpairKeys(content).map(({ path, message }) => `${path.join('.')}: ${message}`)
+
 /** Finds the values of `burst` that were probably meant as packets. */
 export const tinyBursts = (content: unknown): ImpairRemark[] =>
   impairPlaces(content)

@@ -5,6 +5,7 @@
 
 import type { Duplex } from 'node:stream'
 import type { ConnectionChoice } from '../../stack/base/address/connection-choice.ts'
+import { refuseLoneKeysIn } from '../config/impair-places.ts'
 import { validNodeConfig } from '../config/meaning.ts'
 import type { NodeConfig } from '../config/schema.ts'
 import { loadDrivers, needsLoading } from '../links/links.ts'
@@ -106,12 +107,13 @@ async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
 }
 
 async function postConfig({ node, body, gate }: ControlContext): Promise<unknown> {
-  const { config, reopen } = body as ConfigRequest
+  const { config, reopen, isOfLab } = body as ConfigRequest
   // Only the wording of mistakes needs the YAML parser, which a lab's node does not load otherwise.
   const checked =
     (await gate?.checkConfig(config)) ??
     validNodeConfig(config) ??
     (await import('../config/config.ts')).checkNodeConfig(config)
+  if (!isOfLab) refuseLoneKeysIn(checked)
   if (checked.links.some(needsLoading)) await loadDrivers(checked.links)
   const { takeOver } = await import('../links/take-over.ts')
   const taken = node.agent?.applyFile(node, config as Record<string, unknown>, reopen)

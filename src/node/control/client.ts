@@ -320,9 +320,14 @@ export class ControlClient {
   /**
    * Applies the links, routes and hosts of a changed configuration to the node.
    * @param reopen - links whose devices are new
+   * @param isOfLab - true if a lab has checked the impairments, together with its events
    */
-  configure(config: NodeConfigInput, reopen: readonly string[]): Promise<{ readonly links: string[] }> {
-    return this.json('POST', '/config', { config, reopen })
+  configure(
+    config: NodeConfigInput,
+    reopen: readonly string[],
+    isOfLab?: boolean,
+  ): Promise<{ readonly links: string[] }> {
+    return this.json('POST', '/config', { config, reopen, isOfLab })
   }
 
   /** Sends echo requests from the node. Yields each result, and then a summary. */

@@ -222,6 +222,23 @@ describe('node/control', () => {
     expect((await raw('GET', '/metrics')).headers['content-type']).toContain('version=0.0.4')
   })
 
+  it('refuses an impairment that only modifies a missing one, unless a lab has checked it', async () => {
+    const LONE = 'burst does nothing without rate'
+    const options = { burst: '9kb' }
+    const change = { stream: 'w0', module: 'impair', options }
+    await expect(client.impair('w0', options)).rejects.toThrow(LONE)
+    await expect(client.change({ op: 'push', ...change })).rejects.toThrow(LONE)
+    await expect(client.change({ op: 'insert', below: 'head', ...change })).rejects.toThrow(LONE)
+    const links = [{ name: 'w0', driver: 'wire' as const, wire: 'w', modules: [{ impair: options }] }]
+    await expect(client.configure({ version: 1, name: 'n1', links }, [])).rejects.toThrow(LONE)
+    await client.impair('w0', { delay: '1ms' })
+    await expect(client.change({ op: 'configure', ...change })).rejects.toThrow(LONE)
+    await client.change({ op: 'configure', ...change, fault: true })
+    await client.impair('w0', { rate: '1gbit' })
+    await client.change({ op: 'configure', ...change })
+    await client.impair('w0', null)
+  })
+
   it('impairs a link, otherwise, and mends it', async () => {
     const labels = (): string[] => node.links.get('w0')!.stream.modules
     await client.impair('w0', { loss: '1%' })

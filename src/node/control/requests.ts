@@ -27,6 +27,8 @@ export const reachRequest = v.strictObject({
 export const configRequest = v.strictObject({
   config: v.unknown(),
   reopen: v.optional(v.array(text), []),
+  /** True if a lab has checked the impairments, together with its events. */
+  isOfLab: v.optional(v.boolean()),
 })
 
 /** Query parameters of GET /udp, which upgrades to datagrams. */

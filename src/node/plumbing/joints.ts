@@ -6,6 +6,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { EventLog } from '../base/event-log.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 import { type CapturePoint, captureAt } from './capture-point.ts'
+import { refuseLoneChange } from './lone-change.ts'
 import { findStream, type StreamView } from './plumbing.ts'
 import type { CaptureRequest } from './requests.ts'
 import { IMPAIR, prepareStreamChange, type StreamChange } from './stream-change.ts'
@@ -27,6 +28,7 @@ export async function changeStream(
   { whole, runtime, events }: PlumbedNode,
   change: StreamChange,
 ): Promise<StreamView> {
+  refuseLoneChange(runtime, change)
   const stream = await (whole?.changeStream(change) ?? (await prepareStreamChange(runtime, change)).commit())
   markImpairment(runtime, change, stream)
   if (change.op === 'faults') {

@@ -5,6 +5,8 @@ import { text } from '../base/check-request.ts'
 import { FAULT_POLICIES } from '../base/fault-policy.ts'
 
 const options = v.optional(v.unknown())
+/** True if a lab makes the change for a fault, which it checks and reports itself. */
+const fault = v.optional(v.boolean())
 
 /** Overrides the module's own `onFault`. */
 const onFault = v.optional(v.picklist(FAULT_POLICIES, 'must be "remove" or "stop"'))
@@ -17,8 +19,7 @@ const insert = v.strictObject({
   below: text,
   options,
   onFault,
-  /** True if a lab inserts the module for a fault, which it reports itself. */
-  fault: v.optional(v.boolean()),
+  fault,
 })
 /** True to remove even a module that the link needs. */
 const force = v.optional(v.boolean())
@@ -29,6 +30,7 @@ const configure = v.strictObject({
   stream: text,
   module: text,
   options: v.unknown(),
+  fault,
 })
 const ioctl = v.strictObject({
   op: v.literal('ioctl'),

@@ -1,5 +1,5 @@
 /** The controls that work through the control ports of nodes in other processes. */
-import { refuseLoneChange, valueWarnings } from '../../node/control/change-warnings.ts'
+import { valueWarnings } from '../../node/control/change-warnings.ts'
 import type { ControlClient } from '../../node/control/client.ts'
 import { streamChangeOf } from './service/page-joints.ts'
 import type { LabControls } from './service/shown.ts'
@@ -13,7 +13,6 @@ export function portControls(
     lookAtPlumbing,
     async plumb(change) {
       const request = streamChangeOf(change)
-      await refuseLoneChange(request)
       const { stream } = await clientOf(change.at.node).change(request)
       lookAtPlumbing(change.at.node)
       return valueWarnings(stream!, request)

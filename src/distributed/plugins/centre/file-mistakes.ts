@@ -2,6 +2,7 @@
 
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { rulesOf } from '../../../node/config/filter.ts'
+import { loneKeyLines } from '../../../node/config/impair-places.ts'
 import { validNodeConfig } from '../../../node/config/meaning.ts'
 import { ConfigError } from '../../../node/config/yaml-reader.ts'
 import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'
@@ -17,7 +18,11 @@ export function mistakesOf(file: unknown): string[] {
     return kernelSideMistakes(config)
   } catch (error) {
     if (!(error instanceof ConfigError)) return [`filter: ${(error as Error).message}`]
-    return error.problems.map(({ where, message }) => (where === '' ? message : `${where}: ${message}`))
+    const lines = error.problems.map(({ where, message }) =>
+      where === '' ? message : `${where}: ${message}`,
+    )
+    // A list of modules is never merged with another, so this is a mistake also in a file that lacks keys.
+    return validNodeConfig(file) === null ? [...lines, ...loneKeyLines(file)] : lines
   }
 }
 

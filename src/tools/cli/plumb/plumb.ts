@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { type FailedModule, isOnLink, withFailures } from '../../../node/base/failed-module.ts'
 import { hasMisplacedPolicy } from '../../../node/base/fault-policy.ts'
-import { refuseLoneChange, valueWarnings } from '../../../node/control/change-warnings.ts'
+import { valueWarnings } from '../../../node/control/change-warnings.ts'
 import type { ControlClient, PlumbingView } from '../../../node/control/client.ts'
 import { moduleName } from '../../../node/control/module-changes.ts'
 import { isModulePath } from '../../../node/modules/module-path.ts'
@@ -75,7 +75,6 @@ export const plumb: CommandRun = async invocation => {
     ...policy,
     ...(removes && args.flag('force') && { force: true }),
   }
-  await refuseLoneChange(request, client)
   const before = removes ? await client.failedModules() : []
   const { stream, answer, answers } = await client.change(request)
   if (stream === undefined) return out.report({ answer, answers }, JSON.stringify(answers ?? answer, null, 2))

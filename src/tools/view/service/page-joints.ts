@@ -1,6 +1,6 @@
 /** The page's changes and captures on a node of this process. */
 import { Readable } from 'node:stream'
-import { refuseLoneChange, valueWarnings } from '../../../node/control/change-warnings.ts'
+import { valueWarnings } from '../../../node/control/change-warnings.ts'
 import { changeStream, type PlumbedNode, startCapture } from '../../../node/plumbing/joints.ts'
 import type { StreamChange } from '../../../node/plumbing/stream-change.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -36,7 +36,6 @@ export function streamChangeOf(change: PlumbingChange): Exclude<StreamChange, { 
 /** @returns the warnings that `putnext plumb` would print */
 export async function plumbOn(node: PlumbedNode, change: PlumbingChange): Promise<string[]> {
   const request = streamChangeOf(change)
-  await refuseLoneChange(request)
   const stream = await changeStream(node, request)
   return valueWarnings(stream, request)
 }
