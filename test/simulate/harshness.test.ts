@@ -163,6 +163,24 @@ describe('the network', () => {
     })
     expect(seen).toEqual(expected)
   })
+
+  it.each<[string, (socket: net.Socket) => unknown, string]>([
+    ['data', socket => socket.write('lost'), 'EHOSTUNREACH'],
+    ['keep-alive probes', socket => socket.setKeepAlive(true, 1_000), 'ETIMEDOUT'],
+  ])('ends a connection with unanswered %s behind a router and on a switch', async (_, send, onSwitch) => {
+    const runs = await simulate({ seeds: [1, 3], record: false }, async sim => {
+      const [a, b] = [await sim.host('a', IDLE), await sim.host('b', IDLE)]
+      await b.run(() => void net.createServer().listen(81))
+      const socket = await a.run(() => net.connect(81, b.address))
+      await sim.sleep('1s')
+      await b.powerOff()
+      return a.run(async () => {
+        send(socket)
+        return (await once(socket, 'error'))[0].code
+      })
+    })
+    expect(runs.map(({ value }) => value)).toEqual(['ETIMEDOUT', onSwitch])
+  })
 })
 
 it('finishes concurrent file operations in any order, and alike in each run of a seed', async () => {

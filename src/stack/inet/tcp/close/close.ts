@@ -2,6 +2,7 @@
 
 import { assert } from '../../../base/assert.ts'
 import type { CloseReason } from '../../../transport/close-reason.ts'
+import { ERROR_HOST_UNREACHABLE } from '../../../transport/path-errors.ts'
 import {
   CLOSE_WAIT,
   CLOSED,
@@ -12,6 +13,7 @@ import {
   SYN_RECEIVED,
   SYN_SENT,
 } from '../../../transport/states.ts'
+import { remoteName } from '../names.ts'
 import type { Listener } from '../open/listener.ts'
 import { releaseIntake, settleAbove } from '../receive/intake.ts'
 import { receiveWindow, unreadBytes } from '../receive/receive-window.ts'
@@ -127,6 +129,10 @@ export function finish(tcp: Tcp, tcb: Tcb, reason: CloseReason): void {
   const { state, flags } = tcb
   assert(state !== CLOSED, 'a connection ends twice')
   count(tcp, state, reason)
+  // On Linux, a failed search for the neighbour is a soft error, which replaces ETIMEDOUT. Errors about
+  // keep-alive probes are ignored, since a probe lies outside the window.
+  if (reason === 'timed-out' && tcb.flight?.board.count && tcp.isNeighbourLost?.(remoteName(tcb).address))
+    tcb.softError = ERROR_HOST_UNREACHABLE
   if ((flags & F_ORPHAN) !== 0) tcp.orphans--
   tcp.connections.remove(tcb)
   zeroWindowEnded(tcp, tcb)
