@@ -56,7 +56,7 @@ The test function uses the test runner's state, so its subscribers and hooks see
 
 If a host replaces or adds a member of a built-in module, as in \`http.get = …\`, the change affects only that host, until it stops.
 
-Classes, prototypes and global objects such as \`JSON\` are shared by all hosts. So are the modules that are functions, such as \`events\`, \`stream\` and \`module\`. If a host replaces a member of a shared object, all hosts see the replacement. Putnext undoes the change at the end of the run, unless it was made through a setter or the property is not configurable.
+The same holds for classes, prototypes, global objects such as \`JSON\`, and modules that are functions, such as \`events\`, if a file makes the change while it loads, before its first \`await\`. All hosts can see a later change, a property that is not configurable, and \`Error.stackTraceLimit\`. Putnext undoes each change at the end of the run, unless it was made through a setter or the property is not configurable.
 
 Hosts also share \`TZ\`, \`NODE_OPTIONS\` and \`NODE_EXTRA_CA_CERTS\`.
 `

@@ -255,6 +255,32 @@ it("undoes a host's changes to built-in modules and prototypes", async () => {
   expect(parts()).toEqual(before)
 })
 
+it.each(['cjs', 'mjs'])('keeps the patches of built-in classes in a %s file to their host', async kind => {
+  write({
+    [`polyfill.${kind}`]: `const { Server } = process.getBuiltinModule('http')
+      const name = process.getBuiltinModule('os').hostname()
+      if (!('owner' in [])) Object.defineProperty(Array.prototype, 'owner', { value: name, configurable: true })
+      const { get } = WeakMap.prototype
+      WeakMap.prototype.get = function (key) { return get.call(this, key) }
+      const { setTimeout } = Server.prototype
+      Server.prototype.setTimeout = function (ms) { return setTimeout.call(this, ms + 1) }
+      setInterval(() => {}, 1000)`,
+    'plain.cjs': 'setInterval(() => {}, 1000)',
+  })
+  const look = () => [Reflect.get([], 'owner'), new http.Server().setTimeout(10).timeout]
+  await simulate(options, async sim => {
+    const a = await sim.host('a', `polyfill.${kind}`)
+    const b = await sim.host('b', `polyfill.${kind}`)
+    const plain = await sim.host('plain', 'plain.cjs')
+    await a.restart()
+    expect(await plain.run(look)).toEqual([undefined, 10])
+    expect(await a.run(look)).toEqual(['a', 11])
+    expect(await b.run(look)).toEqual(['b', 11])
+    expect(look()).toEqual([undefined, 10])
+  })
+  expect('owner' in []).toBe(false)
+})
+
 it('each host has its own HTTPS agent, and WebSocket', async () => {
   write({
     'secure.cjs': `require('https')

@@ -7,6 +7,8 @@ const views = new Map<object, object>()
 
 export const forgetViews = (): void => views.clear()
 
+export const hasView = (module: object): boolean => views.has(module)
+
 /** The changed member becomes an accessor of the real module, so that Node's own code sees a host's change too. */
 function makeView(module: object): object {
   const divided = new Set<PropertyKey>()

@@ -1,22 +1,26 @@
 /** Undoes the changes that programs make to built-in objects, which all hosts share with the test runner. */
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
-import { forgetViews, viewOf } from '../isolation/members.ts'
+import { DividedClasses, isSame, type Properties, propertiesOf } from '../isolation/classes.ts'
+import { forgetViews, hasView, viewOf } from '../isolation/members.ts'
 import { outsideLives } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 /** Shared objects of this run, with their properties from before a program could change them. */
-const saved = new Map<object, Map<PropertyKey, PropertyDescriptor>>()
+const saved = new Map<object, Properties>()
 const IS_SHARED = /^(?:[A-Z][a-z]|JSON|TLS|URL|prototype$|promises$|_extensions$|STATUS_CODES$|METHODS$)/
 
-function propertiesOf(object: object): Map<PropertyKey, PropertyDescriptor> {
-  const properties = new Map<PropertyKey, PropertyDescriptor>()
-  for (const key of Reflect.ownKeys(object))
-    properties.set(key, Object.getOwnPropertyDescriptor(object, key)!)
-  return properties
-}
+/** Modules have views of their own, and V8 ignores a `stackTraceLimit` that is an accessor. */
+const isExempt = (object: object, key: PropertyKey): boolean =>
+  hasView(object) ||
+  (Array.isArray(object) && object !== Array.prototype) ||
+  (object === Error && key === 'stackTraceLimit')
+let classes = new DividedClasses(isExempt)
 
-function saveClasses(properties: Map<PropertyKey, PropertyDescriptor>): void {
+/** Runs the code of a host's file, whose patches of built-in classes then hold only for that host. */
+export const withOwnClasses = <T>(work: () => T): T => classes.load(work)
+
+function saveClasses(properties: Properties): void {
   for (const [key, { value }] of properties)
     if (typeof key === 'string' && IS_SHARED.test(key)) restoreLater(value)
 }
@@ -25,7 +29,9 @@ function saveClasses(properties: Map<PropertyKey, PropertyDescriptor>): void {
 function restoreLater<T extends object>(object: T): T {
   if (Object(object) !== object || saved.has(object)) return object
   saved.set(object, propertiesOf(object))
+  classes.watch(object, new Map(saved.get(object)))
   saveClasses(saved.get(object)!)
+  restoreLater(Object.getPrototypeOf(object))
   return object
 }
 
@@ -40,7 +46,7 @@ function loadDomains(): void {
 }
 
 export function loadBuiltIn(name: string, load: (name: string) => Untyped): Untyped {
-  if (name === 'node:domain' && !(EventEmitter as Untyped).usingDomains) loadDomains()
+  if (name === 'node:domain' && !(EventEmitter as Untyped).usingDomains) classes.share(loadDomains)
   return viewOf(restoreLater(load(name)))
 }
 
@@ -50,14 +56,14 @@ function restore(): void {
     for (const [key, before] of properties) {
       const now = Object.getOwnPropertyDescriptor(object, key)
       // Even an equal definition would switch some of V8's fast paths off.
-      if (now?.value !== before.value || now?.get !== before.get || now?.set !== before.set)
-        Reflect.defineProperty(object, key, before)
+      if (!isSame(now, before)) Reflect.defineProperty(object, key, before)
     }
   }
 }
 
 export function keepBuiltIns(patches: Patches): void {
   saved.clear()
+  classes = new DividedClasses(isExempt)
   forgetViews()
   saveClasses(propertiesOf(globalThis))
   // These are behind getters, or are no classes.

@@ -8,7 +8,7 @@ import { coded } from '../../../stack/socket/coded-error.ts'
 import { loadAddon } from '../disk/addons.ts'
 import { currentLife, outsideLives } from '../life.ts'
 import type { Untyped } from '../patches.ts'
-import { loadBuiltIn } from './built-ins.ts'
+import { loadBuiltIn, withOwnClasses } from './built-ins.ts'
 import { isTyped } from './resolve.ts'
 import type { ModuleLink } from './rewrite.ts'
 import type { HostScript } from './script.ts'
@@ -63,7 +63,10 @@ export class LifeModules {
     Object.assign(module, { require, paths: require.resolve.paths('any-package') })
     parent?.children.push(module)
     try {
-      this.make(file).call(module.exports, module.exports, module.require, module, file, dirname(file))
+      const { exports } = module
+      withOwnClasses(() =>
+        this.make(file).call(exports, exports, module.require, module, file, dirname(file)),
+      )
       module.loaded = true
     } finally {
       if (!module.loaded) delete this.cache[file]
@@ -123,7 +126,7 @@ export class LifeModules {
     const evaluate = () => {
       try {
         // A cycle that comes back here goes on without waiting.
-        if (calls++ === 0 && !('error' in outcome)) outcome = { pending: run() }
+        if (calls++ === 0 && !('error' in outcome)) outcome = { pending: withOwnClasses(run) }
       } catch (error) {
         outcome = { error }
       }
@@ -167,7 +170,7 @@ export class LifeModules {
       // The names of CommonJS modules are known only now.
       connect()
       for (const link of links) this.checkNames(script, link, link.other.namespace)
-      if (pending.length > 0) return Promise.all(pending).then(() => steps.next())
+      if (pending.length > 0) return Promise.all(pending).then(() => withOwnClasses(() => steps.next()))
       const step = steps.next()
       return isAsync ? step : undefined
     }
