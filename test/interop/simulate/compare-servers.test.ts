@@ -217,6 +217,27 @@ describe.skipIf(lacks(postgres()))(titled('PostgreSQL', lacks(postgres())), () =
     ),
   )
 
+  it('rolls back the transaction of a client that resets its connection, and finishes its statement', () =>
+    compare(
+      async stage => {
+        const { app, open, query } = await start(stage)
+        const sessions = (where: string) =>
+          query('idle', `select count(*) from pg_stat_activity where ${where}`)
+        await query('idle', 'create table notes (author text); select pg_advisory_lock(1)')
+        await open('open')
+        await query('open', "begin; insert into notes values ('open')")
+        await open('busy')
+        await app.call('send', 'busy', "insert into notes select 'busy' from pg_advisory_xact_lock(1)")
+        await stage.until(async () => (await sessions("wait_event = 'advisory'")) === '1')
+        for (const name of ['busy', 'open']) await app.call('reset', name)
+        await stage.until(async () => (await sessions("backend_type = 'client backend'")) === '2')
+        await query('idle', 'select pg_advisory_unlock(1)')
+        await stage.until(async () => (await sessions("backend_type = 'client backend'")) === '1')
+        return [await query('idle', "select string_agg(author, ',') from notes")]
+      },
+      ['busy'],
+    ))
+
   it('tells a client beyond max_connections why it is closed', () =>
     compare(
       async stage => {

@@ -39,6 +39,8 @@ export const sendMore = name => connections.get(name).client.connection.sync()
 /** Sends one statement on several connections at once. */
 export const race = (names, text) => Promise.all(names.map(name => query(name, text)))
 
+export const reset = name => void connections.get(name).socket.resetAndDestroy()
+
 export const leave = name => connections.get(name).client.end()
 
 /** Resolves with the codes of the server's errors and notices, and with the end of the connection. */
