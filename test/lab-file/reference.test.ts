@@ -25,7 +25,7 @@ const SEE = {
   centre: '[The centre](../operation/centre.md)',
   audit: '[Audit logs](../operation/trust.md#audit-log)',
   events: '[Events](lab-events.md)',
-  'nodes.NAME.silent': '[Load balancers](../distributed/farm.md)',
+  'nodes.NAME.silent': '[Load balancers](../distributed/cluster-services.md#load-balancing)',
   'nodes.NAME.joinDatagrams': '[Joined datagrams](../internals/turn.md#joined-datagrams)',
   'nodes.NAME.processors': '[Threads](../guides/sockets.md#use-several-cpu-cores)',
   'nodes.NAME.ownProcess': '[Shared processes](../guides/labs.md#shared-processes)',

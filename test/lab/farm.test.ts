@@ -31,7 +31,7 @@ const later = promisify(execFile)
 const VIRTUAL = '10.5.0.100'
 /** Of the shopping list in the guide. */
 const LIST = 8_080
-const GUIDE = 'docs/distributed/farm.md'
+const GUIDE = 'docs/distributed/cluster-services.md'
 const SERVERS = ['s1', 's2', 'k1', 'k2'] as const
 /** What a kernel needs to have an address without telling anybody. */
 const SILENT = [

@@ -140,7 +140,7 @@ describe.skipIf(reason !== '')(titled('services by name, in namespaces', reason)
   })
 
   it('a program with names of its own, as the guide has it, is found', () => {
-    const guide = readFileSync(new URL('../../docs/distributed/naming.md', import.meta.url), 'utf8')
+    const guide = readFileSync(new URL('../../docs/distributed/cluster-services.md', import.meta.url), 'utf8')
     const places = {
       "Path('n2')": "Path('pnnames/program')",
       '10.77.1.2': '10.5.0.1',

@@ -22,7 +22,7 @@ const SEE = {
   ipc: '[Attach to a node](../guides/sockets.md#attach-to-a-node-in-another-process)',
   guard: '[When a node is killed](node-config.md#when-a-node-is-killed)',
   links: '[Links](node-config.md#links)',
-  'links[].silent': '[Direct server return](../distributed/farm.md#nat-or-direct-server-return)',
+  'links[].silent': '[Direct server return](../distributed/cluster-services.md#nat-or-direct-server-return)',
   'links[].modules[].onFault': '[When a module fails](../guides/write-a-module.md#when-a-module-fails)',
   'links[].mtu': '[When the interface changes](node-config.md#when-the-interface-changes)',
   'links[].joinDatagrams': '[Joined datagrams](../internals/turn.md#joined-datagrams)',

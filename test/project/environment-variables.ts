@@ -62,7 +62,7 @@ export const VARIABLE_GROUPS: readonly VariableGroup[] = [
       PUTNEXT_CONSOLE: "In [a console](../operation/centre.md#remote-consoles): the console's name.",
       PUTNEXT_LABEL_KEY:
         "In a script for [power control](../operation/centre.md#power-control): the node's label `key`.",
-      PUTNEXT_JOB: "In [a job](../distributed/jobs.md#the-environment-of-a-job): the job's number.",
+      PUTNEXT_JOB: "In [a job](../distributed/cluster-services.md#jobs): the job's number.",
       PUTNEXT_TASK: 'In a job: the number of this task.',
       PUTNEXT_NUMBER: 'In a job: a fencing token that grows with each attempt.',
       PUTNEXT_ADDRESS: "In a job: the address of this task's node.",

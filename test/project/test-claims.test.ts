@@ -18,7 +18,7 @@ it.each([
 ])('a guarantee shown by "%s" has %i problems', (shownBy, problems) => {
   const table = `# Stores\n\n| guarantee | shown by |\n| --- | --- |\n| **Durable** | ${shownBy} |\n`
   expect(judgeClaims('docs/reference/guarantees.md', table)).toHaveLength(problems)
-  expect(judgeClaims('docs/distributed/jobs.md', table)).toHaveLength(problems)
+  expect(judgeClaims('docs/distributed/cluster-services.md', table)).toHaveLength(problems)
 })
 
 it.each([

@@ -77,7 +77,7 @@ describe('services that move', () => {
   it('tickets.mjs, which the guide shows, sells no number twice, though its node dies', async () => {
     const program = readFileSync('docs/examples/programs/tickets.mjs', 'utf8')
     const shown = program.slice(program.indexOf('export function start'))
-    expect(readFileSync('docs/distributed/naming.md', 'utf8')).toContain(shown)
+    expect(readFileSync('docs/distributed/cluster-services.md', 'utf8')).toContain(shown)
     const sell = sellTicket as unknown as RpcProcedure<undefined, number>
     const caller = lab.lab.node('caller')
     const options = { program: sell.program, version: sell.version, timeoutMs: 60_000 }

@@ -1,4 +1,4 @@
-# A service that moves between two nodes while a program calls it. See docs/distributed/naming.md.
+# A service that moves between two nodes while a program calls it. See docs/distributed/cluster-services.md#move-a-service.
 #
 #   putnext lab up docs/examples/labs/counter.yaml
 #   node docs/examples/programs/count.mjs counter/caller 100000 &

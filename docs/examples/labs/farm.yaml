@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../reference/lab.schema.json
-# Three web servers behind one address, which a balancer gives to them in turn. See docs/distributed/farm.md.
+# Three web servers behind one address, which a balancer gives to them in turn. See docs/distributed/cluster-services.md#load-balancing.
 #
 #   s1  s2  s3 ---- switch ---- front, which answers for 10.5.0.100
 #                     |

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../reference/lab.schema.json
-# Two file servers of one directory behind one address: if the one that serves dies, the other one goes on. See docs/distributed/files.md.
+# Two file servers of one directory behind one address: if the one that serves dies, the other one goes on. See docs/distributed/cluster-services.md#files-over-nfs.
 #
 #   s1  s2 ---- switch ---- keeper, whose store says who serves
 #                 |

@@ -1,5 +1,5 @@
 # Three nodes run programs for each other, and go on with those of a node that dies. What there is to do is in the store of a fourth one.
-# See docs/distributed/jobs.md.
+# See docs/distributed/cluster-services.md#jobs.
 #
 #   putnext lab up docs/examples/labs/jobs.yaml
 #   putnext job submit jobs/n1 --wait -- hostname

@@ -1,4 +1,4 @@
-// Calls the service "counter" by its name, wherever it runs: one call after the other, while it moves. See docs/distributed/naming.md.
+// Calls the service "counter" by its name, wherever it runs: one call after the other, while it moves. See docs/distributed/cluster-services.md#move-a-service.
 //   node docs/examples/programs/count.mjs counter/caller 1000
 import { attach } from 'putnext/ipc'
 import { Names } from 'putnext/naming'

@@ -1,4 +1,4 @@
-// A service, written once: it runs on a node, on the kernel's sockets, and in a simulation. See docs/distributed/naming.md.
+// A service, written once: it runs on a node, on the kernel's sockets, and in a simulation. See docs/distributed/cluster-services.md#move-a-service.
 import { rpcHandler } from 'putnext/rpc'
 import { xdrInt } from 'putnext/xdr'
 

@@ -1,4 +1,4 @@
-// A service that sells no ticket twice, whatever crashes: what it has sold is in the store before it answers. See docs/distributed/naming.md.
+// A service that sells no ticket twice, whatever crashes: what it has sold is in the store before it answers. See docs/distributed/cluster-services.md#move-a-service.
 import { rpcHandler } from 'putnext/rpc'
 import { xdrInt, xdrVoid } from 'putnext/xdr'
 

@@ -21,7 +21,7 @@ import { GROUPS, rivalVersions, summaryText } from './summary.mjs'
 export const README = 'README.md'
 export const DOCUMENTS = [
   'docs/benchmarks.md',
-  'docs/distributed/farm.md',
+  'docs/distributed/cluster-services.md',
   'docs/guides/links.md',
   'docs/guides/machines.md',
   'docs/guides/simulate.md',

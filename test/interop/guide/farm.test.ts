@@ -1,11 +1,11 @@
-/** The commands of docs/distributed/farm.md, on the lab farm.yaml. */
+/** The commands of docs/distributed/cluster-services.md on load balancing. */
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing } from '../../../src/stack/host/testing/requirements.ts'
+import { servicesPart } from './services-page.ts'
 import { testPage } from './shell.ts'
 
 testPage({
-  path: 'docs/distributed/farm.md',
-  sections: ['Balance three web servers'],
+  ...servicesPart('farm'),
   lacks: () =>
     missing('shim', 'packet', 'namespaces', 'ip') ||
     (findProgram(['curl']) === null ? 'there is no curl' : ''),

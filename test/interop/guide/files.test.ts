@@ -1,16 +1,11 @@
-/** The commands of docs/distributed/files.md. */
+/** The commands of docs/distributed/cluster-services.md on NFS. */
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing } from '../../../src/stack/host/testing/requirements.ts'
+import { servicesPart } from './services-page.ts'
 import { testPage } from './shell.ts'
 
 testPage({
-  path: 'docs/distributed/files.md',
-  sections: [
-    'Start an NFS server',
-    'Copy files without mounting',
-    'Restore a file from a snapshot',
-    'Failover to a standby server',
-  ],
+  ...servicesPart('files'),
   lacks: () =>
     missing('shim', 'namespaces', 'tun', 'ip') ||
     (findProgram(['nfs-cp']) === null ? 'there is no nfs-cp' : ''),

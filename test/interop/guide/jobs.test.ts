@@ -1,10 +1,10 @@
-/** The commands of docs/distributed/jobs.md. */
+/** The commands of docs/distributed/cluster-services.md on jobs. */
 import { missing } from '../../../src/stack/host/testing/requirements.ts'
+import { servicesPart } from './services-page.ts'
 import { testPage } from './shell.ts'
 
 testPage({
-  path: 'docs/distributed/jobs.md',
-  sections: ['Submit a job', 'Kill a node during a job', 'Share work among members'],
+  ...servicesPart('jobs'),
   lacks: () => missing('shim', 'namespaces', 'tun', 'ip'),
   lab: 'jobs',
   data: ['docs/examples/labs/jobs-data'],

@@ -1,10 +1,10 @@
-/** The commands of docs/distributed/naming.md. */
+/** The commands of docs/distributed/cluster-services.md on names and movable services. */
 import { missing } from '../../../src/stack/host/testing/requirements.ts'
+import { servicesPart } from './services-page.ts'
 import { testPage } from './shell.ts'
 
 testPage({
-  path: 'docs/distributed/naming.md',
-  sections: ['Find a service by name', 'Move a service'],
+  ...servicesPart('naming'),
   lacks: section => missing('shim', section === 'Move a service' ? 'packet' : 'tun', 'namespaces', 'ip'),
   lab: ['names', 'counter'],
   data: ['docs/examples/labs/names-data', 'docs/examples/labs/counter-data'],

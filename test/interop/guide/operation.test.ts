@@ -1,8 +1,9 @@
-/** The commands of docs/operation/operation.md, its systemd unit and its alert rules. */
+/** The commands of docs/operation/centre.md on operation, and the examples of a systemd unit and of alert rules. */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
 import { missingProgram, titled } from '../../../src/stack/host/testing/requirements.ts'
+import { fleetPart } from './fleet-page.ts'
 import { testPage } from './shell.ts'
 
 const [noCurl, noPromtool, noSystemd] = [
@@ -15,9 +16,8 @@ const example = (name: string): string =>
   fileURLToPath(new URL(`../../../docs/examples/nodes/${name}`, import.meta.url))
 
 testPage({
-  path: 'docs/operation/operation.md',
-  sections: ['Run a node', 'Prometheus metrics', 'Back up', 'Restore'],
-  lacks: section => (section === 'Prometheus metrics' ? noCurl || noPromtool : ''),
+  ...fleetPart('operation'),
+  lacks: section => (section === 'Metrics with mutual TLS' ? noCurl || noPromtool : ''),
   lab: [],
   data: [],
 })

@@ -15,7 +15,7 @@ import { allTopics, commandsOf } from '../../../src/tools/cli/topics.ts'
 
 const GENERATED = '<!-- Generated from the command table: npx vitest run src/tools/cli/program.test.ts -u -->'
 
-const INTRODUCTION = `This page lists every command, and describes what all commands have in common: [naming a node](#naming-a-node), [global options](#global-options), [JSON output](#json-output), [signals](#signals) and [exit codes](#exit-codes). In a terminal, \`putnext COMMAND --help\` shows the examples and options of a command.`
+const INTRODUCTION = `This page leads to the page of each command, and describes what all commands have in common: [naming a node](#naming-a-node), [global options](#global-options), [JSON output](#json-output), [signals](#signals) and [exit codes](#exit-codes). In a terminal, \`putnext COMMAND --help\` shows the examples and options of a command.`
 
 const NAMING_A_NODE = `## Naming a node
 
@@ -48,10 +48,6 @@ Commands print data on stdout, and messages on stderr. With \`--json\`, stdout i
 If \`ok\` is false, the document has an \`error\`. [Errors](errors.md) explains the error codes. After a failed check or a failed \`curl -f\`, the document has a \`result\` as well.
 
 \`sim run\` and \`tcp script\` print one JSON object per line while they run. If either command fails, its last line is a document like those above. \`sim run\` also ends with such a document when it succeeds.
-
-## Shell completion
-
-[\`putnext completion\`](commands/completion.md) prints a completion script for bash, zsh or fish. The script completes commands, options, fixed values such as the modes of \`--mode\`, and the names of running nodes and labs. It calls \`putnext\`, which must be in your \`PATH\`.
 
 ## Signals
 
@@ -153,12 +149,10 @@ function section(level: string, command: CommandSpec, shared: readonly Row[]): s
   ]
 }
 
-/** @param pageOf - the path of a command's page, as seen from the page that has the table */
-function commandTable(commands: readonly CommandSpec[], pageOf: (word: string) => string): string[] {
-  const rows = commands.map(({ name, summary }): Row => {
-    const words = name.split(' ')
-    return [`[\`${name}\`](${pageOf(words[0]!)}#putnext-${words.join('-')})`, prose(summary)]
-  })
+function commandTable(commands: readonly CommandSpec[]): string[] {
+  const rows = commands.map(
+    ({ name, summary }): Row => [`[\`${name}\`](#putnext-${name.replaceAll(' ', '-')})`, prose(summary)],
+  )
   return table(['Command', 'Description'], rows)
 }
 
@@ -172,20 +166,20 @@ function groupPage(group: GroupSpec, commands: readonly CommandSpec[]): string[]
   return [
     `# putnext ${group.name}`,
     prose(group.summary),
-    ...commandTable(commands, () => ''),
+    ...commandTable(commands),
     ...commands.flatMap(command => section('##', command, shared)),
     ...(shared.length === 0 ? [] : sharedSection),
   ]
 }
 
-function overview(commands: readonly CommandSpec[]): string[] {
-  const topics = allTopics().flatMap(({ title, words }) => [
-    `### ${title}`,
-    ...commandTable(
-      words.flatMap(word => commandsOf(word, commands)),
-      word => `commands/${word}.md`,
-    ),
-  ])
+function overview(commands: readonly CommandSpec[], groups: readonly GroupSpec[]): string[] {
+  const item = (word: string): string => {
+    const summary =
+      groups.find(({ name }) => name === word)?.summary ??
+      `${capitalised(commandsOf(word, commands)[0]!.summary)}.`
+    return `- [\`${word}\`](commands/${word}.md): ${prose(summary)}`
+  }
+  const topics = allTopics().flatMap(({ title, words }) => [`### ${title}`, words.map(item).join('\n')])
   return [
     '# The putnext command',
     INTRODUCTION,
@@ -214,7 +208,7 @@ export function commandPages(
   const page = (parts: readonly string[]): string => `${[...parts, GENERATED].join('\n\n')}\n`
   const footer =
     'See also: [all commands](../cli.md), [global options](../cli.md#global-options) and [exit codes](../cli.md#exit-codes).'
-  const pages = new Map([['cli.md', page(overview(commands))]])
+  const pages = new Map([['cli.md', page(overview(commands, groups))]])
   for (const word of allTopics().flatMap(({ words }) => words)) {
     const group = groups.find(({ name }) => name === word)
     const own = commandsOf(word, commands)

@@ -1,4 +1,4 @@
-/** A bank hands out accounts as remote objects. Both sides use what rpcgen made of bank.x. See docs/distributed/naming.md. */
+/** A bank hands out accounts as remote objects. Both sides use what rpcgen made of bank.x. See docs/distributed/cluster-services.md#remote-objects. */
 import { kernelHost } from 'putnext/kernel'
 import { Objects } from 'putnext/objects'
 import { RpcClient, RpcServer } from 'putnext/rpc'

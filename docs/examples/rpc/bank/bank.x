@@ -1,5 +1,5 @@
 /*
- * A bank whose accounts are objects: whoever gets a reference to one calls it. docs/distributed/naming.md tells more.
+ * A bank whose accounts are objects: whoever gets a reference to one calls it. docs/distributed/cluster-services.md#remote-objects tells more.
  */
 
 /* To an object that has the interface ACCOUNT. */

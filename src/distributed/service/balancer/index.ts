@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/balancer` makes a node a load balancer. A *farm* is a backend pool, and a backend in the state `well` is
- * healthy. See docs/distributed/farm.md.
+ * healthy. See docs/distributed/cluster-services.md#load-balancing.
  */
 
 export type { BackendView, FarmConfig, FarmView } from './balanced-farm.ts'

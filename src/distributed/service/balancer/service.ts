@@ -58,6 +58,17 @@ const ROUTE_ROUNDS = 20
  * On a node with `services.balancer`, use the existing balancer in `node.balancer`. For the protocols `tcp` and `udp`,
  * the node needs `forwarding: true`.
  *
+ * A service can have 512 backends, and a node 1,024. The connection table has 131,072 entries, and a connection with
+ * NAT needs two. When the table is full, the balancer drops connections that have long been idle, and counts them as
+ * `evicted`.
+ *
+ * An idle TCP connection expires after 124 minutes, or after 1 minute if it is half-closed. A longer `idleMs` extends
+ * both. An idle UDP flow expires after 2 minutes. An HTTP client has 20 s to send its headers, and 1 minute between
+ * two requests.
+ *
+ * To show an error page while no backend is healthy, run a server on the balancer's node, on the port that is being
+ * balanced. In JSON, a healthy backend is `well` and an unhealthy one is `ill`.
+ *
  * The balancer resets a connection that it cuts, so that half a response does not look complete:
  * - If a balancer without a store stops, it still delivers complete HTTP and RPC responses.
  * - If the active balancer of a pair stops or loses its lease, HTTP and RPC connections are reset. Other connections

@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/jobs` runs programs on a cluster. If a program's node dies, the cluster restarts the program on another
- * node. See docs/distributed/jobs.md.
+ * node. See docs/distributed/cluster-services.md#jobs.
  */
 
 export type { JobOptions, JobsConnectOptions, OutputOptions, Printed } from './client.ts'

@@ -2,7 +2,7 @@
 /**
  * `putnext/mapreduce` submits MapReduce jobs to a cluster. A job runs on the nodes that have `services.mapreduce`. The
  * types `Functions`, `Emit` and `Origin` describe the module that exports your `map` and `reduce` functions. See
- * docs/distributed/jobs.md#mapreduce.
+ * docs/distributed/cluster-services.md#mapreduce.
  */
 
 export { type GivenJob, jobSpec } from './job/given-job.ts'

@@ -1,6 +1,6 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/naming` registers and finds services by name. See docs/distributed/naming.md.
+ * `putnext/naming` registers and finds services by name. See docs/distributed/cluster-services.md#service-discovery.
  */
 
 export type { Instance, InstanceHealth } from './instance.ts'

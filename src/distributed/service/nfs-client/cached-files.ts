@@ -74,6 +74,9 @@ interface Cached {
  * If a local program changes the exported directory directly, clients see the change within 30 s. The cache keeps up to
  * 4,096 files. A server grants leases to 1,024 clients, each on 8,192 files.
  *
+ * If the program exits, the next program with the same URL and `directory` sends the queued writes. To give one up,
+ * stop the program and delete its `.change` file, whose second line names the path.
+ *
  * A queued write that the server refuses is reported once to `onConflict`, and tried again at intervals of up to 8 s.
  * Writes to other files go on.
  */

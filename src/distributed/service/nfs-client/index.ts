@@ -1,6 +1,6 @@
 /// <reference types="node" preserve="true" />
 /**
- * `putnext/files` is a client for any NFSv3 server. See docs/distributed/files.md.
+ * `putnext/files` is a client for any NFSv3 server. See docs/distributed/cluster-services.md#files-over-nfs.
  */
 
 export { CachedFiles, type CachedFilesOptions, type Conflict } from './cached-files.ts'

@@ -1,7 +1,7 @@
 /// <reference types="node" preserve="true" />
 /**
  * `putnext/objects` provides references to objects on other nodes, and services that move between nodes. See
- * docs/distributed/naming.md#move-a-service.
+ * docs/distributed/cluster-services.md#move-a-service.
  */
 
 export { callByName } from '../moving/follow.ts'

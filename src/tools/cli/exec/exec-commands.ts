@@ -15,6 +15,15 @@ export const EXEC_COMMAND: CommandSpec = {
     'outside through ordinary kernel sockets, so the command needs no root.\n\n' +
     "The program runs as your user and keeps your terminal. The command exits with the program's " +
     "exit code or signal. With --json, the program's output goes to stderr.\n\n" +
+    'An --event is one of these. TO has the format of to= in --impair. Without TO, the event applies to all ' +
+    'external traffic.\n\n' +
+    '- cut [TO] [direction=in] [for=TIME]: drop all packets, or those of one direction. Connections stay open.\n' +
+    '- join [TO]: end the cuts.\n' +
+    '- impair [TO] [PRESET] [KEY=VALUE...] [keep=yes] [for=TIME]: replace the faults. With keep=yes, only ' +
+    'the given values change. After the time in for=, the values of --impair apply again.\n' +
+    '- clear [TO]: remove the faults, except cuts.\n' +
+    '- reset-connections [TO]: reset both ends of the open TCP connections, even during a cut. This includes ' +
+    'idle connections and those to mocks.\n\n' +
     'The node that relays the traffic has resource limits. You can change the following limits ' +
     'with --limit:\n\n' +
     '- connections: the number of TCP connections.\n' +

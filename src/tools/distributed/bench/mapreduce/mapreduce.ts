@@ -102,7 +102,7 @@ function shellArm(
   }
 }
 
-/** The nodes, the command and the module of docs/distributed/jobs.md#mapreduce. */
+/** The nodes, the command and the module of docs/distributed/cluster-services.md#mapreduce. */
 function nodesArm(name: string, title: string, place: Place, check: (lines: string[]) => void): Arm {
   const cli = (args: readonly string[], signal?: AbortSignal): Promise<string> =>
     command(place, process.execPath, [`${PACKAGE_ROOT}dist/cli/main.js`, ...args], signal)

@@ -18,6 +18,8 @@ const status: CommandSpec = {
   description:
     "NODE must be a member of the cluster, or must run the key-value store that holds the cluster's " +
     'state. The output calls the member that assigns the work the "master".\n\n' +
+    'A "slow" member gets a quarter of its share, because its heartbeats take four times as long as those of ' +
+    'the others. A member is "outside" if it has just joined, or has repeatedly dropped out.\n\n' +
     "The latency column shows how long a member's heartbeats take. The figure is approximate, because a member updates it only when the latency has doubled or halved.",
   arguments: [NODE],
   options,

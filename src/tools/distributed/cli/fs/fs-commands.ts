@@ -91,6 +91,10 @@ const copy: CommandSpec = {
     'directory, the files are copied into it. With several sources, TO must be a directory.\n\n' +
     'Each file appears atomically: until the copy is complete, the file has a temporary name that ' +
     'starts with ".putnext-".\n\n' +
+    'A replaced file keeps its mode and ACL, and its owner and group if you may set them. A server ' +
+    'without the protocol NFS_ACL hides ACLs. To replace a file there that has rights for its group ' +
+    'or for others, confirm with --no-acls that the server uses none.\n\n' +
+    'An interrupted copy can leave a temporary file behind, which you can delete.\n\n' +
     'Symbolic links are copied as links, and sparse files stay sparse. Devices, sockets and pipes are ' +
     'skipped.',
   arguments: [

@@ -11,6 +11,19 @@ const submit: CommandSpec = {
   description:
     'Queues the job and prints its number. The program starts as soon as a node has enough free CPU ' +
     'and memory. It runs in a separate directory that contains the files given with --file.\n\n' +
+    'Jobs start in the order of their submission, so that small jobs cannot starve a large one. "job ' +
+    'show" says why a job has not started. --cpus and --memory only place a job, and do not stop it ' +
+    'from using more. A cluster holds 1,000 jobs that wait or run. A job has up to 64 tasks, and 64 ' +
+    'files of up to 4 GiB each.\n\n' +
+    'The program inherits PATH, LANG, LC_ALL, TZ and USER. When it exits, the node kills all ' +
+    'processes that it has left behind. In a lab in namespaces, it has the addresses of its node. ' +
+    'Elsewhere it has those of the machine, unless you give --on-stack.\n\n' +
+    'A node that stops gracefully sends SIGTERM to its tasks, and SIGKILL five seconds later, so ' +
+    'allow it at least ten seconds. The tasks then start again elsewhere, even if they exited with 0. ' +
+    'A job fails if unhealthy nodes could not start a task 10 times, or if 5 nodes died while running ' +
+    'it.\n\n' +
+    'If this command is interrupted, the job may still have been accepted. Retry with the --key that ' +
+    'the error names.\n\n' +
     'If the node fails, the program is restarted on another node. The restarted program never runs ' +
     'at the same time as the original.\n\n' +
     "With --wait, the command prints the program's output and exits with the program's exit code. " +

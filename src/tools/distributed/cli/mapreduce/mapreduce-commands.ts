@@ -17,8 +17,18 @@ const run: CommandSpec = {
     'and max are built in.\n\n' +
     'All workers must see the files under the same paths. The output directory appears only when the ' +
     'job has succeeded, so you never see partial results.\n\n' +
+    'In an input directory, the job skips names that begin with "_" or ".". It decompresses .gz ' +
+    'files, and decodes UTF-16 files that have a byte-order mark. A single task reads all of such a ' +
+    'file. Keys are compared as bytes, so convert all inputs to one encoding before you join them.\n\n' +
+    'A job reads its inputs and runs its code as they were when you submitted it, so you can append ' +
+    'to an input meanwhile. After another change, it fails and names the file. It can miss an edit in ' +
+    'a file that has also grown, if the inputs exceed 1 GiB. It does not notice changes of programs ' +
+    'in PATH, or of files that a task opens itself.\n\n' +
+    'If a task has run twice as long as most, the cluster starts a second copy on another node, and ' +
+    'uses the first result.\n\n' +
     'By default, the job runs on Putnext nodes. With "--engine slurm", it is submitted to a Slurm ' +
-    'cluster as job arrays. With "--engine hadoop", Putnext only prints a Hadoop command, which has ' +
+    'cluster as job arrays, whose machines need Putnext at the same path. ' +
+    'With "--engine hadoop", Putnext only prints a Hadoop command, which has ' +
     'not been tested on Hadoop.',
   arguments: [NODE, { name: 'FILE', summary: 'additional input files', optional: true, repeat: true }],
   options: {
