@@ -77,6 +77,11 @@ const IMPURE = [
  */
 export const EXCEPTIONS = [
   {
+    path: 'src/distributed/store/raft/member-log.ts',
+    name: 'a timer',
+    reason: 'an immediate lets the event loop turn after long work, which takes no virtual time',
+  },
+  {
     path: 'src/distributed/rpc/server/call-runner.ts',
     name: 'a timer',
     reason: 'a microtask, behind those of the promises that handlers wait for: the loop lets them run',

@@ -126,6 +126,8 @@ const SNAPSHOT_PAUSE_MS = 200
 const SOON = microseconds(1)
 /** Pause that lets pending input be read. */
 const READ_PAUSE = milliseconds(1)
+/** A follower applies entries for this long, and then lets the event loop turn. */
+const APPLY_TIME = milliseconds(8)
 const LATE = milliseconds(5)
 const DONE = Promise.resolve()
 
@@ -157,6 +159,8 @@ export class MemberLog implements CommandLog {
   private readonly electionMarks: ElectionMarks | undefined
   private readonly entryMarks: EntryMarks | undefined
   private readonly timer = new Timer(() => this.event(now => this.tick(now)))
+  /** Time for which this follower has applied entries since its last rest, in µs. */
+  private applyTime = 0
   /** Waiters for the commit of an entry, in order. All callers of one turn share a waiter. */
   private readonly commits: Waiter<number>[] = []
   private nextCommit: Waiter<number> | null = null
@@ -408,7 +412,8 @@ export class MemberLog implements CommandLog {
     for (const member of toProbe) void this.probe(member)
     // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
     const appliesLater = isWriting && !this.hasMore && !this.leads && this.applied < core.commitIndex
-    this.hasMore = appliesLater || !this.settle()
+    this.hasMore =
+      appliesLater || !(this.leads || core.role === 'leader' ? this.settle() : this.settleOrRest())
     this.watchLeader()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
     const usual = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
@@ -469,6 +474,21 @@ export class MemberLog implements CommandLog {
   private async askDevice(question: Question): Promise<void> {
     const answer = await this.options.others.askDevice(question, this.core.members)
     this.event(now => this.core.deviceSaid(question, answer, now))
+  }
+
+  /** Each message starts a turn, and one read may bring many, so small portions alone do not keep the pauses short. */
+  private settleOrRest(): boolean {
+    if (this.applyTime >= APPLY_TIME) return this.applied === this.core.commitIndex
+    const began = this.now
+    const isSettled = this.settle()
+    this.applyTime += this.now - began
+    // The node's own timers also run between two reads. Virtual time never gets here, since it stands during work.
+    if (this.applyTime >= APPLY_TIME)
+      setImmediate(() => {
+        this.applyTime = 0
+        this.soon()
+      })
+    return isSettled
   }
 
   /** Reports committed entries and changes of leadership. @returns whether all committed entries are applied */
