@@ -1,15 +1,16 @@
 // Measures a state machine on three members, each a process on loopback with its files in the temporary folder.
 //   node scripts/measure/time-state-machine.mjs pauses [ROWS]    the longest pauses with a large Table, under load
 //   node scripts/measure/time-state-machine.mjs rate OTHER [ROWS] commands a second with a Map, against another build
+//   node scripts/measure/time-state-machine.mjs restart [ROWS]   a single member's restart after a week, against a minute
 // A pause is the CPU time of a member's main thread between two ticks of a timer, so other programs count for little.
 // A CPU second is one of the busiest member's main thread.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
 const SELF = fileURLToPath(import.meta.url)
@@ -24,6 +25,12 @@ const RATE_LOADS = [
   { callers: CALLERS, count: 10_000 },
   { callers: 1, count: 300 },
 ]
+
+const RESTART_ROUNDS = 5
+const WEEK_MINUTES = 7 * 24 * 60
+/** Where in the cycle from one snapshot to the next a member is killed. */
+const KILL_SHARES = [0.05, 0.5, 0.98]
+const ALONE = { port: FIRST_PORT + 6, members: [`127.0.0.1:${FIRST_PORT + 6}`] }
 
 const cpuMs = () => {
   const { user, system } = process.threadCpuUsage()
@@ -56,9 +63,14 @@ async function load(checkout, kind) {
         state.jobs.delete(state.lastId - state.jobs.size + 1)
       },
     },
+    queries: { size: (/** @type {State} */ state) => state.jobs.size },
   })
   return { library, machine, host: kernelHost() }
 }
+
+/** @param {string} directory */
+const snapshotIn = directory =>
+  readdirSync(directory, { recursive: true }).findLast(name => /snapshot[^.]*$/.test(`${name}`))
 
 /** @param {string[]} parameters */
 async function runMember([checkout = '', kind = '', directory = '', address = '', ...members]) {
@@ -85,9 +97,6 @@ async function runMember([checkout = '', kind = '', directory = '', address = ''
   process.on('disconnect', () => process.exit())
   process.on('message', () => {
     const { role, applied } = member.status()
-    const snapshot = readdirSync(directory, { recursive: true }).findLast(name =>
-      /snapshot[^.]*$/.test(`${name}`),
-    )
     process.send?.({
       role,
       applied,
@@ -95,7 +104,7 @@ async function runMember([checkout = '', kind = '', directory = '', address = ''
       pauseMs: Math.round(pauseMs),
       wallMs: Math.round(wallMs),
       cpuMs: Math.round(cpuMs() * 10) / 10,
-      snapshot,
+      snapshot: snapshotIn(directory),
     })
     pauseMs = wallMs = elections = 0
   })
@@ -223,8 +232,117 @@ async function rate(other, rows) {
   }
 }
 
+/**
+ * Gives a single member one command a minute, with both of its clocks moved on by hand. A copy of its directory is what
+ * a kill would leave.
+ * @param {string} folder @param {number} rows
+ * @returns the names of the copies in `folder`
+ */
+async function age(folder, rows) {
+  let minutes = 0
+  const [wallMs, steadyMs] = [Date.now, performance.now.bind(performance)]
+  Date.now = () => wallMs() + minutes * 60_000
+  performance.now = () => steadyMs() + minutes * 60_000
+  const { library, machine, host } = await load(ROOT, 'Table')
+  const directory = `${folder}/member`
+  const start = () => library.startStateMachine(host, machine, { ...ALONE, directory })
+  let member = await start()
+  const client = await library.connectStateMachine(host, machine, { members: ALONE.members })
+  /** @type {string[]} */
+  const names = []
+  /** @param {string} name */
+  const keep = async name => {
+    await sleep(300)
+    cpSync(directory, `${folder}/${name}`, { recursive: true })
+    names.push(name)
+  }
+  /** @param {string} name */
+  const keepStopped = async name => {
+    await member.close()
+    await keep(name)
+  }
+  let [snapshot, savedAt, cycle] = [/** @type {unknown} */ (null), 0, 0]
+  const passMinute = async () => {
+    minutes++
+    // The command, a checkpoint and its verdict.
+    const applied = member.status().applied + 3
+    await client.turn({ share: Math.random() })
+    for (const endMs = steadyMs() + 1_000; member.status().applied < applied; await nextTurn())
+      if (steadyMs() > endMs) throw new Error(`no comparison has followed the command of minute ${minutes}`)
+    const latest = snapshotIn(directory)
+    if (latest !== snapshot) [snapshot, savedAt, cycle] = [latest, minutes, minutes - savedAt]
+  }
+  await client.fill(rows)
+  await member.close()
+  member = await start()
+  await client.size()
+  await sleep(1_000)
+  await passMinute()
+  await keep('minute, kill')
+  await keepStopped('minute, stop')
+  member = await start()
+  await client.size()
+  await sleep(1_000)
+  while (minutes < WEEK_MINUTES || savedAt < minutes) await passMinute()
+  const [fromMinutes, cycleMinutes] = [savedAt, cycle]
+  for (const share of KILL_SHARES) {
+    while (minutes < fromMinutes + share * cycleMinutes) await passMinute()
+    await keep(`week, kill ${minutes - savedAt} of ${cycleMinutes} minutes after a snapshot`)
+  }
+  await client.close()
+  await keepStopped('week, stop')
+  await host[Symbol.asyncDispose]()
+  return names
+}
+
+/** Starts a member, and reports the CPU time of all threads until it has answered a query. @param {string} directory */
+async function runRestart(directory) {
+  const { library, machine, host } = await load(ROOT, 'Table')
+  const processMs = () => (process.cpuUsage().user + process.cpuUsage().system) / 1_000
+  const loadedMs = processMs()
+  await library.startStateMachine(host, machine, { ...ALONE, directory })
+  await (await library.connectStateMachine(host, machine, { members: ALONE.members })).size()
+  process.send?.({ member: processMs() - loadedMs, process: processMs() }, () => process.exit())
+}
+
+/** @param {number} rows */
+async function restart(rows) {
+  const folder = mkdtempSync(`${tmpdir()}/time-state-machine-`)
+  try {
+    const names = await age(folder, rows)
+    /** @type {{ name: string, member: number, process: number }[]} */
+    const runs = []
+    for (let left = RESTART_ROUNDS; left > 0; left--)
+      for (const name of names) {
+        cpSync(`${folder}/${name}`, `${folder}/run`, { recursive: true })
+        const child = fork(SELF, ['restarted', `${folder}/run`])
+        child.on('message', spent => runs.push({ name, .../** @type {any} */ (spent) }))
+        if ((await once(child, 'close'))[0] !== 0) throw new Error(`the restart has failed: ${name}`)
+        rmSync(`${folder}/run`, { recursive: true })
+      }
+    for (const part of /** @type {const} */ (['member', 'process'])) {
+      /** @param {string} name */
+      const msOf = name => median(runs.filter(run => run.name === name).map(run => run[part]))
+      /** @param {string} name */
+      const ratioOf = name => msOf(name) / msOf(name.includes('kill') ? 'minute, kill' : 'minute, stop')
+      console.log(
+        part === 'member' ? 'from startStateMachine() on' : 'with the start of Node.js and the imports',
+      )
+      console.table(
+        names.map(name => ({ name, cpuMs: Math.round(msOf(name)), ratio: ratioOf(name).toFixed(2) })),
+      )
+      const kills = names.filter(name => name.startsWith('week, kill')).map(ratioOf)
+      console.log(`after a kill: median ${median(kills).toFixed(2)}, worst ${Math.max(...kills).toFixed(2)}`)
+    }
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
 const [mode, ...rest] = process.argv.slice(2)
 if (mode === 'member') await runMember(rest)
+else if (mode === 'restarted' && rest[0]) await runRestart(rest[0])
+else if (mode === 'restart') await restart(Number(rest[0] ?? 25_000))
 else if (mode === 'pauses') await pauses(Number(rest[0] ?? 2_000_000))
 else if (mode === 'rate' && rest[0]) await rate(rest[0], Number(rest[1] ?? FILL_ROWS))
-else throw new Error('usage: time-state-machine.mjs pauses [ROWS] | rate OTHER [ROWS]')
+else throw new Error('usage: time-state-machine.mjs pauses [ROWS] | restart [ROWS] | rate OTHER [ROWS]')

@@ -178,9 +178,9 @@ it('members that differ save nothing at their stop, so that mended code goes on'
 describe('after a kill', () => {
   const members = ['n1']
 
-  /** A state of 1 MB gets commands so rarely that a digest follows each. */
-  async function restartAfter(count: number): Promise<typeof work> {
-    const large = counter(1, 1_000_000)
+  /** A state gets commands so rarely that a digest follows each. */
+  async function restartAfter(count: number, bytes = 1_000_000): Promise<typeof work> {
+    const large = counter(1, bytes)
     const { group, add, sum } = await start(members, large)
     for (const _ of upTo(count)) {
       await add(1)
@@ -200,6 +200,10 @@ describe('after a kill', () => {
     const late = await restartAfter(90)
     expect(late.walks).toBeLessThanOrEqual(first.walks)
     expect(late.commands).toBeLessThan(40)
+  })
+
+  it('a small state does not replay all of its comparisons either', async () => {
+    expect((await restartAfter(600, 0)).commands).toBeLessThan(300)
   })
 
   it.each([0, 1_000_000])('a replay of %i bytes that differs names the engines', async bytes => {

@@ -34,6 +34,8 @@ const CHECKPOINT_COMMANDS = 8_192
 const COMMAND_COST_BYTES = 16
 /** The same for writing a row of a table. */
 const WRITE_COST_BYTES = 32
+/** The same for a checkpoint with its verdict. A quiet machine has one for each command, and replays them unoptimized. */
+const CHECKPOINT_COST_BYTES = 2_048
 /** Without verdicts, further commands share the last note. */
 const NOTES_MAX = 65_536
 
@@ -226,6 +228,7 @@ export class StateComparison {
   }
 
   checkpoint(index: number, { hasState, sizeBytes }: Checkpoint, nowMs: number): void {
+    this.replayCost += CHECKPOINT_COST_BYTES
     // Members that once differed must return to one schedule of digests.
     this.sizeBytes = sizeBytes
     this.budgetBytes = CHECKPOINT_BUDGET_BYTES
