@@ -194,6 +194,39 @@ describe('a command that throws', () => {
     expect(member.undo.saved).toEqual(fast.undo.saved)
   })
 
+  it.each([
+    ['from rows', () => new Table([['a', { sum: 1 }]]), true],
+    ['and filled', () => new Table<string, unknown>().set('b', 2).set('a', { sum: 1 }), true],
+    [
+      'with a row that is not plain',
+      () => new Table<string, unknown>().set('a', { sum: 1 }).set('c', Math.abs),
+      false,
+    ],
+  ])('keeps the rows of a table that it made %s, if the state is large', (_, make, throws) => {
+    const member = new Member(
+      defineStateMachine({
+        name: 'large',
+        initial: () => ({ pad: 'x'.repeat(70_000), rows: new Table<string, unknown>([['old', 0]]) }),
+        commands: {
+          replace(state) {
+            state.rows = make()
+            state.rows.delete('b')
+            if (throws) throw new Error('halfway')
+          },
+          spoil({ rows }) {
+            rows.clear()
+            throw new Error('halfway')
+          },
+        },
+      }),
+    )
+    for (const name of ['replace', 'spoil']) {
+      expect(member.call(name)).toBeTypeOf('string')
+      expect([...member.state.rows]).toEqual([['a', { sum: 1 }]])
+      expect(new Member(member.machine as never, member).hash).toBe(member.hash)
+    }
+  })
+
   it('is undone only in tables while the state is large, from the same command on all members', () => {
     const member = new Member(bank)
     const isUndone = (one: typeof member): boolean => {

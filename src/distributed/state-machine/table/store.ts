@@ -6,15 +6,19 @@ import { encodeRow, type StoredTable } from '../values/state-writers.ts'
 import { NotPlain, TooLarge } from '../values/writer.ts'
 import type { TableKey } from './page.ts'
 import { EncodedRows } from './rows.ts'
-import { running, type TableTransaction, type TouchedTable } from './transaction.ts'
+import { type MadeTable, running, type TableTransaction, type TouchedTable } from './transaction.ts'
 
 /** Holds the place of a new row until it is flushed. */
 const UNWRITTEN = ''
 
-export class TableStore implements StoredTable, TouchedTable {
+export class TableStore implements StoredTable, TouchedTable, MadeTable {
   rows = new EncodedRows(0)
   private readonly open = new Map<TableKey, unknown>()
   private transaction: TableTransaction | null = null
+
+  constructor() {
+    running.transaction?.made.push(this)
+  }
 
   get hash(): number {
     return this.rows.hash
@@ -64,6 +68,22 @@ export class TableStore implements StoredTable, TouchedTable {
   flush(): void {
     for (const [key, row] of this.open) this.rows.write(key, encoded(key, row), this.transaction?.undos)
     this.discard()
+  }
+
+  /** It leaves out the rows that cannot be stored. */
+  keepRows(): () => void {
+    const { rows, open } = this
+    const kept = new EncodedRows(0)
+    for (let at = rows.from(0); at !== undefined; at = rows.from(at.sequence + 1))
+      try {
+        const row = open.has(at.key) ? encodeRow(open.get(at.key)) : rows.rowAt(at.sequence)
+        if (row !== UNWRITTEN) kept.write(at.key, row, undefined)
+      } catch {
+        // The command has failed already.
+      }
+    return () => {
+      this.rows = kept
+    }
   }
 
   discard(): void {

@@ -7,6 +7,11 @@ export interface TouchedTable {
   discard(): void
 }
 
+export interface MadeTable {
+  /** Copies the rows as they are now. @returns a function that puts them back */
+  keepRows(): () => void
+}
+
 const RUNNING = Symbol.for('putnext.table-transaction.1')
 
 /** All copies of this package share it, since a machine may come from another copy than its member. */
@@ -16,6 +21,8 @@ export const running: { transaction: TableTransaction | null } = ((
 
 export class TableTransaction {
   readonly touched: TouchedTable[] = []
+  /** They have no former rows. If the rest of the state is not undone, one may stay in the place of another. */
+  readonly made: MadeTable[] = []
   readonly undos: (() => void)[] = []
 
   /** Follow it with `commit` or `rollBack`. */
@@ -31,12 +38,15 @@ export class TableTransaction {
   /** @throws TypeError if a row is not a plain value */
   commit(): void {
     for (const table of this.touched) table.flush()
+    if (this.made.length > 0) this.made.length = 0
   }
 
   /** It may also follow `commit`, once all later transactions are rolled back. */
   rollBack(): void {
+    const kept = this.made.splice(0).map(table => table.keepRows())
     for (const table of this.touched) table.discard()
     while (this.undos.length > 0) this.undos.pop()!()
+    for (const putBack of kept) putBack()
   }
 }
 
@@ -59,6 +69,7 @@ export function readingTables<Result>(work: () => Result): Result {
   try {
     return transaction.run(work)
   } finally {
+    transaction.made.length = 0
     transaction.rollBack()
   }
 }
