@@ -147,6 +147,11 @@ test('the survivor of a group that was itself restored a moment ago', async () =
   await group.failure(loading(group, ledger))
   await load(group, ledger, true)
   const { leader } = group
+  const early = rescueStateMachine(group.lab.node(leader), ledger, { directory: '/data', file: '/early' })
+  expect(await group.failure(early)).toMatchObject({
+    code: 'ERR_BUSY',
+    message: 'a running member uses /data',
+  })
   for (const name of MEMBERS) await group.kill(name)
   await loseAll(group, ledger)
   const node = group.lab.node(leader)
