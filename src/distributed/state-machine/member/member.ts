@@ -1,31 +1,25 @@
 /** One member of a replicated state machine. Nodes and checks use this class; programs use start.ts. */
-import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { MembersTold } from '../../store/protocol/store-types.ts'
-import { plainKind } from '../../store/replication/plain-kind.ts'
-import type { PlainReplica } from '../../store/replication/plain-replica.ts'
 import { ELECTION_MS } from '../../store/replication/replica.ts'
 import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
-import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
 import type { RanCommand } from '../applier.ts'
-import { identityOf } from '../backup/survivor.ts'
-import { failureText } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
-import { MachineV1Client, machineV1Service } from '../machine-types.ts'
+import { machineV1Service } from '../machine-types.ts'
 import { placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { textOf } from '../refusal.ts'
-import { machineWords } from '../words.ts'
-import { AppliedMachine } from './applied.ts'
+import type { AppliedMachine } from './applied.ts'
+import { MemberEvents } from './events.ts'
 import { Founding } from './founding.ts'
+import { GroupSearch } from './group-search.ts'
+import { machineKind } from './kind.ts'
 import { lastComparison } from './last-comparison.ts'
 import { MachineLeader } from './leader.ts'
-import { entryText } from './marks.ts'
 import type { Negotiation } from './negotiation.ts'
-import { objectionTo } from './objection.ts'
 import { ownPlace } from './own-place.ts'
 import { Peers } from './peers.ts'
 import { QueryRunner } from './query-runner.ts'
@@ -35,9 +29,6 @@ import type { StateMachineMemberOptions, StateMachineStatus } from './types.ts'
 
 /** Interval of the periodic work, in ms. */
 const TICK_MS = 100
-/** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
-const EAGER_TICKS = 50
-const PATIENT_TICKS = 10
 /** Most concurrent requests of all clients. Most of them wait for the disk. */
 const REQUESTS_MAX = 65_536
 
@@ -67,16 +58,13 @@ export class MachineMember implements ServedMember {
   private readonly keeper: MachineKeeper
   private readonly peers: Peers
   private readonly founding: Founding | null
+  private readonly search: GroupSearch
+  private readonly log: MemberEvents
   private readonly founders: number
   private readonly electionMs: number
   private readonly ticking = new Timer(() => this.tick())
   private service: MachineService | null = null
   leader: MachineLeader | null = null
-  private isAsking = false
-  /** Ticks for which this member has been in no group. */
-  private waited = 0
-  /** The texts that were last logged, so that each is logged once. */
-  private readonly logged = new Map<string, string | null>()
   private closing: Promise<void> | null = null
 
   private constructor(host: SocketHost, machine: StateMachine, options: MachineMemberOptions) {
@@ -101,12 +89,19 @@ export class MachineMember implements ServedMember {
     this.founders = listed.length
     this.founding =
       members === undefined ? null : new Founding({ machine: machine.name, listed, own, peers, found })
-    this.keeper = new ReplicaKeeper(host, this.kind(options.onCommand), {
+    const kind = machineKind(machine, host.runtime.clock, () => this.keeper.state, {
+      onCommand: options.onCommand,
+      onApplied: () => this.tend(),
+      onLeads: (applied, leads) => this.leads(applied, leads),
+    })
+    this.keeper = new ReplicaKeeper(host, kind, {
       ...settings,
       from: options.from,
       placeOfFrom: options.placeOfFrom,
       listed: options.listed ?? listed.map(one => one.address),
     })
+    this.log = new MemberEvents(this.keeper)
+    this.search = new GroupSearch(this.founding, this.keeper, this.log)
   }
 
   /** Resolves when the member listens. It founds or joins its group later. */
@@ -131,36 +126,6 @@ export class MachineMember implements ServedMember {
     }
     member.tick()
     return member
-  }
-
-  private kind(onCommand: MachineMemberOptions['onCommand']): ReplicatedKind<PlainReplica<AppliedMachine>> {
-    const { machine } = this
-    const { name } = machine
-    const events = {
-      onCommand,
-      onApplied: () => this.tend(),
-      onLeads: (applied: AppliedMachine, leads: boolean) => this.leads(applied, leads),
-    }
-    return plainKind<AppliedMachine>({
-      words: machineWords(name),
-      identity: identityOf(name),
-      level: () => this.level,
-      tooOld: used => tooOld(machine, used),
-      describe: entry => ({ text: entryText(name, entry) }),
-      apiOf: rpc => new MachineV1Client(rpc),
-      objectionTo: rpc => objectionTo(rpc, name, this.keeper.state?.plain.applier),
-      restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events, this.host.runtime.clock),
-    })
-  }
-
-  /** The level keeps former code from starting, so it must not rise before the group runs the new version. */
-  private get level(): number {
-    const { version } = this.machine
-    const { state } = this.keeper
-    if (state === null) return version
-    const { applier } = state.plain
-    const isNew = applier.version === 0 && applier.fault === null
-    return isNew ? version : Math.min(version, Math.max(state.level, applier.version))
   }
 
   private leads(applied: AppliedMachine, leads: boolean): void {
@@ -193,58 +158,21 @@ export class MachineMember implements ServedMember {
     const { clock, timers } = this.host.runtime
     const { state, membership, isWaiting } = this.keeper
     timers.arm(this.ticking, after(clock.now(), milliseconds(TICK_MS)))
-    if (isWaiting) this.seekGroup()
-    else if (this.waited > 0 && state !== null) {
-      this.waited = 0
-      this.peers.disconnect()
-    }
+    if (isWaiting) this.search.tick()
+    else if (state !== null && this.search.end()) this.peers.disconnect()
     // The founders get their votes sooner than the keeper's own tick would give them.
     if (state?.isLeading && state.plain.applier.version === 0) membership.tend()
     this.time.readWallClock()
-    this.logFailures()
+    if (state !== null) this.log.noteFailures(state.plain.applier)
     this.tend()
-  }
-
-  private seekGroup(): void {
-    const { founding, keeper } = this
-    const isEager = this.waited++ < EAGER_TICKS
-    if (founding === null || this.isAsking || !(isEager || this.waited % PATIENT_TICKS === 0)) return
-    if (!isEager) this.logOnce('warn', 'waiting', founding.obstacle)
-    this.isAsking = true
-    void founding.attempt(keeper.replica!.id).then(() => {
-      this.isAsking = false
-    })
   }
 
   private tend(): void {
     const applier = this.keeper.state?.plain.applier
     if (applier === undefined) return
-    const { fault, unsaveable, failedUpgrade } = applier
-    if (fault === null && this.logged.get('fault'))
-      this.keeper.report('info', 'agrees', 'this member serves again')
-    this.logOnce('error', 'fault', fault && textOf(fault.error))
-    this.logOnce('error', 'upgrade-failed', failedUpgrade && textOf(failedUpgrade))
-    this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
-    this.logOnce('warn', 'scheduled-held', heldText(applier.schedule.heldNames))
+    this.log.noteChanges(applier)
     this.time.tend(applier.nowMs)
     this.leader?.tend()
-  }
-
-  /** Once a tick, so that many failures cannot flood the log. */
-  private logFailures(): void {
-    const applier = this.keeper.state?.plain.applier
-    if (!applier?.failures) return
-    const { first, count } = applier.failures
-    const more = count > 1 ? `; ${count - 1} more failed after it` : ''
-    const text = `the scheduled command ${first.name} failed at entry ${first.index}: ${failureText(first.reply)}${more}`
-    applier.failures = null
-    this.keeper.report('error', 'scheduled-failed', text)
-  }
-
-  private logOnce(level: 'warn' | 'error', event: string, text: string | null): void {
-    if (text === this.logged.get(event)) return
-    this.logged.set(event, text)
-    if (text !== null) this.keeper.report(level, event, text)
   }
 
   /** Accepts calls on one more port, as for `kernel: true`. */
@@ -380,17 +308,3 @@ export class MachineMember implements ServedMember {
     return this.close()
   }
 }
-
-const heldText = (names: readonly string[]): string | null =>
-  names.length === 0
-    ? null
-    : `the scheduled runs of ${names.join(', ')} wait until all members have the command; to discard them, give it an empty body`
-
-const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
-  new StackError(
-    'ERR_NOT_SUPPORTED',
-    `the group of ${name} runs version ${used}, and this member has version ${version}`,
-    {
-      hint: `start it with version ${used}: an upgrade cannot be undone`,
-    },
-  )

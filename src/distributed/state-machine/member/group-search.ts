@@ -1,0 +1,42 @@
+/** Paces a listed member's attempts to found or join its group. */
+import type { MemberEvents } from './events.ts'
+import type { Founding } from './founding.ts'
+import type { MachineKeeper } from './service.ts'
+
+/** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
+const EAGER_TICKS = 50
+const PATIENT_TICKS = 10
+
+export class GroupSearch {
+  private readonly founding: Founding | null
+  private readonly keeper: MachineKeeper
+  private readonly log: MemberEvents
+  private isAsking = false
+  /** Ticks for which this member has been in no group. */
+  private waited = 0
+
+  constructor(founding: Founding | null, keeper: MachineKeeper, log: MemberEvents) {
+    this.founding = founding
+    this.keeper = keeper
+    this.log = log
+  }
+
+  /** Call it while the member is in no group. */
+  tick(): void {
+    const { founding, keeper } = this
+    const isEager = this.waited++ < EAGER_TICKS
+    if (founding === null || this.isAsking || !(isEager || this.waited % PATIENT_TICKS === 0)) return
+    if (!isEager) this.log.logOnce('warn', 'waiting', founding.obstacle)
+    this.isAsking = true
+    void founding.attempt(keeper.replica!.id).then(() => {
+      this.isAsking = false
+    })
+  }
+
+  /** @returns whether the member was searching */
+  end(): boolean {
+    const wasSearching = this.waited > 0
+    this.waited = 0
+    return wasSearching
+  }
+}

@@ -1,0 +1,52 @@
+/** Describes a state machine to the replication that it shares with the store. */
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Clock } from '../../../stack/base/time.ts'
+import { plainKind } from '../../store/replication/plain-kind.ts'
+import type { PlainReplica } from '../../store/replication/plain-replica.ts'
+import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
+import { identityOf } from '../backup/survivor.ts'
+import type { StateMachine } from '../definition.ts'
+import { MachineV1Client } from '../machine-types.ts'
+import { machineWords } from '../words.ts'
+import { AppliedMachine } from './applied.ts'
+import { entryText } from './marks.ts'
+import { objectionTo } from './objection.ts'
+
+type MachineReplica = PlainReplica<AppliedMachine>
+
+/** @param current - returns null while the member's files are not open */
+export function machineKind(
+  machine: StateMachine,
+  clock: Clock,
+  current: () => MachineReplica | null,
+  events: Parameters<typeof AppliedMachine.restore>[3],
+): ReplicatedKind<MachineReplica> {
+  const { name } = machine
+  return plainKind<AppliedMachine>({
+    words: machineWords(name),
+    identity: identityOf(name),
+    level: () => levelOf(machine, current()),
+    tooOld: used => tooOld(machine, used),
+    describe: entry => ({ text: entryText(name, entry) }),
+    apiOf: rpc => new MachineV1Client(rpc),
+    objectionTo: rpc => objectionTo(rpc, name, current()?.plain.applier),
+    restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events, clock),
+  })
+}
+
+/** The level keeps former code from starting, so it must not rise before the group runs the new version. */
+function levelOf({ version }: StateMachine, state: MachineReplica | null): number {
+  if (state === null) return version
+  const { applier } = state.plain
+  const isNew = applier.version === 0 && applier.fault === null
+  return isNew ? version : Math.min(version, Math.max(state.level, applier.version))
+}
+
+const tooOld = ({ name, version }: StateMachine, used: number): StackError =>
+  new StackError(
+    'ERR_NOT_SUPPORTED',
+    `the group of ${name} runs version ${used}, and this member has version ${version}`,
+    {
+      hint: `start it with version ${used}: an upgrade cannot be undone`,
+    },
+  )
