@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest'
-import { defineStateMachine, Table } from '../../src/distributed/state-machine/index.ts'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { PROC_UNAVAIL, RpcStatusError } from '../../src/distributed/rpc/index.ts'
+import { defineStateMachine, type StateMachine, Table } from '../../src/distributed/state-machine/index.ts'
+import { MachineService } from '../../src/distributed/state-machine/member/service.ts'
 import { checkStateMachine } from '../../src/entry/testing.ts'
 import { endGroupsAfterEach, MachineGroup, MEMBERS } from './group.ts'
 
@@ -25,6 +27,23 @@ const counterWith = (halfway: () => void) =>
     },
     queries: { count: state => state.count, stuck: forever },
   })
+
+/** As on real machines, where computing takes time. */
+async function groupThatComputes(machine: StateMachine): Promise<MachineGroup> {
+  const group = await MachineGroup.empty()
+  for (const name of MEMBERS) {
+    Object.assign(group.lab.node(name).runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
+    await group.start(name, machine)
+  }
+  return group
+}
+
+/** Members answer that procedure as 0.7.0 does, so clients ask as 0.7.0 does. */
+function withoutTimedQueries(): void {
+  const missing = RpcStatusError.accepted(PROC_UNAVAIL)
+  const spy = vi.spyOn(MachineService.prototype, 'timedQueries').mockRejectedValue(missing)
+  onTestFinished(() => spy.mockRestore())
+}
 
 describe('an endless call of a state machine', () => {
   it('fails alone if it is a query', async () => {
@@ -73,12 +92,7 @@ describe('an endless call of a state machine', () => {
       return forever()
     }
     const counter = defineStateMachine({ ...counterWith(forever), timeLimitMs: 1_000, queries: { stuck } })
-    const group = await MachineGroup.empty()
-    for (const name of MEMBERS) {
-      // As on a real machine, where computing takes time.
-      Object.assign(group.lab.node(name).runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
-      await group.start(name, counter)
-    }
+    const group = await groupThatComputes(counter)
     const client = await group.connect(counter)
     await group.world.until(client.add())
     const { leader } = group
@@ -90,6 +104,64 @@ describe('an endless call of a state machine', () => {
       message: 'the query counter.stuck did not end within 500 ms',
     })
     expect([runs, group.leader === leader]).toEqual([2, false])
+  })
+
+  it.each([
+    ['the same query', () => 0, {}],
+    ['different arguments', (at: number) => at, {}],
+    ['queries that wait', (at: number) => at, { changedFrom: 0 }],
+  ])('gets little of the time of a leader from many clients with %s', async (_, argumentAt, options) => {
+    let runs = 0
+    const stuck = (_state: unknown, _at: number): number => {
+      runs++
+      return forever()
+    }
+    const counter = defineStateMachine({ ...counterWith(forever), timeLimitMs: 600, queries: { stuck } })
+    const group = await groupThatComputes(counter)
+    const writer = await group.connect(counter)
+    const clients = []
+    for (let left = 6; left > 0; left--) clients.push(await group.connect(counter))
+    const calls = clients.map((client, at) => client.stuck(argumentAt(at), { ...options, timeoutMs: 200 }))
+    const ends = await group.world.until(Promise.allSettled(calls))
+    expect(ends).toMatchObject(clients.map(() => ({ reason: { code: 'ERR_TIMED_OUT' } })))
+    expect(runs).toBeLessThanOrEqual(2)
+    expect(await group.world.until(writer.add())).toBe(1)
+  })
+
+  it.each(['today', '0.7.0'])(
+    'blocks no second member while it blocks one, with a client of %s',
+    async age => {
+      let runs = 0
+      const stuck = (): never => {
+        if (++runs === 2) void group.lab.happen(`pause ${group.leader}`)
+        return forever()
+      }
+      const counter = defineStateMachine({ ...counterWith(forever), timeLimitMs: 4_000, queries: { stuck } })
+      if (age === '0.7.0') withoutTimedQueries()
+      const group = await groupThatComputes(counter)
+      const [first, second] = [await group.connect(counter), await group.connect(counter)]
+      const { leader } = group
+      const failures = [first.stuck().catch(error => error)]
+      await group.world.run(100)
+      expect(await group.world.until(second.add())).toBe(1)
+      failures.push(second.stuck().catch(error => error))
+      await group.world.run(2_000)
+      expect(MEMBERS.filter(name => group.events(name, 'machine.endless-query').length > 0)).toEqual([leader])
+      await group.world.until(group.lab.happen(`continue ${leader}`))
+      const error = { message: 'the query counter.stuck did not end within 2000 ms' }
+      expect(await group.world.until(Promise.all(failures))).toMatchObject([error, error])
+    },
+  )
+
+  it.each(['today', '0.7.0'])('is not a query that is only slow, with a client of %s', async age => {
+    const slow = (): string => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600)
+    const counter = defineStateMachine({ ...counterWith(forever), timeLimitMs: 20_000, queries: { slow } })
+    if (age === '0.7.0') withoutTimedQueries()
+    const group = await groupThatComputes(counter)
+    const client = await group.connect(counter)
+    expect(await group.world.until(client.slow())).toBe('timed-out')
+    await group.world.until(group.lab.happen(`pause ${MEMBERS.find(name => name !== group.leader)}`))
+    expect(await group.world.until(client.slow())).toBe('timed-out')
   })
 
   it('fails a query that waits, unless it was held up only once', async () => {

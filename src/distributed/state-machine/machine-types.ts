@@ -178,6 +178,18 @@ export const queriesRequestXdr: XdrCodec<QueriesRequest> = xdr.struct(() => ({
   calls: xdr.array(queryCallXdr, 1024),
 }))
 
+export interface TimedQueriesRequest {
+  readonly label: MachineLabel
+  readonly calls: readonly QueryCall[]
+  /** the first call got no reply before, and asks for its whole time */
+  readonly isSlow: boolean
+}
+export const timedQueriesRequestXdr: XdrCodec<TimedQueriesRequest> = xdr.struct(() => ({
+  label: machineLabelXdr,
+  calls: xdr.array(queryCallXdr, 1024),
+  isSlow: xdr.bool,
+}))
+
 /** counts a client's requests to wait */
 export type WaitNumber = number
 export const waitNumberXdr: XdrCodec<WaitNumber> = xdr.uhyperNumber
@@ -385,6 +397,7 @@ export const machineV1Procedures = rpcProcedures(544239122, 1, {
   awaitChange: [9, 'MACHINE_AWAIT_CHANGE', waitRequestXdr, callsReplyXdr, 'idempotent'],
   cancelWait: [10, 'MACHINE_CANCEL_WAIT', waitNumberXdr, xdr.void, 'idempotent'],
   stopping: [12, 'MACHINE_STOPPING', stoppingRequestXdr, logIndexXdr, 'idempotent'],
+  timedQueries: [13, 'MACHINE_TIMED_QUERIES', timedQueriesRequestXdr, callsReplyXdr, 'idempotent'],
   leader: [18, 'MACHINE_LEADER', xdr.void, leaderToldXdr, 'idempotent'],
   members: [19, 'MACHINE_MEMBERS', xdr.void, membersToldXdr, 'idempotent'],
   found: [20, 'MACHINE_FOUND', xdr.void, refusalXdr],
@@ -412,6 +425,8 @@ export interface MachineV1Client {
   cancelWait(argument: WaitNumber, options?: RpcCallOptions): Promise<void>
   /** compares the states now; 0 if not. 0.7.0 lacks it */
   stopping(argument: StoppingRequest, options?: RpcCallOptions): Promise<LogIndex>
+  /** no reply: the first is slow. 0.7.0 lacks it */
+  timedQueries(argument: TimedQueriesRequest, options?: RpcCallOptions): Promise<CallsReply>
   leader(options?: RpcCallOptions): Promise<LeaderTold>
   members(options?: RpcCallOptions): Promise<MembersTold>
   /** begins a new group, which has this member alone */
@@ -444,6 +459,8 @@ export interface MachineV1Service {
   cancelWait(argument: WaitNumber, context: RpcContext): Awaitable<void>
   /** compares the states now; 0 if not. 0.7.0 lacks it */
   stopping(argument: StoppingRequest, context: RpcContext): Awaitable<LogIndex>
+  /** no reply: the first is slow. 0.7.0 lacks it */
+  timedQueries(argument: TimedQueriesRequest, context: RpcContext): Awaitable<CallsReply>
   leader(context: RpcContext): Awaitable<LeaderTold>
   members(context: RpcContext): Awaitable<MembersTold>
   /** begins a new group, which has this member alone */

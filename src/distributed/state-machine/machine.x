@@ -65,6 +65,11 @@ struct commands_request {
 };
 struct query_call { string name<NAME_BYTES>; encoded argument; };
 struct queries_request { machine_label label; query_call calls<BATCH_CALLS>; };
+struct timed_queries_request {
+  machine_label label;
+  query_call calls<BATCH_CALLS>;
+  bool is_slow;                               /* the first call got no reply before, and asks for its whole time */
+};
 typedef unsigned hyper wait_number;           /* @number counts a client's requests to wait */
 struct wait_request {
   machine_label label;
@@ -149,6 +154,7 @@ program MACHINE {
     calls_reply MACHINE_AWAIT_CHANGE(wait_request) = 9;           /* @idempotent without a reply, ask again; 0.7.0 lacks it */
     void MACHINE_CANCEL_WAIT(wait_number) = 10;                   /* @idempotent on the connection of the wait */
     log_index MACHINE_STOPPING(stopping_request) = 12;            /* @idempotent compares the states now; 0 if not. 0.7.0 lacks it */
+    calls_reply MACHINE_TIMED_QUERIES(timed_queries_request) = 13; /* @idempotent no reply: the first is slow. 0.7.0 lacks it */
     leader_told MACHINE_LEADER(void) = 18;                        /* @idempotent */
     members_told MACHINE_MEMBERS(void) = 19;                      /* @idempotent */
     refusal MACHINE_FOUND(void) = 20;                             /* begins a new group, which has this member alone */

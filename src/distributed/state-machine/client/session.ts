@@ -3,7 +3,13 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { isExpired } from '../calls.ts'
 import { WAIT_MS } from '../limits.ts'
-import type { CallsReply, CommandsRequest, MachineLabel } from '../machine-types.ts'
+import type {
+  CallsReply,
+  CommandsRequest,
+  MachineLabel,
+  MachineV1Client,
+  TimedQueriesRequest,
+} from '../machine-types.ts'
 import { errorOf } from '../refusal.ts'
 import type { CallQueue, QueuedCall } from './call-queue.ts'
 import type { CallFailure } from './failure.ts'
@@ -48,19 +54,19 @@ export class ClientSession {
 
   async sendQueries(calls: readonly QueuedCall[], queue: CallQueue, commands: CallQueue): Promise<void> {
     if (commands.inDoubt !== null) await this.settle(commands)
-    const request = { label: this.label, calls }
-    const replies = repliesIn(await this.link.call('answer', api => api.queries(request, ATTEMPT)))
+    const request = { label: this.label, calls, isSlow: false }
+    const replies = repliesIn(await this.link.call('answer', api => askQueries(api, request, ATTEMPT)))
     for (const [at, reply] of replies.entries()) queue.answer(calls[at]!, reply)
     if (replies.length === 0 && queue.has(calls[0]!)) await this.sendSlowQuery(calls[0]!, queue)
   }
 
   /** A query that needs long may cost its member the leadership, or its life. It must not go on to the next one. */
   private async sendSlowQuery(call: QueuedCall, queue: CallQueue): Promise<void> {
-    const request = { label: this.label, calls: [call] }
+    const request = { label: this.label, calls: [call], isSlow: true }
     const { timeoutMs, signal } = call
     try {
       const [reply] = repliesIn(
-        await this.link.callApart(api => api.queries(request, { timeoutMs, ...(signal && { signal }) })),
+        await this.link.callApart(api => askQueries(api, request, { timeoutMs, ...(signal && { signal }) })),
       )
       if (reply !== undefined) queue.answer(call, reply)
     } catch (error) {
@@ -147,6 +153,17 @@ export class ClientSession {
       await this.link.call('answer', api => api.closeSession(request, FAREWELL)).catch(() => {})
   }
 }
+
+/** A member of 0.7.0 has only the procedure without a time limit. */
+const askQueries = (
+  api: MachineV1Client,
+  request: TimedQueriesRequest,
+  options: Parameters<MachineV1Client['queries']>[1],
+): Promise<CallsReply> =>
+  api.timedQueries(request, options).catch(error => {
+    if (error instanceof RpcError && error.status === 'PROC_UNAVAIL') return api.queries(request, options)
+    throw error
+  })
 
 function repliesIn(reply: CallsReply): readonly Uint8Array[] {
   if (!reply.isDone) throw errorOf(reply.refusal)

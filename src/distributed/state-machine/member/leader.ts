@@ -12,6 +12,7 @@ import { leadEntry } from '../entries.ts'
 import { isHalt } from '../faults.ts'
 import { MachineV1Client } from '../machine-types.ts'
 import { describeMember } from '../refusal.ts'
+import { Absence } from './absence.ts'
 import type { AppliedMachine } from './applied.ts'
 import { Negotiation } from './negotiation.ts'
 import type { Peers } from './peers.ts'
@@ -45,6 +46,7 @@ export class MachineLeader {
   hasNoHeir = false
   readonly negotiation: Negotiation
   readonly waiting: WaitingQueries
+  readonly absence: Absence
   private readonly options: LeaderOptions
   /** The level in this leader's last `leadEntry`. */
   private announced = 0
@@ -58,6 +60,7 @@ export class MachineLeader {
   constructor(options: LeaderOptions) {
     this.options = options
     this.waiting = new WaitingQueries(options.runtime, options.applied, options.queryRunner)
+    this.absence = new Absence(options)
     this.negotiation = new Negotiation(options, entry => this.propose(entry))
   }
 

@@ -1,7 +1,7 @@
 /**
- * Runs the leader's queries within their time limit. A query blocks its member, and a client that gets no answer takes
- * its query to the next leader. So a query first runs only briefly. If it needs longer, its client gets no reply to
- * it, and asks this member again, on a connection that outlasts a change of the leader. Then it gets its whole time.
+ * Runs the leader's queries within their time limit. A query blocks its member, so it first runs only briefly. If it
+ * needs longer, it gets no reply, and its client asks once for a long run. After either kind of delay, the member takes
+ * no such risk for a while, so that commands get their turn.
  */
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -12,30 +12,44 @@ import { endlessQueryError } from '../faults.ts'
 import { REPLIES_BYTES } from '../limits.ts'
 import { EndlessCall, timeLimitOf, unlessEndless } from '../time-limit.ts'
 
-/** Most queries that are expected to come again. */
-const SLOW_MAX = 256
+/** Most queries of each kind that are remembered. */
+const REMEMBERED_MAX = 256
+/** The rest after a brief run that was stopped, as a multiple of that run. */
+const REST_FACTOR = 4
+/** For how many time limits a query that was stopped is remembered by its name, and gets no second long run. */
+const MEMORY_LIMITS = 6
 
-interface Query {
+export interface Query {
   readonly name: string
   readonly argument: Uint8Array
 }
 
+type ReplyTo = (call: Query, limitMs: number) => Uint8Array
+
 const keyOf = ({ name, argument }: Query): string => `${name} ${crc32c(argument)}`
 
-function remember(keys: Set<string>, call: Query): void {
-  if (keys.size === SLOW_MAX) keys.delete(keys.values().next().value!)
-  keys.add(keyOf(call))
+function remember<Value>(known: Map<string, Value>, key: string, value: Value): void {
+  known.delete(key)
+  if (known.size === REMEMBERED_MAX) known.delete(known.keys().next().value!)
+  known.set(key, value)
 }
 
 export class QueryRunner {
+  readonly limitMs: number
+  private readonly runtime: Runtime
   private readonly machine: StateMachine
-  private readonly limitMs: number
   private readonly brieflyMs: number
   private readonly onEndless: (error: StackError) => void
-  /** The queries that needed longer. */
-  private readonly slow = new Set<string>()
+  /** Until when a query skips its brief run. */
+  private readonly slow = new Map<string, number>()
+  /** Until when a query gets this reply in place of a long run. */
+  private readonly endless = new Map<string, { readonly untilMs: number; readonly reply: Uint8Array }>()
+  /** By name: until when a query waits while the member rests. */
+  private readonly suspects = new Map<string, number>()
   /** The waiting queries whose last run was stopped. */
-  private readonly stalled = new Set<string>()
+  private readonly stalled = new Map<string, true>()
+  private briefRestUntilMs = Number.NEGATIVE_INFINITY
+  private longRestUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(
     runtime: Runtime,
@@ -43,11 +57,43 @@ export class QueryRunner {
     electionMs: number,
     onEndless: (error: StackError) => void,
   ) {
+    this.runtime = runtime
     this.onEndless = onEndless
     this.machine = machine
     this.limitMs = timeLimitOf(machine, 'query')
-    // In virtual time a slow query holds up nobody, and must not change the run.
-    this.brieflyMs = runtime.processorUsage === null ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
+    this.brieflyMs = this.isVirtual ? this.limitMs : Math.min(this.limitMs, electionMs / 2)
+  }
+
+  /** In virtual time a slow query holds up nobody, and must not change the run. */
+  private get isVirtual(): boolean {
+    return this.runtime.processorUsage === null
+  }
+
+  private get nowMs(): number {
+    return this.runtime.clock.now() / 1_000
+  }
+
+  private isBefore(untilMs: number | undefined): boolean {
+    return untilMs !== undefined && this.nowMs < untilMs
+  }
+
+  /** Whether the query gets no brief run now, because the member rests, and one of that name was stopped lately. */
+  mustWait({ name }: Query): boolean {
+    return this.isBefore(this.suspects.get(name)) && this.isBefore(this.briefRestUntilMs)
+  }
+
+  isSlow(call: Query): boolean {
+    return this.suspects.has(call.name) && this.isBefore(this.slow.get(keyOf(call)))
+  }
+
+  /** @returns the error of a query that was endless a moment ago */
+  knownReply(call: Query): Uint8Array | null {
+    const known = this.endless.get(keyOf(call))
+    return known !== undefined && this.isBefore(known.untilMs) ? known.reply : null
+  }
+
+  get mayRunLong(): boolean {
+    return !this.isBefore(this.longRestUntilMs)
   }
 
   /**
@@ -56,14 +102,15 @@ export class QueryRunner {
    */
   briefReply(call: Query, replyTo: (limitMs: number) => Uint8Array): Uint8Array | null {
     const { stalled } = this
+    if (this.mustWait(call)) return null
     const reply = unlessEndless(() => replyTo(this.brieflyMs))
     if (!(reply instanceof EndlessCall)) {
       if (stalled.size > 0) stalled.delete(keyOf(call))
       return reply
     }
-    reply.transaction?.rollBack()
+    this.restAfter(call, reply)
     if (!stalled.has(keyOf(call))) {
-      remember(stalled, call)
+      remember(stalled, keyOf(call), true)
       return null
     }
     const text = `the query ${this.machine.name}.${reply.name} needs more than ${reply.limitMs} ms, which is too slow for changedFrom`
@@ -71,30 +118,51 @@ export class QueryRunner {
     return refusalReply(new StackError('ERR_TIMED_OUT', text, { hint }))
   }
 
-  /** @returns the replies to the first queries; none if the very first needs longer */
-  replies<Call extends Query>(
-    calls: readonly Call[],
-    replyTo: (call: Call, limitMs: number) => Uint8Array,
-  ): Uint8Array[] {
-    const { slow } = this
+  /** @returns the replies to the first queries; none if the very first {@link isSlow} or {@link mustWait} */
+  briefReplies(calls: readonly Query[], replyTo: ReplyTo): Uint8Array[] {
     const replies: Uint8Array[] = []
-    const isRepeated = slow.size > 0 && calls.length > 0 && slow.delete(keyOf(calls[0]!))
     const stopped = unlessEndless(() => {
-      for (let bytes = 0; replies.length < calls.length && bytes < REPLIES_BYTES;) {
-        const call = calls[replies.length]!
-        const limitMs = isRepeated && replies.length === 0 ? this.limitMs : this.brieflyMs
-        const reply = replyTo(call, limitMs)
+      let bytes = 0
+      for (const call of calls) {
+        if (bytes >= REPLIES_BYTES || this.isSlow(call) || this.mustWait(call)) return
+        const reply = replyTo(call, this.brieflyMs)
         replies.push(reply)
         bytes += reply.length
       }
     })
     if (!(stopped instanceof EndlessCall)) return replies
-    stopped.transaction?.rollBack()
-    if (stopped.limitMs === this.limitMs) {
-      const error = endlessQueryError(this.machine, stopped)
-      this.onEndless(error)
-      replies.push(refusalReply(error))
-    } else if (replies.length === 0) remember(slow, calls[0]!)
+    const call = calls[replies.length]!
+    this.restAfter(call, stopped)
+    if (this.brieflyMs === this.limitMs) replies.push(this.endlessReply(stopped))
+    else remember(this.slow, keyOf(call), this.nowMs + this.limitMs)
     return replies
+  }
+
+  /** Call it only if {@link mayRunLong}. The member then rests as long as the query took. */
+  longReply(call: Query, replyTo: ReplyTo): Uint8Array {
+    const begunMs = this.nowMs
+    const result = unlessEndless(() => replyTo(call, this.limitMs))
+    const isEndless = result instanceof EndlessCall
+    const tookMs = Math.max(this.nowMs - begunMs, isEndless ? this.limitMs : 0)
+    this.longRestUntilMs = this.nowMs + tookMs
+    if (tookMs < this.brieflyMs) this.slow.delete(keyOf(call))
+    if (!isEndless) return result
+    this.restAfter(call, result)
+    const reply = this.endlessReply(result)
+    remember(this.endless, keyOf(call), { untilMs: this.nowMs + MEMORY_LIMITS * this.limitMs, reply })
+    return reply
+  }
+
+  private restAfter({ name }: Query, stopped: EndlessCall): void {
+    stopped.transaction?.rollBack()
+    if (this.isVirtual) return
+    this.briefRestUntilMs = this.nowMs + REST_FACTOR * this.brieflyMs
+    remember(this.suspects, name, this.briefRestUntilMs + MEMORY_LIMITS * this.limitMs)
+  }
+
+  private endlessReply(stopped: EndlessCall): Uint8Array {
+    const error = endlessQueryError(this.machine, stopped)
+    this.onEndless(error)
+    return refusalReply(error)
   }
 }

@@ -36,12 +36,14 @@ import {
   type SaveReply,
   type SaveRequest,
   type StoppingRequest,
+  type TimedQueriesRequest,
   type WaitRequest,
 } from '../machine-types.ts'
 import { type MachineReason, textOf } from '../refusal.ts'
+import type { Absence } from './absence.ts'
 import type { AppliedMachine } from './applied.ts'
 import type { Negotiation } from './negotiation.ts'
-import type { QueryRunner } from './query-runner.ts'
+import type { Query, QueryRunner } from './query-runner.ts'
 import { tellCapabilities } from './survey.ts'
 import type { Timekeeper } from './timekeeper.ts'
 import type { WaitingQueries } from './waiting-queries.ts'
@@ -72,7 +74,7 @@ export interface ServedMember {
   readonly queryRunner: QueryRunner
   readonly time: Timekeeper
   /** Null unless the member leads. */
-  readonly leader: { readonly waiting: WaitingQueries } | null
+  readonly leader: { readonly waiting: WaitingQueries; readonly absence: Absence } | null
 }
 
 type Refused = { readonly isDone: false; readonly refusal: MachineRefusal }
@@ -89,6 +91,10 @@ class Refusal extends Error {
     this.reply = { isDone: false, refusal: { reason, detail: fitted(detail), mayHaveRun } }
   }
 }
+
+/** Clients of every release repeat a call that is refused for this reason. */
+const queryMustWait = (): Refusal =>
+  new Refusal('requests-limit', 'slow queries take turns, so that commands go on, and this one still waits')
 
 function refusedFor(error: unknown): Refused {
   if (error instanceof Refusal) return error.reply
@@ -157,14 +163,37 @@ export class MachineService implements MachineV1Service {
     })
   }
 
-  queries({ label, calls }: QueriesRequest, context: RpcContext): Promise<CallsReply> {
+  /** For a client that cannot ask for a long run. */
+  async queries(request: QueriesRequest, context: RpcContext): Promise<CallsReply> {
+    const reply = await this.answerQueries({ ...request, isSlow: false }, context)
+    const isSlow = reply.isDone && reply.replies.length === 0
+    return isSlow ? this.answerQueries({ ...request, isSlow }, context) : reply
+  }
+
+  timedQueries(request: TimedQueriesRequest, context: RpcContext): Promise<CallsReply> {
+    return this.answerQueries(request, context)
+  }
+
+  private answerQueries(
+    { label, calls, isSlow }: TimedQueriesRequest,
+    context: RpcContext,
+  ): Promise<CallsReply> {
     return this.within(context, calls, async () => {
+      const { queryRunner: runner, leader } = this.member
       const applied = this.serving(label)
+      const [first] = calls
+      if (first === undefined) return { isDone: true, replies: [] }
+      if (isSlow) {
+        const known = runner.knownReply(first)
+        if (known !== null) return { isDone: true, replies: [known] }
+        if (!runner.mayRunLong || !(await leader?.absence.isBearable())) throw queryMustWait()
+      }
       await applied.log.confirm()
       this.refuseOnFault(applied, false)
-      const replies = this.member.queryRunner.replies(calls, ({ name, argument }, limitMs) =>
-        applied.applier.query(name, argument, label.machineVersion, limitMs),
-      )
+      const replyTo = ({ name, argument }: Query, limitMs: number): Uint8Array =>
+        applied.applier.query(name, argument, label.machineVersion, limitMs)
+      if (isSlow ? !runner.mayRunLong : runner.mustWait(first) && !runner.isSlow(first)) throw queryMustWait()
+      const replies = isSlow ? [runner.longReply(first, replyTo)] : runner.briefReplies(calls, replyTo)
       return { isDone: true, replies }
     })
   }
@@ -174,6 +203,7 @@ export class MachineService implements MachineV1Service {
       const applied = this.serving(request.label)
       const waiting = this.member.leader?.waiting
       if (waiting === undefined) throw new Refusal('not-leader')
+      if (this.member.queryRunner.mustWait(request.call)) throw queryMustWait()
       context.stepAside()
       const caller = { address: clientAddressOf(context), peer: context.peer, signal: context.signal }
       const reply = await waiting.wait(request, caller, async () => {

@@ -9,6 +9,7 @@ const SAY = 1
 /** The procedures of `machine.x` that carry calls. */
 const COMMANDS = 3
 const QUERIES = 4
+const TIMED_QUERIES = 13
 const REFUSALS = [
   '',
   'no such program',
@@ -180,7 +181,9 @@ export function rpcWords(head: PacketHead, call: PacketHead | null): PayloadWord
     // Credentials and verifier.
     asked.skip(1).skipOpaque().skip(1).skipOpaque()
     if (isOfElection) return describe(...electionMessage(asked))
-    const hasCalls = program === MACHINE_PROGRAM && (procedure === COMMANDS || procedure === QUERIES)
+    const hasCalls =
+      program === MACHINE_PROGRAM &&
+      (procedure === COMMANDS || procedure === QUERIES || procedure === TIMED_QUERIES)
     const calls = hasCalls ? machineCalls(asked, procedure === COMMANDS) : null
     if (!isSay) return describe(calls ?? `${names.procedure} call`)
     // The cluster, and the sender's id, name, address and port.

@@ -1,0 +1,50 @@
+/** Decides whether the group can do without its leader while that runs a slow query. */
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import type { MemberLog } from '../../store/raft/member-log.ts'
+import { MachineV1Client } from '../machine-types.ts'
+import type { Peers } from './peers.ts'
+
+/** For how many time limits a silent member may still be in a query that it began as the leader. */
+const BLOCKED_LIMITS = 2
+
+interface AbsenceOptions {
+  readonly runtime: Runtime
+  readonly raft: Pick<MemberLog, 'core'>
+  readonly peers: Peers
+  readonly queryRunner: { readonly limitMs: number }
+}
+
+/** Each leadership has its own instance. */
+export class Absence {
+  private readonly options: AbsenceOptions
+  private readonly ledSince: number
+  private asking: Promise<boolean> | null = null
+
+  constructor(options: AbsenceOptions) {
+    this.options = options
+    this.ledSince = options.runtime.clock.now()
+  }
+
+  /** A member that stays silent for longer than a query takes is down, and slow queries do not wait for it. */
+  async isBearable(): Promise<boolean> {
+    const { runtime, queryRunner } = this.options
+    const ledMs = (runtime.clock.now() - this.ledSince) / 1_000
+    if (ledMs >= BLOCKED_LIMITS * queryRunner.limitMs) return true
+    this.asking ??= this.othersAnswer().finally(() => {
+      this.asking = null
+    })
+    return this.asking
+  }
+
+  /** Whether a majority answers without this member. A group of one or two has none, so there all must answer. */
+  private async othersAnswer(): Promise<boolean> {
+    const { raft, peers } = this.options
+    const { all, voters } = raft.core.members
+    const others = all.filter(({ id }) => id !== raft.core.id && voters.includes(id))
+    const answers = await Promise.allSettled(
+      others.map(other => peers.ask(other, rpc => new MachineV1Client(rpc).members())),
+    )
+    const count = answers.filter(({ status }) => status === 'fulfilled').length
+    return count === others.length || 2 * count > voters.length
+  }
+}
