@@ -24,7 +24,15 @@ import { XdrError } from './xdr/index.ts'
  */
 export type RpcOutcome = 'refused' | 'unknown' | 'answered'
 
+/** Why a call failed: a whole clause, or one whose subject is the server and is left out. */
+export type FailureReason = string | { readonly server: string }
+
+const reasonText = (reason: FailureReason, server = 'the server'): string =>
+  typeof reason === 'string' ? reason : `${server} ${reason.server}`
+
 interface RpcErrorOptions extends StackErrorOptions {
+  /** @internal */
+  readonly reason?: FailureReason
   readonly status?: string | null
   readonly fault?: string | null
   readonly versions?: readonly [low: number, high: number] | null
@@ -52,15 +60,27 @@ export class RpcError extends StackError {
   readonly versions: readonly [low: number, high: number] | null
   /** Whether the procedure may have had its effect. A server that answers SYSTEM_ERR may have failed halfway. */
   override readonly mayHaveRun: boolean
+  readonly #reason: FailureReason
 
   constructor(outcome: RpcOutcome, code: ErrorCode, message: string, options: RpcErrorOptions = {}) {
     super(code, message, options)
+    this.#reason = options.reason ?? message
     this.outcome = outcome
     this.status = options.status ?? null
     this.fault = options.fault ?? null
     this.versions = options.versions ?? null
     const hasBegun = outcome === 'answered' && (this.status === 'SYSTEM_ERR' || this.status === 'SUCCESS')
     this.mayHaveRun = options.mayHaveRun ?? (outcome === 'unknown' || hasBegun)
+  }
+
+  /** @internal */
+  get reason(): FailureReason {
+    return this.#reason
+  }
+
+  /** The message without the procedure, for a client that has its own name for the server. @internal */
+  why(server?: string): string {
+    return reasonText(this.#reason, server)
   }
 }
 
@@ -96,23 +116,26 @@ const RECORD_MEANING: Readonly<Record<RecordFault, readonly [why: string, hint: 
  * @param procedure - procedure name, for the message
  * @param cause - its hint, if any, becomes the new error's hint
  */
-export function refused(code: ErrorCode, procedure: string, why: string, cause?: unknown): RpcError {
+export function refused(code: ErrorCode, procedure: string, why: FailureReason, cause?: unknown): RpcError {
   const hint = (cause instanceof StackError ? cause.hint : undefined) ?? hintOf(code, cause)
-  return make('refused', code, `${procedure}: ${why}`, { hint, ...causeOf(cause) })
+  return make('refused', code, procedure, why, { hint, ...causeOf(cause) })
 }
 
 export function unknownOutcome(
   code: ErrorCode,
   procedure: string,
-  why: string,
+  why: FailureReason,
   cause?: unknown,
   fault: string | null = null,
 ): RpcError {
   const record = recordFault(cause)
-  if (record === null)
-    return make('unknown', code, `${procedure}: ${why}`, { hint: ASK, fault, ...causeOf(cause) })
+  if (record === null) return make('unknown', code, procedure, why, { hint: ASK, fault, ...causeOf(cause) })
   const [meaning, hint] = RECORD_MEANING[record]
-  return make('unknown', code, `${procedure}: ${why}: ${meaning}`, { hint, fault: record, ...causeOf(cause) })
+  return make('unknown', code, procedure, `${reasonText(why)}: ${meaning}`, {
+    hint,
+    fault: record,
+    ...causeOf(cause),
+  })
 }
 
 function hintOf(code: ErrorCode, cause: unknown): string {
@@ -135,11 +158,17 @@ export function answerError(procedure: string, reply: ReplyHeader): RpcError {
   const versions = status === PROG_MISMATCH ? ([low, high] as const) : null
   const [code, hint] = MEANING[status] ?? OTHER
   const detail = versions === null ? name : `${name}, ${versionsText(low, high)}`
-  return make('answered', code, `${procedure}: the server answered ${detail}`, {
-    status: name,
-    versions,
-    hint,
-  })
+  return make(
+    'answered',
+    code,
+    procedure,
+    { server: `answered ${detail}` },
+    {
+      status: name,
+      versions,
+      hint,
+    },
+  )
 }
 
 function versionsText(low: number, high: number): string {
@@ -176,7 +205,8 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
     return make(
       'answered',
       'ERR_NOT_SUPPORTED',
-      `${procedure}: the server speaks versions ${low} to ${high} of RPC`,
+      procedure,
+      { server: `speaks versions ${low} to ${high} of RPC` },
       {
         status: 'RPC_MISMATCH',
         versions: [low, high],
@@ -190,7 +220,8 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
   return make(
     'answered',
     'ERR_ACCESS',
-    `${procedure}: the server denied the call: ${refusal?.message ?? name}`,
+    procedure,
+    { server: `denied the call: ${refusal?.message ?? name}` },
     {
       status: name,
       hint:
@@ -205,7 +236,7 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
 /** Returns the error for a call that ran but whose result cannot be decoded. @param cause - the decoder's error */
 export function undecodable(procedure: string, cause: unknown): RpcError {
   const why = cause instanceof Error ? cause.message : String(cause)
-  return make('answered', 'ERR_PROTOCOL', `${procedure}: the results cannot be decoded: ${why}`, {
+  return make('answered', 'ERR_PROTOCOL', procedure, `the results cannot be decoded: ${why}`, {
     status: 'SUCCESS',
     fault: cause instanceof XdrError ? cause.fault : null,
     hint: 'the call succeeded, but its results are lost: compare the interface files',
@@ -224,7 +255,15 @@ const mayLimitStack = Object.getOwnPropertyDescriptor(Error, 'stackTraceLimit')?
  * Creates an error without a stack trace. The trace would show only the run queue, and is most of an error's cost when
  * a server sheds load.
  */
-function make(outcome: RpcOutcome, code: ErrorCode, message: string, options: RpcErrorOptions): RpcError {
+function make(
+  outcome: RpcOutcome,
+  code: ErrorCode,
+  procedure: string,
+  reason: FailureReason,
+  given: RpcErrorOptions,
+): RpcError {
+  const message = `${procedure}: ${reasonText(reason)}`
+  const options = { ...given, reason }
   if (!mayLimitStack) return new RpcError(outcome, code, message, options)
   const limit = Error.stackTraceLimit
   Error.stackTraceLimit = 0

@@ -13,7 +13,14 @@ import type { OpaqueAuth } from '../auth.ts'
 import { RECORD_FAULT_CODE } from '../channel/rpcmod.ts'
 import { markEnded } from '../marks.ts'
 import type { ReplyFault, ReplyHeader } from '../message.ts'
-import { answerError, type RpcError, refused, undecodable, unknownOutcome } from '../outcome.ts'
+import {
+  answerError,
+  type FailureReason,
+  type RpcError,
+  refused,
+  undecodable,
+  unknownOutcome,
+} from '../outcome.ts'
 import { AUTH_ERROR, AUTH_REJECTEDCRED, MSG_DENIED, PROG_MISMATCH, PROG_UNAVAIL } from '../status.ts'
 import type { XdrDecoderOptions } from '../xdr/index.ts'
 import { type ClientCall, type ClientCounter, ENGINE_COUNTERS } from './call.ts'
@@ -207,10 +214,10 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   }
 
   private failUnreachable(error: StackError): void {
-    this.failWaiting(error.code, `the server cannot be reached: ${error.message}`, error)
+    this.failWaiting(error.code, { server: `cannot be reached: ${error.message}` }, error)
   }
 
-  private failWaiting(code: StackError['code'], why: string, cause: unknown): void {
+  private failWaiting(code: StackError['code'], why: FailureReason, cause: unknown): void {
     for (let call = this.core.firstWaiting(); call !== null; call = this.core.firstWaiting())
       this.failEither(call, code, why, cause)
   }
@@ -294,7 +301,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
       return this.fail(call, answerError(call.procedure.name, reply))
     this.retired?.ended(call.xid)
     if (!this.sender.sessionRejected(call)) {
-      const why = 'the server does not know the session any more, and not whether the call ran'
+      const why = { server: 'does not know the session any more, and not whether the call ran' }
       this.fail(call, unknownOutcome('ERR_CONN_RESET', call.procedure.name, why))
     }
     this.flowOn()
@@ -321,7 +328,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   }
 
   private failWithoutSession(): void {
-    const why = 'the server gives no session, and none of its calls may go without'
+    const why = { server: 'gives no session, and none of its calls may go without' }
     for (const { reject } of this.waiters.splice(0)) reject(new StackError('ERR_NOT_SUPPORTED', why))
     this.failWaiting('ERR_NOT_SUPPORTED', why, null)
   }
@@ -361,7 +368,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   }
 
   /** Fails a call that got no reply: as `refused` if it was never sent, otherwise as `unknown`. */
-  private failEither(call: ClientCall, code: StackError['code'], why: string, cause: unknown): void {
+  private failEither(call: ClientCall, code: StackError['code'], why: FailureReason, cause: unknown): void {
     const { name } = call.procedure
     const error =
       call.transmissions === 0 ? refused(code, name, why, cause) : unknownOutcome(code, name, why, cause)

@@ -26,7 +26,8 @@ export function callError(call: string, { code, why, cause }: CallFailure, mayHa
 const hasOwnRemedy = (error: StackError): boolean =>
   !(error instanceof RpcError) || error.code === 'ERR_ACCESS'
 
-const withoutProcedure = ({ message }: Error): string => message.replace(/^(?:MACHINE_\w+|connect): /, '')
+export const withoutProcedure = (error: Error): string =>
+  error instanceof RpcError ? error.why() : error.message
 
 export const failureOf = (error: unknown): CallFailure => ({
   code: error instanceof StackError ? error.code : 'ERR_HOST',

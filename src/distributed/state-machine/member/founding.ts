@@ -4,8 +4,10 @@
  * answer that they are in none. The leader accepts no command until all of them vote, so a group that has ever accepted
  * one is known to all, and an empty disk cannot lead to a second group.
  */
+
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import { withoutProcedure } from '../client/failure.ts'
 import { type MachineTold, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
 import { placeText } from '../places.ts'
 import { describeMember, textOf } from '../refusal.ts'
@@ -54,9 +56,7 @@ export function nextStep(isFirst: boolean, others: readonly Heard[]): FoundingSt
 }
 
 const whyNot = (error: Error & { readonly code?: string }): string =>
-  error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS'
-    ? textOf(error)
-    : error.message.replace(/^MACHINE_\w+: /, '')
+  error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS' ? textOf(error) : withoutProcedure(error)
 
 export interface FoundingOptions {
   readonly machine: string

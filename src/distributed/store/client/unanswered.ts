@@ -1,4 +1,4 @@
-/** Rewords the errors of failed remote calls in terms of keys and leases, rather than RPC procedures. */
+/** The errors of failed remote calls, in terms of keys and leases rather than RPC procedures. */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { type GroupWords, STORE_GROUP } from '../protocol/group-words.ts'
@@ -95,9 +95,9 @@ function withOutcome(error: unknown, mayHaveRun: boolean): unknown {
   const { code, message, cause = error } = error
   const options = { mayHaveRun, hint: hintFor(mayHaveRun, error.hint), cause }
   if (!(error instanceof RpcError)) return new StackError(code, message, options)
-  const { status, fault, versions } = error
+  const { status, fault, versions, reason } = error
   const outcome = error.outcome === 'answered' ? 'answered' : mayHaveRun ? 'unknown' : 'refused'
-  return new RpcError(outcome, code, message, { ...options, status, fault, versions })
+  return new RpcError(outcome, code, message, { ...options, status, fault, versions, reason })
 }
 
 /** Rewords an RPC error in terms of the store. A read is never reported as possibly done. */
@@ -108,9 +108,7 @@ export function inWordsOfStore(error: unknown, asked: AskedFor, words = STORE_GR
 
 function reword(error: RpcError, asked: AskedFor, words: GroupWords): RpcError {
   const { outcome, code, status, fault, versions, cause, mayHaveRun } = error
-  const why = error.message
-    .replace(/^(?:STORE_\w+|connect): /, '')
-    .replace(/^the server /, `${words.theGroup} `)
+  const why = error.why(words.theGroup)
   const message = outcome === 'unknown' ? `${words.theGroup} did not answer: ${why}` : why
   const known = code === 'ERR_ACCESS' ? error.hint : cause instanceof StackError ? cause.hint : undefined
   const hint =
