@@ -1,7 +1,7 @@
 /** Reads the journal of a member whose group is lost, without changing its folder. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
-import { fileName, refuseIncomplete } from './files.ts'
+import { fileName, isOfJournal, refuseIncomplete } from './files.ts'
 import type { LogEnd } from './log-index.ts'
 import { recover, recoveredEntries } from './recover.ts'
 import { readSnapshot, type SnapshotInfo } from './snapshot.ts'
@@ -27,7 +27,7 @@ export async function withSurvivingLog<T>(
   use: (log: SurvivingLog) => Promise<T>,
 ): Promise<T> {
   const names = await disk.list(folder)
-  const lock = names.includes('lock') ? await lockOut(disk, folder) : null
+  const lock = names.some(isOfJournal) ? await lockOut(disk, folder) : null
   try {
     refuseIncomplete(folder, names)
     return await use(await readLog(disk, folder))
