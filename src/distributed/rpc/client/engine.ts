@@ -329,7 +329,8 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
 
   private failWithoutSession(): void {
     const why = { server: 'gives no session, and none of its calls may go without' }
-    for (const { reject } of this.waiters.splice(0)) reject(new StackError('ERR_NOT_SUPPORTED', why))
+    for (const { reject } of this.waiters.splice(0))
+      reject(new StackError('ERR_NOT_SUPPORTED', `the server ${why.server}`))
     this.failWaiting('ERR_NOT_SUPPORTED', why, null)
   }
 
