@@ -192,6 +192,16 @@ describe('an endless call of a state machine', () => {
     )
   })
 
+  it('is named with the same entry by followers that apply it among other entries', async () => {
+    const counter = counterWith(forever)
+    const group = await MachineGroup.of(counter)
+    const client = await group.connect(counter)
+    for (let left = 3; left > 0; left--) await group.world.until(client.add())
+    const entry = /"addTwo" \(entry \d+\)/.exec((await group.failure(client.addTwo())).message)![0]
+    await group.world.run(2_000)
+    for (const name of MEMBERS) expect(group.events(name, 'machine.fault')[0]).toContain(entry)
+  })
+
   it('is named if it is a command, also after a restart, and mended code runs it whole', async () => {
     const [counter, mended] = [counterWith(forever), counterWith(() => {})]
     const group = await MachineGroup.of(counter)

@@ -118,6 +118,8 @@ export class Applier {
   private comparison: StateComparison
   /** Set once this member cannot follow the log. */
   private halt: MachineFault | null = null
+  /** The latest entry of the running {@link batch}; null outside one. */
+  private batchIndex: number | null = null
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
   constructor(
@@ -193,11 +195,23 @@ export class Applier {
 
   /** @returns for a `callsEntry`, the replies of each batch, in the order of its calls; otherwise no batches */
   apply(index: number, bytes: Uint8Array): Uint8Array[][] {
+    if (this.batchIndex !== null) return this.applyEntry((this.batchIndex = index), bytes)
     const replies = unlessEndless(() => this.applyEntry(index, bytes))
     if (!(replies instanceof EndlessCall)) return replies
     this.halt = endlessFault(this.machine, replies, index)
     // Now it only refuses the calls.
     return this.applyEntry(index, bytes)
+  }
+
+  /** Lets the entries that `work` applies share the cost of the time limit. An endless command ends `work` there. */
+  batch(work: () => void): void {
+    this.batchIndex = 0
+    try {
+      const stopped = unlessEndless(work)
+      if (stopped instanceof EndlessCall) this.halt = endlessFault(this.machine, stopped, this.batchIndex)
+    } finally {
+      this.batchIndex = null
+    }
   }
 
   private applyEntry(index: number, bytes: Uint8Array): Uint8Array[][] {
@@ -208,8 +222,7 @@ export class Applier {
       if (entry.kind === 'lead') this.comparison.loggedEngine = entry.engine
       this.sessions.advance(this.nowMs)
       if (entry.kind === 'calls') {
-        if (this.schedule.dueMs <= this.nowMs) this.runDue(index)
-        const replies = entry.batches.map(batch => this.applyBatch(index, batch))
+        const replies = this.executor.timed(() => this.applyCalls(index, entry.batches))
         if (this.fault === null) return replies
       } else if (entry.kind === 'lead') this.lead(index, entry.name, entry.version, entry.cluster)
       else if (entry.kind === 'open') this.sessions.open(entry.session)
@@ -230,6 +243,11 @@ export class Applier {
     const hadFault = this.fault !== null
     this.comparison.judge(verdict)
     if (hadFault && this.fault === null) this.supersededUpTo = index
+  }
+
+  private applyCalls(index: number, batches: readonly CallBatch[]): Uint8Array[][] {
+    if (this.schedule.dueMs <= this.nowMs) this.runDue(index)
+    return batches.map(batch => this.applyBatch(index, batch))
   }
 
   private applyBatch(index: number, batch: CallBatch): Uint8Array[] {

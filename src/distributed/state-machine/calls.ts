@@ -79,9 +79,11 @@ export function encodeArgument(machine: StateMachine, name: string, argument: un
   }
 }
 
+const RETURNED_NOTHING = encode(RESULT, undefined)
+
 /** @throws an error for {@link encodingError} */
 export const resultReply = (machine: StateMachine, result: unknown): Uint8Array =>
-  encode(RESULT, result, machine.codec)
+  result === undefined ? RETURNED_NOTHING : encode(RESULT, result, machine.codec)
 
 /** An error in a reply. Each of its other properties is encoded by itself, as `[key, value]`. */
 interface SentError extends Thrown {

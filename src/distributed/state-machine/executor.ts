@@ -54,6 +54,11 @@ export class Executor {
     this.firstSeed = Number(BigInt.asUintN(32, cluster))
   }
 
+  /** Put this around the calls of {@link run} for one entry. */
+  timed<Result>(work: () => Result): Result {
+    return this.undo.timed(work)
+  }
+
   /** @param format - of the log */
   run({ name, argument }: CommandCall, nowMs: number, format: number): Execution {
     // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.

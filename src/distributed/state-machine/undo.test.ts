@@ -29,17 +29,19 @@ class Member<State> {
   /** @returns the result, or the error's message */
   call(name: string, value?: unknown, format = 2): unknown {
     const { machine } = this
-    const reply = this.undo.run(
-      (state, argument) =>
-        runCommand(
-          machine,
-          state,
-          name,
-          argument,
-          commandContext(0, 1, () => {}),
-        ),
-      encodeArgument(machine, name, value),
-      format,
+    const reply = this.undo.timed(() =>
+      this.undo.run(
+        (state, argument) =>
+          runCommand(
+            machine,
+            state,
+            name,
+            argument,
+            commandContext(0, 1, () => {}),
+          ),
+        encodeArgument(machine, name, value),
+        format,
+      ),
     )
     try {
       return readReply(machine, reply)

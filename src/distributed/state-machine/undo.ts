@@ -14,12 +14,15 @@ import type { StateMachine } from './definition.ts'
 import { UNDONE_BYTES_MAX } from './limits.ts'
 import { copyOfState, sizeWithin } from './state.ts'
 import { TableTransaction } from './table/transaction.ts'
+import { CborReader } from './values/reader.ts'
+import { CborWriter } from './values/writer.ts'
 
 /** A command counts as this many bytes, and so does each of its writes to a table, which must be kept and redone. */
 const COMMAND_BYTES = 16
 /** Its argument counts with this share, since keeping a byte is far cheaper than measuring and copying one. */
 const ARGUMENT_SHARE = 1 / 32
-/** A small state is measured and copied after commands of its own size, plus this. */
+/** A small state is measured and copied after commands of this multiple of its size, plus the minimum. */
+const PERIOD_SIZES = 2
 const PERIOD_BYTES_MIN = 2_048
 /** For a large state the period doubles up to this, since even a measurement that gives up may be slow. */
 const PERIOD_BYTES_MAX = 64 * 1024 * 1024
@@ -38,12 +41,6 @@ export interface SavedUndo {
   ranBytes: number
 }
 
-interface DoneCommand {
-  readonly command: UndoableCommand
-  readonly argument: Uint8Array
-  readonly transaction: TableTransaction
-}
-
 /** An undo replaces the state. */
 export interface UndoTarget {
   state: unknown
@@ -57,8 +54,11 @@ export class Undo {
   private readonly target: UndoTarget
   private readonly clock: Clock
   private restoreCopy: (() => unknown) | null = null
-  private done: DoneCommand[] = []
-  /** How long those took, in µs. */
+  /** The commands since the copy, their arguments, and the transactions of those that touched a table. */
+  private done: UndoableCommand[] = []
+  private doneArguments = new CborWriter(Number.POSITIVE_INFINITY)
+  private doneTransactions: TableTransaction[] = []
+  /** How long those commands took, in µs. */
   private doneTime = 0
 
   /**
@@ -77,6 +77,14 @@ export class Undo {
     this.saved = saved
   }
 
+  /** Runs `work`, which makes any number of calls of {@link run}. Reading the clock for each would slow them. */
+  timed<Result>(work: () => Result): Result {
+    const begunAt = this.clock.now()
+    const result = work()
+    if (this.done.length > 0) this.doneTime += this.clock.now() - begunAt
+    return result
+  }
+
   /**
    * @param format - of the log. In format 1, the changes outside tables stay.
    * @returns the reply; {@link hasThrown} tells whether the command was undone
@@ -89,14 +97,14 @@ export class Undo {
     if (saved.ranBytes >= saved.periodBytes) this.measure()
     else if (this.doneTime >= REPEATED_TIME_MAX) this.renewCopy()
     if (saved.isWhole) this.restoreCopy ??= copyOfState(this.machine, this.target.state)
-    const begunAt = this.clock.now()
     const reply = this.attempt(transaction, command, argument, false)
     if (saved.isWhole && hasThrown(reply)) this.goBack()
     else {
       saved.ranBytes += COMMAND_BYTES * (1 + this.writeCount) + Math.floor(argument.length * ARGUMENT_SHARE)
       if (!saved.isWhole) return reply
-      this.done.push({ command, argument: new Uint8Array(argument), transaction })
-      this.doneTime += this.clock.now() - begunAt
+      this.done.push(command)
+      this.doneArguments.byteString(argument)
+      if (transaction.touched.length > 0) this.doneTransactions.push(transaction)
     }
     return reply
   }
@@ -119,10 +127,10 @@ export class Undo {
   }
 
   private goBack(): void {
-    for (const { transaction } of this.done.toReversed()) transaction.rollBack()
+    for (const transaction of this.doneTransactions.toReversed()) transaction.rollBack()
     this.target.state = this.restoreCopy!()
-    for (const { command, argument } of this.done)
-      this.attempt(new TableTransaction(), command, argument, true)
+    const reader = new CborReader(this.doneArguments.written, 0)
+    for (const command of this.done) this.attempt(new TableTransaction(), command, reader.byteString(), true)
     // So no command runs a third time.
     if (this.saved.ranBytes > 0) this.saved.periodBytes = 0
   }
@@ -134,7 +142,7 @@ export class Undo {
     saved.periodBytes =
       sizeBytes === null
         ? Math.min(PERIOD_BYTES_MAX, Math.max(UNDONE_BYTES_MAX, 2 * saved.periodBytes))
-        : PERIOD_BYTES_MIN + sizeBytes
+        : PERIOD_BYTES_MIN + PERIOD_SIZES * sizeBytes
     saved.ranBytes = 0
     this.dropCopy()
   }
@@ -148,6 +156,8 @@ export class Undo {
   private dropCopy(): void {
     this.restoreCopy = null
     this.done = []
+    this.doneArguments = new CborWriter(Number.POSITIVE_INFINITY)
+    this.doneTransactions = []
     this.doneTime = 0
   }
 }

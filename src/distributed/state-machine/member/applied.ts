@@ -106,6 +106,10 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     return { index, replies: this.applier.apply(index, entry) }
   }
 
+  batch(work: () => void): void {
+    this.applier.batch(work)
+  }
+
   replaceApplier(applier: Applier): void {
     this.dropSnapshot()
     this.applier = applier

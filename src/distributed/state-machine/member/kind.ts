@@ -1,6 +1,6 @@
 /** Describes a state machine to the replication that it shares with the store. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { Clock } from '../../../stack/base/time.ts'
+import { type Clock, milliseconds } from '../../../stack/base/time.ts'
 import { plainKind } from '../../store/replication/plain-kind.ts'
 import type { PlainReplica } from '../../store/replication/plain-replica.ts'
 import type { ReplicatedKind } from '../../store/replication/replicated-state.ts'
@@ -11,6 +11,9 @@ import { machineWords } from '../words.ts'
 import { AppliedMachine } from './applied.ts'
 import { entryText } from './marks.ts'
 import { objectionTo } from './objection.ts'
+
+/** The time limit has a cost for each batch of entries, so a busy follower collects them for this long. */
+const APPLY_INTERVAL = milliseconds(10)
 
 type MachineReplica = PlainReplica<AppliedMachine>
 
@@ -29,6 +32,7 @@ export function machineKind(
     tooOld: used => tooOld(machine, used),
     describe: entry => ({ text: entryText(name, entry) }),
     apiOf: rpc => new MachineV1Client(rpc),
+    applyInterval: APPLY_INTERVAL,
     objectionTo: rpc => objectionTo(rpc, name, current()?.plain.applier),
     restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events, clock),
   })

@@ -90,6 +90,8 @@ export interface MemberLogOptions {
    * @returns the last applied index
    */
   readonly onCommitted: () => number
+  /** Least time between two batches that a follower applies, unless it is catching up. Default: none. */
+  readonly applyInterval?: Duration | undefined
   /** Reports whether this member answers clients: it leads, and has applied all that earlier leaders acknowledged. */
   readonly onLeads: (leads: boolean) => void
   /** Called when data that other members need is corrupt on disk. This member still has the data in memory. */
@@ -179,6 +181,10 @@ export class MemberLog implements CommandLog {
   private readonly startedAt: Instant
   /** Whether some committed entries are not applied yet. */
   private hasMore = false
+  /** True while committed entries wait only for `applyInterval`. The member is not behind then. */
+  isCollecting = false
+  /** Earliest time at which a follower applies its next batch. */
+  private applyAt = 0 as Instant
   private applied = 0
   private leads = false
   /** The term in which this member leads. */
@@ -410,15 +416,19 @@ export class MemberLog implements CommandLog {
     for (const { member, first } of toLoad) void this.load(member, first)
     for (const member of toSnapshot) void this.sendSnapshot(member)
     for (const member of toProbe) void this.probe(member)
+    const mayWait = !this.hasMore && !this.leads && this.applied < core.commitIndex
+    this.isCollecting = mayWait && core.role === 'follower' && this.now < this.applyAt
     // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
-    const appliesLater = isWriting && !this.hasMore && !this.leads && this.applied < core.commitIndex
-    this.hasMore =
-      appliesLater || !(this.leads || core.role === 'leader' ? this.settle() : this.settleOrRest())
+    if (!this.isCollecting) {
+      const isLeader = this.leads || core.role === 'leader'
+      this.hasMore = (mayWait && isWriting) || !(isLeader ? this.settle() : this.settleOrRest())
+    }
     this.watchLeader()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
     const usual = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
     const pause = this.isWithdrawn ? WITHDRAWN_PAUSE : usual
-    const at = Math.max(this.hasMore ? 0 : core.pollAt, after(this.now, pause)) as Instant
+    const pollAt = this.isCollecting ? Math.min(this.applyAt, core.pollAt) : core.pollAt
+    const at = Math.max(this.hasMore ? 0 : pollAt, after(this.now, pause)) as Instant
     this.dueAt = at
     options.timers.arm(this.timer, at)
   }
@@ -499,6 +509,7 @@ export class MemberLog implements CommandLog {
     assert(commitIndex <= log.lastIndex, 'the log has each committed entry')
     if (this.leads && (!isLeader || term !== this.leadTerm)) this.stopLeading()
     const applied = options.onCommitted()
+    if (options.applyInterval && applied > this.applied) this.applyAt = after(this.now, options.applyInterval)
     this.applied = applied
     log.trim(applied)
     if (applied < commitIndex) return false

@@ -20,6 +20,7 @@ interface Own extends Proposal {
 interface Applier {
   /** @returns {@link SKIPPED} if the command had no effect here */
   run(command: Uint8Array, index: number): unknown
+  batch(work: () => void): void
   afterBatch(bytes: number): void
   cost(): number
 }
@@ -42,6 +43,10 @@ class PlainProposals extends Proposals<Own> {
 
   protected override get cost(): number {
     return this.applier.cost()
+  }
+
+  protected override batchOfOthers(work: () => void): void {
+    this.applier.batch(work)
   }
 
   protected applyOwn({ index, command, resolve, reject }: Own): void {
@@ -97,6 +102,7 @@ export class PlainReplica<State extends PlainState<unknown>>
     this.parts = parts
     this.proposals = new PlainProposals(log, {
       run: (command, index) => this.run(command, index),
+      batch: work => (this.plain.batch ? this.plain.batch(work) : work()),
       afterBatch: bytes => this.afterBatch(bytes),
       cost: () => this.plain.replayCost ?? 0,
     })

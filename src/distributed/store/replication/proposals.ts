@@ -45,6 +45,11 @@ export abstract class Proposals<Own extends Proposal> {
     return 0
   }
 
+  /** As `PlainState.batch`. */
+  protected batchOfOthers(work: () => void): void {
+    work()
+  }
+
   /** Applies a command of this member, and answers its caller. */
   protected abstract applyOwn(own: Own): void
   /** Applies a command for which no caller waits here. */
@@ -80,6 +85,15 @@ export abstract class Proposals<Own extends Proposal> {
     const { committedIndex } = this.log
     assert(this.applied <= committedIndex, 'only committed commands are applied')
     if (this.applied === committedIndex) return this.applied
+    if (this.pending.length > 0) this.applyPortion(committedIndex)
+    else this.batchOfOthers(() => this.applyPortion(committedIndex))
+    const { bytes } = this
+    this.bytes = 0
+    this.afterBatch(bytes)
+    return this.applied
+  }
+
+  private applyPortion(committedIndex: number): void {
     const enough = this.bytes + OTHERS_BYTES_AT_ONCE
     let [own, othersCost] = [0, 0]
     while (this.applied < committedIndex && this.bytes < enough && othersCost < OTHERS_COST_AT_ONCE) {
@@ -99,10 +113,6 @@ export abstract class Proposals<Own extends Proposal> {
       }
     }
     this.pending.splice(0, own)
-    const { bytes } = this
-    this.bytes = 0
-    this.afterBatch(bytes)
-    return this.applied
   }
 
   private applyAt(index: number): void {

@@ -180,6 +180,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       isDiskHung: events.isDiskHung,
       onLogged: restored.onLogged,
       onCommitted: () => replica.state.apply(),
+      applyInterval: kind.applyInterval,
       onLeads: leads => replica.leads(leads),
       onDamaged: () => replica.saveAnew(),
       onEnded: error => events.onOver(error),
@@ -343,7 +344,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       isListed: members.all.some(({ id }) => id === this.id),
       hasLeader: leader !== null,
       hasLost,
-      applied: this.state.applied.index,
+      applied: this.log.isCollecting ? commitIndex : this.state.applied.index,
       committed: Math.max(commitIndex, this.announced),
     }
   }

@@ -18,7 +18,7 @@
 import type { StackError } from '../../../stack/base/errors.ts'
 import type { Mark, MarkTarget } from '../../../stack/base/mark.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import type { Clock } from '../../../stack/base/time.ts'
+import type { Clock, Duration } from '../../../stack/base/time.ts'
 import type { Timers } from '../../../stack/base/timers.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import type { RpcCaller } from '../../rpc/stub-types.ts'
@@ -54,6 +54,8 @@ export interface GroupKind {
   /** Words for a command on the timeline. Never throws. */
   readonly describe: (command: Uint8Array) => Pick<Mark, 'text' | 'key'>
   readonly apiOf: GroupApiOf
+  /** Least time between two batches that a follower applies. For a state whose batches have a fixed cost. */
+  readonly applyInterval?: Duration
   /**
    * Asks a node that is to be added whether it runs the same thing, before any other question.
    * @returns the reason for a `StoreRefusal`; null if it does. A rejection counts as no answer
@@ -135,6 +137,11 @@ export interface PlainState<Result> {
    * @returns what `propose` resolves with, on the member that proposed the command
    */
   apply(command: Uint8Array, index: number): Result
+  /**
+   * Runs `work`, which applies commands whose results no caller awaits. It may end `work` within an {@link apply}; that
+   * command then counts as applied.
+   */
+  batch?(work: () => void): void
   /**
    * The parts of a snapshot of the state as it is now. They are read later, while further commands are applied. A
    * promise holds the snapshot back; with null it is given up.
