@@ -19,7 +19,7 @@ const FIRST_PORT = 27_386
 const FILL_ROWS = 500
 const CALLERS = 64
 const PAUSE_MS_MAX = 50
-const RATE_ROUNDS = 15
+const RATE_ROUNDS = 41
 /** The number of callers, and of their commands in a round. */
 const RATE_LOADS = [
   { callers: CALLERS, count: 10_000 },

@@ -22,12 +22,18 @@ const COMMAND_BYTES = 16
 /** Its argument counts with this share, since keeping a byte is far cheaper than measuring and copying one. */
 const ARGUMENT_SHARE = 1 / 32
 /** A small state is measured and copied after commands of this multiple of its size, plus the minimum. */
-const PERIOD_SIZES = 2
+const PERIOD_SIZES = 8
 const PERIOD_BYTES_MIN = 2_048
 /** For a large state the period doubles up to this, since even a measurement that gives up may be slow. */
 const PERIOD_BYTES_MAX = 64 * 1024 * 1024
-/** A member takes a new copy when the commands since the last one took this long, since a throw repeats them. */
-const REPEATED_TIME_MAX = milliseconds(10)
+/**
+ * A throw repeats the commands since the last copy. So a member takes a new one when they took this long, and this
+ * multiple of the time that a copy takes.
+ */
+const REPEATED_TIME = milliseconds(10)
+const REPEATED_COPY_TIMES = 32
+/** A pause of the process during a copy must not make a throw slow. */
+const REPEATED_TIME_MAX = milliseconds(40)
 
 /** @param isRepeated - the command has run before, and must now have no effect outside the state @returns its reply */
 export type UndoableCommand = (state: unknown, argument: Uint8Array, isRepeated: boolean) => Uint8Array
@@ -60,6 +66,7 @@ export class Undo {
   private doneTransactions: TableTransaction[] = []
   /** How long those commands took, in µs. */
   private doneTime = 0
+  private doneTimeMax: number = REPEATED_TIME
 
   /**
    * Make a new one whenever the state is replaced.
@@ -95,8 +102,8 @@ export class Undo {
     const transaction = new TableTransaction()
     if (format < 2) return this.attempt(transaction, command, argument, false)
     if (saved.ranBytes >= saved.periodBytes) this.measure()
-    else if (this.doneTime >= REPEATED_TIME_MAX) this.renewCopy()
-    if (saved.isWhole) this.restoreCopy ??= copyOfState(this.machine, this.target.state)
+    else if (this.doneTime >= this.doneTimeMax) this.renewCopy()
+    if (saved.isWhole && this.restoreCopy === null) this.takeCopy()
     const reply = this.attempt(transaction, command, argument, false)
     if (saved.isWhole && hasThrown(reply)) this.goBack()
     else {
@@ -145,6 +152,13 @@ export class Undo {
         : PERIOD_BYTES_MIN + PERIOD_SIZES * sizeBytes
     saved.ranBytes = 0
     this.dropCopy()
+  }
+
+  private takeCopy(): void {
+    const begunAt = this.clock.now()
+    this.restoreCopy = copyOfState(this.machine, this.target.state)
+    const worthTime = REPEATED_COPY_TIMES * (this.clock.now() - begunAt)
+    this.doneTimeMax = Math.min(REPEATED_TIME_MAX, Math.max(REPEATED_TIME, worthTime))
   }
 
   /** A state that has become too large, or cannot be saved, keeps its copy until the next measurement. */

@@ -106,7 +106,11 @@ export class Negotiation {
    * name that none has. It keeps its place in the session: a retry gets its first reply, and a delayed copy never runs.
    */
   submit(batch: CallBatch, log: (batch: CallBatch) => Promise<Replies>): Promise<Replies> {
-    const isPlain = this.hold === null && batch.calls.every(({ name }) => this.admits(name))
+    const isPlain =
+      this.hold === null &&
+      batch.calls.every(
+        ({ name }, at, calls) => (at > 0 && name === calls[at - 1]!.name) || this.admits(name),
+      )
     return isPlain ? log(batch) : this.screen(batch, log)
   }
 
