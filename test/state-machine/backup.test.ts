@@ -7,6 +7,7 @@ import {
   rescueStateMachine,
   saveStateMachine,
 } from '../../src/distributed/state-machine/index.ts'
+import { readSurvivingLog, type SurvivingLog } from '../../src/distributed/store/journal/survivor.ts'
 import { readWhole, replaceWhole } from '../../src/stack/machine/whole-file.ts'
 import { endGroupsAfterEach, ledger, MachineGroup, MEMBERS, upTo } from './group.ts'
 
@@ -139,6 +140,19 @@ describe('two of three disks are lost', () => {
   })
 })
 
+test('a survivor may still run, but must not write while it is read', async () => {
+  const group = await MachineGroup.of(ledger)
+  const client = await group.connect(ledger)
+  const { world } = group
+  const { disk } = group.lab.node(group.leader)
+  const read = async (log: SurvivingLog): Promise<number> => (await Array.fromAsync(log.entries())).length
+  await world.run(2_000)
+  const log = await world.until(readSurvivingLog(disk, '/data'))
+  expect(await world.until(read(log))).toBeGreaterThan(0)
+  await world.until(client.add(1))
+  expect(await group.failure(read(log))).toMatchObject({ code: 'ERR_BUSY' })
+})
+
 test('the survivor of a group that was itself restored a moment ago', async () => {
   const group = await MachineGroup.of(ledger)
   await add(group, [0])
@@ -147,11 +161,6 @@ test('the survivor of a group that was itself restored a moment ago', async () =
   await group.failure(loading(group, ledger))
   await load(group, ledger, true)
   const { leader } = group
-  const early = rescueStateMachine(group.lab.node(leader), ledger, { directory: '/data', file: '/early' })
-  expect(await group.failure(early)).toMatchObject({
-    code: 'ERR_BUSY',
-    message: 'a running member uses /data',
-  })
   for (const name of MEMBERS) await group.kill(name)
   await loseAll(group, ledger)
   const node = group.lab.node(leader)

@@ -1,7 +1,7 @@
 /** Makes a backup from the directory of one member, without changing it, and without the machine's code. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { type SurvivingLog, withSurvivingLog } from '../../store/journal/survivor.ts'
+import { readSurvivingLog } from '../../store/journal/survivor.ts'
 import { isCommand } from '../../store/raft/members.ts'
 import { RECORD_MARK, readRecord } from '../../store/replication/group-record.ts'
 import { writeBackup } from './file.ts'
@@ -16,37 +16,29 @@ export interface StateMachineRescue {
 /** The text in a member's files that names their state machine. */
 export const identityOf = (machine: string): string => `the state machine ${machine}`
 
-/**
- * @throws StackError `ERR_NOT_FOUND`, `ERR_DAMAGED`, `ERR_ALREADY`; `ERR_BUSY` if the member runs; `ERR_CONFLICT` if the
- * directory has other data
- */
-export const saveSurvivor = (
+/** @throws StackError `ERR_NOT_FOUND`, `ERR_DAMAGED`, `ERR_ALREADY`; `ERR_CONFLICT` if the directory has other data */
+export async function saveSurvivor(
   disk: Disk,
   directory: string,
   machine: string,
   path: string,
-): Promise<StateMachineRescue> =>
-  withSurvivingLog(disk, directory, async log => {
-    await writeBackup(disk, path, machine, recordsOf(log, directory, machine))
-    return log.last
-  })
-
-async function* recordsOf(
-  log: SurvivingLog,
-  directory: string,
-  machine: string,
-): AsyncGenerator<BackupRecord> {
+): Promise<StateMachineRescue> {
+  const log = await readSurvivingLog(disk, directory)
   async function* all(): AsyncGenerator<BackupRecord> {
     if (log.snapshot !== null) for await (const data of log.readSnapshot()) yield { index: 0, data }
     for await (const { at, data } of log.entries()) if (isCommand(data)) yield { index: at, data }
   }
-  let isFirst = true
-  for await (const record of all()) {
-    if (isFirst) checkIdentity(record.data, directory, machine)
-    else if (record.index === 0 || record.data[0] !== RECORD_MARK) yield record
-    isFirst = false
+  async function* records(): AsyncGenerator<BackupRecord> {
+    let isFirst = true
+    for await (const record of all()) {
+      if (isFirst) checkIdentity(record.data, directory, machine)
+      else if (record.index === 0 || record.data[0] !== RECORD_MARK) yield record
+      isFirst = false
+    }
+    if (isFirst) throw new StackError('ERR_NOT_FOUND', `${directory} has no data of a state machine`)
   }
-  if (isFirst) throw new StackError('ERR_NOT_FOUND', `${directory} has no data of a state machine`)
+  await writeBackup(disk, path, machine, records())
+  return log.last
 }
 
 function checkIdentity(first: Uint8Array, directory: string, machine: string): void {

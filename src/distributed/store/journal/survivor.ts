@@ -1,7 +1,7 @@
 /** Reads the journal of a member whose group is lost, without changing its folder. */
 import { StackError } from '../../../stack/base/errors.ts'
-import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
-import { fileName, isOfJournal, refuseIncomplete } from './files.ts'
+import type { Disk } from '../../../stack/machine/disk.ts'
+import { fileName, refuseIncomplete } from './files.ts'
 import type { LogEnd } from './log-index.ts'
 import { recover, recoveredEntries } from './recover.ts'
 import { readSnapshot, type SnapshotInfo } from './snapshot.ts'
@@ -13,59 +13,33 @@ export interface SurvivingLog {
   /**
    * All entries after the snapshot. A member does not record which are committed, and leaving one out could lose an
    * acknowledged change.
+   * @throws StackError `ERR_BUSY` at their end, if the member has written meanwhile
    */
   entries(): ReturnType<typeof recoveredEntries>
 }
 
-/**
- * Keeps the member from starting until `use` has ended, since it would change the files that are being read.
- * @throws StackError `ERR_BUSY` if it runs; `ERR_DAMAGED`, `ERR_NOT_FOUND`
- */
-export async function withSurvivingLog<T>(
-  disk: Disk,
-  folder: string,
-  use: (log: SurvivingLog) => Promise<T>,
-): Promise<T> {
-  const names = await disk.list(folder)
-  const lock = names.some(isOfJournal) ? await lockOut(disk, folder) : null
-  try {
-    refuseIncomplete(folder, names)
-    return await use(await readLog(disk, folder))
-  } finally {
-    await lock?.release()
-  }
-}
-
-/** @returns null on a read-only file system, where no member runs */
-async function lockOut(disk: Disk, folder: string): Promise<DiskLock | null> {
-  try {
-    return await disk.lock(`${folder}/lock`)
-  } catch (cause) {
-    if (!(cause instanceof StackError)) throw cause
-    if (cause.message.includes('EROFS')) return null
-    if (cause.code === 'ERR_BUSY')
-      throw new StackError('ERR_BUSY', `a running member uses ${folder}`, {
-        cause,
-        hint: 'stop that member first. If its group still has a leader, make a usual backup, without --survivor',
-      })
-    throw new StackError(cause.code, `cannot make sure that no member uses ${folder}: ${cause.message}`, {
-      cause,
-      hint: "run this as the directory's owner, or stop the member and use a copy of the directory",
-    })
-  }
-}
-
-async function readLog(disk: Disk, folder: string): Promise<SurvivingLog> {
+/** @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND` */
+export async function readSurvivingLog(disk: Disk, folder: string): Promise<SurvivingLog> {
+  refuseIncomplete(folder, await disk.list(folder))
   const found = await recover(disk, folder, null)
   const { snapshot, index: log } = found
   // J13: a snapshot from the leader voids a log that does not lead up to it.
   const isVoid = snapshot !== null && log.termAt(snapshot.index) !== snapshot.term
   const first = (isVoid ? log.lastIndex : (snapshot?.index ?? 0)) + 1
+  const last = isVoid ? snapshot : { term: log.termAt(log.lastIndex) ?? 0, index: log.lastIndex }
   return {
     snapshot,
-    last: isVoid ? snapshot : { term: log.termAt(log.lastIndex) ?? 0, index: log.lastIndex },
+    last,
     readSnapshot: () => readSnapshot(disk, `${folder}/${fileName('snapshot', snapshot!.index)}`),
-    entries: () => recoveredEntries(disk, folder, found, first),
+    async *entries() {
+      yield* recoveredEntries(disk, folder, found, first)
+      // A survivor may still run. Without a majority it writes no entries.
+      const now = (await readSurvivingLog(disk, folder)).last
+      if (now.index !== last.index || now.term !== last.term)
+        throw new StackError('ERR_BUSY', `a running member has changed ${folder} while it was read`, {
+          hint: 'if its group still has a leader, make a usual backup. Otherwise stop that member, and try again',
+        })
+    },
   }
 }
 

@@ -6,7 +6,7 @@ import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../client/client.ts'
 import { lookAsText } from '../client/pages.ts'
 import type { Journal } from '../journal/journal.ts'
-import { type SurvivingLog, withSurvivingLog } from '../journal/survivor.ts'
+import { readSurvivingLog } from '../journal/survivor.ts'
 import {
   CommandKind,
   commandXdr,
@@ -82,12 +82,10 @@ export interface SurvivingStore extends Pick<StoreClient, 'look'> {
 
 /**
  * Reads the state of one member, without changing its folder.
- * @throws StackError `ERR_BUSY` if the member runs; `ERR_DAMAGED`, `ERR_NOT_FOUND`
+ * @throws StackError `ERR_DAMAGED`, `ERR_NOT_FOUND`
  */
-export const readSurvivor = (disk: Disk, folder: string): Promise<SurvivingStore> =>
-  withSurvivingLog(disk, folder, log => survivorOf(log, folder))
-
-async function survivorOf(log: SurvivingLog, folder: string): Promise<SurvivingStore> {
+export async function readSurvivor(disk: Disk, folder: string): Promise<SurvivingStore> {
+  const log = await readSurvivingLog(disk, folder)
   const { state } = await restore(log)
   const xdr = new XdrBytes()
   // The state may keep the bytes of a value, and must not keep their whole segment.

@@ -44,13 +44,11 @@ it('nodes without links are not told that they share a store', async () => {
 })
 
 it('kv save --survivor has the snapshot, the log behind it and the groups of a member', async () => {
-  await (await startMember('m1'))()
+  const stop = await startMember('m1')
   const [directory, folder] = [join(node.directory, 'm1-data'), join(node.directory, 'rescue')]
   const save = ['kv', 'save', '--survivor', directory, folder]
   expect((await node.run(save)).stderr).toContain('has no data of a store')
-  const stop = await startMember('m1')
   await node.run('cluster found m1')
-  expect((await node.run(save)).stderr).toMatch(/a running member uses .*stop that member first/s)
   await node.run(['kv', 'put', 'm1', 'early', 'x'.repeat(2_000)])
   await until(async () => (await node.run(['journal', 'verify', directory])).stdout.includes('snapshot'))
   await node.run('kv put m1 late 2')

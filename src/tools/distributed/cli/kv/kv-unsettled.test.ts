@@ -1,7 +1,6 @@
 // @module-tag long
 /** Backups and loads of a store that has open savepoints or transactions in doubt, and loads that break off. */
 
-import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { StoreNode } from '../../../../../test/support/cli/store-node.ts'
@@ -114,8 +113,7 @@ it('a backup waits for a transaction in doubt, and that of a survivor warns of i
   const part = { id: new Uint8Array(16).fill(1), participant: store.cluster }
   const coordinator = { cluster: 5n, name: 'shop', address: '127.0.0.1', port: 1 }
   await store.joint.prepare({ ...part, atMs: 0, coordinator, others: [], change: txn.finish() })
-  cpSync(path('doubt'), path('doubt-copy'), { recursive: true })
-  const { stderr } = await node.run(['kv', 'save', '--survivor', path('doubt-copy'), path('undecided')])
+  const { stderr } = await node.run(['kv', 'save', '--survivor', path('doubt'), path('undecided')])
   expect(stderr).toContain('1 transaction in doubt')
   expect(await saved('undecided')).toEqual({})
   const reader = new StoreClient({ txn: change => store.change(change).then(replyOf) } as StoreApi)
