@@ -198,8 +198,9 @@ describe('an endless call of a state machine', () => {
     const client = await group.connect(counter)
     for (let left = 3; left > 0; left--) await group.world.until(client.add())
     const entry = /"addTwo" \(entry \d+\)/.exec((await group.failure(client.addTwo())).message)![0]
+    await group.restart(MEMBERS.find(name => name !== group.leader)!, counter)
     await group.world.run(2_000)
-    for (const name of MEMBERS) expect(group.events(name, 'machine.fault')[0]).toContain(entry)
+    for (const name of MEMBERS) expect(group.healthOf(name)).toContain(entry)
   })
 
   it('is named if it is a command, also after a restart, and mended code runs it whole', async () => {
