@@ -4,11 +4,19 @@ import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { checkOwnOptions } from '../lab/inspect/own-options.ts'
 import { simulateLab } from '../lab/sim/lab.ts'
 import type { Topology } from '../lab/topology/topology.ts'
-import { hasImportedFiles } from '../node/modules/module-loader.ts'
+import { importedFiles } from '../node/modules/error-origin.ts'
+import { mounted } from '../node/modules/module-path.ts'
+import { FreshCode } from '../tools/sweep/fresh-code.ts'
+import { STALE_EXIT_CODE } from '../tools/sweep/sim-runner.ts'
 import { watchInputs } from '../tools/sweep/watch-inputs.ts'
 
 const { file, directory, inputs } = workerData as { file: string; directory: string; inputs: MessagePort }
-watchInputs(directory, input => inputs.postMessage(input))
+let hasUnknownInputs = false
+const forgetInputs = watchInputs(directory, input => {
+  hasUnknownInputs ||= input[0] === 'unknown'
+  inputs.postMessage(input)
+})
+const code = new FreshCode(() => process.exit(STALE_EXIT_CODE))
 
 /** The port has no listener during a run. So a run that waits for ever ends the thread, and is reported. */
 async function simulate(topology: Topology): Promise<void> {
@@ -16,7 +24,11 @@ async function simulate(topology: Topology): Promise<void> {
   await checkOwnOptions(file, topology)
   const { iperf, traffic, flows, total, links, verdict, trace } = await simulateLab(topology)
   const reports = { iperf, traffic, flows, total, links, verdict, trace }
-  parentPort!.once('message', simulate).postMessage({ ...reports, isSpent: hasImportedFiles() })
+  // Signed code and deployed packages have a loader of their own.
+  const isSigned = mounted.size > 0 || topology.nodes.some(node => node.signing !== undefined)
+  const isSpent = hasUnknownInputs || (isSigned && importedFiles.size > 0) || !code.reset()
+  forgetInputs()
+  parentPort!.once('message', simulate).postMessage({ ...reports, isSpent })
 }
 
 parentPort!.once('message', simulate)

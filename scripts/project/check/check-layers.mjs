@@ -177,7 +177,7 @@ const PACKAGES = {
   // The build puts these into the page's one script.
   'tools/page': ['preact', '@preact/signals', 'uplot'],
   'tools/timeline': ['csv-stringify'],
-  'tools/sweep': ['csv-parse'],
+  'tools/sweep': ['acorn', 'csv-parse'],
   'tools/view': ['valibot'],
   // gRPC is compared with where it is installed.
   'tools/bench': ['valibot', '@grpc/grpc-js'],

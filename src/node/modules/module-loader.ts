@@ -34,10 +34,6 @@ import { followWork } from './stray-faults.ts'
 /** By the URL of the import. */
 const firstRuns = new Map<string, FileRun>()
 
-let hasImported = false
-/** True once this thread has run a user's file, whose variables then last as long as the thread. */
-export const hasImportedFiles = (): boolean => hasImported
-
 /** The result of loading a module file. */
 interface ModuleFile {
   /** Modules that the file exports; at least one, unless it has a congestion control or a queue. */
@@ -69,7 +65,6 @@ export async function importFile(
   const { path, run } = await prepareFile(file, directory, code)
   let version: FileVersion | undefined
   onImport?.()
-  hasImported = true
   importedFiles.add(realPathOf(path))
   followWork()
   try {

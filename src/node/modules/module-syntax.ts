@@ -29,7 +29,7 @@ export function hasModuleSyntax(path: string): boolean {
 const isOwnSource = (path: string): boolean =>
   /\.[jt]s$/.test(path) && !path.includes(`${sep}node_modules${sep}`)
 
-function isInModulePackage(path: string): boolean {
+export function isInModulePackage(path: string): boolean {
   const folder = dirname(path)
   const manifest = join(folder, 'package.json')
   if (existsSync(manifest)) return /"type"\s*:\s*"module"/.test(readFileSync(manifest, 'utf8'))

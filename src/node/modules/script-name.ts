@@ -10,7 +10,9 @@ import { CODE_URL } from '../../stack/host/package-path.ts'
 import { stripQuietly } from '../../stack/host/strip-types.ts'
 import { isTypeScript } from './module-path.ts'
 
-const VERSION_QUERY = /\?changed=\d+$/
+const VERSION_QUERY = /\?(?:changed|run)=\d+$/
+/** A sweep adds it to load a file again for each run. */
+const RUN_QUERY = /\?run=\d+$/
 
 /** If this file runs as TypeScript, a test runner loads the modules, and calls no hook. */
 const hasNodesLoader = (): boolean => !isTypeScript(CODE_URL)
@@ -47,11 +49,11 @@ export async function importNamed(
 ): Promise<Record<string, unknown>> {
   await compileCache()?.preloadEntries(readFileSync(path, 'utf8'))
   const load: LoadHookSync = (name, context, next) => {
-    if (name !== url) return next(name, context)
+    if (name.replace(RUN_QUERY, '') !== url) return next(name, context)
     onLoad?.()
     // The file's own imports load as they would without Putnext.
     hooks?.deregister()
-    return named(url, next(url, context))
+    return named(name, next(name, context))
   }
   const hooks = hasNodesLoader() ? registerHooks({ load }) : undefined
   try {

@@ -1,4 +1,4 @@
-/** Runs simulations in a thread, which is replaced after one that failed or ran a user's code. */
+/** Runs simulations in a thread, which is replaced after one that failed or may have left state in it. */
 import { dirname, resolve } from 'node:path'
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { compiledFile } from '../../lab/base/compiled-file.ts'
@@ -8,6 +8,9 @@ import type { FlowReports } from './rows.ts'
 
 /** With a limit of 2 GiB or more, V8 lets garbage grow to four times the live heap before it collects. */
 const resourceLimits = { maxYoungGenerationSizeMb: 12, maxOldGenerationSizeMb: 2_000 }
+
+/** A thread ends with this code to have its run started again in a new one. */
+export const STALE_EXIT_CODE = 75
 
 /** Runs one lab at a time. */
 export interface LabRunner {
@@ -26,9 +29,10 @@ interface ThreadAnswer extends FlowReports {
 export class SimRunner implements LabRunner {
   private readonly file: string
   private thread: Worker | null = null
+  private isReused = false
   /** Receives the inputs of the latest thread. They outlast it there. */
   private inputs: MessagePort | null = null
-  private pending: { resolve(answer: ThreadAnswer): void; reject(error: unknown): void } | null = null
+  private pending: { resolve(answer: ThreadAnswer | null): void; reject(error: unknown): void } | null = null
 
   constructor(file: string) {
     this.file = file
@@ -54,20 +58,28 @@ export class SimRunner implements LabRunner {
     thread.stdout.on('data', chunk => process.stderr.write(chunk))
     thread.on('message', answer => this.pending?.resolve(answer))
     thread.on('error', fail)
-    thread.on('exit', () => fail(new Error('the simulation ended without a result')))
+    thread.on('exit', code => {
+      if (code === STALE_EXIT_CODE && this.thread === thread && this.isReused) this.pending?.resolve(null)
+      fail(new Error('the simulation ended without a result'))
+    })
     return thread
   }
 
   async run(topology: Topology, signal: AbortSignal): Promise<FlowReports> {
+    this.isReused = this.thread !== null
     const thread = this.thread ?? this.start()
     const stop = (): void => void thread.terminate()
     this.thread = thread
     signal.addEventListener('abort', stop)
     try {
-      const answer = await new Promise<ThreadAnswer>((resolve, reject) => {
+      const answer = await new Promise<ThreadAnswer | null>((resolve, reject) => {
         this.pending = { resolve, reject }
         thread.postMessage(topology)
       })
+      if (answer === null) {
+        signal.throwIfAborted()
+        return await this.run(topology, signal)
+      }
       if (answer.isSpent) await this.close()
       return answer
     } finally {

@@ -30,7 +30,7 @@ const UNSEEN_EVENTS = {
 type Note = (kind: InputKind, name: string) => void
 type AnyFunction = (...args: unknown[]) => unknown
 
-const isOwn = (place: string): boolean =>
+export const isOwn = (place: string): boolean =>
   (place.startsWith('file:') ? fileURLToPath(place) : place).startsWith(distFile(''))
 
 /** Call it directly from a replaced function. Node's and Putnext's calls of it do not count, except for `promisify`. */
@@ -79,8 +79,7 @@ function watchModules(note: Note): void {
   })
 }
 
-function watchFiles(note: Note): void {
-  const [read, written] = [new Set<string>(), new Set<string>()]
+function watchFiles(note: Note, read: Set<string>, written: Set<string>): void {
   const use = (given: unknown, kind: InputKind | 'write'): void => {
     if (typeof given !== 'string' && !(given instanceof URL) && !Buffer.isBuffer(given)) return
     const name = given instanceof URL ? fileURLToPath(given) : String(given)
@@ -131,9 +130,12 @@ function watchProcess(note: Note): void {
     beforeUsersCalls(childProcess, name, () => note('unknown', 'a module runs a program'))
 }
 
-/** @param report - called once for each input, before the code reads it */
-export function watchInputs(directory: string, report: (input: RunInput) => void): void {
-  const seen = new Set<string>()
+/**
+ * @param report - called once for each input of a run, before the code reads it
+ * @returns a function to call between two runs
+ */
+export function watchInputs(directory: string, report: (input: RunInput) => void): () => void {
+  const [seen, read, written] = [new Set<string>(), new Set<string>(), new Set<string>()]
   let isNoting = false
   const note: Note = (kind, name) => {
     // Reading a state calls the replaced functions too.
@@ -147,7 +149,10 @@ export function watchInputs(directory: string, report: (input: RunInput) => void
     }
   }
   watchModules(note)
-  watchFiles(note)
+  watchFiles(note, read, written)
   watchProcess(note)
   syncBuiltinESMExports()
+  return () => {
+    for (const names of [seen, read, written]) names.clear()
+  }
 }
