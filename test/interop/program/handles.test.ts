@@ -76,6 +76,10 @@ describe.skipIf(reason !== '')(titled("putnext run and Node's handles", reason),
     return JSON.parse(text)
   }
 
+  it('gives each datagram of a burst its own event and its own memory', async () => {
+    expect(await resultsOf('datagrams.mjs', onNode())).toEqual({ a: 1, bb: 2, ccc: 3, last: 4 })
+  })
+
   /** One after the other, since a program on the node falls back to servers on the kernel's loopback. */
   async function sameResultsOf(program: string): Promise<Record<string, unknown>> {
     const usual = await resultsOf(program)

@@ -2,9 +2,18 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { uvStatus } from '../../socket/errors.ts'
-import type { News, RelayData, RelayRequest } from './messages.ts'
+import { MailWriter } from './mail.ts'
+import type { AddressAndPort, News, RelayData, RelayRequest } from './messages.ts'
 
-export const post = (news: News): void => parentPort!.postMessage(news)
+let writer: MailWriter<News> | undefined
+const mail = (): MailWriter<News> => (writer ??= new MailWriter((workerData as RelayData).news, parentPort!))
+
+export const post = (news: News): void => mail().post(news)
+
+export function postDatagram(id: number, data: Uint8Array, from: AddressAndPort): void {
+  // Posting a part of a pooled Buffer would copy the whole pool.
+  if (!mail().write(id, data, from)) post({ kind: 'datagram', id, data: new Uint8Array(data), from })
+}
 
 export const codeOf = (error: Error): string =>
   error instanceof StackError ? error.errnoName : ((error as NodeJS.ErrnoException).code ?? 'EIO')

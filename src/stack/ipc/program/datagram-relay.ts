@@ -1,7 +1,7 @@
 /** The relay's UDP sockets: one on the node for each of the program's. */
 import { DatagramSocket } from '../../socket/index.ts'
 import type { IpcClient } from '../interface.ts'
-import { codeOf, errnoError, nodeDown, post } from './answers.ts'
+import { codeOf, errnoError, nodeDown, post, postDatagram } from './answers.ts'
 import {
   type AddressAndPort,
   type DatagramState,
@@ -179,7 +179,7 @@ async function open(client: IpcClient, id: number, bound: Bound): Promise<Progra
     // The receive buffer is full. As in Linux, one datagram may go over the limit.
     if (Atomics.load(queue, QUEUED) >= Atomics.load(queue, QUEUED_MAX)) return
     Atomics.add(queue, QUEUED, queuedCost(data))
-    post({ kind: 'datagram', id, data, from: { address, port } })
+    postDatagram(id, data, { address, port })
   })
   socket.on('error', error => {
     // udp(7): only a connected socket gets the errors that ICMP reports.

@@ -2,6 +2,7 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { ERRNO } from '../../host/host-error.ts'
 import { distFile } from '../../host/package-path.ts'
+import { MailReader, MailWriter, newMailMemory, soon } from './mail.ts'
 import type { Answer, Answers, News, RelayData, RelayOrder, RelayQuestion, RelayRequest } from './messages.ts'
 
 /** Longest wait for an answer, in ms. The first one includes the start of the relay. */
@@ -14,6 +15,7 @@ const RelayThread = Worker
 
 interface Relay {
   readonly worker: Worker
+  readonly mail: MailWriter<RelayOrder | RelayRequest>
   readonly answers: MessagePort
   readonly answerCount: Int32Array
 }
@@ -39,7 +41,8 @@ export class RelayLink {
     if (this.relay !== null) return this.relay
     const answerCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
     const { port1, port2 } = new MessageChannel()
-    const workerData: RelayData = { ...this.settings, answers: port2, answerCount }
+    const [orders, news] = [newMailMemory(), newMailMemory()]
+    const workerData: RelayData = { ...this.settings, answers: port2, answerCount, orders, news }
     const worker = new RelayThread(distFile('ipc/program/relay.js'), {
       workerData,
       transferList: [port2],
@@ -48,10 +51,17 @@ export class RelayLink {
       env: { ...process.env, NODE_OPTIONS: '' },
       name: 'putnext',
     })
-    worker.on('message', (news: News) => this.receiveNews(news))
+    // Each item of a batch gets a callback of its own, so that promises settle between datagrams, as on the kernel.
+    const receive = (each: News): void => this.receiveNews(each)
+    const reader = new MailReader<News>(
+      news,
+      each => soon(receive, each),
+      (id, data, from) => soon(receive, { kind: 'datagram', id, data, from: from! }),
+    )
+    worker.on('message', message => reader.receive(message))
     // Unref after adding the listener, which would otherwise keep the program running.
     worker.unref()
-    this.relay = { worker, answers: port1, answerCount }
+    this.relay = { worker, mail: new MailWriter(orders, worker), answers: port1, answerCount }
     return this.relay
   }
 
@@ -76,7 +86,8 @@ export class RelayLink {
   }
 
   post(order: RelayOrder | RelayRequest): void {
-    this.start().worker.postMessage(order)
+    const { mail } = this.start()
+    if (order.kind !== 'send' || !mail.write(order.id, order.data, order.to)) mail.post(order)
   }
 
   /** Blocks until the answer arrives, because Node expects a synchronous result. */

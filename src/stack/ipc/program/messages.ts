@@ -214,6 +214,9 @@ export interface RelayData {
   readonly answers: MessagePort
   /** A one-word counter of the messages in `answers`. The program's thread waits on it. */
   readonly answerCount: Int32Array
+  /** The memory of the mail to the relay, and of the mail from it: see `mail.ts`. */
+  readonly orders: SharedArrayBuffer
+  readonly news: SharedArrayBuffer
 }
 
 /** The addresses of a UDP socket after `connect` or `disconnect`. The node has replaced a peer of 0.0.0.0 or ::. */

@@ -9,6 +9,7 @@ import { DatagramRelay } from './datagram-relay.ts'
 import { insist } from './insist.ts'
 import { ListenerRelay } from './listener-relay.ts'
 import { log } from './log.ts'
+import { MailReader } from './mail.ts'
 import {
   type LookupConfig,
   NO_NAMES,
@@ -21,7 +22,7 @@ import { NameRelay } from './name-relay.ts'
 import { nodeLinks, sortAddresses } from './node-addresses.ts'
 import { askNames, openPort } from './node-control.ts'
 
-const { path, control, lateMs, share } = workerData as RelayData
+const { path, control, lateMs, share, orders } = workerData as RelayData
 /** Workers share only the servers that their primary passes to them. */
 const options = share === null ? {} : { share, exclusive: true }
 
@@ -175,5 +176,10 @@ class Relay {
 
 const relay = new Relay()
 await relay.start()
+const mail = new MailReader<RelayOrder | RelayRequest>(
+  orders,
+  order => relay.obey(order),
+  (id, data, to) => relay.obey({ kind: 'send', id, data, to }),
+)
 // Orders sent during startup have been queued in the port.
-parentPort!.on('message', (order: RelayOrder | RelayRequest) => relay.obey(order))
+parentPort!.on('message', message => mail.receive(message))
