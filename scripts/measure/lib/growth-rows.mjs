@@ -126,6 +126,17 @@ const stored =
     return i => act(store, i)
   }
 
+const keyInOrder = (/** @type {number} */ i) => `k/${9_999_999 - i}`
+const putInOrder = (/** @type {any} */ store, /** @type {number} */ i) => store.put(keyInOrder(i), 'v')
+
+/** @type {Record<string, (store: any, i: number) => unknown>} */
+const READS = {
+  'the first ten': store => store.list('k/', { limit: 10n }),
+  'the last ten': store => store.list('k/', { limit: 10n, order: 2 }),
+  'the first ten, at a past revision': store => store.list('k/', { limit: 10n, revision: 2_000n }),
+  'count them': store => store.list('k/', { countOnly: true }),
+}
+
 /** @param {string} table @param {string} operation @param {number} most @param {Fill} fill @returns {Row} */
 const row = (table, operation, most, fill, least = Math.round(most / 10)) => ({
   table,
@@ -272,6 +283,16 @@ export const ROWS = [
     'put',
     100_000,
     stored((store, i) => store.put(`k/${spread(i, 1_000_003)}`, 'v')),
+  ),
+  ...Object.entries(READS).map(([name, read]) => row('keys to read', name, 50_000, stored(putInOrder, read))),
+  row(
+    'keys to read',
+    'the first ten, behind deleted keys',
+    50_000,
+    stored(
+      (store, i) => putInOrder(store, i).then(() => i >= 20 && store.remove(keyInOrder(i))),
+      store => store.list('k/', { limit: 10n }),
+    ),
   ),
   row(
     'leases',

@@ -2,9 +2,10 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { atOnce, Budget, type Steps } from '../../../stack/base/steps.ts'
+import { keyAfter } from '../protocol/bytes.ts'
 import type { KeyValue, SavedOrder } from '../protocol/store-types.ts'
 import { RevisionLog } from './revision-log.ts'
-import { type Keyed, SortedKeys } from './sorted-keys.ts'
+import { type KeyBounds, type Keyed, NOW, type PartialCount, SortedKeys } from './sorted-keys.ts'
 import { NOWHERE, type VersionPosition, Versions } from './versions.ts'
 
 /**
@@ -22,6 +23,13 @@ interface Key extends Keyed {
   latest: VersionPosition
 }
 
+/** A range of keys as in store.x, and the direction in which to visit it. */
+export interface KeyScan {
+  readonly key: string
+  readonly end: string
+  readonly isDescending: boolean
+}
+
 const NOTHING = new Uint8Array(0)
 /** Number of keys read per batch when iterating over all values. */
 const PORTION = 1_000
@@ -31,6 +39,8 @@ export function rangeEnd(key: string, end: string): string | null {
   if (end === '') return `${key}\0`
   return end === '\0' ? null : end
 }
+
+const spanOf = (key: string, end: string): KeyBounds => ({ start: key, end: rangeEnd(key, end) })
 
 export const exists = (value: KeyValue): boolean => value.changes > 0n
 
@@ -44,11 +54,9 @@ export class History {
   last = 1
   /** The compaction revision. Values at earlier revisions are gone; the changes of this revision are kept. */
   compacted = 0n
-  /** Number of existing keys. */
-  count = 0
   /** Bytes of the keys' earlier values. */
   pastBytes = 0
-  private readonly keys = new SortedKeys<Key>()
+  private readonly keys = new SortedKeys<Key>((key, revision) => this.placeAt(key, revision) !== NOWHERE)
   /** Keys by their numbers. */
   private readonly numbered: Key[] = []
   private readonly freeNumbers: number[] = []
@@ -71,6 +79,11 @@ export class History {
   private loaded: Key | null = null
   /** Changes of the transaction in progress. */
   private changes: VersionPosition[] = []
+
+  /** Number of existing keys. */
+  get count(): number {
+    return this.keys.existing
+  }
 
   /** Memory used by all versions, in bytes. */
   get bytes(): number {
@@ -116,36 +129,49 @@ export class History {
 
   /** Visits the keys that exist in a range, in order. @param visit - returns false to stop */
   visit(key: string, end: string, revision: bigint, visit: (value: KeyValue) => boolean): void {
-    this.scan(key, end, revision, Number.POSITIVE_INFINITY, place => visit(this.valueOf(place)))
+    this.scan({ key, end, isDescending: false }, revision, Number.POSITIVE_INFINITY, place =>
+      visit(this.valueOf(place)),
+    )
   }
 
   /**
    * Visits part of a range without building its values; see {@link valueOf}.
    * @param most - maximum keys to examine, including deleted ones
    * @param visit - returns false to stop
-   * @returns the key at which the next part begins; null if there is none, or `visit` stopped
+   * @returns the rest of the range; null if there is none, or `visit` stopped
    */
   scan(
-    start: string,
-    end: string,
+    range: KeyScan,
     revision: bigint,
     most: number,
     visit: (place: VersionPosition) => boolean,
-  ): string | null {
+  ): KeyScan | null {
     const last = Number(revision)
-    let next: string | null = null
+    let rest: KeyScan | null = null
     let count = 0
-    this.visitKeys(start, end, found => {
-      if (count++ === most) next = found.key
-      if (next !== null) return false
+    this.visitKeys(range, last, found => {
+      if (count++ === most) {
+        rest = range.isDescending ? { ...range, end: keyAfter(found.key) } : { ...range, key: found.key }
+        return false
+      }
       const place = this.placeAt(found, last)
       return place === NOWHERE || visit(place)
     })
-    return next
+    return rest
   }
 
-  private visitKeys(key: string, end: string, visit: (found: Key) => boolean): void {
-    if (end !== '') return this.keys.visit(key, rangeEnd(key, end), visit)
+  /** Counts the keys that exist in a range, or in its first part. @param most - about how many keys it may examine */
+  countIn(key: string, end: string, revision: bigint, most: number): PartialCount {
+    return this.keys.count(spanOf(key, end), Number(revision), most)
+  }
+
+  /** Visits at least the keys that exist at a revision. */
+  private visitKeys(
+    { key, end, isDescending }: KeyScan,
+    revision: number,
+    visit: (found: Key) => boolean,
+  ): void {
+    if (end !== '') return this.keys.visit(spanOf(key, end), visit, revision, isDescending)
     const found = this.keys.get(key)
     if (found !== undefined) visit(found)
   }
@@ -158,7 +184,7 @@ export class History {
     const { versions } = this
     const compacted = Number(this.compacted)
     let last = 0
-    this.keys.visit(key, rangeEnd(key, end), ({ latest }) => {
+    this.keys.visit(spanOf(key, end), ({ latest }) => {
       const modified = versions.modified(latest)
       // Ignore a compacted deletion that only remains because a reader has deferred compaction.
       const isKnown = versions.changes(latest) > 0 || modified >= compacted
@@ -185,7 +211,7 @@ export class History {
     this.changes.push(made)
     versions.date(made, changes === 0 ? next : versions.created(before), next, changes + 1, lease)
     if (changes > 0) return versions.lease(before)
-    this.count++
+    this.keys.changed(known, 1, next)
     return 0n
   }
 
@@ -199,7 +225,7 @@ export class History {
   /** Removes the keys that exist in a range. @param onLeased - called for each that had a lease @returns how many */
   removeRange(key: string, end: string, onLeased: (key: string, lease: bigint) => void): number {
     const { versions, count } = this
-    this.visitKeys(key, end, found => {
+    this.visitKeys({ key, end, isDescending: false }, NOW, found => {
       if (versions.changes(found.latest) === 0) return true
       const lease = versions.lease(found.latest)
       this.removeKey(found)
@@ -210,7 +236,7 @@ export class History {
   }
 
   private removeKey(key: Key): void {
-    this.count--
+    this.keys.changed(key, -1, this.last + 1)
     const made = this.follow(key, NOTHING)
     this.changes.push(made)
     this.versions.date(made, 0, this.last + 1, 0, 0n)
@@ -218,7 +244,7 @@ export class History {
 
   private newKey(key: string): Key {
     const number = this.freeNumbers.pop() ?? this.numbered.length
-    const made = { key, number, latest: NOWHERE }
+    const made: Key = { key, leaf: null, number, latest: NOWHERE }
     this.numbered[number] = made
     this.keys.add(made)
     return made
@@ -337,7 +363,7 @@ export class History {
     const key = this.numbered[versions.owner(place)]!
     if (key.latest === place) {
       key.latest = NOWHERE
-      this.keys.delete(key.key)
+      this.keys.delete(key)
       this.freeNumbers.push(key.number)
     }
     versions.drop(place)
@@ -359,7 +385,7 @@ export class History {
     const [last, first] = [Number(revision), Number(compacted)]
     for (let start: string | null = ''; start !== null;) {
       const keys: Key[] = []
-      this.keys.visit(start, null, key => keys.push(key) <= PORTION)
+      this.keys.visit({ start, end: null }, key => keys.push(key) <= PORTION)
       start = keys.length > PORTION ? keys.pop()!.key : null
       for (const key of keys) {
         let places = this.placesOf(key, last, first)
@@ -441,7 +467,7 @@ export class History {
       now.lease,
     )
     const existed = before !== NOWHERE && versions.changes(before) > 0
-    this.count += (exists(now) ? 1 : 0) - (existed ? 1 : 0)
+    if (exists(now) !== existed) this.keys.changed(key, existed ? -1 : 1, Number(now.modRevision))
     this.log.add(Number(now.modRevision), key.latest)
     return existed ? versions.lease(before) : 0n
   }

@@ -10,7 +10,7 @@ import {
   SortTarget,
 } from '../protocol/store-types.ts'
 import { weightOf } from '../protocol/weight.ts'
-import { type History, owned } from './history.ts'
+import { type History, type KeyScan, owned } from './history.ts'
 import type { VersionPosition } from './versions.ts'
 
 const NOTHING = new Uint8Array(0)
@@ -37,33 +37,31 @@ export function readRange(history: History, range: Range): RangeResult {
  */
 export function* rangeInSteps(history: History, range: Range, present: bigint): Steps<RangeResult> {
   const revision = range.revision > 0n ? range.revision : present
+  if (range.countOnly)
+    return { values: [], more: false, count: yield* countInSteps(history, range, revision) }
   const found: KeyValue[] = []
-  let [count, bytes, isFull] = [0, 0, false]
-  // When sorting by key, values arrive in order, so only `limit` of them need to be kept.
-  const isInOrder = isByKey(range)
+  let [visited, bytes, isFull] = [0, 0, false]
+  // When sorting by key, values arrive in order, so the scan ends with the first one beyond the limit.
+  const isInOrder = range.target === SortTarget.SORT_KEY
+  const isDescending = range.order === SortOrder.SORT_DESCENDING
   const limit = range.limit > 0n ? Number(range.limit) : Number.POSITIVE_INFINITY
-  const room = range.countOnly ? 0 : isInOrder ? limit + 1 : Number.POSITIVE_INFINITY
+  const room = isInOrder ? limit + 1 : Number.POSITIVE_INFINITY
   const visit = (place: VersionPosition): boolean => {
-    count++
-    if (found.length >= room) return true
+    visited++
     const value = history.valueOf(place)
     if (!passes(value, range)) return true
     found.push(range.keysOnly && range.target !== SortTarget.SORT_VALUE ? withoutValue(value) : value)
     bytes += weightOf(value, range.keysOnly)
-    isFull = isInOrder && range.bytes > 0 && bytes >= range.bytes && found.length < limit
-    return !isFull
+    isFull = isByKey(range) && range.bytes > 0 && bytes >= range.bytes && found.length < limit
+    return !isFull && found.length < room
   }
-  for (let start: string | null = range.key; start !== null;) {
-    start = history.scan(
-      start,
-      range.end,
-      revision,
-      STEP_KEYS[found.length < room ? 'read' : 'counted'],
-      visit,
-    )
-    if (start !== null) yield
+  let rest: KeyScan | null = { key: range.key, end: range.end, isDescending: isInOrder && isDescending }
+  while (rest !== null) {
+    rest = history.scan(rest, revision, STEP_KEYS.read, visit)
+    if (rest !== null) yield
   }
-  const sign = range.order === SortOrder.SORT_DESCENDING ? -1 : 1
+  const count = found.length < room ? BigInt(visited) : yield* countInSteps(history, range, revision)
+  const sign = isDescending ? -1 : 1
   const values = isInOrder ? found : yield* sortInSteps(found, (a, b) => sign * compare(a, b, range.target))
   const isCut = values.length > limit
   if (isCut) values.length = limit
@@ -71,14 +69,25 @@ export function* rangeInSteps(history: History, range: Range, present: bigint): 
   return {
     values: wasCompared ? values.map(withoutValue) : values,
     more: isCut || isFull,
-    count: BigInt(count),
+    count,
   }
+}
+
+function* countInSteps(history: History, { key, end }: Range, revision: bigint): Steps<bigint> {
+  let count = 0
+  for (let start: string | null = key; start !== null;) {
+    const part = history.countIn(start, end, revision, STEP_KEYS.counted)
+    count += part.count
+    start = part.next
+    if (start !== null) yield
+  }
+  return BigInt(count)
 }
 
 const withoutValue = (value: KeyValue): KeyValue => ({ ...value, value: NOTHING })
 
 /**
- * Whether a range's values come in key order. Without an explicit order, a sort by another field is ascending, as in
+ * Whether a range's values come in ascending key order. Without an explicit order, a sort by another field is ascending, as in
  * etcd.
  */
 export const isByKey = ({ order, target }: Range): boolean =>
