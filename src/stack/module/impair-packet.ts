@@ -23,16 +23,20 @@ import {
 } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { copymsg } from '../streams/mblk/pullup.ts'
-import { segmentHeaderBytes } from '../streams/mblk/segmentation.ts'
+import { headerBytesOf } from '../streams/mblk/segmentation.ts'
 
 const FRAME_SOURCE = 6
 
 /** The number of packets on the wire that a message stands for. @param mp - borrowed */
 export function packetsIn(mp: BorrowedMblk): number {
   if ((mp.offload & OFFLOAD_GSO) === 0 || (mp.offload & OFFLOAD_CSUM_NEEDED) === 0) return 1
-  const payload = messageBytes(mp) - mp.csumStart - segmentHeaderBytes(mp, mp.csumStart)
+  const payload = messageBytes(mp) - headerBytesOf(mp)
   return Math.max(1, partsOf(payload, mp.gsoSize))
 }
+
+/** The bytes that a message of so many packets gains when it is cut into them. @param mp - borrowed */
+export const repeatedBytes = (mp: BorrowedMblk, packets: number): number =>
+  packets === 1 ? 0 : (packets - 1) * headerBytesOf(mp)
 
 /** The size of a super-packet's link header. IP's headers are multiples of four bytes, and Ethernet's is none. */
 export const linkBytesOf = (mp: BorrowedMblk): number => (mp.csumStart % 4 === 0 ? 0 : ETHERNET_HEADER_SIZE)

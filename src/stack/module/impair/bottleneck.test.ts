@@ -219,9 +219,9 @@ describe.each(['droptail', 'fq_codel'])('a change of the settings, with %s', que
 })
 
 describe('a super-packet in real time', () => {
-  function sendSuper(options: object) {
+  function sendSuper(options: object, isRealTime = true) {
     const test = newRuntime()
-    Object.assign(test.runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
+    if (isRealTime) Object.assign(test.runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
     const link = linkWith(options, test)
     const mp = chainOf(test.arena, packet({ size: 28 + 30 * 972 }))
     const offload = OFFLOAD_GSO_UDP | OFFLOAD_CSUM_NEEDED
@@ -238,8 +238,8 @@ describe('a super-packet in real time', () => {
   ])(
     'where %d packets take the longest time, leaves in pieces, each with its first packet',
     (each, pieces) => {
-      const [whole, single] = ['droptail', 'fq_codel'].map(queue => {
-        const link = sendSuper({ rate: rateFor(each), queue })
+      const [whole, single] = [true, false].map(isRealTime => {
+        const link = sendSuper({ rate: rateFor(each) }, isRealTime)
         link.wait(50)
         return link
       })

@@ -11,12 +11,13 @@ import { type Instant, instant } from '../../base/time.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
-import { segmentHeaderBytes } from '../../streams/mblk/segmentation.ts'
+import { headerBytesOf } from '../../streams/mblk/segmentation.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { packetsIn } from '../impair-packet.ts'
+import { packetsIn, repeatedBytes } from '../impair-packet.ts'
 import { dropTail } from './discipline.ts'
 import { type ChosenQueue, chooseQueue, ownQueuesOf } from './disciplines.ts'
 import { framingBytes } from './flow-fields.ts'
+import { fqCodel } from './fq-codel.ts'
 import { type ImpairSettings, NO_IMPAIRMENT } from './impair-options.ts'
 import { type QueueLink, QueueRunner } from './queue-runner.ts'
 import { SharedCount } from './shared-count.ts'
@@ -29,6 +30,9 @@ import type { UseMeter, UseReading } from './use-meter.ts'
  * of a chain spreads them out again, whereas waiting for the last one would add this time at every hop.
  */
 export const SUPER_US_MAX = 1_000
+/** The same under FQ-CoDel, where other flows wait for the piece: a share of `target`, and at most a time in µs. */
+const FAIR_SHARE_OF_TARGET = 1 / 25
+const FAIR_US_MAX = 200
 
 /** The direction around a bottleneck. */
 export interface BottleneckOwner extends Pick<QueueLink, 'holderName' | 'counters' | 'random' | 'onDrop'> {
@@ -37,8 +41,6 @@ export interface BottleneckOwner extends Pick<QueueLink, 'holderName' | 'counter
   /** Cuts a super-packet into pieces of `packets` each. @param mp - consumed */
   cut(mp: Mblk, packets: number, each: (piece: Mblk) => void): void
 }
-
-const headerBytesOf = (mp: BorrowedMblk): number => mp.csumStart + segmentHeaderBytes(mp, mp.csumStart)
 
 const segmentFills = new WeakMap<SharedNumber, SharedNumber>()
 
@@ -169,9 +171,13 @@ export class Bottleneck {
   /** The number of a super-packet's packets that may stay together. @param mp - borrowed */
   piecePackets(mp: BorrowedMblk): number {
     if (!this.isLimited) return Number.POSITIVE_INFINITY
-    // Virtual time is exact, and only drop-tail treats all packets alike.
-    if (this.stream.runtime.processorUsage === null || this.queue.discipline !== dropTail) return 1
-    const bytes = (SUPER_US_MAX * this.settings.rate) / US_BITS
+    const { discipline } = this.queue
+    // Virtual time is exact, and a user's queue decides about single packets.
+    if (this.stream.runtime.processorUsage === null || (discipline !== dropTail && discipline !== fqCodel))
+      return 1
+    const { rate, target } = this.settings
+    const us = discipline === dropTail ? SUPER_US_MAX : Math.min(FAIR_US_MAX, target * FAIR_SHARE_OF_TARGET)
+    const bytes = (us * rate) / US_BITS
     return Math.max(1, Math.floor(bytes / (headerBytesOf(mp) + mp.gsoSize)))
   }
 
@@ -263,10 +269,9 @@ export class Bottleneck {
   private beginSending(mp: Mblk): void {
     this.hold(mp)
     const { sendingPackets, sendingBytes } = this
-    const repeated = sendingPackets === 1 ? 0 : (sendingPackets - 1) * headerBytesOf(mp)
     // The opportunities of a trace are for IP packets, as in Mahimahi.
     const uncounted = this.settings.traceData === null ? 0 : framingBytes(mp)
-    const bytes = sendingBytes + repeated - uncounted
+    const bytes = sendingBytes + repeatedBytes(mp, sendingPackets) - uncounted
     this.trailingBytes = sendingPackets === 1 ? 0 : bytes - headerBytesOf(mp) - mp.gsoSize
     const freeUs = this.sentAt
     const { rate } = this.settings

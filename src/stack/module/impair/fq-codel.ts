@@ -1,5 +1,10 @@
-/** FQ-CoDel (RFC 8290): a queue for each flow, served in turn with new flows first, each under CoDel (RFC 8289). */
+/**
+ * FQ-CoDel (RFC 8290): a queue for each flow, served in turn with new flows first, each under CoDel (RFC 8289). On a
+ * fast link, an entry may be a piece of a GSO packet. It is sent whole, but drops and marks apply to single segments.
+ */
+import { repeatedBytes } from '../impair-packet.ts'
 import { type LinkQueue, PacketFifo, type QueueDiscipline, type QueuedPacket } from './discipline.ts'
+import { PacketHandle } from './packet-handle.ts'
 
 const FLOWS = 1_024
 /**
@@ -19,6 +24,15 @@ interface CodelOptions {
 
 type FairQueue = LinkQueue<FqCodel, CodelOptions>
 
+const isPiece = (packet: QueuedPacket): packet is PacketHandle =>
+  packet instanceof PacketHandle && packet.countedPackets > 1
+
+const segmentsOf = (packet: QueuedPacket): number => (isPiece(packet) ? packet.countedPackets : 1)
+
+/** The size on the link, with the headers of all segments. */
+const wireBytesOf = (packet: QueuedPacket): number =>
+  isPiece(packet) ? packet.bytes + repeatedBytes(packet.message, packet.countedPackets) : packet.bytes
+
 /** CoDel's variables have the names of RFC 8289 §5. */
 class FlowQueue extends PacketFifo {
   next: FlowQueue | null = null
@@ -29,6 +43,24 @@ class FlowQueue extends PacketFifo {
   count = 0
   lastCount = 0
   dropping = false
+
+  /** Removes and returns the oldest segment; null if the queue is empty. */
+  shiftSegment(): QueuedPacket | null {
+    const { first } = this
+    if (first === null || !isPiece(first)) return this.shift()
+    const { bytes } = first
+    const segment = first.owner!.splitFirst(first)
+    this.bytes -= bytes - first.bytes
+    return segment ?? this.shift()
+  }
+
+  /** The number of segments, counted no further than `max`. */
+  segments(max: number): number {
+    let count = 0
+    for (let packet = this.first; packet !== null && count < max; packet = packet.next)
+      count += segmentsOf(packet)
+    return Math.min(count, max)
+  }
 }
 
 class FlowList {
@@ -61,7 +93,7 @@ class FqCodel {
 
   enqueue(packet: QueuedPacket): void {
     const flow = this.flows[packet.flowHash & (FLOWS - 1)]!
-    this.maxPacket = Math.max(this.maxPacket, packet.bytes)
+    this.maxPacket = Math.max(this.maxPacket, Math.ceil(wireBytesOf(packet) / segmentsOf(packet)))
     flow.push(packet)
     if (flow.isListed) return
     flow.credits = QUANTUM
@@ -73,8 +105,12 @@ class FqCodel {
     let longest = this.flows[0]!
     for (let i = 1; i < FLOWS; i++)
       if (this.flows[i]!.bytes > longest.bytes || longest.packets === 0) longest = this.flows[i]!
-    for (let left = Math.min(DROP_BATCH, Math.max(1, longest.packets >> 1)); left > 0; left--)
-      queue.drop(longest.shift()!)
+    for (
+      let left = Math.max(1, longest.segments(2 * DROP_BATCH) >> 1);
+      left > 0 && longest.packets > 0;
+      left--
+    )
+      queue.drop(longest.shiftSegment()!)
   }
 
   dequeue(queue: FairQueue): QueuedPacket | null {
@@ -90,7 +126,7 @@ class FqCodel {
       }
       const packet = this.codel(flow, queue)
       if (packet !== null) {
-        flow.credits -= packet.bytes
+        flow.credits -= wireBytesOf(packet)
         return packet
       }
       list.shift()
@@ -103,7 +139,7 @@ class FqCodel {
     const { interval, ecn } = queue.options
     const now = queue.nowUs
     let packet = this.take(flow, queue)
-    while (packet !== null && this.okToDrop && (!flow.dropping || now >= flow.dropNext)) {
+    while (packet !== null && this.mustDrop(flow, now)) {
       if (flow.dropping) flow.count++
       else {
         // Soon after the last dropping state, resume at the rate that controlled the queue then.
@@ -123,12 +159,16 @@ class FqCodel {
 
   /** The RFC's `dodequeue`. */
   private take(flow: FlowQueue, { nowUs: now, bytes, options }: FairQueue): QueuedPacket | null {
-    const packet = flow.shift()
+    const packet = flow.first
     if (packet === null || now - packet.arrivedUs < options.target || bytes - packet.bytes <= this.maxPacket)
       flow.firstAboveTime = 0
     else if (flow.firstAboveTime === 0) flow.firstAboveTime = now + options.interval
     this.okToDrop = flow.firstAboveTime !== 0 && now >= flow.firstAboveTime
-    return packet
+    return this.mustDrop(flow, now) ? flow.shiftSegment() : flow.shift()
+  }
+
+  private mustDrop(flow: FlowQueue, now: number): boolean {
+    return this.okToDrop && (!flow.dropping || now >= flow.dropNext)
   }
 }
 

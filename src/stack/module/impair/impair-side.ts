@@ -16,8 +16,11 @@ import { segment } from '../../streams/mblk/segmentation.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { bcanput, bcanputnext, putq } from '../../streams/queue.ts'
-import { corruptPacket, linkBytesOf, packetsIn } from '../impair-packet.ts'
+import { corruptPacket, linkBytesOf, packetsIn, repeatedBytes } from '../impair-packet.ts'
 import { Bottleneck } from './bottleneck.ts'
+import { dropTail } from './discipline.ts'
+import { CORRUPTED, DUPLICATED, drawFate, LOST } from './fate.ts'
+import { type FateOwner, meetInRuns, NOT_DRAWN } from './fate-runs.ts'
 import { ImpairLine } from './impair-line.ts'
 import { actsByChance, type ImpairSettings, isHarmless } from './impair-options.ts'
 import { CAPACITY_LIMITS, exceedsBounds, exceedsLimitBytes } from './link-capacity.ts'
@@ -78,6 +81,16 @@ export class ImpairSide {
   /** The arrival of the super-packet that is being split. */
   private splitAt = 0 as Instant
   private readonly onSegment = (mp: Mblk): void => this.arrive(mp, this.splitAt)
+  private readonly fates: FateOwner = {
+    drawFate: () => drawFate(this.settings, this.loss, this.random),
+    drawDelay: () => (this.rate.isLimited ? NOT_DRAWN : this.drawDelay()),
+    isDueWith: (firstUs, secondUs, now) =>
+      !this.settings.jitterReorder && (secondUs <= firstUs || now + secondUs <= (this.line.lastDue ?? now)),
+    meet: (mp, fate, delayUs, now) => this.meet(mp, fate, delayUs, now),
+    onNoBuffers: packets => {
+      this.counters['dropped-no-buffers'] += packets
+    },
+  }
   /** Flow control has held back due packets, and the time at which it last stopped doing so. */
   private isBlocked = false
   private unblockedAt = 0
@@ -100,7 +113,7 @@ export class ImpairSide {
         counters: this.counters,
         random: () => this.random,
         onDrop: mp => this.observer?.drop(mp),
-        onSent: (mp, at) => this.delay(mp, at),
+        onSent: (mp, at) => this.delay(mp, at, this.drawDelay()),
         cut: (mp, packets, each) => void this.cut(mp, packets, each),
       },
       medium,
@@ -199,26 +212,45 @@ export class ImpairSide {
 
   /** Applies the impairments to a new packet. @param mp - consumed: M_DATA */
   arrive(mp: Mblk, now: Instant): void {
-    const { settings, random, counters } = this
+    const { settings, counters } = this
     this.rate.serve(now)
     const packets = packetsIn(mp)
     if (packets > 1 && this.splits(mp, packets, now)) return
     counters.packets += packets
     if (settings.partition) return this.drop(mp, 'partitioned')
-    if (this.loss.loses(settings, random)) return this.drop(mp, 'lost')
-    const twice = settings.duplicate > 0 && random.unit() < settings.duplicate ? dupmsg(mp) : null
-    if (settings.corrupt > 0 && random.unit() < settings.corrupt) this.corrupt(mp, now)
-    else this.enter(mp, now)
+    if (packets > 1 && actsByChance(settings)) meetInRuns(this.fates, mp, packets, now)
+    else this.meet(mp, drawFate(settings, this.loss, this.random), NOT_DRAWN, now)
+  }
+
+  /** @param mp - consumed */
+  private meet(mp: Mblk, fate: number, delayUs: number, now: Instant): void {
+    if (fate === LOST) return this.drop(mp, 'lost')
+    const twice = (fate & DUPLICATED) !== 0 ? dupmsg(mp) : null
+    if ((fate & CORRUPTED) !== 0) this.corrupt(mp, now)
+    else this.enter(mp, now, delayUs)
     if (twice === null) return
-    counters.duplicated++
+    this.counters.duplicated++
     this.enter(twice, now)
+  }
+
+  /** Whether the fates of all segments of a GSO packet can be drawn on its arrival, so that it is cut into runs. */
+  private allowsRuns(packets: number, bytes: number): boolean {
+    const { settings, line, rate } = this
+    // A receiver answers a GSO packet differently, and a simulation must give the results of single packets.
+    if (this.q.stream.runtime.processorUsage === null) return false
+    // These are drawn later, when a packet leaves the delay line or the queue.
+    if (settings.reorder > 0 || (rate.isLimited && settings.jitter > 0)) return false
+    // A limit drops single packets, and those draw no delay.
+    if (settings.hasLimitBytes) return false
+    return !exceedsBounds(settings, line.packets + rate.packets + packets, line.bytes + bytes, rate.bytes)
   }
 
   /** Lets a super-packet arrive in pieces, unless it can stay whole. @param mp - consumed if the result is true */
   private splits(mp: Mblk, packets: number, now: Instant): boolean {
     const { rate } = this
-    let each = actsByChance(this.settings) ? 1 : rate.piecePackets(mp)
-    if (each >= packets && rate.isLimited && !rate.fits(packets, messageBytes(mp), now)) each = 1
+    const bytes = messageBytes(mp)
+    let each = actsByChance(this.settings) && !this.allowsRuns(packets, bytes) ? 1 : rate.piecePackets(mp)
+    if (each >= packets && rate.isLimited && !rate.fits(packets, bytes, now)) each = 1
     if (each >= packets) return false
     this.splitAt = now
     const missing = this.cut(mp, each, this.onSegment)
@@ -247,7 +279,7 @@ export class ImpairSide {
     this.enter(broken, now)
   }
 
-  private enter(mp: Mblk, now: Instant): void {
+  private enter(mp: Mblk, now: Instant, delayUs = NOT_DRAWN): void {
     const { line, rate } = this
     const packets = packetsIn(mp)
     const bytes = messageBytes(mp)
@@ -260,7 +292,7 @@ export class ImpairSide {
       else rate.enqueue(mp, this.headStart === 0 ? now : instant(Math.max(rate.freeAt, now - this.headStart)))
       while (rate.sheds && (rate.overflows || this.isFull(-1, 0)) && rate.shed());
       rate.serve(now)
-    } else this.delay(mp, now)
+    } else this.delay(mp, now, delayUs === NOT_DRAWN ? this.drawDelay() : delayUs)
     if (isAlone && line.packets > 0 && line.firstDue! <= now && bcanput(this.q, line.firstBand))
       this.release(line.shift(), now)
     else this.counters.delayed += packets
@@ -294,14 +326,23 @@ export class ImpairSide {
     return delay - Math.min(0.9 * delay, this.transit)
   }
 
+  /** The delay of one packet, in µs. It is rounded, and not the due time, because the host's clock has fractions. */
+  private drawDelay(): number {
+    const { jitter } = this.settings
+    return Math.max(0, Math.round(this.delayUs + (jitter > 0 ? jitter * (2 * this.random.unit() - 1) : 0)))
+  }
+
   /** Puts a packet that has been sent into the delay line. @param mp - consumed */
-  private delay(mp: Mblk, sentAt: Instant): void {
-    const { jitter, jitterReorder } = this.settings
-    const delayUs = this.delayUs + (jitter > 0 ? jitter * (2 * this.random.unit() - 1) : 0)
-    // Round the delay, not the due time, because the host's clock has fractional microseconds.
-    const due = sentAt + Math.max(0, Math.round(delayUs))
+  private delay(mp: Mblk, sentAt: Instant, delayUs: number): void {
+    const { settings } = this
+    const { jitterReorder } = settings
+    const due = sentAt + delayUs
     const last = this.line.lastDue
-    this.counters.bytes += messageBytes(mp)
+    const packets = packetsIn(mp)
+    // A link that decides about each segment counts the headers of each, wherever it happens to cut.
+    const countsEach =
+      packets > 1 && (actsByChance(settings) || (this.rate.isLimited && settings.queue !== dropTail.name))
+    this.counters.bytes += messageBytes(mp) + (countsEach ? repeatedBytes(mp, packets) : 0)
     this.line.add(
       due > sentAt || last !== null ? this.spill.park(mp) : mp,
       instant(last !== null && last > due && !jitterReorder ? last : due),

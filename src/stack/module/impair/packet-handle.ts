@@ -11,12 +11,17 @@ export const GONE = 'it used a packet that was already sent or dropped'
 /** Number of handles of a user's queue that stay unused, so that a stale reference is not the very next packet. */
 const RESTING_HANDLES = 256
 
+interface HandleOwner {
+  readonly salt: number
+  splitFirst(handle: PacketHandle): PacketHandle | null
+}
+
 export class PacketHandle implements QueuedPacket {
   message!: Mblk
   bytes = 0
   /** The size that the queue has counted, even if the discipline changes `bytes`. */
   countedBytes = 0
-  /** More than 1 for a super-packet, which only drop-tail gets. */
+  /** More than 1 for a super-packet, which only the built-in queues get. */
   countedPackets = 1
   arrivedUs = 0
   /** When it reached the link, even if it has waited in another queue, or the discipline changes `arrivedUs`. */
@@ -24,7 +29,7 @@ export class PacketHandle implements QueuedPacket {
   tag = 0
   next: QueuedPacket | null = null
   /** The queue; null while the handle is unused. */
-  owner: { readonly salt: number } | null = null
+  owner: HandleOwner | null = null
   isMarked = false
   /** The discipline has read `mp`. */
   isLent = false

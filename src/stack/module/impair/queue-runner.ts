@@ -13,8 +13,9 @@ import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
+import { headerBytesOf, pieceOf } from '../../streams/mblk/segmentation.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { packetsIn } from '../impair-packet.ts'
+import { linkBytesOf, packetsIn } from '../impair-packet.ts'
 import {
   type AnyDiscipline,
   dropTail,
@@ -127,7 +128,7 @@ export class QueueRunner implements LinkQueue, Holder {
     return `LinkQueue ${discipline.name} { packets: ${packets}, bytes: ${bytes}, nowUs: ${nowUs}, options: ${JSON.stringify(this.options)} }`
   }
 
-  /** @param mp - consumed; no super-packet, except for drop-tail */
+  /** @param mp - consumed; no super-packet, except for the built-in queues */
   enqueue(mp: Mblk, now: number, queuedUs = now): void {
     const handle = this.hold(mp, now)
     handle.queuedUs = queuedUs
@@ -145,6 +146,31 @@ export class QueueRunner implements LinkQueue, Holder {
       this.fail(error)
     }
     this.hook = null
+  }
+
+  /**
+   * Takes the first segment out of a waiting piece of a GSO packet. The handle keeps the others.
+   * @returns null if the piece stays whole, since no block is left, its headers are not contiguous, or the queue is
+   * being emptied
+   */
+  splitFirst(handle: PacketHandle): PacketHandle | null {
+    if (this.isDraining) return null
+    const { message, countedBytes, countedPackets } = handle
+    if (message.wptr - message.rptr < headerBytesOf(message)) return null
+    const linkBytes = linkBytesOf(message)
+    const first = pieceOf(message, linkBytes, countedBytes, 0, 1)
+    if (first === null) return null
+    const rest = pieceOf(message, linkBytes, countedBytes, 1, countedPackets - 1)
+    if (rest === null) {
+      freemsg(first)
+      return null
+    }
+    this.uncount(handle)
+    freemsg(message)
+    this.count(handle, rest)
+    const split = this.hold(first, handle.arrivedUs)
+    split.queuedUs = handle.queuedUs
+    return split
   }
 
   shed(): void {
@@ -259,27 +285,22 @@ export class QueueRunner implements LinkQueue, Holder {
   }
 
   private free(handle: PacketHandle): void {
+    const { countedPackets } = handle
     const mp = this.release(handle)
     if (this.isDraining) return
     this.link.onDrop(mp)
     freemsg(mp)
-    this.link.counters[this.drops]++
+    this.link.counters[this.drops] += countedPackets
   }
 
   private hold(mp: Mblk, now: number): PacketHandle {
     const handle = this.handles.take()
-    handle.message = mp
-    handle.bytes = handle.countedBytes = messageBytes(mp)
-    handle.countedPackets = packetsIn(mp)
+    this.count(handle, mp)
     handle.arrivedUs = now
     handle.tag = 0
     handle.isMarked = handle.isLent = false
     handle.owner = this
     handle.serial = this.arrivals++
-    mp.at = this
-    this.heldMessages++
-    this.heldPackets += handle.countedPackets
-    this.heldBytes += handle.countedBytes
     return handle
   }
 
@@ -287,11 +308,25 @@ export class QueueRunner implements LinkQueue, Holder {
     handle.owner = null
     this.handles.giveBack(handle)
     if (handle.isLent) endLoan(handle.message)
+    this.uncount(handle)
+    return handle.message
+  }
+
+  private count(handle: PacketHandle, mp: Mblk): void {
+    handle.message = mp
+    handle.bytes = handle.countedBytes = messageBytes(mp)
+    handle.countedPackets = packetsIn(mp)
+    mp.at = this
+    this.heldMessages++
+    this.heldPackets += handle.countedPackets
+    this.heldBytes += handle.countedBytes
+  }
+
+  private uncount(handle: PacketHandle): void {
     handle.message.at = null
     this.heldMessages--
     this.heldPackets -= handle.countedPackets
     this.heldBytes -= handle.countedBytes
-    return handle.message
   }
 
   /** Marks are written and counted only here, since a marked packet may still be dropped. */

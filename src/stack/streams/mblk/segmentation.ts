@@ -23,6 +23,7 @@ import {
 } from '../../base/wire.ts'
 import { copyHead, freemsg } from './alloc.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk.ts'
+import { messageBytes } from './message.ts'
 import { pullupmsg } from './pullup.ts'
 import { segmentOf } from './segments.ts'
 
@@ -56,29 +57,60 @@ export function segment(
   emit: (mp: Mblk, size: number) => void,
   each = 1,
 ): number {
-  const { csumStart, gsoSize } = mp
-  const headerBytes = csumStart + segmentHeaderBytes(mp, csumStart)
-  const whole = headerBytes > csumStart && headerBytes <= size ? pullupmsg(mp, headerBytes) : null
-  if (whole === null) {
-    if (headerBytes <= csumStart || headerBytes > size) freemsg(mp)
-    return 0
-  }
+  const whole = pullupHeaders(mp, size)
+  if (whole === null) return 0
+  const payloadBytes = size - headerBytesOf(whole)
   let count = 0
   try {
-    for (let done = headerBytes; done < size; done += each * gsoSize) {
-      const part = Math.min(each * gsoSize, size - done)
-      const header = segmentOf(whole, headerBytes, done, part, size)
-      if (header === null) break
-      adapt(header, linkBytes, count * each, headerBytes - csumStart + part)
-      if (part > gsoSize) copyHead(header, whole)
-      emit(header, headerBytes + part)
-      count++
+    for (; count * each * whole.gsoSize < payloadBytes; count++) {
+      const piece = pieceOf(whole, linkBytes, size, count * each, each)
+      if (piece === null) break
+      emit(piece, messageBytes(piece))
     }
   } finally {
     // `emit` may be a user's code, and throw.
     freemsg(whole)
   }
   return count
+}
+
+/** The size of the headers that each segment of a GSO packet repeats. @param mp - borrowed */
+export const headerBytesOf = (mp: BorrowedMblk): number => mp.csumStart + segmentHeaderBytes(mp, mp.csumStart)
+
+/**
+ * Makes the headers of a GSO packet contiguous.
+ * @param mp - consumed
+ * @returns null if they are invalid, or no block is left
+ */
+export function pullupHeaders(mp: Mblk, size: number): Mblk | null {
+  const headerBytes = headerBytesOf(mp)
+  if (headerBytes > mp.csumStart && headerBytes <= size) return pullupmsg(mp, headerBytes)
+  freemsg(mp)
+  return null
+}
+
+/**
+ * Builds a packet of consecutive segments of a GSO packet. It is a GSO packet itself if it has several.
+ * @param whole - borrowed; a result of {@link pullupHeaders}, of `size` bytes
+ * @param first - index of the first segment, from 0
+ * @returns null if no block is left
+ */
+export function pieceOf(
+  whole: Mblk,
+  linkBytes: number,
+  size: number,
+  first: number,
+  count: number,
+): Mblk | null {
+  const { csumStart, gsoSize } = whole
+  const headerBytes = headerBytesOf(whole)
+  const start = headerBytes + first * gsoSize
+  const part = Math.min(count * gsoSize, size - start)
+  const piece = segmentOf(whole, headerBytes, start, part, size)
+  if (piece === null) return null
+  adapt(piece, linkBytes, first, headerBytes - csumStart + part)
+  if (part > gsoSize) copyHead(piece, whole)
+  return piece
 }
 
 /**
