@@ -42,6 +42,7 @@ import { InputWait } from './input-wait.ts'
 import { hasNestedOffload, NestedOffload } from './nested-offload.ts'
 import { ReadPause } from './read-pause.ts'
 import { TunBatch } from './tun-batch.ts'
+import { isOpenSegment, joinSegments } from './tun-join.ts'
 import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions } from './tun-options.ts'
 
 export type { DeviceKind }
@@ -141,6 +142,8 @@ export class Tun {
   /** Enabled `LINK_*` bits. Some are cleared if the kernel refuses a super-packet. */
   capabilities = 0
   gone = false
+  /** Whether TCP segments are joined, where the device has the offload. */
+  joinsSegments: boolean
   /** Sees each packet that the kernel refuses to write. */
   onRefused: ((mp: Mblk) => void) | null = null
   /** Null unless the owner follows the interface. */
@@ -168,6 +171,7 @@ export class Tun {
     this.counters = q.stream.runtime.drops.counters(TUN_COUNTERS, q)
     this.host = host
     this.kind = kind
+    this.joinsSegments = kind !== 'ethernet'
     this.linkBytes = kind === 'tun' ? 0 : ETHERNET_HEADER_SIZE
     this.options = options
     this.mac = parseMac(options.mac ?? '')
@@ -425,6 +429,10 @@ function gather(q: Queue<Tun>, tun: Tun): void {
   const { batch, counters } = tun
   while (q.first !== null && batch.fits(q.first)) {
     const mp = getq(q)!
+    if (isOpenSegment(mp) && isOpenSegment(q.first) && join(q, tun, mp) && !batch.fits(mp)) {
+      putbq(q, mp)
+      break
+    }
     if (mp.cont !== null || mp.wptr - mp.rptr > ACK_BYTES) tun.pause.noteDataSent()
     if (mp.rptr === mp.wptr && messageBytes(mp) === 0) {
       // The exchange would treat an empty packet as a descriptor error.
@@ -438,6 +446,11 @@ function gather(q: Queue<Tun>, tun: Tun): void {
     }
   }
   if (batch.txCount > 1 && (tun.capabilities & (LINK_USO | LINK_FRAMES)) === LINK_USO) noteLoad(q, tun)
+}
+
+/** @returns whether the segment has become a GSO packet */
+function join(q: Queue<Tun>, { joinsSegments, linkBytes, options, capabilities }: Tun, mp: Mblk): boolean {
+  return joinsSegments && joinSegments(mp, q, linkBytes, options.mtu, capabilities) > 0
 }
 
 const isUnderLoad = (q: Queue<Tun>, { load }: Tun): boolean => q.stream.runtime.recent[0]! < load.until
