@@ -114,6 +114,8 @@ export class UdpHandle extends ClosedHandle {
       // The stack may run in a tick, but a datagram must not overtake the callback of its own `send`. A simulated
       // program gets both in order from `bind`.
       mustWait: () => isCallbackDue() && this.keepalive !== null && this.program === undefined,
+      hasListener: () =>
+        this.keepalive !== null && this.program === undefined && owner.hasListener?.() === true,
       onRefused: refusal => this.sender.verdicts?.refused(refusal),
     })
     this.stream.onDown = () => owner.onDown(this.stream.poll().error)

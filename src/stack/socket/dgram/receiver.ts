@@ -26,6 +26,8 @@ export interface DatagramReceiver {
   onRefused?(refusal: UdpError): void
   /** Whether datagrams must wait until the ticks and promises of this turn of Node's event loop have run. */
   mustWait?(): boolean
+  /** If a datagram removes the last listener, as with `await once(…)`, the next waits until promises have run. */
+  hasListener?(): boolean
 }
 
 export class DgramReceiver {
@@ -36,6 +38,7 @@ export class DgramReceiver {
   private lastWords: [number, number, number, number] = [0, 0, 0, 0]
   private lastText = ''
   private isWaiting = false
+  private hasLostListener = false
 
   constructor(stream: Stream, family: 4 | 6, to: DatagramReceiver) {
     this.stream = stream
@@ -49,13 +52,14 @@ export class DgramReceiver {
 
   private receive(): void {
     const { stream } = this
-    if (this.to.mustWait?.() === true) return this.wait()
+    if (this.hasLostListener || this.to.mustWait?.() === true) return this.wait()
     try {
       for (let left = TURN_MESSAGES; left > 0 && !stream.isClosed; left--) {
         const mp = takeQueued(stream.topNow)
         if (mp === null) return
         if (mp.dblk.arena.words[(mp.rptr >> 2) + KIND] === ERROR_IND) this.receiveError(mp)
         else this.receiveData(mp)
+        if (this.hasLostListener) return this.wait()
       }
     } finally {
       if (!stream.isClosed && stream.top.first !== null) qenable(stream.top)
@@ -73,7 +77,7 @@ export class DgramReceiver {
 
   private static resume(receiver: DgramReceiver): void {
     const { stream } = receiver
-    receiver.isWaiting = false
+    receiver.isWaiting = receiver.hasLostListener = false
     stream.runtime.scheduler.waitingReaders--
     stream.runtime.scheduler.eventDue()
     if (!stream.isClosed) qenable(stream.top)
@@ -92,7 +96,10 @@ export class DgramReceiver {
       size,
     }
     freemsg(mp)
-    this.to.onData(data, remote)
+    const { to } = this
+    const hadListener = to.hasListener?.() === true
+    to.onData(data, remote)
+    this.hasLostListener = hadListener && !this.stream.isClosed && !to.hasListener!()
   }
 
   private textOf(mp: Mblk): string {

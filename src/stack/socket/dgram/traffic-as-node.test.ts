@@ -1,5 +1,6 @@
 // @module-tag long
 /** See `test/support/socket/compare.ts`: what a program sees of a socket is the same on node:dgram and on ours. */
+import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { freePort } from '../../../../test/support/free-port.ts'
 import {
@@ -35,6 +36,14 @@ const closedPort =
   }
 
 const scenarios: Scenarios = {
+  'a loop that awaits each message gets a whole burst': async (module, log) => {
+    const socket = module.createSocket('udp4')
+    await once(socket.bind(0, '127.0.0.1'), 'listening')
+    for (const text of ['a', 'b', 'c', 'd']) socket.send(text, socket.address().port, '127.0.0.1')
+    for (let left = 4; left > 0; left--) log('got', `${(await once(socket, 'message'))[0]}`)
+    await close(socket)
+  },
+
   'send and message: order, arguments, every overload': async (module, log) => {
     const server = await bound(module, log, 'server')
     const { port } = server.address()
