@@ -5,8 +5,8 @@ export const WATCHDOG_SLOTS = {
   /** The number of the call that runs; 0 if none does. It is negated when the call is to be stopped. */
   call: 0,
   limitMs: 1,
-  /** 1 while the watchdog waits for a call, so that an idle process is not woken. */
-  isAsleep: 2,
+  /** 1 if no call has begun since the last check. The watchdog then waits for one, so an idle process is not woken. */
+  isIdle: 2,
 } as const
 
 /** The thread runs the text of this function, so it must use nothing else of this module. */
@@ -56,11 +56,11 @@ export async function watchMainThread(slots: typeof WATCHDOG_SLOTS): Promise<nev
   // The wait for the inspector's answer does not keep a thread running.
   setInterval(() => {}, 2 ** 30)
   for (;;) {
-    Atomics.store(shared, slots.isAsleep, 1)
-    if (Atomics.load(shared, slots.call) <= 0) Atomics.wait(shared, slots.isAsleep, 1)
-    Atomics.store(shared, slots.isAsleep, 0)
+    Atomics.store(shared, slots.isIdle, 1)
     await delay(CHECK_MS)
     const call = Atomics.load(shared, slots.call)
-    if (call > 0 && (await exceedsLimit(call))) await stop(call)
+    // It sleeps only after a whole period without a call, since waking it costs the main thread a system call.
+    if (call <= 0) Atomics.wait(shared, slots.isIdle, 1)
+    else if (await exceedsLimit(call)) await stop(call)
   }
 }

@@ -11,7 +11,7 @@ import { WATCHDOG_SLOTS, watchMainThread } from './watchdog-thread.ts'
 /** The result of work that was stopped. */
 export const STOPPED = Symbol('stopped')
 
-const { call: CALL, limitMs: LIMIT_MS, isAsleep: IS_ASLEEP } = WATCHDOG_SLOTS
+const { call: CALL, limitMs: LIMIT_MS, isIdle: IS_IDLE } = WATCHDOG_SLOTS
 const CALLS_MAX = 2 ** 30
 
 const shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(WATCHDOG_SLOTS).length))
@@ -88,7 +88,8 @@ export function limited<T>(limitMs: number, call: () => T): T {
   const own = (lastCall = (lastCall % CALLS_MAX) + 1)
   shared[LIMIT_MS] = limitMs
   Atomics.store(shared, CALL, own)
-  if (Atomics.exchange(shared, IS_ASLEEP, 0) === 1) Atomics.notify(shared, IS_ASLEEP)
+  // A plain read is enough: the watchdog sets the flag a whole period before it waits.
+  if (shared[IS_IDLE] === 1 && Atomics.exchange(shared, IS_IDLE, 0) === 1) Atomics.notify(shared, IS_IDLE)
   try {
     return call()
   } finally {
