@@ -3,13 +3,14 @@ import type { StackError } from '../../stack/base/errors.ts'
 import type { Clock } from '../../stack/base/time.ts'
 import { hashOfReply, hasReturned } from './calls.ts'
 import type { StateMachine } from './definition.ts'
+import type { CommandInput } from './done-commands.ts'
 import type { CommandCall } from './entries.ts'
 import { commandContext, runCommand, runQuery } from './run.ts'
 import { Schedule, type ScheduleRequest, scheduler, scheduleTooEarly } from './schedule.ts'
 import { digestOf, initialState, unsaveableError } from './state.ts'
 import { readingTables } from './table/transaction.ts'
 import { withinLimit } from './time-limit.ts'
-import { type SavedUndo, Undo } from './undo.ts'
+import { type SavedUndo, Undo, type UndoTarget } from './undo.ts'
 import type { StateDigest } from './values/state-writers.ts'
 
 export interface Execution {
@@ -21,7 +22,7 @@ export interface Execution {
   readonly writeCount: number
 }
 
-export class Executor {
+export class Executor implements UndoTarget {
   /** The definition of the version that runs now. */
   running: StateMachine
   state: unknown
@@ -33,6 +34,8 @@ export class Executor {
   private readonly clock: Clock
   private undo: Undo
   private firstSeed = 0
+  /** What the last command has asked to schedule. */
+  private requests: readonly ScheduleRequest[] = []
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
   constructor(machine: StateMachine, clock: Clock) {
@@ -63,21 +66,19 @@ export class Executor {
   run({ name, argument }: CommandCall, nowMs: number, format: number): Execution {
     // Consecutive seeds are distinct, whereas hashed ones would give two of 77,000 commands the same numbers.
     const seed = (this.firstSeed + this.commandCount++) >>> 0
-    const { size, bytes: scheduledBytes } = this.schedule
-    const requests: ScheduleRequest[] = []
-    const reply = this.undo.run(
-      (state, bytes, isRepeated) => {
-        const schedule =
-          format > 1
-            ? scheduler(this.running, size, scheduledBytes, isRepeated ? [] : requests)
-            : scheduleTooEarly
-        return runCommand(this.running, state, name, bytes, commandContext(nowMs, seed, schedule))
-      },
-      argument,
-      format,
-    )
-    const scheduledHash = hasReturned(reply) ? this.schedule.addAll(nowMs, requests) : 0
+    const { size: waitingCount, bytes: waitingBytes } = this.schedule
+    const reply = this.undo.run({ name, argument, nowMs, seed, waitingCount, waitingBytes }, format)
+    const scheduledHash = hasReturned(reply) ? this.schedule.addAll(nowMs, this.requests) : 0
     return { seed, reply, hash: hashOfReply(reply) ^ scheduledHash, writeCount: this.undo.writeCount }
+  }
+
+  execute(command: CommandInput, format: number, isRepeated: boolean): Uint8Array {
+    const { name, argument, nowMs, seed, waitingCount, waitingBytes } = command
+    const requests: ScheduleRequest[] = []
+    if (!isRepeated) this.requests = requests
+    const schedule =
+      format > 1 ? scheduler(this.running, waitingCount, waitingBytes, requests) : scheduleTooEarly
+    return runCommand(this.running, this.state, name, argument, commandContext(nowMs, seed, schedule))
   }
 
   /** @param limitMs - holds within `unlessEndless` */

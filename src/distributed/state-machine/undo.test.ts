@@ -3,6 +3,7 @@ import { Prng } from '../../stack/base/prng.ts'
 import { ManualClock, milliseconds } from '../../stack/base/time.ts'
 import { encodeArgument, readReply } from './calls.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
+import type { CommandInput } from './done-commands.ts'
 import { commandContext, runCommand } from './run.ts'
 import { digestOf, frozenState, initialState, restoreState } from './state.ts'
 import { Table } from './table/table.ts'
@@ -26,23 +27,17 @@ class Member<State> {
     return digestOf(this.machine, this.state).hash
   }
 
+  execute({ name, argument, nowMs, seed }: CommandInput): Uint8Array {
+    const context = commandContext(nowMs, seed, () => {})
+    return runCommand(this.machine, this.state, name, argument, context)
+  }
+
   /** @returns the result, or the error's message */
   call(name: string, value?: unknown, format = 2): unknown {
     const { machine } = this
-    const reply = this.undo.timed(() =>
-      this.undo.run(
-        (state, argument) =>
-          runCommand(
-            machine,
-            state,
-            name,
-            argument,
-            commandContext(0, 1, () => {}),
-          ),
-        encodeArgument(machine, name, value),
-        format,
-      ),
-    )
+    const argument = encodeArgument(machine, name, value)
+    const command = { name, argument, nowMs: 0, seed: 1, waitingCount: 0, waitingBytes: 0 }
+    const reply = this.undo.timed(() => this.undo.run(command, format))
     try {
       return readReply(machine, reply)
     } catch (error) {

@@ -11,11 +11,10 @@
 import { type Clock, milliseconds } from '../../stack/base/time.ts'
 import { hasThrown, thrownReply } from './calls.ts'
 import type { StateMachine } from './definition.ts'
+import { type CommandInput, DoneCommands } from './done-commands.ts'
 import { UNDONE_BYTES_MAX } from './limits.ts'
 import { copyOfState, sizeWithin } from './state.ts'
 import { TableTransaction } from './table/transaction.ts'
-import { CborReader } from './values/reader.ts'
-import { CborWriter } from './values/writer.ts'
 
 /** A command counts as this many bytes, and so does each of its writes to a table, which must be kept and redone. */
 const COMMAND_BYTES = 16
@@ -35,9 +34,6 @@ const REPEATED_COPY_TIMES = 32
 /** A pause of the process during a copy must not make a throw slow. */
 const REPEATED_TIME_MAX = milliseconds(40)
 
-/** @param isRepeated - the command has run before, and must now have no effect outside the state @returns its reply */
-export type UndoableCommand = (state: unknown, argument: Uint8Array, isRepeated: boolean) => Uint8Array
-
 /** The part that is the same on all members. */
 export interface SavedUndo {
   /** Whether the whole state is undone, and not only its tables. */
@@ -47,9 +43,11 @@ export interface SavedUndo {
   ranBytes: number
 }
 
-/** An undo replaces the state. */
 export interface UndoTarget {
+  /** An undo replaces it. */
   state: unknown
+  /** @param isRepeated - the command has run before, and must now have no effect outside the state @returns its reply */
+  execute(command: CommandInput, format: number, isRepeated: boolean): Uint8Array
 }
 
 export class Undo {
@@ -60,9 +58,8 @@ export class Undo {
   private readonly target: UndoTarget
   private readonly clock: Clock
   private restoreCopy: (() => unknown) | null = null
-  /** The commands since the copy, their arguments, and the transactions of those that touched a table. */
-  private done: UndoableCommand[] = []
-  private doneArguments = new CborWriter(Number.POSITIVE_INFINITY)
+  /** The commands since the copy, and the transactions of those that touched a table. */
+  private done = new DoneCommands()
   private doneTransactions: TableTransaction[] = []
   /** How long those commands took, in µs. */
   private doneTime = 0
@@ -88,7 +85,7 @@ export class Undo {
   timed<Result>(work: () => Result): Result {
     const begunAt = this.clock.now()
     const result = work()
-    if (this.done.length > 0) this.doneTime += this.clock.now() - begunAt
+    if (!this.done.isEmpty) this.doneTime += this.clock.now() - begunAt
     return result
   }
 
@@ -97,20 +94,20 @@ export class Undo {
    * @returns the reply; {@link hasThrown} tells whether the command was undone
    * @throws StackError `ERR_MODULE_FAULT` if the user's `snapshot.restore` fails
    */
-  run(command: UndoableCommand, argument: Uint8Array, format: number): Uint8Array {
+  run(command: CommandInput, format: number): Uint8Array {
     const { saved } = this
     const transaction = new TableTransaction()
-    if (format < 2) return this.attempt(transaction, command, argument, false)
+    if (format < 2) return this.attempt(transaction, command, format, false)
     if (saved.ranBytes >= saved.periodBytes) this.measure()
     else if (this.doneTime >= this.doneTimeMax) this.renewCopy()
     if (saved.isWhole && this.restoreCopy === null) this.takeCopy()
-    const reply = this.attempt(transaction, command, argument, false)
-    if (saved.isWhole && hasThrown(reply)) this.goBack()
+    const reply = this.attempt(transaction, command, format, false)
+    if (saved.isWhole && hasThrown(reply)) this.goBack(format)
     else {
-      saved.ranBytes += COMMAND_BYTES * (1 + this.writeCount) + Math.floor(argument.length * ARGUMENT_SHARE)
+      saved.ranBytes +=
+        COMMAND_BYTES * (1 + this.writeCount) + Math.floor(command.argument.length * ARGUMENT_SHARE)
       if (!saved.isWhole) return reply
-      this.done.push(command)
-      this.doneArguments.byteString(argument)
+      this.done.add(command)
       if (transaction.touched.length > 0) this.doneTransactions.push(transaction)
     }
     return reply
@@ -118,11 +115,11 @@ export class Undo {
 
   private attempt(
     transaction: TableTransaction,
-    command: UndoableCommand,
-    argument: Uint8Array,
+    command: CommandInput,
+    format: number,
     isRepeated: boolean,
   ): Uint8Array {
-    let reply = transaction.run(() => command(this.target.state, argument, isRepeated))
+    let reply = transaction.run(() => this.target.execute(command, format, isRepeated))
     try {
       if (!hasThrown(reply)) transaction.commit()
     } catch (error) {
@@ -133,11 +130,10 @@ export class Undo {
     return reply
   }
 
-  private goBack(): void {
+  private goBack(format: number): void {
     for (const transaction of this.doneTransactions.toReversed()) transaction.rollBack()
     this.target.state = this.restoreCopy!()
-    const reader = new CborReader(this.doneArguments.written, 0)
-    for (const command of this.done) this.attempt(new TableTransaction(), command, reader.byteString(), true)
+    for (const command of this.done) this.attempt(new TableTransaction(), command, format, true)
     // So no command runs a third time.
     if (this.saved.ranBytes > 0) this.saved.periodBytes = 0
   }
@@ -169,8 +165,7 @@ export class Undo {
 
   private dropCopy(): void {
     this.restoreCopy = null
-    this.done = []
-    this.doneArguments = new CborWriter(Number.POSITIVE_INFINITY)
+    this.done = new DoneCommands()
     this.doneTransactions = []
     this.doneTime = 0
   }
