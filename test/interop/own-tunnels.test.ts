@@ -4,10 +4,12 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { Node } from '../../src/node/node.ts'
+import type { Tun } from '../../src/stack/driver/tun.ts'
 import { createNamespace, deleteNamespace } from '../../src/stack/host/namespace.ts'
 import { PACKAGE_ROOT } from '../../src/stack/host/package-path.ts'
 import type { Shim } from '../../src/stack/host/shim.ts'
 import { missing, missingProgram, shim, titled } from '../../src/stack/host/testing/requirements.ts'
+import { LINK_USO } from '../../src/stack/streams/link-info.ts'
 import { HANG_MS, until } from '../support/until.ts'
 
 const reason = missing('shim', 'namespaces', 'tun', 'ip') || missingProgram('python3')
@@ -93,6 +95,8 @@ describe.skipIf(reason !== '')(titled("VXLAN with the kernel's", reason), () => 
       'fragments-out': 0,
     })
     expect(node.counters()['udp']).toMatchObject({ 'checksum-wrong': 0 })
+    const { capabilities, counters } = node.links.get('tun0')!.stream.driverState as Tun
+    expect(counters['tx-super'] > 0).toBe((capabilities & LINK_USO) !== 0)
   })
 
   it("follows the device's MTU and carrier", async ({ skip }) => {

@@ -298,6 +298,8 @@ it('shared memory passes no more long datagrams at a time than half a socket hol
     })
     return stream
   })
+  // The packets cross whole, and are split for this module.
+  to!.push(spy([]))
   const runs: number[][] = []
   to!.onReadable = () => {
     runs.push([])
@@ -308,7 +310,7 @@ it('shared memory passes no more long datagrams at a time than half a socket hol
       message({ ...V4, ethernet: {}, udp: {}, payload: new Uint8Array(32_000).fill(i), gsoSize: 8_000 }),
     )
   test.settle()
-  expect(test.arena.copies.link.bytes).toBe(40 * 8_042)
+  expect(test.arena.copies.link.bytes).toBe(10 * 32_042)
   expect(runs.flat()).toEqual(Array.from({ length: 40 }, (_, i) => i >> 2))
   expect(runs.map(({ length }) => length)).toEqual([16, 16, 8])
 })

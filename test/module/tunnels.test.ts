@@ -336,6 +336,39 @@ describe('tunnels', () => {
     expect([countersOf(b, 'gre1')['dropped-congestion'], a.failedModules()]).toEqual([1, []])
   })
 
+  it.each([
+    ['IPv4', '192.0.2.'],
+    ['IPv6', 'fd00::'],
+  ])('sends the same datagrams in batches, but not in a simulation: %s', async (_, prefix) => {
+    const burst = async (isRealTime: boolean): Promise<{ wire: string[]; writes: number; out: number }> => {
+      const { world, pair, ping } = site()
+      const [a, b] = await pair((own, other) => [vxlan(1, `${prefix}${other}`, `10.1.0.${own}/24`)])
+      expect(await ping(a, '10.1.0.2')).toBe('reply')
+      if (isRealTime) Object.assign(a.runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
+      const wire: string[] = []
+      let sent = 0
+      watch(a, 'vx1', 'write', packet => {
+        packet[1] = sent++ % 50 === 49 ? 2 : 0
+        putU16(packet, 10, 0)
+        putU16(packet, 10, ~sumBytes(packet, 0, 20))
+      })
+      watch(b, 'w', 'read', packet => wire.push(Buffer.from(packet).toString('hex')))
+      const socket = createSocket(a, 'udp4')
+      const before = countersOf(a, 'w')['messages-out']!
+      const sizes = [1_000, 1_000, 999, 999, 1_000, 10, 10, ...Array(70).fill(300), ...Array(60).fill(1_400)]
+      for (const [i, size] of sizes.entries())
+        socket.send(Buffer.alloc(size, i), i === 30 ? 8 : 9, '10.1.0.2')
+      await world.run(10)
+      socket.close()
+      expect(wire).toHaveLength(sizes.length)
+      const writes = countersOf(a, 'w')['messages-out']! - before
+      return { wire, writes, out: a.counters()['udp']!['datagrams-out']! }
+    }
+    const [single, batched] = [await burst(false), await burst(true)]
+    expect(single.writes).toBe(single.wire.length)
+    expect(batched).toEqual({ ...single, writes: expect.toSatisfy(writes => writes < 20) })
+  })
+
   it('takes its MTU and carrier from the route, and from the path MTU until that expires', async () => {
     const { world, start, ping, echo } = site()
     const a = await start('a', [

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { milliseconds } from '../base/time.ts'
 import { makeTestRuntime, type TestRuntime } from '../checks/testing/runtime.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
-import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4 } from '../streams/mblk/mblk.ts'
+import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_UDP } from '../streams/mblk/mblk.ts'
 import { messageBytes } from '../streams/mblk/message.ts'
 import { messageFrom } from '../streams/mblk/pullup.ts'
 import { enableok, noenable, qenable } from '../streams/queue.ts'
@@ -97,6 +97,18 @@ describe('driver/bypass', () => {
     for (const [i, size] of sizes.entries()) a.putmsg(frame(a, i, size))
     test.settle()
     expect(takeAll(b)).toEqual([0, 1, 2, 3, 4, 5, 6])
+  })
+
+  it('carries a UDP GSO packet in one piece', () => {
+    const { test, ends } = cables(1)
+    const [a, b] = ends as [Stream, Stream]
+    const mp = frame(a, 7)
+    mp.dblk.bytes.set([(SIZE - 34) >> 8, (SIZE - 34) & 0xff], mp.rptr + 38)
+    Object.assign(mp, { offload: OFFLOAD_CSUM_NEEDED | OFFLOAD_GSO_UDP, csumOffset: 6 })
+    a.putmsg(mp)
+    test.settle()
+    expect(takeAll(b)).toEqual([7])
+    expect(countersOf(a)).toMatchObject({ 'frames-out': 1 })
   })
 
   it('passes a frame on where it lies, and its slot is free when the last reader is done', () => {

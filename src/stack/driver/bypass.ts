@@ -240,6 +240,7 @@ export function bypassModule(files: SharedFiles, watchOf: WatchOf = () => null):
   return builtIn({
     name: 'bypass',
     packets: 'none',
+    superDatagrams: true,
     // Room for a full burst from another bypass link, in case this node forwards that burst.
     hiwat: 2 * SLOTS * SLOT_BYTES,
     lowat: SLOTS * SLOT_BYTES,

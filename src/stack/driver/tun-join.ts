@@ -30,9 +30,8 @@ import {
   TCP_HEADER_SIZE,
   TCP_SEQUENCE,
 } from '../base/wire.ts'
-import { FRAGMENT_MAX } from '../host/shim.ts'
 import { LINK_TSO4, LINK_TSO6 } from '../streams/link-info.ts'
-import { freeb } from '../streams/mblk/alloc.ts'
+import { append, JOINED_BLOCKS_MAX } from '../streams/mblk/append.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6 } from '../streams/mblk/mblk.ts'
 import { blockCount, messageBytes } from '../streams/mblk/message.ts'
 import { adaptIp, pseudoHeaderSum, segmentHeaderBytes } from '../streams/mblk/segmentation.ts'
@@ -42,8 +41,6 @@ import { getq } from '../streams/queue.ts'
 /** A segment with fewer bytes of payload starts no GSO packet: it is a message of its own, and no part of a bulk. */
 const PAYLOAD_BYTES_MIN = 256
 const JOINED_BYTES_MAX = 65_535
-/** The batch would copy a longer chain. */
-const BLOCKS_MAX = FRAGMENT_MAX - 2
 /** The first byte of an IPv4 header without options. */
 const PLAIN_IPV4 = 0x45
 /** Offset of the acknowledgment number in a TCP header. */
@@ -87,7 +84,7 @@ export function joinSegments(
     const part = messageBytes(next) - headerBytes
     if (part <= 0 || part > each || size + part > JOINED_BYTES_MAX) break
     if (next.csumStart !== csumStart || next.wptr - next.rptr < headerBytes) break
-    if (blocks + blockCount(next) > BLOCKS_MAX) break
+    if (blocks + blockCount(next) > JOINED_BLOCKS_MAX) break
     if (!continuesIp(mp, next, linkBytes, count + 1)) break
     if (!continuesTcp(mp, next, headerBytes, size - headerBytes)) break
     if (!isIntact(next, linkBytes, headerBytes + part, pseudoSum)) break
@@ -185,23 +182,4 @@ function isSame(one: Mblk, other: Mblk, from: number, to: number): boolean {
   const { bytes: otherBytes, rptr: otherRptr } = other
   for (let at = from; at < to; at++) if (bytes[rptr + at] !== otherBytes[otherRptr + at]) return false
   return true
-}
-
-/** Links blocks behind `tail`. Empty ones are freed, and neighbouring views become one. @param payload - consumed */
-function append(tail: Mblk, payload: Mblk): void {
-  let last = tail
-  let rest: Mblk | null = payload
-  while (rest !== null) {
-    const block: Mblk = rest
-    rest = block.cont
-    block.cont = null
-    if (block.rptr === block.wptr) freeb(block)
-    else if (block.dblk === last.dblk && block.rptr === last.wptr) {
-      last.wptr = block.wptr
-      freeb(block)
-    } else {
-      last.cont = block
-      last = block
-    }
-  }
 }

@@ -17,9 +17,9 @@ import {
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED } from '../../streams/mblk/mblk.ts'
 import { linkb, messageBytes, prepend } from '../../streams/mblk/message.ts'
-import type { AnyQueue } from '../../streams/module.ts'
+import type { AnyQueue, ModuleInfo } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
-import { canputnext, getq, qenable } from '../../streams/queue.ts'
+import { canputnext, getq, Queue, qenable } from '../../streams/queue.ts'
 import { Stream } from '../../streams/stream.ts'
 import { type InstalledProtocol, protocolHosts } from '../../transport/custom.ts'
 import { ERROR_NO_BUFFERS } from '../../transport/path-errors.ts'
@@ -31,6 +31,7 @@ import type { Ip } from '../ip/ip.ts'
 import { DEST_INTERFACE, DEST_MTU, MTU_EXPIRES } from '../ip/routing/destinations.ts'
 import type { Udp } from '../udp/state.ts'
 import { emitUdp } from '../wire/udp.ts'
+import { DatagramBatch, PAYLOAD_BYTES_MIN, takesBatches } from './batch.ts'
 import { claimText } from './claims.ts'
 import { TunnelSource } from './source.ts'
 
@@ -42,6 +43,17 @@ const MODULE_BYTES = 2 * 1024 * 1024
 const FALLS_MAX = 8
 /** The links of a node that starts come up one by one. A route that is missing after this time is a mistake. */
 const ROUTE_WAIT = seconds(10)
+
+/** A queue that no message passes. Its turn on the run queue, which comes before any device's, sends the batch. */
+const FLUSHER: ModuleInfo<TunnelPath> = {
+  name: 'tunnel',
+  hiwat: 0,
+  lowat: 0,
+  open: q => q.state,
+  close: () => {},
+  read: { put: putnext },
+  write: { put: putnext, service: q => q.state.replaceBatch(null) },
+}
 
 export interface PathOwner {
   readonly ip: Ip
@@ -63,6 +75,8 @@ export class TunnelPath implements OuterPath {
   private readonly ownUdp: InstalledProtocol['format']
   /** The UDP that has the tunnel's port; null directly over IP. */
   private readonly udp: Udp | null
+  private readonly batch = new DatagramBatch()
+  private readonly flusher: Queue<TunnelPath>
   /** Looks at the route from the top of a turn, because a report of the link changes the routes again. */
   private readonly timer = new Timer(() => this.follow())
   /** The version of the routes for which {@link loop} holds. */
@@ -91,6 +105,7 @@ export class TunnelPath implements OuterPath {
     stream.bottom.other.hiwat = WAITING_BYTES
     stream.bottom.other.lowat = WAITING_BYTES / 4
     stream.onWritable = () => user.writable()
+    this.flusher = new Queue<TunnelPath>(stream, FLUSHER, false, this)
     // IP returns the requests that it refuses, and has counted them.
     stream.onReadable = () => {
       for (let mp = getq(stream.top); mp !== null; mp = getq(stream.top)) freemsg(mp)
@@ -204,6 +219,12 @@ export class TunnelPath implements OuterPath {
     const { remote, port, protocol } = this.settings
     const local = this.source.address
     mp.offload = mp.gsoSize = 0
+    if (this.batch.add(mp, this.sourcePort(flow), ecn)) {
+      this.udp!.counters['datagrams-out']++
+      return null
+    }
+    const startsBatch = this.mayBatch && messageBytes(mp) >= PAYLOAD_BYTES_MIN
+    if (!startsBatch) this.replaceBatch(null)
     const data = port === 0 || this.ownUdp !== undefined ? mp : this.withUdpHeader(mp, flow)
     const request = data === null ? null : unit.allocUnitdata(arena, unit.UNITDATA_REQ)
     if (request === null || data === null) {
@@ -233,13 +254,33 @@ export class TunnelPath implements OuterPath {
       return error === ERROR_NO_BUFFERS ? 'dropped-no-buffers' : 'dropped-udp-failed'
     }
     if (this.udp !== null) this.udp.counters['datagrams-out']++
-    if (this.module === null) this.toIp(request)
+    if (startsBatch) this.replaceBatch(request)
+    else if (this.module === null) this.toIp(request)
     else {
       words[at + unit.FLAGS]! |= unit.UD_TUNNEL
       words[at + unit.TAG] = this.number
       putnext(this.udp!.lower!, request)
     }
     return null
+  }
+
+  /** Filters and modules must see each datagram, and a simulation must give the results of single packets. */
+  private get mayBatch(): boolean {
+    const { filter, runtime } = this.owner.ip
+    if (this.udp === null || this.ownUdp !== undefined || this.module !== null) return false
+    return runtime.processorUsage !== null && filter === null && this.out !== null && takesBatches(this.out)
+  }
+
+  /**
+   * Sends the datagrams that wait.
+   * @param request - consumed: the first datagram of the next batch, or null
+   */
+  replaceBatch(request: Mblk | null): void {
+    const before = this.batch.replace(request)
+    if (request !== null) qenable(this.flusher)
+    if (before === null) return
+    if (this.stream.isClosed) freemsg(before)
+    else this.toIp(before)
   }
 
   /** @param request - consumed */
@@ -278,6 +319,7 @@ export class TunnelPath implements OuterPath {
 
   close(): void {
     this.owner.ip.runtime.timers.cancel(this.timer)
+    this.replaceBatch(null)
     this.stream.close()
     this.owner.remove(this)
   }
