@@ -26,6 +26,9 @@ import { NODE } from './command.ts'
 const CLI = join(ROOT, 'dist/cli/main.js')
 const BYTES = 4 << 20
 const SIZES = [16, 200, 4_096, 1 << 20]
+const DATAGRAM_SIZES = [1_400, 32_768]
+/** Into and out of the ring between a program and its relay, in both directions. */
+const RING_COPIES = 4
 const PROGRAM = new URL('programs/sized-copies.mjs', import.meta.url)
 const COPYING_LINES = readFileSync(PROGRAM, 'utf8')
   .split('\n')
@@ -68,7 +71,13 @@ function start(
 
 const reason = whyNoProfiler() ?? ''
 describe.skipIf(reason !== '')(titled('copies of 16 bytes to 1 MiB', reason), () => {
-  it.each(['kernel', 'node', 'attach', 'run'])('are counted within a tenth: %s', async mode => {
+  it.each([
+    ['kernel', 'tcp'],
+    ['node', 'tcp'],
+    ['attach', 'tcp'],
+    ['run', 'tcp'],
+    ['run', 'udp'],
+  ])('are counted within a tenth: %s, %s', async (mode, protocol) => {
     const folder = makeFolder()
     const env = { PATH: process.env['PATH'], PUTNEXT_STATE_DIR: join(folder, 'state') }
     const profiler = new CopyProfiler()
@@ -79,7 +88,8 @@ describe.skipIf(reason !== '')(titled('copies of 16 bytes to 1 MiB', reason), ()
       for (const stream of [node.stdout, node.stderr]) stream.on('data', text => (said += text))
       await until(() => /\bready\b/.test(said))
     }
-    const words = mode === 'run' ? [CLI, 'run', 'n1', '--', NODE, 'main.mjs', 'run'] : ['main.mjs', mode]
+    const words =
+      mode === 'run' ? [CLI, 'run', 'n1', '--', NODE, 'main.mjs', 'run', protocol] : ['main.mjs', mode]
     const options = mode === 'run' ? { NODE_OPTIONS: `--require ${JSON.stringify(RELAY_COUNTERS)}` } : {}
     const [program, nextLine] = start(words, folder, profiler.environment({ ...env, ...options }))
     const send = async (size: number): Promise<{ linux: number; stack: number; profile: CopyProfile }> => {
@@ -88,14 +98,15 @@ describe.skipIf(reason !== '')(titled('copies of 16 bytes to 1 MiB', reason), ()
     }
     // The first round loads code.
     let before = await send(4_096)
-    for (const size of SIZES) {
+    for (const size of protocol === 'udp' ? DATAGRAM_SIZES : SIZES) {
       const after = await send(size)
       const added = (count: (one: typeof after) => number): number => (count(after) - count(before)) / BYTES
       const expectNear = (seen: number, known: number, what: string): void =>
         expect
           .soft(Math.abs(seen - known), `${what}, ${size} bytes: ${seen} of ${known}`)
           .toBeLessThan(0.1 * known)
-      const known = COPYING_LINES.length + added(({ stack }) => stack)
+      const known =
+        COPYING_LINES.length + (protocol === 'udp' ? RING_COPIES : 0) + added(({ stack }) => stack)
       expectNear(
         added(({ profile }) => inUserSpace(profile)),
         known,
@@ -113,6 +124,8 @@ describe.skipIf(reason !== '')(titled('copies of 16 bytes to 1 MiB', reason), ()
       before = after
     }
     expect(gapsInTotal(before.profile)).toEqual([])
-    expect(before.profile.kernel.some(({ channel }) => channel === 'relay')).toBe(mode === 'run')
+    expect(before.profile.kernel.some(({ channel }) => channel === 'relay')).toBe(
+      mode === 'run' && protocol === 'tcp',
+    )
   })
 })

@@ -1,6 +1,7 @@
-// usage: node sized-copies.mjs kernel|node|attach|run
+// usage: node sized-copies.mjs kernel|node|attach|run [udp]
 // For each size in a line of its input, it copies 4 MiB three times in messages of that size, and sends them to itself.
 // It then prints Linux's count of the bytes that it has read and written, and the stack's count of its own copies.
+import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
@@ -27,6 +28,17 @@ let left = 0
 let arrived
 peer.on('data', (/** @type {Buffer} */ { length }) => (left -= length) === 0 && arrived())
 
+const udp = process.argv[3] === 'udp' ? createSocket('udp4').bind(0, '127.0.0.1') : null
+if (udp !== null) await once(udp, 'listening')
+
+/** @param {import('node:dgram').Socket} end @param {Uint8Array} bytes @param {number} size */
+async function sendDatagrams(end, bytes, size) {
+  for (let at = 0; at < bytes.length; at += size) {
+    end.send(bytes.subarray(at, at + size), end.address().port, '127.0.0.1')
+    await once(end, 'message')
+  }
+}
+
 /** @returns {Promise<any[]>} the counters that relay-counters.cjs finds */
 async function askRelay() {
   const channel = new BroadcastChannel('relay-counters')
@@ -47,10 +59,12 @@ for await (const line of createInterface(process.stdin)) {
       b.copy(c)
       batch.set(c, at)
     }
-    await new Promise(resolve => {
-      arrived = resolve
-      socket.write(batch.subarray(0, left))
-    })
+    if (udp !== null) await sendDatagrams(udp, batch.subarray(0, left), size)
+    else
+      await new Promise(resolve => {
+        arrived = resolve
+        socket.write(batch.subarray(0, left))
+      })
   }
   const [, read, written] = /rchar: (\d+)\nwchar: (\d+)/.exec(readFileSync('/proc/self/io', 'utf8')) ?? []
   const copies = mode === 'run' ? await askRelay() : stacks.map(({ runtime }) => runtime.arena.copies)

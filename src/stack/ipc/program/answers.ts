@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { StackError } from '../../base/errors.ts'
 import { uvStatus } from '../../socket/errors.ts'
 import { MailWriter } from './mail.ts'
-import type { AddressAndPort, News, RelayData, RelayRequest } from './messages.ts'
+import { type AddressAndPort, type News, type RelayData, type RelayRequest, withOwnData } from './messages.ts'
 
 let writer: MailWriter<News> | undefined
 const mail = (): MailWriter<News> => (writer ??= new MailWriter((workerData as RelayData).news, parentPort!))
@@ -11,8 +11,7 @@ const mail = (): MailWriter<News> => (writer ??= new MailWriter((workerData as R
 export const post = (news: News): void => mail().post(news)
 
 export function postDatagram(id: number, data: Uint8Array, from: AddressAndPort): void {
-  // Posting a part of a pooled Buffer would copy the whole pool.
-  if (!mail().write(id, data, from)) post({ kind: 'datagram', id, data: new Uint8Array(data), from })
+  if (!mail().write(id, data, from)) post(withOwnData({ kind: 'datagram', id, data, from }))
 }
 
 export const codeOf = (error: Error): string =>

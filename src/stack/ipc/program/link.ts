@@ -3,7 +3,16 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from '
 import { ERRNO } from '../../host/host-error.ts'
 import { distFile } from '../../host/package-path.ts'
 import { MailReader, MailWriter, newMailMemory, soon } from './mail.ts'
-import type { Answer, Answers, News, RelayData, RelayOrder, RelayQuestion, RelayRequest } from './messages.ts'
+import {
+  type Answer,
+  type Answers,
+  type News,
+  type RelayData,
+  type RelayOrder,
+  type RelayQuestion,
+  type RelayRequest,
+  withOwnData,
+} from './messages.ts'
 
 /** Longest wait for an answer, in ms. The first one includes the start of the relay. */
 const ANSWER_MS = 25_000
@@ -87,7 +96,8 @@ export class RelayLink {
 
   post(order: RelayOrder | RelayRequest): void {
     const { mail } = this.start()
-    if (order.kind !== 'send' || !mail.write(order.id, order.data, order.to)) mail.post(order)
+    if (order.kind !== 'send') mail.post(order)
+    else if (!mail.write(order.id, order.data, order.to)) mail.post(withOwnData(order))
   }
 
   /** Blocks until the answer arrives, because Node expects a synchronous result. */

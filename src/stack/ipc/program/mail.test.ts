@@ -42,6 +42,13 @@ test('datagrams and messages stay in order', () => {
   expect(read()).toEqual([[1, 'a', null], 'close', 'bind', [1, 'b', null]])
 })
 
+test('each datagram has its own peer', () => {
+  const { writer, read } = mail()
+  const peers = [PEER, { ...PEER, port: 1 }, null, PEER, { address: '::1', port: 9 }, null, PEER]
+  for (const peer of peers) writer.write(1, Buffer.from('a'), peer)
+  expect(read()).toEqual(peers.map(peer => [1, 'a', peer]))
+})
+
 test('a datagram arrives even if its writer never finishes its turn', async () => {
   const memory = newMailMemory()
   const { promise, resolve } = Promise.withResolvers<number>()

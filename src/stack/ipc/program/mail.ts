@@ -30,7 +30,7 @@ const WATCH_MS = 5
 export const soon = setImmediate
 const later = setTimeout
 
-/** A record's words, which its address and data follow. `POSTED` counts the messages that were posted before it. */
+/** A record's words, which its data and address follow. `POSTED` counts the messages that were posted before it. */
 const RECORD_BYTES = 0
 const POSTED = 1
 const ID = 2
@@ -41,6 +41,10 @@ const HEADER_BYTES = 24
 /** As `RECORD_BYTES`: the next record is at the start of the ring. */
 const WRAP = 0
 const NO_PORT = -1
+/** As `ADDRESS_BYTES`: the address is that of the record before. */
+const SAME_ADDRESS = -1
+/** V8 copies shared memory byte by byte, unless both sides are aligned to this. */
+const ALIGN_BYTES = 8
 
 export const newMailMemory = (): SharedArrayBuffer =>
   new SharedArrayBuffer(RING_BYTES + SHARED_WORDS * Int32Array.BYTES_PER_ELEMENT)
@@ -51,6 +55,8 @@ class MailEnd {
   protected readonly shared: Int32Array
   /** Number of messages that have passed through the port, without wake-ups. */
   protected posted = 0
+  /** The address in the last record. */
+  protected address = ''
 
   constructor(memory: SharedArrayBuffer) {
     this.bytes = Buffer.from(memory, 0, RING_BYTES)
@@ -83,9 +89,10 @@ export class MailWriter<T> extends MailEnd {
   /** @returns false if the ring is full, in which case the caller posts the datagram as a message */
   write(id: number, data: Uint8Array, peer: AddressAndPort | null): boolean {
     const { bytes, words, shared } = this
-    const address = peer?.address ?? ''
-    const addressBytes = Buffer.byteLength(address)
-    const size = (HEADER_BYTES + addressBytes + data.length + 3) & ~3
+    const address = peer?.address ?? this.address
+    const isSame = address === this.address
+    const addressBytes = isSame ? 0 : Buffer.byteLength(address)
+    const size = (HEADER_BYTES + data.length + addressBytes + ALIGN_BYTES - 1) & -ALIGN_BYTES
     const written = Atomics.load(shared, WRITTEN)
     const end = written & (RING_BYTES - 1)
     const skipped = end + size > RING_BYTES ? RING_BYTES - end : 0
@@ -97,10 +104,11 @@ export class MailWriter<T> extends MailEnd {
     words[header + POSTED] = this.posted
     words[header + ID] = id
     words[header + PORT] = peer?.port ?? NO_PORT
-    words[header + ADDRESS_BYTES] = addressBytes
+    words[header + ADDRESS_BYTES] = isSame ? SAME_ADDRESS : addressBytes
     words[header + DATA_BYTES] = data.length
-    bytes.write(address, at + HEADER_BYTES, addressBytes)
-    bytes.set(data, at + HEADER_BYTES + addressBytes)
+    bytes.set(data, at + HEADER_BYTES)
+    if (!isSame) bytes.write(address, at + HEADER_BYTES + data.length, addressBytes)
+    this.address = address
     Atomics.add(shared, WRITTEN, skipped + size)
     const state = Atomics.load(shared, STATE)
     if (state === WATCHING && !this.owesWakeUp) soon(this.wakeReader)
@@ -113,11 +121,18 @@ export class MailWriter<T> extends MailEnd {
 export class MailReader<T> extends MailEnd {
   private readonly onMessage: (message: T) => void
   private readonly onDatagram: OnDatagram
+  private readonly allocate: (bytes: number) => Buffer
   private isWatching = false
 
-  /** @param onDatagram - gets data in memory of its own */
-  constructor(memory: SharedArrayBuffer, onMessage: (message: T) => void, onDatagram: OnDatagram) {
+  /** @param allocate - makes room for a datagram's data; by default in memory of its own */
+  constructor(
+    memory: SharedArrayBuffer,
+    onMessage: (message: T) => void,
+    onDatagram: OnDatagram,
+    allocate: (bytes: number) => Buffer = Buffer.allocUnsafeSlow,
+  ) {
     super(memory)
+    this.allocate = allocate
     this.onMessage = onMessage
     this.onDatagram = onDatagram
   }
@@ -158,11 +173,13 @@ export class MailReader<T> extends MailEnd {
       if (words[header + POSTED] !== this.posted) return
       const id = words[header + ID]!
       const port = words[header + PORT]!
-      const dataAt = at + HEADER_BYTES + words[header + ADDRESS_BYTES]!
-      const peer =
-        port === NO_PORT ? null : { address: bytes.toString('utf8', at + HEADER_BYTES, dataAt), port }
-      const data = new Uint8Array(words[header + DATA_BYTES]!)
-      data.set(new Uint8Array(bytes.buffer, dataAt, data.length))
+      const data = this.allocate(words[header + DATA_BYTES]!)
+      const dataEnd = at + HEADER_BYTES + data.length
+      bytes.copy(data, 0, at + HEADER_BYTES, dataEnd)
+      const addressBytes = words[header + ADDRESS_BYTES]!
+      if (addressBytes !== SAME_ADDRESS)
+        this.address = bytes.toString('utf8', dataEnd, dataEnd + addressBytes)
+      const peer = port === NO_PORT ? null : { address: this.address, port }
       Atomics.add(shared, READ, size)
       this.onDatagram(id, data, peer)
     }

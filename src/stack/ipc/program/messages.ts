@@ -224,3 +224,9 @@ export interface JoinedNames {
   readonly local: AddressAndPort
   readonly remote: AddressAndPort | null
 }
+
+/** Prepares a datagram for `postMessage`, which would copy all the memory that its data is a part of. */
+export const withOwnData = <T extends { readonly data: Uint8Array }>(datagram: T): T => ({
+  ...datagram,
+  data: new Uint8Array(datagram.data),
+})

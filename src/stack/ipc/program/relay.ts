@@ -180,6 +180,8 @@ const mail = new MailReader<RelayOrder | RelayRequest>(
   orders,
   order => relay.obey(order),
   (id, data, to) => relay.obey({ kind: 'send', id, data, to }),
+  // The relay keeps no datagram, so parts of Node's pool will do.
+  Buffer.allocUnsafe,
 )
 // Orders sent during startup have been queued in the port.
 parentPort!.on('message', message => mail.receive(message))

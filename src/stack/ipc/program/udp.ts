@@ -18,6 +18,7 @@ import {
   UDP_REUSEADDR,
   UDP_REUSEPORT,
   type UdpOption,
+  withOwnData,
 } from './messages.ts'
 import {
   bindingOf,
@@ -146,7 +147,7 @@ const sendUpTo = (udp: UdpPart, most: number) =>
     _count: number,
     ...rest: unknown[]
   ) {
-    const data = joined(list)
+    const data = list.length === 1 ? bytesOf(list[0]!) : Buffer.concat(list.map(bytesOf))
     return data.length > most ? -ERRNO.EMSGSIZE : udp.send(this, data, rest)
   }
 
@@ -233,7 +234,7 @@ export class UdpPart {
       this.link.post(order)
       return 0
     }
-    const { status } = this.link.ask(order)
+    const { status } = this.link.ask(withOwnData(order))
     if (this.accepted.size >= ACCEPTED_MAX) this.accepted.clear()
     if (status === 0) this.accepted.set(key, performance.now() + ACCEPTED_MS)
     return status
@@ -283,7 +284,7 @@ export class UdpPart {
       Atomics.sub(state.queue, QUEUED, queuedCost(data))
       const { address, port } = from
       const family = address.includes(':') ? 'IPv6' : 'IPv4'
-      const bytes = Buffer.from(data.buffer, data.byteOffset, data.length)
+      const bytes = Buffer.isBuffer(data) ? data : Buffer.from(data.buffer, data.byteOffset, data.length)
       handle.onmessage?.(data.length, handle, bytes, { address, family, port, size: data.length })
     }
   }
@@ -335,16 +336,8 @@ export class UdpPart {
   }
 }
 
-/** Concatenates into fresh memory. Posting a pooled Buffer to the relay would copy the whole pool. */
-function joined(list: readonly ArrayBufferView[]): Uint8Array {
-  const data = new Uint8Array(list.reduce((sum, part) => sum + part.byteLength, 0))
-  let at = 0
-  for (const { buffer, byteOffset, byteLength } of list) {
-    data.set(new Uint8Array(buffer, byteOffset, byteLength), at)
-    at += byteLength
-  }
-  return data
-}
+const bytesOf = (view: ArrayBufferView): Uint8Array =>
+  view instanceof Uint8Array ? view : new Uint8Array(view.buffer, view.byteOffset, view.byteLength)
 
 /** Fails `bufferSize` as Node's own handle does. */
 function refuse(context: object, code: string, message: string, isReceive: boolean): undefined {
