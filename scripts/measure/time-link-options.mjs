@@ -11,6 +11,7 @@ import { startLab } from 'putnext/lab'
  * @property {(lab: Lab) => Promise<string>} prepare - returns the server's address
  * @property {string} [baseline]
  * @property {string[]} [flags] - for iperf3
+ * @property {number} [warmUps] - transfers before the one that counts; 1 by default
  */
 
 const LINUX = { kind: 'linux' }
@@ -80,6 +81,8 @@ const VARIANTS = {
       links: ['n1 -- n2', OVERLAY, 'a -- n1'],
     },
     baseline: 'kernel-vxlan',
+    // Two processes compile the whole path, which takes longer than one transfer.
+    warmUps: 4,
     // The address of n2 in the overlay.
     prepare: async () => '10.76.0.6',
   },
@@ -105,11 +108,11 @@ function treeMs() {
 }
 
 /** @param {Variant} variant */
-async function measure({ file, prepare, flags = [] }) {
+async function measure({ file, prepare, flags = [], warmUps = 1 }) {
   const lab = await startLab(file)
   try {
     const client = ['iperf3', '--json', '-t', '1', ...flags, '-c', await prepare(lab)]
-    await lab.exec('a', client)
+    for (let i = 0; i < warmUps; i++) await lab.exec('a', client)
     const beforeMs = treeMs()
     const { bytes, bits_per_second } = JSON.parse((await lab.exec('a', client)).stdout).end.sum_received
     return { msPerGB: (treeMs() - beforeMs) / (bytes / 1e9), gbits: bits_per_second / 1e9 }
