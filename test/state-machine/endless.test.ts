@@ -183,6 +183,18 @@ describe('an endless call of a state machine', () => {
     expect(await changeAfter(2)).toContain('needs more than 200 ms, which is too slow for changedFrom')
   })
 
+  it('keeps no answer from the queries that wait before and after it', async () => {
+    const count = (state: { count: number }, at: number): number =>
+      at === 1 && state.count > 0 ? forever() : state.count + at
+    const counter = defineStateMachine({ ...counterWith(forever), queries: { count } })
+    const group = await MachineGroup.of(counter)
+    const client = await group.connect(counter)
+    const waiting = [0, 1, 2].map(at => client.count(at, { changedFrom: at }).catch(error => error.code))
+    await group.world.run(100)
+    await group.world.until(client.add())
+    expect(await group.world.until(Promise.all(waiting))).toEqual([1, 'ERR_TIMED_OUT', 3])
+  })
+
   it('is named by the check, also if only a group meets it', async () => {
     const counter = counterWith(() => {})
     const count = (): number => (new Error().stack!.includes('/check/ledger.ts') ? forever() : 0)

@@ -1,6 +1,7 @@
 /** The group's time, scheduled commands, and queries that wait for a change. */
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { defineStateMachine } from '../../src/distributed/state-machine/index.ts'
+import { QueryRunner } from '../../src/distributed/state-machine/member/query-runner.ts'
 import { endGroupsAfterEach, MachineGroup, MEMBERS, upTo } from './group.ts'
 
 endGroupsAfterEach()
@@ -217,6 +218,25 @@ describe('changedFrom', () => {
     await world.until(client.set([1, 100]))
     expect(new Set(await world.until(waiting))).toEqual(new Set([true]))
     expect(evaluations).toBe(2)
+  })
+
+  it('evaluates different queries in a few watched runs, and answers only those that changed', async () => {
+    const { world, client } = await begin()
+    const changed: number[] = []
+    for (const id of upTo(1_000))
+      client.has(id, { changedFrom: false }).then(
+        () => changed.push(id),
+        () => {},
+      )
+    await world.run(3_000)
+    const runs = vi.spyOn(QueryRunner.prototype, 'waitingReplies')
+    onTestFinished(() => runs.mockRestore())
+    evaluations = 0
+    await world.until(Promise.all([1, 300, 999].map(id => client.set([id, 0]))))
+    await world.run(1_000)
+    expect(changed).toEqual([1, 300, 999])
+    expect(evaluations).toBeGreaterThanOrEqual(1_000)
+    expect(runs.mock.calls.length).toBeLessThan(evaluations / 20)
   })
 
   it.each(['killed', 'powered off', 'cut off'])('lasts when the leader is %s', async fate => {

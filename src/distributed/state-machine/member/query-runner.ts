@@ -97,23 +97,38 @@ export class QueryRunner {
   }
 
   /**
-   * For a query that waits for a change. It runs after every batch of commands, so it never gets longer.
-   * @returns null if its client should ask again: one slow run may be due to the garbage collector
+   * For queries that wait for a change. They run after every batch of commands, so they never get longer.
+   * @returns the replies to the first queries, at least one. A reply is null if its client should ask again: one slow
+   * run may be due to the garbage collector
    */
-  briefReply(call: Query, replyTo: (limitMs: number) => Uint8Array): Uint8Array | null {
+  waitingReplies<Call extends Query>(
+    calls: readonly Call[],
+    replyTo: (call: Call, limitMs: number) => Uint8Array,
+  ): (Uint8Array | null)[] {
     const { stalled } = this
-    if (this.mustWait(call)) return null
-    const reply = unlessEndless(() => replyTo(this.brieflyMs))
-    if (!(reply instanceof EndlessCall)) {
-      if (stalled.size > 0) stalled.delete(keyOf(call))
-      return reply
-    }
-    this.restAfter(call, reply)
+    const replies: (Uint8Array | null)[] = []
+    const stopped = unlessEndless(() => {
+      let bytes = 0
+      for (const call of calls) {
+        if (bytes >= REPLIES_BYTES) return
+        const reply = this.mustWait(call) ? null : replyTo(call, this.brieflyMs)
+        if (reply !== null && stalled.size > 0) stalled.delete(keyOf(call))
+        replies.push(reply)
+        bytes += reply?.length ?? 0
+      }
+    })
+    if (stopped instanceof EndlessCall) replies.push(this.stalledReply(calls[replies.length]!, stopped))
+    return replies
+  }
+
+  private stalledReply(call: Query, stopped: EndlessCall): Uint8Array | null {
+    const { stalled } = this
+    this.restAfter(call, stopped)
     if (!stalled.has(keyOf(call))) {
       remember(stalled, keyOf(call), true)
       return null
     }
-    const text = `the query ${this.machine.name}.${reply.name} needs more than ${reply.limitMs} ms, which is too slow for changedFrom`
+    const text = `the query ${this.machine.name}.${stopped.name} needs more than ${stopped.limitMs} ms, which is too slow for changedFrom`
     const hint = 'wait with a cheap query, such as a count of changes, and then call this one'
     return refusalReply(new StackError('ERR_TIMED_OUT', text, { hint }))
   }

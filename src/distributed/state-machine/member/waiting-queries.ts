@@ -7,10 +7,12 @@ import type { Applier } from '../applier.ts'
 import { refusalReply } from '../calls.ts'
 import { WAIT_MS, WAITING_BYTES_MAX, WAITS_MAX, WAITS_PER_ADDRESS_MAX } from '../limits.ts'
 import type { WaitRequest } from '../machine-types.ts'
-import type { QueryRunner } from './query-runner.ts'
+import type { Query, QueryRunner } from './query-runner.ts'
 
 /** Evaluations that may run for each ms that passes. Many different queries then share a pass over several batches. */
 const QUERIES_PER_MS = 20
+/** Most evaluations in one watched run, whose start costs as much as ten cheap queries. */
+const QUERIES_PER_RUN = 256
 
 interface WaitingCaller {
   readonly address: string
@@ -20,8 +22,12 @@ interface WaitingCaller {
   readonly signal: AbortSignal
 }
 
-interface WaitingQuery {
-  readonly request: WaitRequest
+interface VersionedQuery extends Query {
+  /** The client's version of the machine. */
+  readonly version: number
+}
+
+interface WaitingQuery extends VersionedQuery {
   /** The answer that all these callers have. */
   readonly known: Uint8Array
   /** Each gets the new answer, or null if it should ask again. */
@@ -35,6 +41,12 @@ const TOO_MANY = refusalReply(
 )
 
 const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0
+
+const queryOf = ({ label, call }: WaitRequest): VersionedQuery => ({
+  name: call.name,
+  argument: call.argument,
+  version: label.machineVersion,
+})
 
 const keyOf = ({ label, call }: WaitRequest): string =>
   `${label.machineVersion} ${Buffer.from(call.argument).toString('base64')} ${call.name}`
@@ -86,7 +98,7 @@ export class WaitingQueries {
       const key = keyOf(request)
       const equal = this.queries.get(key)
       const isCurrent = equal !== undefined && this.isUnchanged
-      const reply = isCurrent ? equal.known : this.evaluate(request)
+      const reply = isCurrent ? equal.known : (this.evaluate([queryOf(request)])[0] ?? null)
       if (equal !== undefined) this.answerIfChanged(equal, reply)
       return reply !== null && isSame(reply, request.known) ? await this.join(key, request, signal) : reply
     } finally {
@@ -115,7 +127,14 @@ export class WaitingQueries {
 
   private join(key: string, request: WaitRequest, signal: AbortSignal): Promise<Uint8Array | null> {
     const { clock, timers } = this.runtime
-    const query = this.queries.getOrInsert(key, { request, known: request.known, callers: new Set() })
+    const { name, argument, version } = queryOf(request)
+    const query = this.queries.getOrInsert(key, {
+      name,
+      argument,
+      version,
+      known: request.known,
+      callers: new Set(),
+    })
     return new Promise(resolve => {
       const answer = (reply: Uint8Array | null): void => {
         timers.cancel(expiry)
@@ -132,9 +151,10 @@ export class WaitingQueries {
     })
   }
 
-  private evaluate({ label, call }: WaitRequest): Uint8Array | null {
-    return this.runner.briefReply(call, limitMs =>
-      this.applied.applier.query(call.name, call.argument, label.machineVersion, limitMs),
+  /** @returns the replies to the first queries, at least one */
+  private evaluate(queries: readonly VersionedQuery[]): (Uint8Array | null)[] {
+    return this.runner.waitingReplies(queries, ({ name, argument, version }, limitMs) =>
+      this.applied.applier.query(name, argument, version, limitMs),
     )
   }
 
@@ -152,7 +172,10 @@ export class WaitingQueries {
     if (clock.now() < this.passAt) return timers.arm(this.paced, this.passAt)
     const pauseMs = Math.floor(queries.size / QUERIES_PER_MS)
     this.seen = { applier, changeCount: applier.changeCount }
-    for (const query of queries.values()) this.answerIfChanged(query, this.evaluate(query.request))
+    const all = [...queries.values()]
+    for (let at = 0; at < all.length;)
+      for (const reply of this.evaluate(all.slice(at, at + QUERIES_PER_RUN)))
+        this.answerIfChanged(all[at++]!, reply)
     this.passAt = after(clock.now(), milliseconds(pauseMs))
   }
 
