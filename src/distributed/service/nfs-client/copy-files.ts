@@ -1,7 +1,7 @@
 /** Copies between this host and servers, by the rules of cp(1). */
 import { StackError } from '../../../stack/base/errors.ts'
 import { isVague, toWireName } from '../nfs/protocol/names.ts'
-import { afterCopying, type Copied, Copy, type CopyProgress, isOfOneFile } from './copy.ts'
+import { type Copied, Copy, type CopyProgress } from './copy.ts'
 import { noFile } from './failure.ts'
 import type { Files } from './files.ts'
 import { LocalTree } from './local-tree.ts'
@@ -34,6 +34,11 @@ interface End extends SourceTree<unknown>, TargetTree<unknown> {
   find(path: string): Promise<Item<unknown> | null>
 }
 
+interface EndAt {
+  readonly tree: End
+  readonly path: string
+}
+
 /**
  * Copies a file or directory. If the target is a directory, the copy goes into it under its original name. Files are
  * replaced atomically; other files in a target directory are kept. A new file gets its original's permissions. An
@@ -50,12 +55,31 @@ interface End extends SourceTree<unknown>, TargetTree<unknown> {
  * @throws StackError if nothing could be copied, or if continuing is pointless, as with a full disk
  */
 export async function copyFiles(from: CopyPlace, to: CopyPlace, options: CopyOptions = {}): Promise<Copied> {
+  return (await prepareCopy(from, to)).run(options)
+}
+
+interface PreparedCopy {
+  readonly isDirectory: boolean
+  readonly run: (options: CopyOptions) => Promise<Copied>
+}
+
+/** Looks up the source, and changes nothing yet. */
+export async function prepareCopy(from: CopyPlace, to: CopyPlace): Promise<PreparedCopy> {
   const [source, target] = [endOf(from, to), endOf(to, from)]
   const item = await source.tree.find(source.path)
   if (item === null)
     throw new StackError('ERR_NOT_FOUND', `${source.path}: there is no such file`, {
       hint: 'list its directory to see what is there',
     })
+  return { isDirectory: item.type === 'directory', run: options => copyItem(item, source, target, options) }
+}
+
+async function copyItem(
+  item: Item<unknown>,
+  source: EndAt,
+  target: EndAt,
+  options: CopyOptions,
+): Promise<Copied> {
   if (item.type === 'directory' && options.recursive !== true)
     throw new StackError('ERR_BAD_ARGUMENT', `${source.path} is a directory`, {
       hint: 'copy it with -r (recursive)',
@@ -73,48 +97,7 @@ export async function copyFiles(from: CopyPlace, to: CopyPlace, options: CopyOpt
   return copy.run(item, parent, name)
 }
 
-/** Copies several files or directories into a directory. A failure of one does not stop the others. */
-export async function copyAllFiles(
-  sources: readonly CopyPlace[],
-  to: CopyPlace,
-  options: CopyOptions,
-): Promise<Copied> {
-  if (sources.length === 1) return copyFiles(sources[0]!, to, options)
-  const target = endOf(to, sources[0]!)
-  if ((await target.tree.find(target.path))?.type !== 'directory')
-    throw new StackError('ERR_BAD_ARGUMENT', `${target.path} is not a directory`, {
-      hint: 'several files are copied into a directory that exists: make it first',
-    })
-  const all: Copied = { files: 0, directories: 0, bytes: 0, skipped: [], failed: [] }
-  const onProgress = ({ files, bytes, path }: CopyProgress): void =>
-    options.onProgress?.({ files: all.files + files, bytes: all.bytes + bytes, path })
-  /** The source of each file that was copied, by its name. */
-  const copied = new Map<string, string>()
-  for (const from of sources) {
-    const source = typeof from === 'string' ? from : from.path
-    try {
-      const earlier = copied.get(lastName(source))
-      if (earlier !== undefined && (earlier !== source || typeof from !== 'string'))
-        throw sameName(source, earlier)
-      const done = await copyFiles(from, to, { ...options, onProgress })
-      if (done.directories === 0 && lastName(source) !== '.') copied.set(lastName(source), source)
-      for (const count of ['files', 'directories', 'bytes'] as const) all[count] += done[count]
-      for (const path of done.skipped) all.skipped.push(path)
-      for (const failure of done.failed) all.failed.push(failure)
-    } catch (error) {
-      if (!isOfOneFile(error)) throw afterCopying(error, all)
-      all.failed.push({ path: source, error })
-    }
-  }
-  return all
-}
-
-const sameName = (source: string, earlier: string): StackError =>
-  new StackError('ERR_ALREADY', `${source} would overwrite the copy of ${earlier}`, {
-    hint: 'copy it to another name',
-  })
-
-function endOf(place: CopyPlace, other: CopyPlace): { readonly tree: End; readonly path: string } {
+export function endOf(place: CopyPlace, other: CopyPlace): EndAt {
   if (typeof place === 'string') {
     if (typeof other === 'string')
       throw new StackError('ERR_BAD_ARGUMENT', 'both places are on this host', {
@@ -126,11 +109,7 @@ function endOf(place: CopyPlace, other: CopyPlace): { readonly tree: End; readon
 }
 
 /** @returns where the copy goes */
-async function seatOf(
-  { tree, path }: { readonly tree: End; readonly path: string },
-  item: Item<unknown>,
-  ownName: string,
-): Promise<Seat> {
+async function seatOf({ tree, path }: EndAt, item: Item<unknown>, ownName: string): Promise<Seat> {
   const there = await tree.find(path)
   if (there?.type === 'directory')
     return { parent: there, name: ownName === '.' ? null : nameFrom(ownName, item) }
@@ -153,4 +132,4 @@ function nameFrom(ownName: string, item: Item<unknown>): string {
   return name === '' || isVague(name) ? item.name : name
 }
 
-const lastName = (path: string): string => path.replace(/\/+$/, '').replace(/^.*\//s, '')
+export const lastName = (path: string): string => path.replace(/\/+$/, '').replace(/^.*\//s, '')

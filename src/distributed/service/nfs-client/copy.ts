@@ -2,10 +2,9 @@
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import { UnknownChange, withChange } from './failure.ts'
 import { isDraft } from './replacing.ts'
+import { RunningCopies } from './running-copies.ts'
 import type { FileChunk, Item, SourceTree, TargetTree } from './tree.ts'
 
-/** Number of files copied concurrently. Small files are limited by latency, not bandwidth. */
-const AT_ONCE = 8
 /**
  * Permission bits that are copied. As in cp(1), setuid and similar bits are dropped: a copy must not run as another
  * user.
@@ -53,8 +52,7 @@ export class Copy<S, T> {
   private readonly preserves: boolean
   /** Directories whose times are set at the end, since copying a file into a directory changes its times. */
   private readonly directories: { readonly original: Item<S>; readonly copy: Item<T> }[] = []
-  private readonly running = new Set<Promise<void>>()
-  private failure: unknown = null
+  private readonly running = new RunningCopies()
   /** Where the copy goes. */
   private into = ''
   /** The copy of the directory that the user named; null while a single file is copied. */
@@ -86,10 +84,10 @@ export class Copy<S, T> {
       if (name === null) await this.inside(item, parent)
       else await this.one(item, parent, name)
     } catch (error) {
-      this.failure ??= error
+      this.running.failure ??= error
     }
-    await Promise.all(this.running)
-    if (this.failure !== null) throw afterCopying(this.failure, this.done)
+    await this.running.idle()
+    if (this.running.failure !== null) throw afterCopying(this.running.failure, this.done)
     // Inner directories first: an outer one's mode may block access to them.
     for (const { original, copy } of this.directories.reverse())
       await this.orNot(original, () => this.preserve(original, copy, null))
@@ -109,9 +107,9 @@ export class Copy<S, T> {
         await this.inside(item, directory)
       })
     } else if (type === 'file' || type === 'link') {
-      while (this.running.size >= AT_ONCE) await Promise.race(this.running)
+      await this.running.room()
       this.check()
-      this.start(
+      this.running.start(
         this.orNot(item, () =>
           type === 'file' ? this.file(item, parent, name) : this.link(item, parent, name),
         ),
@@ -135,16 +133,6 @@ export class Copy<S, T> {
       if (!isOfOneFile(error) || error instanceof IntoItself) throw error
       this.done.failed.push({ path, error })
     }
-  }
-
-  private start(work: Promise<void>): void {
-    const running = work.catch(error => {
-      // A file whose outcome is unknown must not be hidden by an earlier failure.
-      const mayHaveRun = error instanceof StackError && error.mayHaveRun
-      this.failure = mayHaveRun ? withChange(this.failure ?? error, true) : (this.failure ?? error)
-    })
-    this.running.add(running)
-    void running.then(() => this.running.delete(running))
   }
 
   private async file(item: Item<S>, parent: Item<T>, name: string): Promise<void> {
@@ -197,7 +185,7 @@ export class Copy<S, T> {
 
   /** @throws the error that ended the copy, if any */
   private check(): void {
-    if (this.failure !== null) throw this.failure
+    if (this.running.failure !== null) throw this.running.failure
     if (this.signal?.aborted === true)
       throw new StackError('ERR_CONN_ABORTED', 'the copy was interrupted', { cause: this.signal.reason })
   }

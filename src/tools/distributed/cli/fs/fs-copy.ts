@@ -1,6 +1,6 @@
 /** `putnext fs cp`: files and directories, to and from a server. */
 
-import { copyAllFiles } from '../../../../distributed/service/nfs-client/copy-files.ts'
+import { copyAllFiles } from '../../../../distributed/service/nfs-client/copy-several.ts'
 import type { CopyPlace, CopyProgress } from '../../../../distributed/service/nfs-client/index.ts'
 import { isFilesPlace } from '../../../../distributed/service/nfs-client/place.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
