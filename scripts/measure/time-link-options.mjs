@@ -1,8 +1,11 @@
+#!/usr/bin/env node
 // The CPU time that a link's options cost bulk TCP, as ratios to the same transfer without them, in interleaved rounds.
 // Needs iperf3, and a built clone: node scripts/measure/time-link-options.mjs [ROUNDS [VARIANT,VARIANT...]]
-import { readdirSync, readFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
-import { startLab } from 'putnext/lab'
+import { copyFileSync, readdirSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { basename, join } from 'node:path'
+import { median } from '../../dist/bench/documents.js'
+import { enterInstalled } from '../project/build/installed.mjs'
 
 /**
  * @typedef {import('putnext/lab').StartedLab} Lab
@@ -14,12 +17,23 @@ import { startLab } from 'putnext/lab'
  * @property {number} [warmUps] - transfers before the one that counts; 1 by default
  */
 
+const project = join(await enterInstalled(), '../..')
+/** @type {typeof import('putnext/lab')} */
+const { startLab } = await import(createRequire(`${project}/`).resolve('putnext/lab'))
+
+/** A user's file must import the installed package. @param {string} path - relative to this script */
+function inProject(path) {
+  const copy = join(project, basename(path))
+  copyFileSync(new URL(path, import.meta.url), copy)
+  return copy
+}
+
 const LINUX = { kind: 'linux' }
 const SERVER = { services: ['iperf'] }
 /** The unit of the times in /proc. */
 const TICK_MS = 10
-const SPLIT = fileURLToPath(new URL('lib/split-module.mjs', import.meta.url))
-const VXLAN = fileURLToPath(new URL('../../docs/examples/modules/vxlan.ts', import.meta.url))
+const SPLIT = inProject('lib/split-module.mjs')
+const VXLAN = inProject('../../docs/examples/modules/vxlan.ts')
 
 /** @param {Lab} lab */
 async function serve(lab) {
@@ -88,6 +102,20 @@ const VARIANTS = {
   },
 }
 
+/** @type {Record<string, string>} */
+const TITLES = {
+  veth: 'a bare veth',
+  'loss-0.01': '`loss: 0.01%`',
+  'loss-1': '`loss: 1%`',
+  jitter: '`delay: 1ms, jitter: 100us`',
+  droptail: '`rate: 1gbit`',
+  fq_codel: '`rate: 1gbit, queue: fq_codel`',
+  'no-module': 'a stack that sends',
+  split: 'the same through a module with `split: true`',
+  'kernel-vxlan': "Linux's VXLAN",
+  vxlan: 'the example vxlan.ts, with one hop more',
+}
+
 /** The CPU time of this process and of all its descendants, running or ended. */
 function treeMs() {
   /** @type {Map<number, { parent: number, ticks: number }>} */
@@ -121,9 +149,6 @@ async function measure({ file, prepare, flags = [], warmUps = 1 }) {
   }
 }
 
-/** @param {number[]} values */
-const median = values => values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN
-
 const rounds = Number(process.argv[2] ?? 3)
 const wanted = process.argv[3]?.split(',') ?? Object.keys(VARIANTS)
 const unknown = wanted.find(name => !(name in VARIANTS))
@@ -138,13 +163,16 @@ for (let round = 0; round < rounds; round++)
     costs[round] = msPerGB
     rates[round] = gbits
   }
+
+console.log('| one TCP connection | Gbit/s | CPU time, ms per GB | ratio to the bold row above |')
+console.log('| --- | ---: | ---: | ---: |')
 for (const { name, variant, costs, rates } of rows) {
-  const figures = `${name}: ${median(rates).toFixed(2)} Gbit/s, ${median(costs).toFixed(0)} ms of CPU time per GB`
+  const figures = `${median(rates).toPrecision(2)} | ${median(costs).toFixed(0)}`
   const baseline = rows.find(row => row.name === variant.baseline)
-  if (baseline === undefined) console.log(figures)
+  if (baseline === undefined) console.log(`| **${TITLES[name]}** | ${figures} | |`)
   else {
     const ratios = costs.map((cost, round) => cost / baseline.costs[round])
-    const range = [Math.min(...ratios), Math.max(...ratios)].map(ratio => ratio.toFixed(1)).join(' to ')
-    console.log(`  ${figures}, ${median(ratios).toFixed(1)} times ${baseline.name} (${range})`)
+    const range = [Math.min(...ratios), Math.max(...ratios)].map(ratio => ratio.toFixed(1)).join('–')
+    console.log(`| ${TITLES[name]} | ${figures} | ${median(ratios).toFixed(1)} (${range}) |`)
   }
 }

@@ -1,3 +1,4 @@
+#!/usr/bin/env node
 // The CPU time of a UDP echo under `putnext run`, as a ratio to the kernel's sockets, in interleaved rounds. Both ends
 // are in one program, with 16 datagrams in flight on the loopback interface. The node's process is counted too.
 // Needs a built clone: node scripts/measure/time-run-udp.mjs [ROUNDS]
@@ -8,8 +9,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { enterInstalled } from '../project/build/installed.mjs'
 
 const SIZES = [64, 1_400]
 const ECHOES = 50_000
@@ -17,7 +18,6 @@ const IN_FLIGHT = 16
 /** The unit of the times in /proc. */
 const TICK_US = 10_000
 const HOST = '127.0.0.1'
-const CLI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 
 function ownUs() {
   const { user, system } = process.cpuUsage()
@@ -78,25 +78,30 @@ function summary(values) {
 
 /** @param {number} rounds */
 async function compare(rounds) {
+  const cli = join(await enterInstalled(), 'dist/cli/main.js')
   const folder = mkdtempSync(join(tmpdir(), 'putnext-udp-'))
   const [file, control, path] = [join(folder, 'n1.json'), join(folder, 'control'), join(folder, 'ipc')]
   writeFileSync(file, JSON.stringify({ version: 1, name: 'n1', control, ipc: { path } }))
-  const node = spawn(process.execPath, [CLI, 'node', 'run', file], { stdio: 'ignore' })
+  const node = spawn(process.execPath, [cli, 'node', 'run', file], { stdio: 'ignore' })
   const exited = once(node, 'exit')
   try {
     for (let tries = 0; tries < 200 && !existsSync(control); tries++) await sleep(50)
+    console.log(
+      '| an echo of | on the kernel, µs | under `putnext run`, µs | ratio |\n| --- | ---: | ---: | ---: |',
+    )
     for (const bytes of SIZES) {
       const pairs = []
       for (let round = 0; round < rounds; round++)
         pairs.push({
           kernel: await measure([], bytes, node.pid),
-          run: await measure([CLI, 'run', control, '--', process.execPath], bytes, node.pid),
+          run: await measure([cli, 'run', control, '--', process.execPath], bytes, node.pid),
         })
-      console.log(
-        `${bytes} bytes: kernel ${summary(pairs.map(pair => pair.kernel))} µs,`,
-        `run ${summary(pairs.map(pair => pair.run))} µs,`,
-        `ratio ${summary(pairs.map(pair => pair.run / pair.kernel))}`,
-      )
+      const columns = [
+        pairs.map(pair => pair.kernel),
+        pairs.map(pair => pair.run),
+        pairs.map(pair => pair.run / pair.kernel),
+      ]
+      console.log(`| ${bytes.toLocaleString('en')} bytes | ${columns.map(summary).join(' | ')} |`)
     }
   } finally {
     node.kill()

@@ -68,6 +68,23 @@ export const PARTS = [
       printsTable: true,
     },
   ],
+  [
+    {
+      save: 'link-options',
+      command: 'scripts/measure/time-link-options.mjs 5',
+      quick: 'scripts/measure/time-link-options.mjs 1',
+      minutes: 3,
+      printsTable: true,
+    },
+    {
+      save: 'run-udp',
+      command: 'scripts/measure/time-run-udp.mjs 5',
+      quick: 'scripts/measure/time-run-udp.mjs 1',
+      minutes: 1.5,
+      printsTable: true,
+    },
+    { save: 'sweep', command: 'scripts/measure/time-sweep.mjs', minutes: 0.6, printsTable: true },
+  ],
 ]
 
 export const PLAN = PARTS.flat()
@@ -121,6 +138,7 @@ export const NEEDS = {
   exec: ['slirp4netns', 'pasta', 'curl'],
   'scripts/measure/time-labs': ['mn', 'brctl'],
   'scripts/measure/compare-vxlan': ['iperf3', 'ethtool'],
+  'scripts/measure/time-link-options.mjs': ['iperf3'],
   'scripts/measure/compare-bbr': ['iperf3', 'ping'],
 }
 
