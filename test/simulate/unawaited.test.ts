@@ -179,3 +179,17 @@ describe('a write that is not awaited', () => {
     expect(kept).toEqual([false])
   })
 })
+
+it.each(['write', 'appendFile'] as const)('a sync does not cover a %s that is not awaited', async call => {
+  const saveAndLosePower = (options: SimulateOptions, first: Parameters<Save>[1]) =>
+    keeps(options, async (_sim, shop, path) => {
+      await shop.run(async () => {
+        const file = await fs.promises.open(path, 'a')
+        await first(call === 'write' ? file.write(ORDER) : file.appendFile(ORDER))
+        await file.sync()
+      })
+      await shop.powerOff()
+    })
+  expect(await saveAndLosePower({}, () => {})).toEqual([false])
+  expect(await saveAndLosePower({ seeds: 4 }, step => step)).not.toContain(false)
+})

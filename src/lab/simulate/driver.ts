@@ -19,6 +19,7 @@ const FOREIGN_TURNS = 16
 
 /** The default of `UV_THREADPOOL_SIZE`. */
 const POOL_THREADS = 4
+const SYNC = /^fs\.f(?:data)?sync$/
 
 /** Description of the only jobs that may need steps of the world. */
 const OUTSIDE = 'outside work'
@@ -120,11 +121,11 @@ export class Driver implements WorldDriver {
   }
 
   queue(life: Life, what: string, begin: RealJob['begin']): void {
-    life.afterWorkTime(() => this.jobs.splice(this.placeFor(life), 0, { life, what, begin }))
+    life.afterWorkTime(() => this.jobs.splice(this.placeFor(life, what), 0, { life, what, begin }))
   }
 
   /** Chooses the index of a new job. It can overtake those of its host that would be in Node's thread pool with it. */
-  private placeFor(life: Life): number {
+  private placeFor(life: Life, what: string): number {
     const { jobs } = this
     if (life.node === null || life.hasWorkTime) return jobs.length
     const places = [jobs.length]
@@ -133,6 +134,8 @@ export class Driver implements WorldDriver {
       if (job.begin === null || job.what === OUTSIDE) break
       if (job.life === life) places.push(i)
     }
+    // So the first seed already finds a sync that follows a write which is not awaited.
+    if (SYNC.test(what) && this.world.seed % 2 === 1) return places.at(-1)!
     return places[places.length > 1 ? life.random.below(places.length) : 0]!
   }
 
