@@ -3,7 +3,7 @@
  */
 import type { ShimMemory } from '../host/shim.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
-import { type Memory, portableMemory } from '../streams/mblk/copy.ts'
+import { type Memory, portableMemory, SHORT_BYTES } from '../streams/mblk/copy.ts'
 
 /** Length in bytes below which a call into C costs more than it saves. */
 const NATIVE_BYTES = 256
@@ -15,8 +15,11 @@ const NATIVE_BYTES = 256
 export function shimMemory(shim: ShimMemory, arena: Arena, arenaId: number): Memory {
   return {
     move(to, toOffset, from, fromOffset, length) {
-      if (length < NATIVE_BYTES) portableMemory.move(to, toOffset, from, fromOffset, length)
-      else if (to === arena.bytes && from === arena.bytes)
+      const isWithin = to === arena.bytes && from === arena.bytes
+      if (isWithin && length <= SHORT_BYTES && length >= 4 && Math.abs(toOffset - fromOffset) >= length)
+        copyWords(arena.view, toOffset, fromOffset, length)
+      else if (length < NATIVE_BYTES) portableMemory.move(to, toOffset, from, fromOffset, length)
+      else if (isWithin)
         shim.copyWithin(arenaId, toOffset, fromOffset, length)
       else shim.copyBytes(to, toOffset, from as Uint8Array, fromOffset, length)
     },
@@ -26,4 +29,11 @@ export function shimMemory(shim: ShimMemory, arena: Arena, arenaId: number): Mem
       return shim.checksumBytes(bytes as Uint8Array, start, end - start, sum)
     },
   }
+}
+
+/** Copies a header faster than `copyWithin`, which calls into V8. @param length - at least 4; the ranges must not overlap */
+function copyWords(view: DataView, to: number, from: number, length: number): void {
+  const last = length - 4
+  for (let i = 0; i < last; i += 4) view.setInt32(to + i, view.getInt32(from + i, true), true)
+  view.setInt32(to + last, view.getInt32(from + last, true), true)
 }

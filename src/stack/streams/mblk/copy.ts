@@ -48,7 +48,7 @@ export interface Memory {
 }
 
 /** Length in bytes below which a loop is cheaper than creating a view or calling native code. The profiler sees no loop. */
-const SHORT_BYTES = payloadWatcher === undefined ? 96 : 0
+export const SHORT_BYTES = payloadWatcher === undefined ? 96 : 0
 
 /** Moves bytes with `copyWithin` inside one buffer; otherwise with a loop if they are few, or with `set`. */
 export const portableMemory: Memory = {

@@ -2,11 +2,10 @@
 
 import { putU16 } from '../../base/bytes.ts'
 import { CWR, FIN, PSH, TCP_FLAGS, TCP_SEQUENCE, UDP_LENGTH } from '../../base/wire.ts'
-import { allocb, copyHead, dupmsg, freemsg } from './alloc.ts'
+import { allocb, copyHead, dupb, freemsg } from './alloc.ts'
 import { HEADROOM_BYTES } from './arena.ts'
 import { copyBytes } from './copy.ts'
 import { type Mblk, OFFLOAD_GSO, OFFLOAD_GSO_UDP, type UniqueMblk } from './mblk.ts'
-import { adjmsg } from './message.ts'
 
 /**
  * Builds one segment. Its transport header is correct except for the checksum; the caller fixes that and the outer
@@ -24,15 +23,12 @@ export function segmentOf(
   size: number,
 ): UniqueMblk | null {
   const { arena } = whole.dblk
-  const payload = dupmsg(whole)
+  const payload = viewsOf(whole, start, part)
   const header = payload === null ? null : allocb(arena, headerBytes, HEADROOM_BYTES)
   if (payload === null || header === null) {
     if (payload !== null) freemsg(payload)
     return null
   }
-  adjmsg(payload, start + part - size)
-  adjmsg(payload, start)
-  payload.offload = 0
   copyHead(header, whole)
   header.offload &= ~OFFLOAD_GSO
   header.gsoSize = 0
@@ -48,6 +44,38 @@ export function segmentOf(
     putU16(bytes, transport + UDP_LENGTH, length)
   }
   return header
+}
+
+/**
+ * Shares a range of a message. Blocks outside the range get no view, so the cost does not grow with their number.
+ * @param whole - borrowed; it has at least `start + length` bytes
+ * @returns null when too many views are alive
+ */
+function viewsOf(whole: Mblk, start: number, length: number): Mblk | null {
+  let block = whole
+  let skip = start
+  while (skip >= block.wptr - block.rptr && block.cont !== null) {
+    skip -= block.wptr - block.rptr
+    block = block.cont
+  }
+  const first = dupb(block)
+  if (first === null) return null
+  first.rptr += skip
+  first.offload = 0
+  let last = first
+  let left = length
+  while (left > last.wptr - last.rptr) {
+    left -= last.wptr - last.rptr
+    block = block.cont!
+    last.cont = dupb(block)
+    if (last.cont === null) {
+      freemsg(first)
+      return null
+    }
+    last = last.cont
+  }
+  last.wptr = last.rptr + left
+  return first
 }
 
 /** FIN and PSH belong to the last segment, CWR to the first (RFC 3168 §6.1.2). @param before - payload bytes of earlier segments */
