@@ -19,8 +19,7 @@ export function shimMemory(shim: ShimMemory, arena: Arena, arenaId: number): Mem
       if (isWithin && length <= SHORT_BYTES && length >= 4 && Math.abs(toOffset - fromOffset) >= length)
         copyWords(arena.view, toOffset, fromOffset, length)
       else if (length < NATIVE_BYTES) portableMemory.move(to, toOffset, from, fromOffset, length)
-      else if (isWithin)
-        shim.copyWithin(arenaId, toOffset, fromOffset, length)
+      else if (isWithin) shim.copyWithin(arenaId, toOffset, fromOffset, length)
       else shim.copyBytes(to, toOffset, from as Uint8Array, fromOffset, length)
     },
     sum(bytes, start, end, sum) {

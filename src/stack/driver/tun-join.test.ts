@@ -10,6 +10,7 @@ import { completeChecksum } from '../streams/mblk/complete-checksum.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6 } from '../streams/mblk/mblk.ts'
 import { messageFrom } from '../streams/mblk/pullup.ts'
 import { pseudoHeaderSum, segment } from '../streams/mblk/segmentation.ts'
+import { put } from '../streams/putnext.ts'
 import { Stream } from '../streams/stream.ts'
 import { type Tun, tunDriver } from './tun.ts'
 import { VIRTIO_HEADER_SIZE } from './virtio.ts'
@@ -146,6 +147,19 @@ describe.each([
     send([first, packetOf(1)])
     expect(Buffer.from(copy.dblk.bytes.subarray(copy.rptr, copy.wptr))).toEqual(packetOf(0))
     freemsg(copy)
+  })
+
+  it("as they arrive, so that they hold no header's block, and count towards the queue's limit", () => {
+    open()
+    const q = stream.bottom.other
+    const whole = Object.assign(messageOf(packetOf(0, 40 * MSS)), { gsoSize: MSS })
+    whole.offload |= family === 4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6
+    const { blocksInUse } = test.arena
+    segment(whole, ip, headerBytes + 40 * MSS, one => put(q, one))
+    expect(test.arena.blocksInUse).toBe(blocksInUse + 1)
+    expect(q.count).toBe(headerBytes + 40 * MSS)
+    expect(send([])).toEqual([packetOf(0, 40 * MSS)])
+    expect(q.count).toBe(0)
   })
 
   it('and writes the packet later if the device is full', () => {

@@ -2,10 +2,13 @@
  * Joins queued TCP segments into one GSO packet, so that the kernel handles them once. As in Linux's GRO, segments are
  * joined only if the kernel would cut the result into the very same segments. No payload is copied.
  *
+ * A segment is joined when it reaches the queue. Its header's block is then free for the next one, so a burst of
+ * thousands of segments stays within the processor's cache.
+ *
  * Only unfinished checksums are joined. A finished one may be wrong, and the kernel would replace it with a right one.
  */
 
-import { i32, putU16, u16 } from '../base/bytes.ts'
+import { putU16, u16 } from '../base/bytes.ts'
 import { fold, sumBytes } from '../base/checksum.ts'
 import {
   ACK,
@@ -34,9 +37,9 @@ import { LINK_TSO4, LINK_TSO6 } from '../streams/link-info.ts'
 import { append, JOINED_BLOCKS_MAX } from '../streams/mblk/append.ts'
 import { type Mblk, OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4, OFFLOAD_GSO_TCP6 } from '../streams/mblk/mblk.ts'
 import { blockCount, messageBytes } from '../streams/mblk/message.ts'
-import { adaptIp, pseudoHeaderSum, segmentHeaderBytes } from '../streams/mblk/segmentation.ts'
+import { adaptIp, headerBytesOf, pseudoHeaderSum } from '../streams/mblk/segmentation.ts'
 import type { AnyQueue } from '../streams/module.ts'
-import { getq } from '../streams/queue.ts'
+import { countAppended } from '../streams/queue.ts'
 
 /** A segment with fewer bytes of payload starts no GSO packet: it is a message of its own, and no part of a bulk. */
 const PAYLOAD_BYTES_MIN = 256
@@ -47,62 +50,114 @@ const PLAIN_IPV4 = 0x45
 const TCP_ACKNOWLEDGMENT = 8
 
 /** Whether a packet is a single TCP segment with an unfinished checksum. */
-export const isOpenSegment = (mp: Mblk | null): mp is Mblk =>
-  mp !== null && mp.offload === OFFLOAD_CSUM_NEEDED && mp.csumOffset === TCP_CSUM_OFFSET
+const isOpenSegment = (mp: Mblk): boolean =>
+  mp.offload === OFFLOAD_CSUM_NEEDED && mp.csumOffset === TCP_CSUM_OFFSET
 
-/**
- * Appends to a segment those at the front of the queue that continue it.
- * @param mp - borrowed; an {@link isOpenSegment} just taken from `q`
- * @param linkBytes - size of the link header in front of IP's
- * @param capabilities - the device's `LINK_*` bits
- * @returns the number of segments appended
- */
-export function joinSegments(
-  mp: Mblk,
-  q: AnyQueue,
-  linkBytes: number,
-  mtu: number,
-  capabilities: number,
-): number {
-  const { csumStart } = mp
-  const headerBytes = csumStart + segmentHeaderBytes(mp, csumStart)
-  let size = messageBytes(mp)
-  const each = size - headerBytes
-  // A bridge forwards a GSO packet whatever the size of its segments.
-  if (each < PAYLOAD_BYTES_MIN || size - linkBytes > mtu) return 0
-  if (!canLead(mp, linkBytes, headerBytes, capabilities)) return 0
-  const { bytes } = mp.dblk
-  const ip = mp.rptr + linkBytes
-  const tcp = mp.rptr + csumStart
-  const pseudoSum = pseudoHeaderSum(bytes, ip, IPPROTO_TCP, 0)
-  if (!isIntact(mp, linkBytes, size, pseudoSum)) return 0
-  let count = 0
-  let blocks = blockCount(mp)
-  let tail = mp
-  while (tail.cont !== null) tail = tail.cont
-  for (let next = q.first; isOpenSegment(next); next = q.first) {
-    const part = messageBytes(next) - headerBytes
-    if (part <= 0 || part > each || size + part > JOINED_BYTES_MAX) break
-    if (next.csumStart !== csumStart || next.wptr - next.rptr < headerBytes) break
-    if (blocks + blockCount(next) > JOINED_BLOCKS_MAX) break
-    if (!continuesIp(mp, next, linkBytes, count + 1)) break
-    if (!continuesTcp(mp, next, headerBytes, size - headerBytes)) break
-    if (!isIntact(next, linkBytes, headerBytes + part, pseudoSum)) break
-    const flags = next.bytes[next.rptr + csumStart + TCP_FLAGS]!
-    getq(q)
-    next.rptr += headerBytes
-    for (append(tail, next); tail.cont !== null; tail = tail.cont) blocks++
-    bytes[tcp + TCP_FLAGS] = flags
-    size += part
-    count++
-    if (part < each || (flags & PSH) !== 0) break
+/** The state of the device that decides what may be joined. */
+export interface JoiningDevice {
+  /** Size of the link header in front of IP's. */
+  readonly linkBytes: number
+  /** Its `LINK_*` bits. */
+  readonly capabilities: number
+  readonly options: { readonly mtu: number }
+}
+
+/** Extends the last packet of a device's queue. That packet is complete and valid after each step. */
+export class SegmentJoiner {
+  private readonly device: JoiningDevice
+  /** The packet that may grow further, and its last block; null if there is none. */
+  private first: Mblk | null = null
+  private tail: Mblk | null = null
+  private headerBytes = 0
+  /** Bytes of payload in its first segment. */
+  private each = 0
+  private segments = 0
+  private blocks = 0
+  /** The sum of its pseudo-header, without the length. */
+  private pseudoSum = 0
+
+  constructor(device: JoiningDevice) {
+    this.device = device
   }
-  if (count === 0) return 0
-  mp.offload |= isIpv4(mp, linkBytes) ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6
-  mp.gsoSize = each
-  adaptIp(bytes, ip, size - linkBytes, 0)
-  putU16(bytes, tcp + TCP_CSUM_OFFSET, fold(pseudoSum + size - csumStart))
-  return count
+
+  /**
+   * Appends a packet to the last one of the queue, if it is the next segment. Must see every packet that is queued.
+   * @param mp - consumed if the result is true
+   */
+  join(q: AnyQueue, mp: Mblk): boolean {
+    const { last } = q
+    const canGrow = last !== null && isOpenSegment(mp) && (last === this.first || this.begin(last))
+    const isJoined = canGrow && this.add(q, last, mp)
+    if (!isJoined) this.end()
+    return isJoined
+  }
+
+  /** Must be called before a packet is taken from the queue. */
+  end(): void {
+    this.first = this.tail = null
+  }
+
+  /** @returns whether the packet can be the first segment of a GSO packet */
+  private begin(first: Mblk): boolean {
+    if (!isOpenSegment(first)) return false
+    const { linkBytes, capabilities, options } = this.device
+    const size = first.queuedBytes
+    const headerBytes = headerBytesOf(first)
+    // A bridge forwards a GSO packet whatever the size of its segments.
+    if (size - headerBytes < PAYLOAD_BYTES_MIN || size - linkBytes > options.mtu) return false
+    if (!canLead(first, linkBytes, headerBytes, capabilities)) return false
+    this.pseudoSum = pseudoHeaderSum(first.bytes, first.rptr + linkBytes, IPPROTO_TCP, 0)
+    if (!isIntact(first, linkBytes, size, this.pseudoSum)) return false
+    this.first = first
+    this.headerBytes = headerBytes
+    this.each = size - headerBytes
+    this.segments = this.blocks = 1
+    this.findTail(first)
+    return true
+  }
+
+  /** @param next - consumed if the result is true */
+  private add(q: AnyQueue, first: Mblk, next: Mblk): boolean {
+    const { headerBytes, each, pseudoSum } = this
+    const { linkBytes } = this.device
+    const { csumStart, queuedBytes: before } = first
+    const part = messageBytes(next) - headerBytes
+    const size = before + part
+    if (part <= 0 || part > each || size > JOINED_BYTES_MAX) return false
+    if (next.csumStart !== csumStart || next.wptr - next.rptr < headerBytes) return false
+    if (next.band !== first.band || next.bytes !== first.bytes) return false
+    if (this.blocks + blockCount(next) > JOINED_BLOCKS_MAX) return false
+    const { view, bytes } = first.dblk.arena
+    const ip = first.rptr + linkBytes
+    const tcp = first.rptr + csumStart
+    const distance = next.rptr - first.rptr
+    const isV4 = isIpv4(first, linkBytes)
+    if (linkBytes !== 0 && !isSame(view, first.rptr, ip, distance)) return false
+    if (!(isV4 ? continuesIpv4(view, ip, distance, this.segments) : continuesIpv6(view, ip, distance)))
+      return false
+    if (!continuesTcp(view, tcp, first.rptr + headerBytes, distance, before - headerBytes)) return false
+    if (!isIntact(next, linkBytes, headerBytes + part, pseudoSum)) return false
+
+    const flags = bytes[tcp + distance + TCP_FLAGS]!
+    next.rptr += headerBytes
+    append(this.tail!, next)
+    this.findTail(this.tail!)
+    this.segments++
+    countAppended(q, first, part)
+    first.offload |= isV4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6
+    first.gsoSize = each
+    adaptIp(bytes, ip, size - linkBytes, 0)
+    bytes[tcp + TCP_FLAGS] = flags
+    putU16(bytes, tcp + TCP_CSUM_OFFSET, fold(pseudoSum + size - csumStart))
+    if (part < each || (flags & PSH) !== 0) this.end()
+    return true
+  }
+
+  private findTail(from: Mblk): void {
+    let tail = from
+    for (; tail.cont !== null; tail = tail.cont) this.blocks++
+    this.tail = tail
+  }
 }
 
 const isIpv4 = ({ csumStart }: Mblk, linkBytes: number): boolean => csumStart - linkBytes === IPV4_HEADER_SIZE
@@ -145,41 +200,43 @@ function isIntact(mp: Mblk, linkBytes: number, size: number, pseudoSum: number):
   )
 }
 
-/** Whether `next` has the link and IP headers of a later segment of `first`. @param number - of that segment, from 0 */
-function continuesIp(first: Mblk, next: Mblk, ip: number, number: number): boolean {
-  if (!isIpv4(first, ip))
-    return (
-      isSame(first, next, 0, ip + IPV6_PAYLOAD_LENGTH) &&
-      isSame(first, next, ip + IPV6_NEXT_HEADER, ip + IPV6_HEADER_SIZE)
-    )
+// The functions below compare a header in the arena with that of a later segment, which lies `distance` bytes further.
+
+/** The bits that differ in a word. */
+const difference = (view: DataView, at: number, distance: number): number =>
+  view.getInt32(at) ^ view.getInt32(at + distance)
+
+/** @param to - at least 4 bytes after `from` */
+function isSame(view: DataView, from: number, to: number, distance: number): boolean {
+  let bits = difference(view, to - 4, distance)
+  for (let at = from; at < to - 4; at += 4) bits |= difference(view, at, distance)
+  return bits === 0
+}
+
+/** Only the length, the identification and the checksum differ. @param number - of the later segment, from 0 */
+function continuesIpv4(view: DataView, ip: number, distance: number, number: number): boolean {
   const id = ip + IPV4_IDENTIFICATION
   return (
-    u16(next.bytes, next.rptr + id) === ((u16(first.bytes, first.rptr + id) + number) & 0xffff) &&
-    isSame(first, next, 0, ip + IPV4_TOTAL_LENGTH) &&
-    isSame(first, next, ip + IPV4_FRAGMENT, ip + IPV4_PROTOCOL + 1) &&
-    isSame(first, next, ip + IPV4_SOURCE, ip + IPV4_HEADER_SIZE)
+    difference(view, ip, distance) >>> 16 === 0 &&
+    view.getUint16(id + distance) === ((view.getUint16(id) + number) & 0xffff) &&
+    difference(view, ip + IPV4_FRAGMENT, distance) === 0 &&
+    isSame(view, ip + IPV4_SOURCE, ip + IPV4_HEADER_SIZE, distance)
   )
 }
 
-/** Whether `next` has the TCP header of the segment that follows `before` bytes of payload. It may add PSH. */
-function continuesTcp(first: Mblk, next: Mblk, headerBytes: number, before: number): boolean {
-  const tcp = first.csumStart
-  const sequence = (i32(first.bytes, first.rptr + tcp + TCP_SEQUENCE) + before) | 0
+/** Only the length differs. */
+const continuesIpv6 = (view: DataView, ip: number, distance: number): boolean =>
+  difference(view, ip, distance) === 0 && isSame(view, ip + IPV6_NEXT_HEADER, ip + IPV6_HEADER_SIZE, distance)
+
+/** Only the sequence number, PSH and the checksum differ. @param before - bytes of payload in the earlier segments */
+function continuesTcp(view: DataView, tcp: number, end: number, distance: number, before: number): boolean {
+  const sequence = tcp + TCP_SEQUENCE
   return (
-    i32(next.bytes, next.rptr + tcp + TCP_SEQUENCE) === sequence &&
-    (u16(next.bytes, next.rptr + tcp + TCP_DATA_OFFSET) & ~PSH) ===
-      u16(first.bytes, first.rptr + tcp + TCP_DATA_OFFSET) &&
-    isSame(first, next, tcp, tcp + TCP_SEQUENCE) &&
-    isSame(first, next, tcp + TCP_ACKNOWLEDGMENT, tcp + TCP_DATA_OFFSET) &&
-    isSame(first, next, tcp + TCP_FLAGS + 1, tcp + TCP_CSUM_OFFSET) &&
-    isSame(first, next, tcp + TCP_HEADER_SIZE - 2, headerBytes)
+    view.getInt32(sequence + distance) === ((view.getInt32(sequence) + before) | 0) &&
+    difference(view, tcp, distance) === 0 &&
+    difference(view, tcp + TCP_ACKNOWLEDGMENT, distance) === 0 &&
+    (difference(view, tcp + TCP_DATA_OFFSET, distance) & ~(PSH << 16)) === 0 &&
+    (difference(view, tcp + TCP_CSUM_OFFSET, distance) & 0xffff) === 0 &&
+    (end === tcp + TCP_HEADER_SIZE || isSame(view, tcp + TCP_HEADER_SIZE, end, distance))
   )
-}
-
-/** Compares a range of two packets' first blocks. */
-function isSame(one: Mblk, other: Mblk, from: number, to: number): boolean {
-  const { bytes, rptr } = one
-  const { bytes: otherBytes, rptr: otherRptr } = other
-  for (let at = from; at < to; at++) if (bytes[rptr + at] !== otherBytes[otherRptr + at]) return false
-  return true
 }

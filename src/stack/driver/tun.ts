@@ -42,7 +42,7 @@ import { InputWait } from './input-wait.ts'
 import { hasNestedOffload, NestedOffload } from './nested-offload.ts'
 import { ReadPause } from './read-pause.ts'
 import { TunBatch } from './tun-batch.ts'
-import { isOpenSegment, joinSegments } from './tun-join.ts'
+import { SegmentJoiner } from './tun-join.ts'
 import { type DeviceKind, linkCapabilities, parseTunOptions, type TunOpenOptions } from './tun-options.ts'
 
 export type { DeviceKind }
@@ -144,6 +144,7 @@ export class Tun {
   gone = false
   /** Whether TCP segments are joined, where the device has the offload. */
   joinsSegments: boolean
+  readonly joiner: SegmentJoiner = new SegmentJoiner(this)
   /** Sees each packet that the kernel refuses to write. */
   onRefused: ((mp: Mblk) => void) | null = null
   /** Null unless the owner follows the interface. */
@@ -336,8 +337,10 @@ function writePut(q: Queue<Tun>, mp: Mblk): void {
   switch (mp.type) {
     case M_DATA:
       if (q.state.gone) return freemsg(mp)
+      if (q.state.joinsSegments && q.state.joiner.join(q, mp)) return
       return putq(q, mp)
     case M_FLUSH:
+      q.state.joiner.end()
       return driverFlush(q, mp)
     case M_IOCTL: {
       const { command } = readIoctl(mp)
@@ -427,12 +430,9 @@ const isTimerDue = ({ stream: { runtime } }: Queue<Tun>): boolean => runtime.tim
 /** Moves queued packets into the batch, each with its virtio header. */
 function gather(q: Queue<Tun>, tun: Tun): void {
   const { batch, counters } = tun
+  tun.joiner.end()
   while (q.first !== null && batch.fits(q.first)) {
     const mp = getq(q)!
-    if (isOpenSegment(mp) && isOpenSegment(q.first) && join(q, tun, mp) && !batch.fits(mp)) {
-      putbq(q, mp)
-      break
-    }
     if (mp.cont !== null || mp.wptr - mp.rptr > ACK_BYTES) tun.pause.noteDataSent()
     if (mp.rptr === mp.wptr && messageBytes(mp) === 0) {
       // The exchange would treat an empty packet as a descriptor error.
@@ -446,11 +446,6 @@ function gather(q: Queue<Tun>, tun: Tun): void {
     }
   }
   if (batch.txCount > 1 && (tun.capabilities & (LINK_USO | LINK_FRAMES)) === LINK_USO) noteLoad(q, tun)
-}
-
-/** @returns whether the segment has become a GSO packet */
-function join(q: Queue<Tun>, { joinsSegments, linkBytes, options, capabilities }: Tun, mp: Mblk): boolean {
-  return joinsSegments && joinSegments(mp, q, linkBytes, options.mtu, capabilities) > 0
 }
 
 const isUnderLoad = (q: Queue<Tun>, { load }: Tun): boolean => q.stream.runtime.recent[0]! < load.until

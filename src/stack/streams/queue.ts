@@ -248,6 +248,14 @@ function insertAfter(q: AnyQueue, before: Mblk | null, mp: Mblk): void {
   if (band.count >= band.hiwat || band.messages >= QUEUE_MESSAGES_MAX) band.full = true
 }
 
+/** Counts the bytes that were appended to a message while it is on the queue. @internal */
+export function countAppended(q: AnyQueue, mp: Mblk, bytes: number): void {
+  mp.queuedBytes += bytes
+  const band = bandFor(q, mp)
+  band.count += bytes
+  if (band.count >= band.hiwat) band.full = true
+}
+
 function unlink(q: AnyQueue, mp: Mblk): void {
   if (mp.prev === null) q.first = mp.next
   else mp.prev.next = mp.next
