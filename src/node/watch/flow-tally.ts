@@ -2,6 +2,7 @@
 import type { Instant } from '../../stack/base/time.ts'
 import { tcpPortsOf } from '../../stack/module/impair/flow-fields.ts'
 import type { ImpairSide, QueueObserver } from '../../stack/module/impair/impair-side.ts'
+import { packetsIn } from '../../stack/module/impair-packet.ts'
 import type { BorrowedMblk } from '../../stack/streams/mblk/mblk.ts'
 import { messageBytes } from '../../stack/streams/mblk/message.ts'
 import { OTHER_TRAFFIC } from './entries.ts'
@@ -41,7 +42,7 @@ class FlowTally implements QueueObserver {
 
   drop(mp: BorrowedMblk): void {
     const flow = this.flows.get(tcpPortsOf(mp)) ?? this.flows.get(OTHER_TRAFFIC)
-    if (flow !== undefined) flow.dropped++
+    if (flow !== undefined) flow.dropped += packetsIn(mp)
   }
 
   read(now: Instant): number[] {

@@ -4,13 +4,7 @@ import type { IpPrefix } from '../base/address/address-bytes.ts'
 import type { MacAddress } from '../base/address/mac.ts'
 import type { Random } from '../base/prng.ts'
 import { partsOf } from '../base/quotient.ts'
-import {
-  ETHERNET_HEADER_SIZE,
-  IPV4_DESTINATION,
-  IPV4_SOURCE,
-  IPV6_DESTINATION,
-  IPV6_SOURCE,
-} from '../base/wire.ts'
+import { IPV4_DESTINATION, IPV4_SOURCE, IPV6_DESTINATION, IPV6_SOURCE } from '../base/wire.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
 import { byteAt } from '../streams/mblk/byte-at.ts'
 import { completeChecksum } from '../streams/mblk/complete-checksum.ts'
@@ -37,9 +31,6 @@ export function packetsIn(mp: BorrowedMblk): number {
 /** The bytes that a message of so many packets gains when it is cut into them. @param mp - borrowed */
 export const repeatedBytes = (mp: BorrowedMblk, packets: number): number =>
   packets === 1 ? 0 : (packets - 1) * headerBytesOf(mp)
-
-/** The size of a super-packet's link header. IP's headers are multiples of four bytes, and Ethernet's is none. */
-export const linkBytesOf = (mp: BorrowedMblk): number => (mp.csumStart % 4 === 0 ? 0 : ETHERNET_HEADER_SIZE)
 
 /** Whether the address at `offset` is in a prefix of its family. @param mp - borrowed */
 export function hasPrefix(mp: BorrowedMblk, offset: number, { address, length }: IpPrefix): boolean {

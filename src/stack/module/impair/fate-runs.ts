@@ -4,10 +4,10 @@
  */
 import type { Instant } from '../../base/time.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
+import { linkBytesOf } from '../../streams/mblk/datagrams.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { pieceOf, pullupHeaders } from '../../streams/mblk/segmentation.ts'
-import { linkBytesOf } from '../impair-packet.ts'
 import { LOST, UNHARMED } from './fate.ts'
 
 /** In place of a delay that is drawn later, or never. */

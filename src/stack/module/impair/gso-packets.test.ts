@@ -20,8 +20,12 @@ import { type Impair, impairModule } from './impair.ts'
 
 const SEGMENT_BYTES = 960
 
-/** A link on a virtual clock, which takes itself for one in real time. With `isCut`, it gets single segments. */
-function linkWith(options: object, isCut: boolean) {
+/**
+ * A link on a virtual clock, which takes itself for one in real time. With `isCut`, it gets single segments.
+ * @param tags - the number of VLAN tags in each frame; by default the link carries no frames
+ */
+function linkWith(options: object, isCut: boolean, tags?: number) {
+  const linkBytes = tags === undefined ? 0 : 14 + 4 * tags
   const test = makeTestRuntime({ seed: 7, arenaOptions: { sizeBytes: 64 * 1024 * 1024 } })
   onTestFinished(() => test.finish())
   Object.assign(test.runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
@@ -30,7 +34,7 @@ function linkWith(options: object, isCut: boolean) {
   const arrived: { us: number; bytes: string }[] = []
   const pieces: number[] = []
   const cut = (mp: Mblk, each: (one: Mblk) => void): void =>
-    packetsIn(mp) === 1 ? each(mp) : void segment(mp, 0, messageBytes(mp), one => each(one))
+    packetsIn(mp) === 1 ? each(mp) : void segment(mp, linkBytes, messageBytes(mp), one => each(one))
   far.onReadable = () => {
     for (let mp = far.getmsg(); mp !== null; mp = far.getmsg()) {
       pieces.push(packetsIn(mp))
@@ -56,12 +60,15 @@ function linkWith(options: object, isCut: boolean) {
     else bytes.writeUInt16BE(bytes.length - csumStart, csumStart + 4)
     for (let i = 0; i < segments; i++) bytes.writeUInt32BE(sent++, headerBytes + i * SEGMENT_BYTES)
     const gso = isTcp ? (family === 4 ? OFFLOAD_GSO_TCP4 : OFFLOAD_GSO_TCP6) : OFFLOAD_GSO_UDP
-    const mp = chainOf(test.arena, bytes)
+    const frame = Buffer.alloc(linkBytes)
+    for (let at = 12; at < linkBytes; at += 4)
+      frame.writeUInt16BE(at < linkBytes - 2 ? 0x8100 : family === 4 ? 0x0800 : 0x86dd, at)
+    const mp = chainOf(test.arena, Buffer.concat([frame, bytes]))
     if (segments > 1)
       Object.assign(mp, {
         offload: gso | OFFLOAD_CSUM_NEEDED,
         gsoSize: SEGMENT_BYTES,
-        csumStart,
+        csumStart: linkBytes + csumStart,
         csumOffset: isTcp ? 16 : 6,
       })
     if (isCut) cut(mp, one => near.putmsg(one))
@@ -128,6 +135,34 @@ it('loses the same segments in front of a rate, and none is late or more than 1 
   const early = whole.arrived.map(({ us }, i) => single.arrived[i]!.us - us)
   expect(early.filter(us => us < 0 || us > 1_000)).toEqual([])
   expect(whole.pieces.length).toBeLessThan(60)
+})
+
+it('counts each delayed segment as waiting', () => {
+  const { send, wait, impair, counters } = linkWith({ loss: '10%', delay: '1ms' }, false)
+  send()
+  expect(impair.out.waiting.packets).toBe(40 - counters.lost)
+  wait(1_000)
+  expect(impair.out.waiting.packets).toBe(0)
+})
+
+describe.each([0, 1, 2])('a frame with %d VLAN tags is cut behind them', tags => {
+  it.each([
+    [{ loss: '10%' }],
+    [{ reorder: '1%' }],
+    [{ rate: '100mbit' }],
+    [{ rate: '1gbit', queue: 'fq_codel', limit: 100 }],
+  ])('%j', options => {
+    for (const family of [4, 6]) {
+      const [whole, sent] = [linkWith(options, false, tags), linkWith({}, true, tags)]
+      for (const link of [whole, sent]) {
+        for (let i = 0; i < 3; i++) link.send({ family })
+        link.wait(1_000_000)
+      }
+      const right = new Set(sent.arrived.map(({ bytes }) => bytes))
+      expect(whole.arrived.length).toBeGreaterThan(50)
+      expect(whole.arrived.filter(({ bytes }) => !right.has(bytes)).length).toBe(0)
+    }
+  })
 })
 
 describe('FQ-CoDel', () => {

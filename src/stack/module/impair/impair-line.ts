@@ -3,6 +3,7 @@ import { assert } from '../../base/assert.ts'
 import type { Instant } from '../../base/time.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
+import { packetsIn } from '../impair-packet.ts'
 
 interface Entry {
   mp: Mblk | null
@@ -18,7 +19,9 @@ export class ImpairLine implements Holder {
   private first: Entry | null = null
   private last: Entry | null = null
   private free: Entry | null = null
+  /** A GSO packet counts once here, and with each of its segments in {@link segments}. */
   packets = 0
+  segments = 0
   bytes = 0
 
   constructor(holderName: string) {
@@ -58,6 +61,7 @@ export class ImpairLine implements Holder {
     else next.previous = entry
     mp.at = this
     this.packets++
+    this.segments += packetsIn(mp)
     this.bytes += entry.bytes
   }
 
@@ -73,6 +77,7 @@ export class ImpairLine implements Holder {
     entry.next = this.free
     this.free = entry
     this.packets--
+    this.segments -= packetsIn(mp)
     this.bytes -= entry.bytes
     mp.at = null
     return mp

@@ -10,13 +10,14 @@ import { Prng, type Random } from '../../base/prng.ts'
 import { SharedNumber } from '../../base/shared-number.ts'
 import { earlier, type Instant, instant } from '../../base/time.ts'
 import { dupmsg, freemsg } from '../../streams/mblk/alloc.ts'
+import { linkBytesOf } from '../../streams/mblk/datagrams.ts'
 import { type BorrowedMblk, type Mblk, OFFLOAD_GSO } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { segment } from '../../streams/mblk/segmentation.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { putnext } from '../../streams/putnext.ts'
 import { bcanput, bcanputnext, putq } from '../../streams/queue.ts'
-import { corruptPacket, linkBytesOf, packetsIn, repeatedBytes } from '../impair-packet.ts'
+import { corruptPacket, packetsIn, repeatedBytes } from '../impair-packet.ts'
 import { Bottleneck } from './bottleneck.ts'
 import { dropTail } from './discipline.ts'
 import { CORRUPTED, DUPLICATED, drawFate, LOST } from './fate.ts'
@@ -133,7 +134,7 @@ export class ImpairSide {
   /** All that this direction holds. */
   get waiting(): { packets: number; bytes: number } {
     const { line, rate } = this
-    return { packets: line.packets + rate.packets, bytes: line.bytes + rate.bytes }
+    return { packets: line.segments + rate.packets, bytes: line.bytes + rate.bytes }
   }
 
   /** Brings the counters and {@link waiting} up to date. It passes no packet on, and changes no result. */

@@ -10,12 +10,13 @@ import { type CodeFault, listFailure, recordFailure } from '../../checks/code-fa
 import { endLoan } from '../../checks/lend.ts'
 import { HookRunner } from '../../checks/runner.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
+import { linkBytesOf } from '../../streams/mblk/datagrams.ts'
 import type { Holder, Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
 import { INSPECT } from '../../streams/mblk/print.ts'
 import { headerBytesOf, pieceOf } from '../../streams/mblk/segmentation.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { linkBytesOf, packetsIn } from '../impair-packet.ts'
+import { packetsIn } from '../impair-packet.ts'
 import {
   type AnyDiscipline,
   dropTail,

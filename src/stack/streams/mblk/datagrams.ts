@@ -38,6 +38,9 @@ export function ipOffsetInFrame(mp: BorrowedMblk): number {
   return at
 }
 
+/** The size of a super-packet's link header. IP's headers and VLAN tags are multiples of four bytes, and Ethernet's is none. */
+export const linkBytesOf = (mp: BorrowedMblk): number => (mp.csumStart % 4 === 0 ? 0 : ipOffsetInFrame(mp))
+
 /** Bytes of a frame's VLAN tags that do not count against the MTU. Each tag may be in a block of its own. */
 export const freeTagBytes = (mp: BorrowedMblk): number =>
   Math.min(ipOffsetInFrame(mp) - wire.ETHERNET_HEADER_SIZE, TAGS_MAX * TAG_BYTES)
@@ -75,8 +78,7 @@ export function cutPayload(whole: Mblk, headerBytes: number, partBytes: number):
 export function cutDatagrams(mp: Mblk, count = 1): Mblk | null {
   if (countDatagrams(mp) === 0) return mp
   const { csumStart } = mp
-  // IP's headers are multiples of four bytes, and Ethernet's is none.
-  const ip = csumStart % 4 === 0 ? 0 : ipOffsetInFrame(mp)
+  const ip = linkBytesOf(mp)
   const fixedBytes = byteAt(mp, ip) >> 4 === 4 ? wire.IPV4_HEADER_SIZE : wire.IPV6_HEADER_SIZE
   const length = shortAt(mp, csumStart + wire.UDP_LENGTH)
   const padding = messageBytes(mp) - csumStart - length
