@@ -369,6 +369,83 @@ describe('tunnels', () => {
     expect(batched).toEqual({ ...single, writes: expect.toSatisfy(writes => writes < 20) })
   })
 
+  describe.each([
+    ['IPv4', (net: number, host: number) => `192.0.${net}.${host}`],
+    ['IPv6', (net: number, host: number) => `fd00:${net}::${host}`],
+  ])('a batch over %s', (_, addressOf) => {
+    /** It sends each packet as datagrams of the sizes in `burstSizes`, and writes into those that it receives. */
+    const BURST = write(
+      'burst.mjs',
+      `const { allocb, msgdsize, setUint8 } = globalThis.forTunnels
+      export default defineDriver({ name: 'burst', settings: options => options.value('tunnel'),
+        tunnel: settings => settings, open: () => null,
+        send(mp, _, link) {
+          for (const size of globalThis.burstSizes.splice(0)) {
+            const one = allocb(mp.dblk.arena, size, 128)
+            one.wptr += size
+            link.lower[0].send(one)
+          }
+          freemsg(mp)
+        },
+        receive(mp) {
+          setUint8(mp, msgdsize(mp) - 1, 0)
+          globalThis.burstArrived.push(msgdsize(mp))
+          freemsg(mp)
+        } })`,
+    )
+
+    /** Sends through a router whose second link has an MTU of 1,450. @returns the sizes that arrive */
+    async function burst(sizes: number[], isRealTime: boolean, then?: (a: Node) => void): Promise<number[]> {
+      const { world, start } = site()
+      const [burstSizes, burstArrived]: [number[], number[]] = [[], []]
+      Object.assign(globalThis, { burstSizes, burstArrived })
+      const cable = (n: number, host: number) =>
+        wire(`w${n}`, [`192.0.${n}.${host}/24`, `fd00:${n}::${host}/64`], {
+          ethernet: true,
+          mtu: n === 1 ? 1_500 : 1_450,
+        })
+      const end = (name: string, n: number) => {
+        const tunnel = bare({ over: { udp: 9 }, remote: addressOf(3 - n, 1) }, 't0', BURST)
+        const routes = [{ to: 'default', via: addressOf(n, 9) }]
+        return start(name, [cable(n, 1), { ...tunnel, addresses: [`10.1.0.${n}/24`] }], { routes })
+      }
+      const [a, b] = [await end('a', 1), await end('b', 2)]
+      await start('r', [cable(1, 9), cable(2, 9)], { forwarding: true })
+      await world.run(5_000)
+      if (isRealTime) Object.assign(a.runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
+      burstSizes.push(...sizes)
+      const socket = UdpEndpoint.open(a.runtime, { family: 4 })
+      socket.sendTo(streams.allocb(a.runtime.arena, 0, 128)!, destination('10.1.0.2', 9))
+      expect(burstSizes).toEqual([])
+      then?.(a)
+      await world.run(1_000)
+      socket.close()
+      expect([a.failedModules(), b.failedModules()]).toEqual([[], []])
+      return burstArrived
+    }
+
+    const times = (count: number, size: number): number[] => Array(count).fill(size)
+
+    it('waits for its neighbour, and arrives in blocks that the driver may write', async () => {
+      const sizes = [...times(100, 1_400), 500]
+      expect(await burst(sizes, true)).toEqual(sizes)
+    })
+
+    it('that is too long for the path takes no shorter datagram with it', async () => {
+      expect(await burst([1_440, 1_440, 100], true)).toEqual([100])
+    })
+
+    it.each([
+      ['at a full queue', 2_000, undefined],
+      ['if the link is removed in the same turn', 10, (a: Node) => void a.removeLink('t0')],
+    ])('loses no more than single datagrams %s', async (_, count, then) => {
+      const single = await burst(times(count, 1_400), false, then)
+      const batched = await burst(times(count, 1_400), true, then)
+      expect(single.length).toBeGreaterThan(0)
+      expect(batched.length).toBeGreaterThanOrEqual(single.length)
+    })
+  })
+
   it('takes its MTU and carrier from the route, and from the path MTU until that expires', async () => {
     const { world, start, ping, echo } = site()
     const a = await start('a', [

@@ -24,9 +24,8 @@ export class DatagramBatch {
   /** The request to IP, and its last block; null while no datagram waits. */
   private request: Mblk | null = null
   private tail: Mblk | null = null
-  /** Bytes of payload in the first datagram, and in all. */
+  /** Bytes of payload in each datagram. */
   private each = 0
-  private bytes = 0
   private count = 0
   private blocks = 0
 
@@ -42,20 +41,20 @@ export class DatagramBatch {
     this.count = this.blocks = 0
     if (request === null) return before
     this.count = 1
-    this.each = this.bytes = messageBytes(request.cont!) - UDP_HEADER_SIZE
+    this.each = messageBytes(request.cont!) - UDP_HEADER_SIZE
     this.findTail()
     return before
   }
 
   /**
-   * Adds a datagram if its headers would be those of the others, and only the last one is shorter.
+   * Adds a datagram if its headers and its size are those of the others. A router with a lower MTU drops a whole
+   * batch, and would so lose a shorter datagram that fits.
    * @param payload - consumed if the result is true
    */
   add(payload: Mblk, sourcePort: number, ecn: number): boolean {
-    const { request, each, bytes, count } = this
-    if (request === null || bytes < count * each || count === UDP_SEGMENTS_OUT_MAX) return false
-    const size = messageBytes(payload)
-    if (size === 0 || size > each || bytes + size > unit.UDP_PAYLOAD_MAX_V4) return false
+    const { request, each, count } = this
+    if (request === null || count === UDP_SEGMENTS_OUT_MAX) return false
+    if (messageBytes(payload) !== each || (count + 1) * each > unit.UDP_PAYLOAD_MAX_V4) return false
     if (this.blocks + blockCount(payload) > BLOCKS_MAX) return false
     const { words } = request.dblk.arena
     const at = unit.unitdataAt(request)
@@ -63,7 +62,6 @@ export class DatagramBatch {
     if (payload.markBits !== request.cont!.markBits || payload.band !== request.cont!.band) return false
     append(this.tail!, payload)
     this.findTail()
-    this.bytes += size
     this.count++
     return true
   }
@@ -75,7 +73,7 @@ export class DatagramBatch {
   }
 
   private finish(data: Mblk): void {
-    putU16(data.dblk.bytes, data.rptr + UDP_LENGTH, UDP_HEADER_SIZE + this.bytes)
+    putU16(data.dblk.bytes, data.rptr + UDP_LENGTH, UDP_HEADER_SIZE + this.count * this.each)
     data.offload |= OFFLOAD_GSO_UDP
     data.gsoSize = this.each
   }
