@@ -58,8 +58,15 @@ describe('heap', () => {
     expect(kept).toBeLessThan(512 * 1024)
   })
 
-  it("a user's tunnel allocates nothing", async () => {
-    const { bytesPerRun, collections } = await run<Allocation>('tunnel')
+  it.each([
+    ["a user's tunnel", 'tunnel'],
+    ["a user's tunnel that sends batches", 'tunnel batched'],
+    ['cutting GSO packets at losses', 'gso loss'],
+    ['cutting GSO packets for jitter', 'gso jitter'],
+    ['FQ-CoDel with pieces of GSO packets', 'gso fair'],
+    ['joining TCP segments', 'gso join'],
+  ])('%s allocates nothing', async (_, line) => {
+    const { bytesPerRun, collections } = await run<Allocation>(line)
     expect(bytesPerRun).toBeLessThan(2)
     expect(collections).toBe(0)
   })

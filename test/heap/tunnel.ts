@@ -1,4 +1,5 @@
 // Packets from one stack to another through a user's tunnel over UDP. Prints what that allocated, as JSON.
+// With the argument "batched", the outer datagrams leave as GSO packets.
 
 import { parseAddress } from '../../src/stack/base/address/address.ts'
 import { seconds } from '../../src/stack/base/time.ts'
@@ -16,7 +17,8 @@ import { measureAllocation } from './allocation.ts'
 
 const PACKETS = 200_000
 const BATCH = 32
-const PAYLOAD_BYTES = 64
+const IS_BATCHED = process.argv[2] === 'batched'
+const PAYLOAD_BYTES = IS_BATCHED ? 300 : 64
 /** A protocol that no part of the stack takes. */
 const EXPERIMENT = 253
 const KEY = 0xfedc_ba98
@@ -40,6 +42,7 @@ const arena = new Arena({ sizeBytes: 8 * 1024 * 1024 })
 const time = new Lockstep(arena)
 const [near, far] = makeWire().map((wire, i) => {
   const runtime = time.add(i + 1)
+  if (IS_BATCHED) Object.assign(runtime, { processorUsage: () => ({ user: 0, system: 0 }) })
   const stack = new InetStack(runtime)
   hostTunnels(runtime)
   stack.attachLink(Stream.open(runtime, wire), { name: 'eth0', addresses: [`192.0.2.${i + 1}/24`] })

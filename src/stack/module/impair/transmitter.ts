@@ -22,6 +22,8 @@ export class Transmitter {
   /** The two numbers at the end of this transmitter's last packet, and the size of that packet in bytes. */
   private readonly last = new Float64Array(2)
   private lastBytes = 0
+  /** The start of a reservation, and then its end. V8 would allocate a fraction as an argument or a result. */
+  private time = 0
 
   constructor(shared: SharedNumber) {
     this.shared = this.own = shared
@@ -77,7 +79,9 @@ export class Transmitter {
   /** Reserves the link for a packet, from `start` or as soon as it is free. @returns when the last byte is sent */
   send(bytes: number, start: number): number {
     this.lastBytes = bytes
-    return this.reserve(bytes, start, true)
+    this.time = start
+    this.reserve(bytes, true)
+    return this.time
   }
 
   /**
@@ -85,13 +89,15 @@ export class Transmitter {
    * @param bytes - the result of {@link bytesToGo} before the rate or the medium changed
    */
   resend(bytes: number, now: number): number {
-    return this.reserve(bytes, now, false)
+    this.time = now
+    this.reserve(bytes, false)
+    return this.time
   }
 
-  private reserve(bytes: number, start: number, goesLast: boolean): number {
+  private reserve(bytes: number, goesLast: boolean): void {
     const { rate, burst, traceData } = this.settings
-    if (rate === 0 && traceData === null) return start
-    const { shared, last } = this
+    if (rate === 0 && traceData === null) return
+    const { shared, last, time: start } = this
     const { value } = shared
     const used = traceData === null ? SENT_AT : TRACE_BYTES
     shared.lock()
@@ -102,9 +108,11 @@ export class Transmitter {
     last[used] = (goesLast ? Math.max(value[used]!, first) : first) + size
     value[used] = Math.max(value[used]!, last[used]!)
     shared.unlock()
-    if (traceData === null) return Math.max(start, last[SENT_AT]!)
-    const opportunity = Math.max(0, Math.ceil(last[TRACE_BYTES]! / OPPORTUNITY_BYTES) - 1)
-    return Math.max(start, last[TRACE_START]! + traceData.timeOf(opportunity))
+    if (traceData === null) this.time = Math.max(start, last[SENT_AT]!)
+    else {
+      const opportunity = Math.max(0, Math.ceil(last[TRACE_BYTES]! / OPPORTUNITY_BYTES) - 1)
+      this.time = Math.max(start, last[TRACE_START]! + traceData.timeOf(opportunity))
+    }
   }
 
   /** Bytes that the medium sends from now until the end of the last packet. */
