@@ -18,9 +18,14 @@ import { TcpTransport } from '../../src/stack/inet/tcp/stream/transport.ts'
 import { destination, UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
+import { builtIn } from '../../src/stack/streams/built-in.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../src/stack/streams/mblk/message.ts'
 import { messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
+import { segment } from '../../src/stack/streams/mblk/segmentation.ts'
 import type { AnyQueue } from '../../src/stack/streams/module.ts'
+import { putnext } from '../../src/stack/streams/putnext.ts'
 import type { Queue } from '../../src/stack/streams/queue.ts'
 import { AWAKE_STREAMS } from '../../src/stack/streams/queue-pool.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
@@ -146,6 +151,22 @@ const missingUso = (): string =>
 const VIRTIO_GSO_UDP = 5
 const NO_OFFLOAD = { device: { offload: false } }
 
+/** Cuts each outgoing TCP GSO packet into its segments. */
+const splitter = builtIn({
+  name: 'splitter',
+  hiwat: 1,
+  lowat: 1,
+  open: () => null,
+  close() {},
+  read: { put: putnext },
+  write: {
+    put(q: AnyQueue, mp: Mblk): void {
+      if (mp.gsoSize === 0) putnext(q, mp)
+      else segment(mp, 0, messageBytes(mp), one => putnext(q, one))
+    },
+  },
+})
+
 const PATHS: readonly FastPath[] = [
   batches('batches on a TUN device', {}),
   batches('batches of long datagrams on a packet socket', {
@@ -188,6 +209,14 @@ const PATHS: readonly FastPath[] = [
     name: "TCP's offload",
     off: NO_OFFLOAD,
     start: total(end => end.tun.counters['tx-super']),
+  },
+  {
+    name: 'joined segments',
+    start({ isOn, pair: { client } }) {
+      client.link.push(splitter)
+      client.tun.joinsSegments = isOn
+      return () => client.tun.counters['tx-super']
+    },
   },
   {
     name: 'segments that the shim splits',

@@ -28,8 +28,12 @@ interface Transfer {
   readonly checksumErrors: number
 }
 
-/** Sends from a to b, through a Linux router. @param link - keys of the link from a to the router */
-async function transfer(family: 4 | 6, link: object, sender: object = linux): Promise<Transfer> {
+/**
+ * Sends from a to b, through a Linux router.
+ * @param link - keys of the link from a to the router
+ * @param isBack - send from b to a, and take the mean size at the router's end of the cable to a
+ */
+async function transfer(family: 4 | 6, link: object, a: object = linux, isBack = false): Promise<Transfer> {
   const folder = mkdtempSync(join(tmpdir(), 'putnext-joined-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const splitter = join(folder, 'splitter.mjs')
@@ -39,20 +43,24 @@ async function transfer(family: 4 | 6, link: object, sender: object = linux): Pr
       nodes: { ipv4: '10.99.0.0/16', ipv6: 'fd99::/16' },
       links: { ipv4: '10.98.0.0/16', ipv6: 'fd98::/16' },
     },
-    nodes: { a: sender, r: linux, b: linux },
+    nodes: { a, r: linux, b: linux },
     links: [{ endpoints: ['a', 'r'], at: { r: { modules: [splitter] } }, ...link }, 'r -- b'],
   })
   const run = async (node: string, ...command: string[]): Promise<string> =>
     (await lab.exec(node, command)).stdout.trim()
   const counter = async (node: string, name: string): Promise<number> =>
     JSON.parse(await run(node, 'nstat', '-asjz', name)).kernel[name]
-  await (await lab.spawn('b', [process.execPath, '-e', SERVER])).waitForPort(7000)
-  const address = lab.address('b', family)
-  const result = await run('a', process.execPath, '--input-type=module', '-e', CLIENT, address)
-  const devices: { stats64: { rx: { bytes: number; packets: number } } }[] = JSON.parse(
+  const [from, to] = isBack ? ['b', 'a'] : ['a', 'b']
+  await (await lab.spawn(to, [process.execPath, '-e', SERVER])).waitForPort(7000)
+  const address = lab.address(to, family)
+  const result = await run(from, process.execPath, '--input-type=module', '-e', CLIENT, address)
+  const devices: { ifname: string; stats64: { rx: { bytes: number; packets: number } } }[] = JSON.parse(
     await run('r', 'ip', '-s', '-j', 'link'),
   )
-  const { bytes, packets } = devices.map(one => one.stats64.rx).sort((x, y) => y.bytes - x.bytes)[0]!
+  const { bytes, packets } = devices
+    .filter(one => !isBack || one.ifname.startsWith('cable-'))
+    .map(one => one.stats64.rx)
+    .sort((x, y) => y.bytes - x.bytes)[0]!
   return { result, meanBytes: bytes / packets, checksumErrors: await counter('b', 'TcpInCsumErrors') }
 }
 
@@ -77,5 +85,10 @@ describe.skipIf(reason !== '')(titled('joined TCP segments', reason), { timeout:
     const { result, meanBytes } = await transfer(4, {}, { offload: false })
     expect(result).toBe('intact')
     expect(meanBytes).toBeLessThanOrEqual(1_514)
+  })
+
+  it.each([true, false])('are joined on their way to a stack only if it has offload: %s', async offload => {
+    const { result, meanBytes } = await transfer(4, {}, { offload }, true)
+    expect([result, meanBytes > 1_514]).toEqual(['intact', offload])
   })
 })
