@@ -102,7 +102,7 @@ export class DatagramSocket extends NodeSocket {
       this.closed || this.emit('message', data, remote)
     state.handle = new UdpHandle(host, options, {
       onData: host.program?.buffer(onData, () => state.handle?.askedBytes ?? 0) ?? onData,
-      hasListener: () => this.listenerCount('message') > 0,
+      lacksListener: () => this.listenerCount('message') === 0,
       onError: bind(error => this.closed || this.emit('error', error)),
       onLateAnswer: error => this.answeredLate(error),
       onDown: bind(error => process.nextTick(() => this.#down(error))),

@@ -107,15 +107,13 @@ export class UdpHandle extends ClosedHandle {
     this.sender.limitBytes = clamp(options.sendBufferSize || BUFFER_BYTES)
     const blocked = options.receiveBlockList || undefined
     this.receiver = new DgramReceiver(this.stream, this.family, {
-      onData: (data, remote) => {
-        if (!isListed(blocked, remote.address)) owner.onData(data, remote)
-      },
+      onData: (data, remote) => !isListed(blocked, remote.address) && owner.onData(data, remote),
       onError: owner.onError,
       // The stack may run in a tick, but a datagram must not overtake the callback of its own `send`. A simulated
       // program gets both in order from `bind`.
       mustWait: () => isCallbackDue() && this.keepalive !== null && this.program === undefined,
-      hasListener: () =>
-        this.keepalive !== null && this.program === undefined && owner.hasListener?.() === true,
+      lacksListener: () =>
+        owner.lacksListener?.() === true && this.keepalive !== null && this.program === undefined,
       onRefused: refusal => this.sender.verdicts?.refused(refusal),
     })
     this.stream.onDown = () => owner.onDown(this.stream.poll().error)

@@ -20,14 +20,15 @@ const TURN_MESSAGES = 64
 
 /** The callbacks for received datagrams and errors. */
 export interface DatagramReceiver {
-  onData(data: Buffer, remote: RemoteInfo): void
+  /** @returns true if the datagram had a listener */
+  onData(data: Buffer, remote: RemoteInfo): unknown
   onError(error: Error): void
   /** A node in another process refused a datagram, after `send` had returned. */
   onRefused?(refusal: UdpError): void
   /** Whether datagrams must wait until the ticks and promises of this turn of Node's event loop have run. */
   mustWait?(): boolean
   /** If a datagram removes the last listener, as with `await once(…)`, the next waits until promises have run. */
-  hasListener?(): boolean
+  lacksListener?(): boolean
 }
 
 export class DgramReceiver {
@@ -96,10 +97,8 @@ export class DgramReceiver {
       size,
     }
     freemsg(mp)
-    const { to } = this
-    const hadListener = to.hasListener?.() === true
-    to.onData(data, remote)
-    this.hasLostListener = hadListener && !this.stream.isClosed && !to.hasListener!()
+    const hadListener = this.to.onData(data, remote) === true
+    this.hasLostListener = hadListener && this.to.lacksListener?.() === true && !this.stream.isClosed
   }
 
   private textOf(mp: Mblk): string {
