@@ -2,7 +2,7 @@
 
 import { ACK } from '../../src/stack/base/wire.ts'
 import { Lockstep } from '../../src/stack/checks/lockstep.ts'
-import { isOpenSegment, joinSegments } from '../../src/stack/driver/tun-join.ts'
+import { SegmentJoiner } from '../../src/stack/driver/tun-join.ts'
 import { makeWire } from '../../src/stack/driver/wire.ts'
 import { impairModule } from '../../src/stack/module/impair/impair.ts'
 import { LINK_TSO4 } from '../../src/stack/streams/link-info.ts'
@@ -10,6 +10,8 @@ import { dupmsg, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import { OFFLOAD_CSUM_NEEDED, OFFLOAD_GSO_TCP4 } from '../../src/stack/streams/mblk/mblk.ts'
 import { messageFrom } from '../../src/stack/streams/mblk/pullup.ts'
+import type { ModuleInfo } from '../../src/stack/streams/module.ts'
+import { getq, putq, Queue } from '../../src/stack/streams/queue.ts'
 import { Stream } from '../../src/stack/streams/stream.ts'
 import { measureAllocation } from './allocation.ts'
 
@@ -45,13 +47,28 @@ const packet = Object.assign(messageFrom(arena, bytes, 0, bytes.length, 'edge')!
   csumOffset: 16,
 })
 
+/** It stands for a device's queue, and has no service procedure. */
+const HOLDER: ModuleInfo<null> = {
+  name: 'holder',
+  hiwat: 65_536,
+  lowat: 0,
+  open: () => null,
+  close() {},
+  read: { put: putq },
+  write: { put: putq },
+}
+const held = new Queue(far, HOLDER, false, null)
+const joiner = new SegmentJoiner({ linkBytes: 0, capabilities: LINK_TSO4, options: { mtu: 1_500 } })
+
 function loop(packets: number): void {
   let pieces = 0
   for (let i = 0; i < packets; i++) {
     if (!near.putmsg(dupmsg(packet)!)) throw new Error('the link is full')
     time.moveTo(time.clock.now() + GAP_US)
-    for (let mp = far.getmsg(); mp !== null; mp = far.getmsg()) {
-      if (kind === 'join' && isOpenSegment(mp)) joinSegments(mp, far.top, 0, 1_500, LINK_TSO4)
+    for (let mp = far.getmsg(); mp !== null; mp = far.getmsg())
+      if (kind !== 'join' || !joiner.join(held, mp)) putq(held, mp)
+    joiner.end()
+    for (let mp = getq(held); mp !== null; mp = getq(held)) {
       if (mp.gsoSize !== 0) pieces++
       freemsg(mp)
     }
