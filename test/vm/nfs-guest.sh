@@ -51,6 +51,18 @@ waiting() {
   /usr/bin/flock /mnt/lock sh -c 'touch /tmp/held; sleep 2' &
   await test -e /tmp/held && ! /usr/bin/flock -n /mnt/lock true && /usr/bin/flock -w 20 /mnt/lock true
 }
+# The client caches the parts of a listing, also those that it got while the directory changed.
+relisting() {
+  # shellcheck disable=SC2046 # one word for each number
+  mkdir /mnt/many && cd /mnt/many && printf '%0200d\n' $(seq 800) | xargs touch || return
+  for round in 1 2 3; do
+    seq 60 | sed "s/^/$round-/" | xargs touch &
+    until [ -e "$round-60" ]; do find . >/dev/null; done
+    wait
+    count=$(find . -type f | sort -u | wc -l)
+    [ "$count" = $((800 + 60 * round)) ] || echo "round $round lists $count names"
+  done
+}
 # The machine outside kills the server, starts it again, and looks for the lock in its own kernel.
 restarting() { /usr/bin/flock /mnt/kept sh -c 'touch /mnt/restart; for i in $(seq 300); do [ -s /mnt/verdict ] && break; sleep 0.3; done' && grep -qx reclaimed /mnt/verdict; }
 
@@ -61,6 +73,7 @@ step 'rsync -a' syncing
 step 'tar x' unpacking
 step 'SQLite, three writers' counting
 step 'flock waits for another holder' waiting
+step 'a listing after a change is current' relisting
 step 'a lock outlives a crash of the server' restarting
-step 'rm -r' rm -r /mnt/clone /mnt/synced /mnt/unpacked
+step 'rm -r' rm -r /mnt/clone /mnt/synced /mnt/unpacked /mnt/many
 exit $failed
