@@ -2,6 +2,7 @@
 import './with-plugins.ts'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { checkOwnOptions } from '../lab/inspect/own-options.ts'
+import { renewArenas } from '../lab/sim/arenas.ts'
 import { simulateLab } from '../lab/sim/lab.ts'
 import type { Topology } from '../lab/topology/topology.ts'
 import { importedFiles } from '../node/modules/error-origin.ts'
@@ -20,6 +21,7 @@ const code = new FreshCode(() => process.exit(STALE_EXIT_CODE))
 
 /** The port has no listener during a run. So a run that waits for ever ends the thread, and is reported. */
 async function simulate(topology: Topology): Promise<void> {
+  renewArenas()
   // The check calls a user's queue, which may change the variables of its file.
   await checkOwnOptions(file, topology)
   const { iperf, traffic, flows, total, links, verdict, trace } = await simulateLab(topology)

@@ -35,6 +35,14 @@ export function takeArena(sizeBytes: number): Arena {
   return arena
 }
 
+/** Keeps only the memory, and zeroes it: a user's module may mark a message, or read bytes that it did not write. */
+export function renewArenas(): void {
+  for (const [at, { bytes, classes }] of kept.entries()) {
+    for (const { base, fresh, blockBytes } of classes) bytes.fill(0, base, base + fresh * blockBytes)
+    kept[at] = new Arena({ memory: bytes })
+  }
+}
+
 /** @param arena - all its blocks must have been freed */
 export function keepArena(arena: Arena): void {
   arena.forgetHolders()

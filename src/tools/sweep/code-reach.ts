@@ -12,10 +12,15 @@ const PLAIN_GLOBALS = new Set(
 const isPlainGlobal = (name: string): boolean =>
   PLAIN_GLOBALS.has(name) || /(?:Error|\dArray|ClampedArray)$/.test(name)
 
+/** The ways from a module's arguments to built-in modules, whose declarations and default settings all runs share. */
+const TO_BUILT_INS = String.raw`(?:info(?! \. name )|stream(?! \. runtime )|next|back|forward|registry|streams)`
+
 /** Each of these matches the tokens of a file, with a space around each. */
 const HIDDEN_STATE = [
   // The classes of the objects that a module is given.
   / (?:getPrototypeOf|__proto__|\. constructor) /,
+  // Built-in modules, through a property or a destructuring pattern.
+  new RegExp(String.raw` [.[] ${TO_BUILT_INS} (?!\( )| [{,] ${TO_BUILT_INS} [^()}]*\}`),
   // Node's loader.
   / (?:require \.|module \. (?!exports ))/,
   // The URL of a file differs between runs, unlike its path.

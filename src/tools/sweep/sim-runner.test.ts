@@ -12,8 +12,8 @@ name: kept
 mode: sim
 modules: [./control.ts]
 nodes: { a: {}, b: {} }
-links: [{ endpoints: [a, b], impair: { delay: 10ms, rate: 10mbit, loss: 1% } }]
-events: [at 0s: iperf a b for=300ms congestion=counted]
+links: [{ endpoints: [a, b], impair: { delay: 10ms, rate: 10mbit, loss: 5% } }]
+events: [at 0s: iperf a b for=500ms congestion=counted]
 `
 
 /** The window depends on `count`, which is 1 unless state of another run is left. */
@@ -28,8 +28,8 @@ export default defineCongestionControl({
 `
 
 const FILES: Record<string, string> = {
-  'lab.yaml': LAB,
   'state.mjs': 'export default { runs: 0 }',
+  'state.ts': 'export default { runs: 0 as number }',
   'state.cjs': "module.exports = require('./inner.cjs')",
   'inner.cjs': 'exports.runs = 0',
   'state.json': '{ "runs": 0 }',
@@ -42,6 +42,16 @@ const FILES: Record<string, string> = {
   'node_modules/classic/package.json': '{}',
   'node_modules/classic/index.js': 'exports.runs = 0',
 }
+
+/** A module on the link, which runs `code` for each packet that goes down. */
+const moduleWith = (code: string): string => `import { allocb, freeb, putnext } from 'putnext/streams'
+const count = 1
+let first = null
+export const probe = {
+  name: 'probe', hiwat: 65_536, lowat: 16_384, open() {}, close() {},
+  read: { put: putnext },
+  write: { put(q, mp) { ${code}; putnext(q, mp) } },
+}`
 
 const countIn = (place: string): string => `const count = (${place}.runs = Number(${place}.runs ?? 0) + 1)`
 const imported = (from: string): string => `import state from ${from}\n${countIn('state')}`
@@ -56,6 +66,18 @@ const RESET = {
   'a package in CommonJS': imported("'classic'"),
   'a file and a variable that it reads': `import { readFileSync } from 'node:fs'
 const count = Number(process.env.SWEEP_TEST_COUNT ?? readFileSync(new URL('table.txt', import.meta.url)))`,
+  'a dynamic import': `const { default: state } = await import('./state.mjs')\n${countIn('state')}`,
+  'a TypeScript file': imported("'./state.ts'"),
+  'a mark on a message': moduleWith(
+    'mp.seenBy ??= probe; if (mp.seenBy !== probe) throw new Error("old mark")',
+  ),
+  'bytes that it reads before it writes them':
+    moduleWith(`const block = allocb(q.stream.runtime.arena, 60_000)
+    const at = block.rptr + 59_000
+    if (first === null) first = block.bytes[at]
+    if (first === 77) throw new Error('old bytes')
+    block.bytes[at] = 77
+    freeb(block)`),
 }
 
 const NOT_RESET = {
@@ -71,6 +93,12 @@ const NOT_RESET = {
   'a file that is both imported and required': `import './json.cjs'\n${RESET['imported JSON']}`,
   'a timer': 'setInterval(() => {}, 1_000).unref()\nconst count = 1',
   'a listener': "const count = process.on('left', () => {}).listenerCount('left')",
+  "a neighbour's declaration": moduleWith('q.next.info.seen = true'),
+  'a destructured neighbour': moduleWith('const { next } = q; next.service.seen = true'),
+  "the stream's driver": moduleWith('q.stream.driver.seen = true'),
+  'a registered module': moduleWith(
+    "const { registry } = q.stream.runtime; registry.find('impair').seen = true",
+  ),
 }
 
 describe('the thread of a sweep', () => {
@@ -79,7 +107,12 @@ describe('the thread of a sweep', () => {
 
   function labWith(code: string): string {
     const folder = mkdtempSync(join(root, 'lab-'))
-    for (const [name, text] of Object.entries({ ...FILES, 'control.ts': controlWith(code) })) {
+    const lab = code.includes('const probe') ? LAB.replace('impair:', 'modules: [probe], impair:') : LAB
+    for (const [name, text] of Object.entries({
+      ...FILES,
+      'lab.yaml': lab,
+      'control.ts': controlWith(code),
+    })) {
       mkdirSync(dirname(join(folder, name)), { recursive: true })
       writeFileSync(join(folder, name), text)
     }
@@ -124,6 +157,22 @@ describe('the thread of a sweep', () => {
     const [kept, fresh] = [await runAll([first, second]), await runAll([second], 2)]
     expect(kept.runs[1]!.iperf).toEqual(fresh.runs[0]!.iperf)
     expect(kept.threads).toBe(2)
+  })
+
+  it('loads a file that was edited between two runs', async () => {
+    const file = labWith('const count = 1')
+    const runner = new SimRunner(file)
+    const run = async () =>
+      (await runner.run({ ...readLab(file), seed: 3 }, new AbortController().signal)).iperf
+    try {
+      const before = await run()
+      writeFileSync(join(dirname(file), 'control.ts'), controlWith('const count = 2'))
+      const after = await run()
+      expect(after).not.toEqual(before)
+      expect(after).toEqual((await runAll([file], 3)).runs[0]!.iperf)
+    } finally {
+      await runner.close()
+    }
   })
 
   it('is replaced when the old modules hold much memory', async () => {
