@@ -190,6 +190,6 @@ it.each(['write', 'appendFile'] as const)('a sync does not cover a %s that is no
       })
       await shop.powerOff()
     })
-  expect(await saveAndLosePower({}, () => {})).toEqual([false])
+  expect(await saveAndLosePower({ seeds: [1, 5, 9, 13, 17, 21] }, () => {})).not.toContain(true)
   expect(await saveAndLosePower({ seeds: 4 }, step => step)).not.toContain(false)
 })

@@ -96,7 +96,9 @@ export class FolderMirror {
   /** Number of files that the host has opened for writing, or changed in another way. */
   changedFiles = 0
   /** Number of syncs that have begun and not ended. */
-  openSyncs = 0
+  private openSyncs = 0
+  /** The files that were written during their last sync. */
+  private readonly outrun = new Set<MirrorEntry>()
   private readonly platter = new Platter()
   private readonly top = new MirrorEntry('folder', '/0')
   private folders = 0
@@ -209,7 +211,14 @@ export class FolderMirror {
       if (!isDone) return
       if (request) entry.keep(request)
       else this.platter.syncFolder(entry.place, changeCount)
+      if (entry.hasUnsyncedData) this.outrun.add(entry)
+      else this.outrun.delete(entry)
     }
+  }
+
+  /** Whether a sync is under way, or has missed a write. The program may then take unsynced data for durable. */
+  get isSyncIncomplete(): boolean {
+    return this.openSyncs > 0 || this.outrun.size > 0
   }
 
   /** Protects `path` from a power loss, until the host changes it again. */
