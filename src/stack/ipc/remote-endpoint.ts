@@ -195,7 +195,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
       this.requests.ask(mp)
       return null
     }
-    if (this.credit <= 0 || this.port.isFull(this)) return mp
+    if (!this.silent && (this.credit <= 0 || this.port.isFull(this))) return mp
     const request = mp.type === M_DATA ? this.requestFor(mp) : mp
     if (request !== null && !isRequest(request)) {
       this.counters['request-malformed']++
@@ -262,14 +262,23 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     else this.requests.ask(mp)
   }
 
-  /** The program closed its stream. Datagrams that wait for credit are dropped, as with any socket's buffer. */
+  /** The program closed its stream. The one datagram that may wait for credit counts as sent, so it goes without. */
   close(): void {
     this.silent = true
     if (this.isOver) return
+    this.passLast()
     this.isOver = true
     this.requests.fail(streamOver())
     this.port.send(this.id, CLOSE, 0, null)
     this.port.forget(this.id)
+  }
+
+  private passLast(): void {
+    const wq = this.q.other
+    const rest = wq.first === null || wq.first.type === M_IOCTL ? null : this.pass(getq(wq)!)
+    if (rest === null) return
+    this.port.count('no-buffers')
+    freemsg(rest)
   }
 }
 

@@ -25,6 +25,12 @@ export interface DatagramEnd {
 /** A request without effect. Its answer arrives after the refusals of all datagrams sent before it. */
 export const BARRIER_REQUEST = 'udp.name'
 
+/**
+ * Tells UDP of datagrams that a socket buffer outside the stack has dropped, so that it counts them. The argument has
+ * their numbers: `{ received, sent }`.
+ */
+export const DROPPED_REQUEST = 'udp.dropped'
+
 /** @returns null unless the stream is a datagram socket */
 export const datagramEndOf = (stream: Stream): DatagramEnd | null =>
   kindOfStream(stream) === 'datagram' ? (stream.driverState as DatagramEnd) : null

@@ -1,13 +1,13 @@
 /**
  * A program's requests to an endpoint, by ioctl or when it opens one: `udp.bind`, `udp.connect`, `udp.disconnect`,
- * `udp.name`, `udp.set`, `udp.join`, `udp.leave`, `udp.share`, `udp.links`; and `udp.ports` to the control stream.
- * Arguments come from outside and are checked here.
+ * `udp.name`, `udp.set`, `udp.join`, `udp.leave`, `udp.share`, `udp.links`, `udp.dropped`; and `udp.ports` to the
+ * control stream. Arguments come from outside and are checked here.
  */
 
 import { type IpAddress, isUnspecified, parseAddress, UNSPECIFIED_V6 } from '../../base/address/address.ts'
 import { StackError } from '../../base/errors.ts'
 import { addressArgument, type Fields, fields, flag, integer } from '../../transport/arguments.ts'
-import type { EndpointNames } from '../../transport/datagram-end.ts'
+import { DROPPED_REQUEST, type EndpointNames } from '../../transport/datagram-end.ts'
 import {
   type EndpointSettings,
   RECEIVE_BYTES_MAX,
@@ -16,6 +16,7 @@ import {
 } from '../../transport/udp-options.ts'
 import { bind, connect, disconnect } from './bind.ts'
 import { claim } from './claims.ts'
+import { SEND_LIMITS } from './counters.ts'
 import type { UdpState } from './endpoint.ts'
 import { join, leave, linkOrNone } from './groups.ts'
 import type { Udp } from './state.ts'
@@ -42,6 +43,9 @@ export function request(udp: Udp, e: UdpState, command: string, argument: unknow
       e.reuseAddress = true
       if (e.port !== 0) claim(udp, e, e.localAddress, e.port)
       return e.names
+    case DROPPED_REQUEST:
+      countDropped(udp, e, fields(command, argument, ['received', 'sent']))
+      return e.names
     case 'udp.links':
       return udp.sources?.links?.() ?? []
     case 'udp.join':
@@ -53,6 +57,14 @@ export function request(udp: Udp, e: UdpState, command: string, argument: unknow
     default:
       throw new StackError('ERR_IOCTL', `an endpoint of udp does not know "${command}"`)
   }
+}
+
+function countDropped(udp: Udp, e: UdpState, argument: Fields): void {
+  const countOf = (key: string): number => integer(DROPPED_REQUEST, key, argument[key] ?? 0, 0, 2 ** 31)
+  const [received, sent] = [countOf('received'), countOf('sent')]
+  e.counters['receive-full'] += received
+  udp.counters['receive-full'] += received
+  if (sent > 0) udp.runtime.drops.at(SEND_LIMITS, 'udp')['send-full'] += sent
 }
 
 /** Settings and bindings of a new endpoint. */

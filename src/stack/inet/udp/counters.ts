@@ -1,6 +1,14 @@
 /** All UDP counters: traffic and drop reasons. */
 
-import { ASKED, declareCounters, NO_MEMORY, PROTOCOL, SPLIT, TALLY } from '../../base/counter-classes.ts'
+import {
+  ASKED,
+  declareCounters,
+  limit,
+  NO_MEMORY,
+  PROTOCOL,
+  SPLIT,
+  TALLY,
+} from '../../base/counter-classes.ts'
 import type { Counters } from '../../base/counters.ts'
 
 export const UDP_COUNTERS = declareCounters({
@@ -39,6 +47,16 @@ export const UDP_COUNTERS = declareCounters({
   'request-segments': ASKED,
   'request-no-port': ASKED,
   'request-no-ip': ASKED,
+})
+
+/** The drops of a sender that Linux would not have made. */
+export const SEND_LIMITS = declareCounters({
+  'send-full': limit(
+    'overrun',
+    'dropped, because a socket had no room to send, or closed while it had none',
+    'wait for the callbacks of send',
+    'datagram',
+  ),
 })
 
 export type UdpCounter = (typeof UDP_COUNTERS.names)[number]

@@ -24,7 +24,7 @@ import { ERROR_IND, isUnitdata, KIND, UNITDATA_IND } from '../../transport/unitd
 import type { StraightPath } from '../ip/straight-path.ts'
 import { noteOwner, unclaim } from './claims.ts'
 import { applyOptions, request } from './control.ts'
-import type { UdpCounters } from './counters.ts'
+import { SEND_LIMITS, type UdpCounters } from './counters.ts'
 import { type EndpointCounters, UdpState } from './endpoint.ts'
 import { leaveAll } from './groups.ts'
 import { datagramIn, errorIn } from './input.ts'
@@ -34,6 +34,8 @@ import { type SourceChoice, Udp } from './state.ts'
 /** High-water mark in bytes for requests queued on an endpoint while IP is full. */
 const SEND_HIWAT = 256 * 1024
 const SEND_LOWAT = 64 * 1024
+/** Most bytes that may wait in IP after endpoints have closed. */
+const LEFT_BYTES_MAX = 4 * SEND_HIWAT
 /** Maximum requests that one endpoint sends before the next waiting endpoint is served. */
 const TURN_MESSAGES = 16
 
@@ -143,7 +145,20 @@ function openEndpoint(udp: Udp, q: Queue<UdpStream>, options: unknown): UdpState
   return e
 }
 
+/** The queued datagrams of a closing endpoint count as sent, so IP gets them although it is full. */
+function sendLeft(udp: Udp, e: UdpState): void {
+  const q = WR(e.q)
+  for (let mp = getq(q); mp !== null; mp = getq(q)) {
+    if (udp.lower === null || udp.lower.next!.forward.count < LEFT_BYTES_MAX) datagramOut(udp, e, mp)
+    else {
+      udp.runtime.drops.at(SEND_LIMITS, 'udp')['send-full']++
+      freemsg(mp)
+    }
+  }
+}
+
 function closeEndpoint(udp: Udp, e: UdpState): void {
+  sendLeft(udp, e)
   leaveAll(udp, e)
   unclaim(udp, e)
   udp.demux.remove(e)

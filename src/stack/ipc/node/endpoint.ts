@@ -9,6 +9,7 @@ import type { UdpEndpoint } from '../../socket/endpoint.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { messageBytes } from '../../streams/mblk/message.ts'
+import { putnext } from '../../streams/putnext.ts'
 import { UD_DONT_FRAGMENT } from '../../transport/unitdata.ts'
 import { cleanRequest, isDatagram, ownUnitdata, strip } from '../datagram-body.ts'
 import {
@@ -28,8 +29,8 @@ import {
 } from '../protocol.ts'
 import type { IpcStream, StreamAgent } from './stream.ts'
 
-/** Most data that a client may have in flight: its credit, and one datagram more. */
-const UNDER_WAY_MAX = DATAGRAM_CREDIT_BYTES + costOf(128 * 1024)
+/** Most data that a client may have in flight: its credit, one datagram more, and a last one as it closes. */
+const UNDER_WAY_MAX = DATAGRAM_CREDIT_BYTES + 2 * costOf(128 * 1024)
 
 interface Request {
   readonly command: string
@@ -192,9 +193,12 @@ export class IpcEndpoint implements IpcStream {
   private end(): void {
     if (this.over) return
     this.over = true
+    const { stream } = this.endpoint
     for (const mp of this.waiting) {
       this.agent.holds(-costOf(messageBytes(mp)))
-      freemsg(mp)
+      // The program was told that these were sent, so UDP gets them although it is full.
+      if (stream.isClosed) freemsg(mp)
+      else putnext(stream.topNow.other, mp)
     }
     this.waiting.length = 0
     this.agent.forget(this.id, this)

@@ -1,5 +1,8 @@
 /** The relay's UDP sockets: one on the node for each of the program's. */
+
+import type { SocketOptions } from '../../socket/dgram/types.ts'
 import { DatagramSocket } from '../../socket/index.ts'
+import { BARRIER_REQUEST, DROPPED_REQUEST } from '../../transport/datagram-end.ts'
 import type { IpcClient } from '../interface.ts'
 import { codeOf, errnoError, nodeDown, post, postDatagram } from './answers.ts'
 import {
@@ -10,19 +13,56 @@ import {
   QUEUED,
   QUEUED_MAX,
   queuedCost,
+  REFUSED,
   type Send,
   type Setting,
   UDP_IPV6ONLY,
   UDP_REUSEADDR,
   UDP_REUSEPORT,
   type UdpOption,
+  UNSENT,
 } from './messages.ts'
+import { SendBacklog } from './send-backlog.ts'
 
 /** Calls that wait for a reply from the node. All others complete synchronously. */
 const ANSWERED_BY_NODE: ReadonlySet<UdpOption> = new Set([...GROUP_OPTIONS, 'setMulticastInterface'])
 
 class ProgramSocket extends DatagramSocket {
   private onAnswer: (error: Error | null) => void = () => {}
+  readonly backlog: SendBacklog
+  private readonly queue: Int32Array
+  /** Number of received datagrams that were dropped, and that the node has not been told of. */
+  private overflows = 0
+
+  constructor(client: IpcClient, options: SocketOptions, queue: Int32Array) {
+    super(client, options)
+    this.queue = queue
+    this.backlog = new SendBacklog(this.sender, queue)
+    this.once('close', () => this.backlog.close())
+  }
+
+  countOverflow(): void {
+    if (this.overflows++ === 0) setImmediate(() => this.reportDrops())
+  }
+
+  reportDrops(): void {
+    const dropped = { received: this.overflows, sent: Atomics.exchange(this.queue, REFUSED, 0) }
+    this.overflows = 0
+    if (this.isOpen && dropped.received + dropped.sent > 0)
+      this.stream.ioctl(DROPPED_REQUEST, dropped).catch(() => {})
+  }
+
+  /** Whether datagrams that the program has sent are still in this thread. */
+  get isBehind(): boolean {
+    return this.isOpen && (!this.backlog.isEmpty || this.stream.bottom.other.first !== null)
+  }
+
+  /** Resolves when the node has the datagrams sent so far. */
+  async flush(): Promise<void> {
+    await this.backlog.passed()
+    // The socket itself reports a broken stream.
+    if (this.isBehind) await this.stream.ioctl(BARRIER_REQUEST).catch(() => {})
+  }
 
   /** Applies a setting. Resolves when the node has confirmed it. */
   change({ name, args }: Setting): Promise<void> {
@@ -39,14 +79,9 @@ class ProgramSocket extends DatagramSocket {
     })
   }
 
-  pass({ data, to }: Send, done?: (error: Error | null) => void): void {
-    if (to === null) this.send(data, done)
-    else this.send(data, to.port, to.address, done)
-  }
-
   /** @throws the node's refusal */
   async passChecked(order: Send): Promise<void> {
-    const error = await new Promise<Error | null>(resolve => this.pass(order, resolve))
+    const error = await new Promise<Error | null>(resolve => this.backlog.send(order, resolve))
     if (error !== null) throw errnoError(codeOf(error))
   }
 
@@ -60,6 +95,7 @@ class ProgramSocket extends DatagramSocket {
   }
 
   end(): void {
+    this.reportDrops()
     if (this.isOpen) this.close()
   }
 
@@ -79,6 +115,8 @@ interface Bound {
 
 export class DatagramRelay {
   private readonly all = new Map<number, Bound>()
+  /** The sockets that the program has closed, and that stay open until their datagrams have left: the port of each. */
+  private readonly closing = new Map<Promise<void>, number>()
 
   get ids(): readonly number[] {
     return [...this.all.keys()]
@@ -91,6 +129,7 @@ export class DatagramRelay {
   /** @returns the port */
   async bind(client: IpcClient, id: number, state: DatagramState, queue: Int32Array): Promise<number> {
     const bound: Bound = { state, socket: null, queue }
+    for (const [closed, port] of [...this.closing]) if (port === state.at.port) await closed
     bound.socket = await open(client, id, bound)
     const { port } = bound.socket.address()
     bound.state = { ...state, at: { ...state.at, port } }
@@ -100,14 +139,37 @@ export class DatagramRelay {
 
   /** Sends a datagram. While the node is down it is dropped, as the network might do. */
   send(order: Send): void {
-    this.socketOf(order.id)?.pass(order)
+    this.socketFor(order)?.backlog.send(order)
   }
 
   async sendChecked(order: Send): Promise<void> {
-    const socket = this.socketOf(order.id)
+    const socket = this.socketFor(order)
     await socket?.passChecked(order).catch(error => {
       if (this.socketOf(order.id) === socket) throw error
     })
+  }
+
+  /** @returns null if the datagram is dropped, which frees its room in the send buffer */
+  private socketFor({ id, data }: Send): ProgramSocket | null {
+    const socket = this.socketOf(id)
+    const queue = this.all.get(id)?.queue
+    if (queue === undefined) return null
+    if (socket === null) Atomics.sub(queue, UNSENT, queuedCost(data))
+    else if (queue[REFUSED] !== 0) socket.reportDrops()
+    return socket
+  }
+
+  /** @throws ENETDOWN if the node ends while datagrams wait */
+  async room(id: number): Promise<void> {
+    const socket = this.socketOf(id)
+    await socket?.backlog.passed()
+    if (socket?.isOpen === false && this.all.has(id)) throw nodeDown()
+  }
+
+  /** Called when the program exits. Resolves when the node has all its datagrams. */
+  async finish(): Promise<void> {
+    for (const id of this.ids) this.close(id)
+    await Promise.all(this.closing.keys())
   }
 
   private socketOf(id: number): ProgramSocket | null {
@@ -126,6 +188,7 @@ export class DatagramRelay {
 
   /** @returns the local name */
   async join(id: number, peer: AddressAndPort | null): Promise<JoinedNames> {
+    await this.socketOf(id)?.flush()
     const [bound, socket] = this.use(id)
     if (peer === null) socket.disconnect()
     else await socket.join(peer)
@@ -135,6 +198,7 @@ export class DatagramRelay {
   }
 
   async set(id: number, setting: Setting): Promise<void> {
+    await this.socketOf(id)?.flush()
     const [bound, socket] = this.use(id)
     await socket.change(setting)
     bound.state = { ...bound.state, settings: remember(bound.state.settings, setting) }
@@ -148,8 +212,17 @@ export class DatagramRelay {
   }
 
   close(id: number): void {
-    this.all.get(id)?.socket?.end()
+    const bound = this.all.get(id)
     this.all.delete(id)
+    if (bound === undefined || bound.socket === null) return
+    const { socket, state } = bound
+    if (!socket.isBehind) return socket.end()
+    socket.removeAllListeners('message')
+    const closed = socket.flush().then(() => {
+      socket.end()
+      this.closing.delete(closed)
+    })
+    this.closing.set(closed, state.at.port)
   }
 
   /** Called when the node has ended, along with its sockets. */
@@ -169,15 +242,16 @@ export class DatagramRelay {
 async function open(client: IpcClient, id: number, bound: Bound): Promise<ProgramSocket> {
   const { at, family, flags, peer, settings } = bound.state
   const { queue } = bound
-  const socket = new ProgramSocket(client, {
+  const options: SocketOptions = {
     type: family === 4 ? 'udp4' : 'udp6',
     reuseAddr: (flags & UDP_REUSEADDR) !== 0,
     reusePort: (flags & UDP_REUSEPORT) !== 0,
     ipv6Only: (flags & UDP_IPV6ONLY) !== 0,
-  })
+  }
+  const socket = new ProgramSocket(client, options, queue)
   socket.on('message', (data, { address, port }) => {
     // The receive buffer is full. As in Linux, one datagram may go over the limit.
-    if (Atomics.load(queue, QUEUED) >= Atomics.load(queue, QUEUED_MAX)) return
+    if (Atomics.load(queue, QUEUED) >= Atomics.load(queue, QUEUED_MAX)) return socket.countOverflow()
     Atomics.add(queue, QUEUED, queuedCost(data))
     postDatagram(id, data, { address, port })
   })

@@ -24,7 +24,7 @@ export const UDP_OPTIONS = [
   ...(['setMulticastTTL', 'setMulticastLoopback', 'setMulticastInterface'] as const),
   ...GROUP_OPTIONS,
 ] as const
-export type UdpOption = (typeof UDP_OPTIONS)[number] | 'setRecvBufferSize' | 'setSendBufferSize'
+export type UdpOption = (typeof UDP_OPTIONS)[number] | 'setRecvBufferSize'
 
 /** A method call on a UDP socket. */
 export interface Setting {
@@ -49,6 +49,11 @@ export const UDP_REUSEPORT = 64
 /** Word offsets in a UDP socket's shared memory: the cost of datagrams queued for the program, and its limit. */
 export const QUEUED = 0
 export const QUEUED_MAX = 1
+/** The cost of the datagrams that the program has sent and the relay has not yet passed on. */
+export const UNSENT = 2
+/** Number of datagrams that `send` has dropped, and that the node has not been told of. */
+export const REFUSED = 3
+export const QUEUE_WORDS = 4
 /** The cost of a queued datagram in bytes. The fixed 256 bytes limit the number of small datagrams. */
 export const queuedCost = (data: Uint8Array): number => data.length + 256
 
@@ -110,6 +115,8 @@ export type RelayQuestion =
   | Listen
   /** Answered when the node has accepted or refused the datagram. */
   | Send
+  /** Answered when the relay has passed on the earlier datagrams of this socket. */
+  | { readonly kind: 'room'; readonly id: number }
   | { readonly kind: 'reset'; readonly id: number }
   | { readonly kind: 'bind'; readonly id: number; readonly state: DatagramState; readonly queue: Int32Array }
   | { readonly kind: 'set'; readonly id: number; readonly setting: Setting }
@@ -131,6 +138,7 @@ export interface Answers {
   /** The bound port. */
   readonly listen: number
   readonly send: unknown
+  readonly room: unknown
   readonly reset: unknown
   /** The bound port. */
   readonly bind: number

@@ -140,6 +140,8 @@ class Relay {
         return this.datagrams.bind(this.node, question.id, question.state, question.queue)
       case 'send':
         return this.datagrams.sendChecked(question)
+      case 'room':
+        return this.datagrams.room(question.id)
       case 'join':
         return this.datagrams.join(question.id, question.to)
       case 'set':
@@ -159,7 +161,7 @@ class Relay {
         this.names = (await askNames(control)) ?? NO_NAMES
         return this.names
       case 'end':
-        await this.connections.finish(question.taken)
+        await Promise.all([this.connections.finish(question.taken), this.datagrams.finish()])
         return await this.client?.close()
     }
   }
@@ -180,7 +182,7 @@ const mail = new MailReader<RelayOrder | RelayRequest>(
   orders,
   order => relay.obey(order),
   (id, data, to) => relay.obey({ kind: 'send', id, data, to }),
-  // The relay keeps no datagram, so parts of Node's pool will do.
+  // The relay keeps a datagram only until the node has room, so parts of Node's pool will do.
   Buffer.allocUnsafe,
 )
 // Orders sent during startup have been queued in the port.

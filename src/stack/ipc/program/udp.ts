@@ -9,6 +9,7 @@ import {
   type FamilyNumber,
   GROUP_OPTIONS,
   type News,
+  QUEUE_WORDS,
   QUEUED,
   QUEUED_MAX,
   queuedCost,
@@ -28,10 +29,16 @@ import {
   type NodeUdpHandle,
   replaceMethods,
 } from './node-handles.ts'
+import { SendBuffer } from './send-buffer.ts'
 
 export interface ReceivedDatagram {
   readonly data: Uint8Array
   readonly from: AddressAndPort
+}
+
+/** Node's record of one call of `send`. It has `oncomplete` if the program gave a callback. */
+interface SendRequest {
+  oncomplete?(status: number, bytes: number): void
 }
 
 class State {
@@ -44,14 +51,15 @@ class State {
   isReceiving = false
   /** Reference count: the handle plus each message carrying it that another process has not acknowledged. */
   users = 1
-  sendBytes = BUFFER_BYTES
+  readonly sendBuffer: SendBuffer
   /** Shared with the relay: see {@link QUEUED}. */
-  readonly queue = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
+  readonly queue = new Int32Array(new SharedArrayBuffer(QUEUE_WORDS * Int32Array.BYTES_PER_ELEMENT))
   /** Datagrams that arrived while the socket was not receiving. They count against the receive buffer. */
   readonly unread: ReceivedDatagram[] = []
 
-  constructor(id: number) {
-    this.id = id
+  constructor(link: RelayLink) {
+    this.id = link.newId()
+    this.sendBuffer = new SendBuffer(link, this.id, this.queue, BUFFER_BYTES)
     this.queue[QUEUED_MAX] = BUFFER_BYTES
   }
 }
@@ -142,13 +150,13 @@ export function interceptUdp(link: RelayLink): UdpPart {
 const sendUpTo = (udp: UdpPart, most: number) =>
   function (
     this: NodeUdpHandle,
-    _request: unknown,
+    request: SendRequest,
     list: ArrayBufferView[],
     _count: number,
     ...rest: unknown[]
   ) {
     const data = list.length === 1 ? bytesOf(list[0]!) : Buffer.concat(list.map(bytesOf))
-    return data.length > most ? -ERRNO.EMSGSIZE : udp.send(this, data, rest)
+    return data.length > most ? -ERRNO.EMSGSIZE : udp.send(this, request, data, rest)
   }
 
 const setterOf = (udp: UdpPart, name: UdpOption) =>
@@ -170,7 +178,7 @@ export class UdpPart {
   }
 
   stateOf(handle: NodeUdpHandle): State {
-    if (!this.states.has(handle)) this.states.set(handle, new State(this.link.newId()))
+    if (!this.states.has(handle)) this.states.set(handle, new State(this.link))
     return this.states.get(handle)!
   }
 
@@ -217,26 +225,45 @@ export class UdpPart {
   }
 
   /** @param rest - port and address (omitted for a connected socket), then whether the program gave a callback */
-  send(handle: NodeUdpHandle, data: Uint8Array, rest: readonly unknown[]): number {
+  send(handle: NodeUdpHandle, request: SendRequest, data: Uint8Array, rest: readonly unknown[]): number {
     const [port, address] = rest as [unknown, string]
     const to = typeof port === 'number' ? { address, port } : null
-    const order: Send = { kind: 'send', id: this.stateOf(handle).id, data, to }
+    const { id, sendBuffer } = this.stateOf(handle)
+    const order: Send = { kind: 'send', id, data, to }
+    const { isFull } = sendBuffer
+    if (!sendBuffer.admit(data)) return -ERRNO.ENOBUFS
+    const { length } = data
     // Wait for the result only if the program gave a callback; without one, Node reports no failure.
-    if (rest.at(-1) === true) return this.sendChecked(order) || data.length + SENT
-    this.link.post(order)
-    return data.length + SENT
+    if (rest.at(-1) !== true) this.link.post(order)
+    else if (!isFull) return this.sendChecked(order) || length + SENT
+    else {
+      sendBuffer.hold(this.sendBehind(order, sendBuffer), status => request.oncomplete?.(status, length))
+      return 0
+    }
+    return length + SENT
   }
 
   /** Sends a datagram and waits for the node's result, unless the node recently accepted one to this address. */
   private sendChecked(order: Send): number {
-    const key = `${order.id} ${order.to?.address}`
-    if (performance.now() < (this.accepted.get(key) ?? 0)) {
-      this.link.post(order)
-      return 0
-    }
-    const { status } = this.link.ask(withOwnData(order))
+    return this.postIfAccepted(order) ? 0 : this.noteResult(order, this.link.ask(withOwnData(order)).status)
+  }
+
+  /** Like {@link sendChecked}, for a full buffer. Resolves when the buffer has room again. */
+  private sendBehind(order: Send, buffer: SendBuffer): Promise<number> {
+    if (this.postIfAccepted(order)) return buffer.room()
+    return this.link.askLater(withOwnData(order)).then(({ status }) => this.noteResult(order, status))
+  }
+
+  private postIfAccepted(order: Send): boolean {
+    const isAccepted = performance.now() < (this.accepted.get(destinationOf(order)) ?? 0)
+    if (isAccepted) this.link.post(order)
+    return isAccepted
+  }
+
+  /** @returns `status` */
+  private noteResult(order: Send, status: number): number {
     if (this.accepted.size >= ACCEPTED_MAX) this.accepted.clear()
-    if (status === 0) this.accepted.set(key, performance.now() + ACCEPTED_MS)
+    if (status === 0) this.accepted.set(destinationOf(order), performance.now() + ACCEPTED_MS)
     return status
   }
 
@@ -266,14 +293,15 @@ export class UdpPart {
     const state = this.stateOf(handle)
     if (bytes > INT_MAX) return refuse(context, 'EINVAL', 'invalid argument', isReceive)
     if (state.local === null) return refuse(context, 'EBADF', 'bad file descriptor', isReceive)
-    if (bytes === 0) return isReceive ? state.queue[QUEUED_MAX] : state.sendBytes
+    if (bytes === 0) return isReceive ? state.queue[QUEUED_MAX] : state.sendBuffer.limitBytes
     const least = isReceive ? RECEIVE_BYTES_MIN : SEND_BYTES_MIN
     // socket(7): Linux doubles the size.
     const size = Math.max(least, Math.min(BUFFER_BYTES_MAX, 2 * bytes))
-    if (isReceive) Atomics.store(state.queue, QUEUED_MAX, size)
-    else state.sendBytes = size
-    // Never shrink the buffers between relay and node below the default, or they would drop bursts that Linux accepts.
-    this.set(handle, isReceive ? 'setRecvBufferSize' : 'setSendBufferSize', [Math.max(size, BUFFER_BYTES)])
+    if (isReceive) {
+      Atomics.store(state.queue, QUEUED_MAX, size)
+      // Never shrink the buffers between node and relay below the default, or they would drop bursts that Linux accepts.
+      this.set(handle, 'setRecvBufferSize', [Math.max(size, BUFFER_BYTES)])
+    } else state.sendBuffer.limitBytes = size
     return bytes
   }
 
@@ -316,13 +344,19 @@ export class UdpPart {
       this.release(state)
       return unread
     }
-    const socket = { state: shared, receiveBytes: state.queue[QUEUED_MAX]!, sendBytes: state.sendBytes }
+    const socket = {
+      state: shared,
+      receiveBytes: state.queue[QUEUED_MAX]!,
+      sendBytes: state.sendBuffer.limitBytes,
+    }
     return { socket, done }
   }
 
   adopt({ state, receiveBytes, sendBytes }: SharedSocket): NodeUdpHandle {
     const handle = new this.UDP()
-    Object.assign(this.stateOf(handle), { sendBytes }).queue[QUEUED_MAX] = receiveBytes
+    const { queue, sendBuffer } = this.stateOf(handle)
+    queue[QUEUED_MAX] = receiveBytes
+    sendBuffer.limitBytes = sendBytes
     this.open(handle, state)
     return handle
   }
@@ -335,6 +369,8 @@ export class UdpPart {
     this.deliver(handle)
   }
 }
+
+const destinationOf = ({ id, to }: Send): string => `${id} ${to?.address}`
 
 const bytesOf = (view: ArrayBufferView): Uint8Array =>
   view instanceof Uint8Array ? view : new Uint8Array(view.buffer, view.byteOffset, view.byteLength)

@@ -18,6 +18,7 @@ import { checkPortRange } from '../net/arguments.ts'
 import { argumentValueError, descriptorError } from '../net/errors.ts'
 import { dgramStateOf } from '../node-handle.ts'
 import { UdpHandle } from './handle.ts'
+import type { DgramSender } from './sender.ts'
 import type { AddressInfo, RemoteInfo, SendCallback, SocketOptions, SocketType } from './types.ts'
 
 /** The state that node:dgram keeps under a symbol. */
@@ -121,6 +122,11 @@ export class DatagramSocket extends NodeSocket {
 
   protected get stream(): Stream {
     return this.#handle.stream
+  }
+
+  /** @internal */
+  protected get sender(): DgramSender {
+    return this.#handle.sender
   }
 
   /** Handles the late answer to a multicast request, from a node in another process. */

@@ -6,7 +6,7 @@ import { copyBytes } from '../../streams/mblk/copy.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { rmvq } from '../../streams/queue.ts'
 import type { Stream } from '../../streams/stream.ts'
-import { datagramEndOf } from '../../transport/datagram-end.ts'
+import { DROPPED_REQUEST, datagramEndOf } from '../../transport/datagram-end.ts'
 import {
   allocUnitdata,
   ERROR_IND,
@@ -57,10 +57,14 @@ export class DgramSender {
   private readonly family: 4 | 6
   private waiting: Waiting[] = []
   private nextTag = 1
+  /** Number of datagrams without a callback that were dropped, and that UDP has not been told of. */
+  private unreported = 0
   /** Tracks late refusals; null if the stack refuses datagrams synchronously. */
   readonly verdicts: DgramVerdicts | null
   waitingBytes = 0
   limitBytes = LIMIT_BYTES
+  /** Called when the last queued datagram has left. */
+  onDrained: (() => void) | null = null
   /** The last destination, kept because parsing it costs an eighth of a datagram's time. */
   private remoteText: string | null = null
   private remote: IpAddress | null = null
@@ -192,18 +196,26 @@ export class DgramSender {
     this.waitingBytes = 0
     // Datagrams that do not fit now are queued again, in order.
     for (const one of waiting) this.put(one)
+    if (this.waiting.length === 0) this.onDrained?.()
   }
 
-  /** As in Node, a datagram sent without a callback fails silently. */
+  /** As in Node, a program that gave no callback is not told. UDP then counts a drop for lack of room. */
   private failed(
     code: string,
     address: string | undefined,
     port: number | undefined,
     callback: SendCallback | undefined,
   ): void {
-    if (callback === undefined) return
-    const error = systemError(code, 'send', address, port)
-    process.nextTick(callback as (error: Error) => void, error)
+    if (callback !== undefined)
+      process.nextTick(callback as (error: Error) => void, systemError(code, 'send', address, port))
+    else if ((code === 'ENOBUFS' || code === 'ECANCELED') && this.unreported++ === 0)
+      process.nextTick(() => this.reportDrops())
+  }
+
+  private reportDrops(): void {
+    const sent = this.unreported
+    this.unreported = 0
+    if (sent > 0 && !this.stream.isClosed) this.stream.ioctl(DROPPED_REQUEST, { sent }).catch(() => {})
   }
 
   /** Drops the queued datagrams, as a Node socket does. */
@@ -215,5 +227,6 @@ export class DgramSender {
     }
     this.waiting = []
     this.waitingBytes = 0
+    this.reportDrops()
   }
 }
