@@ -107,7 +107,7 @@ describe('inet/udp/module: flow control', () => {
     t.finish()
   })
 
-  it('an endpoint closed while it waits in line leaves it in order', () => {
+  it('an endpoint closed while it waits in line leaves it in order, and its datagrams are sent', () => {
     const t = makeUdpTest()
     const all = [1, 2, 3].map(port => t.open({ bind: { port } }))
     t.ip.setOpen(false)
@@ -118,7 +118,7 @@ describe('inet/udp/module: flow control', () => {
     t.ip.setOpen(true)
     t.settle()
     const ports = new Set(t.ip.sent.map(mp => field(mp, LOCAL_PORT)))
-    expect([...ports].sort()).toEqual([1, 3])
+    expect([...ports].sort()).toEqual([1, 2, 3])
     t.finish()
   })
 
