@@ -69,7 +69,7 @@ describe.skipIf(reason !== '')(titled('a burst of datagrams', reason), () => {
 
   it('attach, without callbacks: the verdict has those that the node did not send', async () => {
     await run('burst.mjs', ['unchecked', 'close', 3_000, 1_200], true)
-    const [{ count }] = pair.near.verdict().deviations as [{ count: number }]
+    const count = pair.near.verdict().deviations[0]!.count
     expect(counters()['datagrams-out'] + count).toBe(3_000)
   })
 
