@@ -1,4 +1,4 @@
-/** The program of a thread that simulates one lab after the other, as `lab up` does. */
+/** The program of a thread that checks or simulates one lab after the other, as `lab up` does. */
 import './with-plugins.ts'
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { checkOwnOptions } from '../lab/inspect/own-options.ts'
@@ -8,7 +8,8 @@ import type { Topology } from '../lab/topology/topology.ts'
 import { importedFiles } from '../node/modules/error-origin.ts'
 import { mounted } from '../node/modules/module-path.ts'
 import { FreshCode } from '../tools/sweep/fresh-code.ts'
-import { STALE_EXIT_CODE } from '../tools/sweep/sim-runner.ts'
+import type { FlowReports } from '../tools/sweep/rows.ts'
+import { type SimThreadAnswer, type SimThreadRequest, STALE_EXIT_CODE } from '../tools/sweep/sim-runner.ts'
 import { watchInputs } from '../tools/sweep/watch-inputs.ts'
 
 const { file, directory, inputs } = workerData as { file: string; directory: string; inputs: MessagePort }
@@ -19,18 +20,32 @@ const forgetInputs = watchInputs(directory, input => {
 })
 const code = new FreshCode(() => process.exit(STALE_EXIT_CODE))
 
-/** The port has no listener during a run. So a run that waits for ever ends the thread, and is reported. */
-async function simulate(topology: Topology): Promise<void> {
-  renewArenas()
+async function check(topology: Topology): Promise<string[]> {
+  // Imported here, so that a thread that only simulates starts without them.
+  await import('./tool-plugins.ts')
+  const { tryLab } = await import('../tools/cli/lab/sweep-trial.ts')
+  return await tryLab(file, topology)
+}
+
+async function simulate(topology: Topology): Promise<FlowReports> {
   // The check calls a user's queue, which may change the variables of its file.
   await checkOwnOptions(file, topology)
   const { iperf, traffic, flows, total, links, verdict, trace } = await simulateLab(topology)
-  const reports = { iperf, traffic, flows, total, links, verdict, trace }
+  return { iperf, traffic, flows, total, links, verdict, trace }
+}
+
+/** The port has no listener during a run. So a run that waits for ever ends the thread, and is reported. */
+async function answer({ kind, topology }: SimThreadRequest): Promise<void> {
+  renewArenas()
+  const result = await (kind === 'check' ? check : simulate)(topology)
+  // The thread may be terminated after its answer, which would discard the output that it still holds.
+  for (const output of [process.stdout, process.stderr])
+    if (output.writableLength > 0) await new Promise(resolve => output.write('', resolve))
   // Signed code and deployed packages have a loader of their own.
   const isSigned = mounted.size > 0 || topology.nodes.some(node => node.signing !== undefined)
   const isSpent = hasUnknownInputs || (isSigned && importedFiles.size > 0) || !code.reset()
   forgetInputs()
-  parentPort!.once('message', simulate).postMessage({ ...reports, isSpent })
+  parentPort!.once('message', answer).postMessage({ result, isSpent } satisfies SimThreadAnswer)
 }
 
-parentPort!.once('message', simulate)
+parentPort!.once('message', answer)

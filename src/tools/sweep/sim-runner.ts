@@ -1,8 +1,9 @@
-/** Runs simulations in a thread, which is replaced after one that failed or may have left state in it. */
+/** Checks and simulates labs in a thread, which is replaced after one that failed or may have left state in it. */
 import { dirname, resolve } from 'node:path'
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { compiledFile } from '../../lab/base/compiled-file.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import { ERROR_CODES, StackError } from '../../stack/base/errors.ts'
 import type { RunInput } from './input-state.ts'
 import type { FlowReports } from './rows.ts'
 
@@ -21,9 +22,22 @@ export interface LabRunner {
   close?(): Promise<void>
 }
 
-interface ThreadAnswer extends FlowReports {
+export interface SimThreadRequest {
+  readonly kind: 'check' | 'simulation'
+  readonly topology: Topology
+}
+
+export interface SimThreadAnswer {
+  readonly result: unknown
   /** True if the thread has state that would pass to its next run. */
   readonly isSpent: boolean
+}
+
+/** An error from a thread keeps its fields, but not its class, which decides the exit code. */
+function withClass(error: unknown): unknown {
+  const { code, message, hint, stack } = Object(error) as StackError
+  if (!Object.hasOwn(ERROR_CODES, code)) return error
+  return Object.assign(new StackError(code, message, hint === undefined ? {} : { hint }), { stack })
 }
 
 export class SimRunner implements LabRunner {
@@ -32,7 +46,9 @@ export class SimRunner implements LabRunner {
   private isReused = false
   /** Receives the inputs of the latest thread. They outlast it there. */
   private inputs: MessagePort | null = null
-  private pending: { resolve(answer: ThreadAnswer | null): void; reject(error: unknown): void } | null = null
+  private kind: SimThreadRequest['kind'] = 'simulation'
+  private pending: { resolve(answer: SimThreadAnswer | null): void; reject(error: unknown): void } | null =
+    null
 
   constructor(file: string) {
     this.file = file
@@ -60,28 +76,42 @@ export class SimRunner implements LabRunner {
     thread.on('error', fail)
     thread.on('exit', code => {
       if (code === STALE_EXIT_CODE && this.thread === thread && this.isReused) this.pending?.resolve(null)
-      fail(new Error('the simulation ended without a result'))
+      fail(new Error(`the ${this.kind} ended without a result`))
     })
     return thread
   }
 
-  async run(topology: Topology, signal: AbortSignal): Promise<FlowReports> {
+  run(topology: Topology, signal: AbortSignal): Promise<FlowReports> {
+    return this.ask({ kind: 'simulation', topology }, signal)
+  }
+
+  /** Checks a lab of any mode as `lab up --dry-run` does. @returns warnings @throws StackError as that command */
+  async check(topology: Topology, signal: AbortSignal): Promise<string[]> {
+    try {
+      return await this.ask({ kind: 'check', topology }, signal)
+    } catch (error) {
+      throw withClass(error)
+    }
+  }
+
+  private async ask<Result>(request: SimThreadRequest, signal: AbortSignal): Promise<Result> {
+    this.kind = request.kind
     this.isReused = this.thread !== null
     const thread = this.thread ?? this.start()
     const stop = (): void => void thread.terminate()
     this.thread = thread
     signal.addEventListener('abort', stop)
     try {
-      const answer = await new Promise<ThreadAnswer | null>((resolve, reject) => {
+      const answer = await new Promise<SimThreadAnswer | null>((resolve, reject) => {
         this.pending = { resolve, reject }
-        thread.postMessage(topology)
+        thread.postMessage(request)
       })
       if (answer === null) {
         signal.throwIfAborted()
-        return await this.run(topology, signal)
+        return await this.ask(request, signal)
       }
       if (answer.isSpent) await this.close()
-      return answer
+      return answer.result as Result
     } finally {
       signal.removeEventListener('abort', stop)
     }
@@ -98,5 +128,9 @@ export class SimRunner implements LabRunner {
 
   async close(): Promise<void> {
     await this.thread?.terminate()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
   }
 }

@@ -1,5 +1,5 @@
 // @module-tag heavy
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -25,13 +25,40 @@ links:
   - { endpoints: [a, b], impair: { trace: link.trace } }
 events: [at 0s: ping a b every=100ms for=1s]
 `,
-  'pass.mjs': `import { put } from './put.mjs'
-import { isMainThread } from 'node:worker_threads'
-const open = () => (process.env.SWEEP_TEST_EXIT && !isMainThread ? process.exit(1) : {})
-export default { name: 'pass', hiwat: 1024, lowat: 0, open, close() {}, read: { put }, write: { put } }
+  'pass.mjs': `import { msgdsize, put } from './put.mjs'
+const open = () => (process.env.SWEEP_TEST_EXIT === 'open' ? process.exit(1) : {})
+const up = (q, mp) => (process.env.SWEEP_TEST_EXIT === 'packet' && msgdsize(mp) > 0 ? process.exit(1) : put(q, mp))
+export default { name: 'pass', hiwat: 1024, lowat: 0, open, close() {}, read: { put: up }, write: { put } }
 `,
-  'put.mjs': `export { putnext as put } from '${new URL('../../../../dist/streams/index.js', import.meta.url)}'\n`,
+  'put.mjs': `export { msgdsize, putnext as put } from '${new URL('../../../../dist/streams/index.js', import.meta.url)}'\n`,
   'link.trace': '1\n2\n',
+  'once.yaml': `version: 1
+name: once
+mode: sim
+variables: { every: 2 }
+nodes: { a: { modules: [{ ./once.mjs: { every: $every } }] }, b: }
+links: [a -- b]
+events: [at 0s: ping a b every=100ms for=1s]
+`,
+  'once.mjs': `import { definePacketModule } from 'putnext/packet'
+import { claim } from './claim.mjs'
+export default definePacketModule({
+  name: 'once',
+  open(options) {
+    claim()
+    console.log('opening')
+    console.log('opened')
+    return { every: options.integer('every', 2, 9, 2) }
+  },
+  up() {},
+})
+`,
+  'claim.mjs': `let isClaimed = false
+export function claim() {
+  if (isClaimed) throw new Error('opened twice')
+  isClaimed = true
+}
+`,
   'flows.yaml': `version: 1
 name: sized
 mode: sim
@@ -155,12 +182,37 @@ describe('lab sweep', () => {
     expect(third).toEqual({ victim: 'c', seed: '1', verdict: expect.stringMatching(/^skipped: /), failed })
   })
 
+  function sweepOnce(values: string) {
+    const line = `lab sweep ${at('once.yaml')} -o ${at(values)} --set every=${values} --seeds 1 --jobs 1 --json`
+    return spawnSync(process.execPath, [CLI, ...line.split(' ')], { encoding: 'utf8' })
+  }
+
+  it('checks each combination with fresh modules, whose output stays out of the JSON', () => {
+    const { status, stdout, stderr } = sweepOnce('2,3,4')
+    expect(status, stderr).toBe(0)
+    expect(JSON.parse(stdout).result).toMatchObject({ finished: 3, failed: 0 })
+    expect(stderr.match(/opening|opened/g)).toHaveLength(12)
+  })
+
+  it('reports an option that a module refuses as a mistake in the configuration, and runs nothing', () => {
+    const { status, stdout } = sweepOnce('2,10')
+    const message = expect.stringMatching(/^with every=10: node a: .*every/)
+    expect([status, JSON.parse(stdout).error]).toMatchObject([78, { code: 'ERR_BAD_CONFIG', message }])
+    expect(existsSync(at('2,10'))).toBe(false)
+  })
+
+  it('runs nothing if a module ends the check', async () => {
+    process.env['SWEEP_TEST_EXIT'] = 'open'
+    const said = await sweep('', 'ended').finally(() => delete process.env['SWEEP_TEST_EXIT'])
+    expect(said).toMatchObject({ code: 1, stderr: expect.stringContaining('check ended without a result') })
+  })
+
   it('refuses modules in mode inproc', async () => {
     expect((await sweep('--mode inproc', 'inproc')).stderr).toContain('would pass from run to run')
   })
 
   it('reports a run that ends its thread as failed, and goes on', async () => {
-    process.env['SWEEP_TEST_EXIT'] = '1'
+    process.env['SWEEP_TEST_EXIT'] = 'packet'
     const said = await sweep('--seeds 1-2 --jobs 1', 'failed').finally(
       () => delete process.env['SWEEP_TEST_EXIT'],
     )

@@ -3,10 +3,8 @@
 import { release, type } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { checkModuleFiles } from '../../../lab/file/module-files.ts'
-import { trialConfigs } from '../../../lab/file/node-check.ts'
+import { moduleFilesOf } from '../../../lab/file/module-files.ts'
 import { equalPathsNote } from '../../../lab/file/routes/equal-paths.ts'
-import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { accessFor, isInside, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import { parseSeeds } from '../../../lab/sim/seeds.ts'
@@ -28,11 +26,11 @@ import { SavedInputs } from '../../sweep/saved-inputs.ts'
 import { SimRunner } from '../../sweep/sim-runner.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
-import { tryStartAll } from '../node/try-start.ts'
 import type { Output } from '../output.ts'
 import { verdictRules } from '../verdict.ts'
 import { variablesOf } from './set-option.ts'
 import { checkPlayable, realTimeRunner } from './sweep-real-time.ts'
+import { tryLab } from './sweep-trial.ts'
 
 export const labSweep: CommandRun = async invocation => {
   const { args, out, signal } = invocation
@@ -114,6 +112,8 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
   const { args, out, signal } = invocation
   let first: Topology | undefined
   const warnings = new Set<string>()
+  const file = args.required('FILE')
+  await using thread = new SimRunner(file)
   for (const combination of plan.combinations) {
     const done = out.waiting(`checking ${combinationText(combination)}`)
     try {
@@ -124,14 +124,16 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
       first ??= topology
       if (topology.mode !== first.mode)
         throw new UsageError('the mode differs', 'run a separate sweep for each mode')
-      await checkOwnOptions(args.required('FILE'), topology)
-      await checkModuleFiles(topology, topology.nodes)
-      for (const text of await tryStartAll(trialConfigs(topology))) {
+      // As in a run, the user's code must start fresh, and must not write to the command's stdout.
+      const hasCode = inputs.hasScripts || moduleFilesOf(topology).length > 0
+      for (const text of await (hasCode ? thread.check(topology, signal) : tryLab(file, topology))) {
         if (!warnings.has(text)) out.warn(text)
         warnings.add(text)
       }
       if (topology.mode !== 'sim') checkPlayable(topology)
     } catch (error) {
+      // An interruption ends the thread, which is no mistake in the lab.
+      await nextTurn(null, { signal })
       if (error instanceof Error && plan.combinations.length > 1)
         error.message = `with ${combinationText(combination)}: ${error.message}`
       throw error
