@@ -8,6 +8,7 @@
 export type { StoreCallOptions } from './client/abortable.ts'
 export type { StoreChangeOptions } from './client/call-options.ts'
 export { type PutOptions, StoreClient, type WatchOptions } from './client/client.ts'
+export type { StoreReadOptions } from './client/read-options.ts'
 export { connectStore, type StoreConnectOptions } from './client/remote.ts'
 export {
   connectStoreGroup,

@@ -36,10 +36,11 @@ import {
 import { isReadOnly } from '../state/execute.ts'
 import { doneIn } from '../state/replies.ts'
 import { abortable, refuseIfAborted, type StoreCallOptions, type WithSignal } from './abortable.ts'
-import { checkOptions, need, refuseBareSignal } from './arguments.ts'
+import { checkOptions, need } from './arguments.ts'
 import { changeOptions, type StoreChangeOptions } from './call-options.ts'
 import type { JointApi } from './joint-api.ts'
 import { type Look, look, lookAsText } from './pages.ts'
+import { type StoreReadOptions, wantedRange } from './read-options.ts'
 import {
   endOfPrefix,
   storedSpan,
@@ -216,23 +217,27 @@ export class StoreClient {
     return textRange(range).values[0] ?? null
   }
 
-  /** All keys that begin with `prefix`, in the order of their bytes. */
-  async list(
-    prefix: Bytes,
-    more: WithKeys<Partial<Range>> & StoreCallOptions = {},
-  ): Promise<WithKeyBytes<RangeResult>> {
-    refuseBareSignal('list()', more)
-    return this.range({ key: prefix, end: endOfPrefix(prefix), ...more })
+  /** All keys that begin with `prefix`, in the order of their bytes. `more.key` and `more.end` replace its bounds. */
+  async list(prefix: Bytes, more: StoreReadOptions = {}): Promise<WithKeyBytes<RangeResult>> {
+    const range = { key: prefix, end: endOfPrefix(prefix), ...wantedRange('list()', more) }
+    return (await this.read(range, more?.signal)).range
   }
 
   /** Reads a range of keys. */
-  async range(range: WithKeys<Partial<Range>> & StoreCallOptions): Promise<WithKeyBytes<RangeResult>> {
-    return (await this.look(range)).range
+  async range(range: StoreReadOptions): Promise<WithKeyBytes<RangeResult>> {
+    return (await this.read(wantedRange('range()', range), range.signal)).range
   }
 
   /** Reads a range, along with the store's revision at that read. */
-  look(range: WithKeys<Partial<Range>> & StoreCallOptions): Promise<WithKeyBytes<Look>> {
-    return lookAsText(txn => this.send(txn, null, range.signal), range)
+  async look(range: StoreReadOptions): Promise<WithKeyBytes<Look>> {
+    return await this.read(wantedRange('look()', range), range.signal)
+  }
+
+  private read(
+    range: WithKeys<Partial<Range>>,
+    signal: AbortSignal | undefined,
+  ): Promise<WithKeyBytes<Look>> {
+    return lookAsText(txn => this.send(txn, null, signal), range)
   }
 
   /**

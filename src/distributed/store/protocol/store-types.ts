@@ -49,7 +49,10 @@ export const keyValueXdr: XdrCodec<KeyValue> = xdr.struct(() => ({
   lease: xdr.hyper,
 }))
 
-/** The direction in which a read sorts its keys. */
+/**
+ * The direction in which a read sorts its keys: `SORT_ASCENDING` (1) or `SORT_DESCENDING` (2). The default,
+ * `SORT_NONE` (0), also ascends.
+ */
 export const SortOrder = {
   SORT_NONE: 0,
   SORT_ASCENDING: 1,
@@ -58,7 +61,10 @@ export const SortOrder = {
 export type SortOrder = (typeof SortOrder)[keyof typeof SortOrder]
 export const sortOrderXdr: XdrCodec<SortOrder> = xdr.enum(SortOrder)
 
-/** The property by which a read sorts its keys. */
+/**
+ * The property by which a read sorts its keys: `SORT_KEY` (0, the default), `SORT_CHANGES` (1), `SORT_CREATE` (2, by
+ * `createRevision`), `SORT_MOD` (3, by `modRevision`) or `SORT_VALUE` (4).
+ */
 export const SortTarget = {
   SORT_KEY: 0,
   SORT_CHANGES: 1,
@@ -76,7 +82,7 @@ export interface Range {
   readonly end: Key
   /** 0 for none */
   readonly limit: bigint
-  /** stop, and count, when the answer has so many; 0 for never. Only in the order of keys */
+  /** stop, and count, when the answer has so many; 0 for never. Only in ascending order of keys */
   readonly bytes: number
   /** 0 for the present */
   readonly revision: bigint

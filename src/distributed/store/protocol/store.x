@@ -23,9 +23,15 @@ struct key_value {
   hyper lease;                                /* the lease that it ends with; 0 for none */
 };
 
-/** The direction in which a read sorts its keys. */
+/**
+ * The direction in which a read sorts its keys: `SORT_ASCENDING` (1) or `SORT_DESCENDING` (2). The default,
+ * `SORT_NONE` (0), also ascends.
+ */
 enum sort_order { SORT_NONE = 0, SORT_ASCENDING = 1, SORT_DESCENDING = 2 };
-/** The property by which a read sorts its keys. */
+/**
+ * The property by which a read sorts its keys: `SORT_KEY` (0, the default), `SORT_CHANGES` (1), `SORT_CREATE` (2, by
+ * `createRevision`), `SORT_MOD` (3, by `modRevision`) or `SORT_VALUE` (4).
+ */
 enum sort_target { SORT_KEY = 0, SORT_CHANGES = 1, SORT_CREATE = 2, SORT_MOD = 3, SORT_VALUE = 4 };
 
 /** A read of one key, or of a range of keys. */
@@ -33,7 +39,7 @@ struct range {
   key key;
   key end;                                    /* empty: this key alone; "\0": all from it on; else all before `end` */
   hyper limit;                                /* 0 for none */
-  unsigned bytes;                             /* stop, and count, when the answer has so many; 0 for never. Only in the order of keys */
+  unsigned bytes;                             /* stop, and count, when the answer has so many; 0 for never. Only in ascending order of keys */
   hyper revision;                             /* 0 for the present */
   sort_order order;
   sort_target target;
