@@ -66,7 +66,7 @@ async function transfer(family: 4 | 6, link: object, a: object = linux, isBack =
 
 const reason = missing('root', 'shim', 'namespaces', 'tun', 'ip', 'ipv6')
 
-describe.skipIf(reason !== '')(titled('joined TCP segments', reason), { timeout: 120_000 }, () => {
+describe.skipIf(reason !== '')(titled('joined TCP segments', reason), () => {
   describe.each([4, 6] as const)('over IPv%i', family => {
     it('arrive intact through a Linux router', async () => {
       const { result, meanBytes, checksumErrors } = await transfer(family, {})

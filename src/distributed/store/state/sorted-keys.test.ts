@@ -9,10 +9,10 @@ interface Entry extends Keyed {
 const existsAt = ({ turns }: Entry, revision: number): boolean =>
   turns.filter(turn => turn <= revision).length % 2 === 1
 
-it('keeps any keys in the order of their bytes, and visits and counts any span at any revision', () => {
+it('keeps any keys in the order of their bytes, and visits and counts any span at any revision', async () => {
   const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\xff'), maxLength: 4 })
   const step = fc.record({ key, start: key, end: fc.option(key), past: fc.nat(7), forgets: fc.nat(30) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: 'max' }), steps => {
       const keys = new SortedKeys<Entry>(existsAt, 4)
       const model = new Map<string, Entry>()

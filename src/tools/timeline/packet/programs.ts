@@ -68,7 +68,7 @@ const PROGRAMS: ReadonlyMap<number, ProgramNames> = new Map([
     program(
       'state machine',
       `describe open_session commands queries close_session report capabilities clock await_change cancel_wait -
-      stopping - - - - - leader members found change_members save load`,
+      stopping timed_queries - - - - leader members found change_members save load`,
     ),
   ],
 ])
