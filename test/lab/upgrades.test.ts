@@ -56,12 +56,12 @@ async function writeWeb(version: string, atStart?: string): Promise<string> {
   return `web-${version}.tgz`
 }
 
-const writeLab = (name: string, web: string): void =>
+const writeLab = (name: string, web: string, centre = ''): void =>
   writeFileSync(
     at(`${name}.yaml`),
     `version: 1
 name: ${name}
-centre: { nodes: hub, trusted: [a.pub], hangMs: 8000 }
+centre: { nodes: hub, trusted: [a.pub]${centre} }
 nodes:
   hub: { services: { store: { directory: ${name}-store }, centre: { trusted: [${at('a.pub')}] } } }
   web: ${web}
@@ -82,7 +82,7 @@ describe.skipIf(reason !== '')(titled('a managed node in a namespace', reason), 
   let port = 0
   beforeAll(async () => {
     port = await freePort()
-    writeLab('pnup', `{ ports: ['${port}:80'] }`)
+    writeLab('pnup', `{ ports: ['${port}:80'] }`, ', hangMs: 8000')
     await done('lab up pnup.yaml')
     await done(`upgrade start ${await writeWeb('1')}`)
     await done('config set web services.own.web=package:web --wait')

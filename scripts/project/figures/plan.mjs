@@ -73,17 +73,17 @@ export const PARTS = [
       save: 'link-options',
       command: 'scripts/measure/time-link-options.mjs 5',
       quick: 'scripts/measure/time-link-options.mjs 1',
-      minutes: 3,
+      minutes: 2.6,
       printsTable: true,
     },
     {
       save: 'run-udp',
       command: 'scripts/measure/time-run-udp.mjs 5',
       quick: 'scripts/measure/time-run-udp.mjs 1',
-      minutes: 1.5,
+      minutes: 1.3,
       printsTable: true,
     },
-    { save: 'sweep', command: 'scripts/measure/time-sweep.mjs', minutes: 0.6, printsTable: true },
+    { save: 'sweep', command: 'scripts/measure/time-sweep.mjs', minutes: 0.4, printsTable: true },
   ],
 ]
 

@@ -8,6 +8,7 @@ import { createRequire, isBuiltin, type ResolveFnOutput, registerHooks } from 'n
 import { fileURLToPath } from 'node:url'
 import { getHeapStatistics } from 'node:v8'
 import { hasModuleSyntax, isInModulePackage } from '../../node/modules/module-syntax.ts'
+import { CODE_URL } from '../../stack/host/package-path.ts'
 import { type CodeReach, reachOf } from './code-reach.ts'
 import { SharedObjects } from './shared-objects.ts'
 import { isOwn } from './watch-inputs.ts'
@@ -21,7 +22,7 @@ const PLAIN_BUILT_INS = /^node:(?:assert|buffer|crypto|events|fs|path|url|util|z
 const PLAIN_ENTRIES = /^putnext\/(?:congestion|connection|driver|packet|queue|streams|transport)$/
 const ENTRY_CHANNEL = 'putnext.sweep.entry'
 
-const { cache } = createRequire(import.meta.url)
+const { cache } = createRequire(CODE_URL)
 
 /** Literals lead to these without naming a global. */
 const intrinsics = (): unknown[] => [
