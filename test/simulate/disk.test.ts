@@ -18,6 +18,9 @@ const onHost = <T>(options: SimulateOptions, body: (host: SimHost, sim: Sim) => 
     results.map(({ value }) => value),
   )
 
+/** A seed in which chance decides what a power-off loses. In the first, it loses all that it can. */
+const BY_CHANCE = { seeds: [2] }
+
 describe('workTime', () => {
   it('ends two writes either way', () =>
     onHost({ workTime: '5ms' }, async host => {
@@ -104,7 +107,7 @@ describe('a power-off', () => {
 
   /** Makes each change in folders that hold `START`. @returns their trees before and after a crash and a power-off */
   async function outcomes(changes: Record<string, Change>, copies: number, inBody?: Change) {
-    const [all] = await onHost({}, async (host, sim) => {
+    const [all] = await onHost(BY_CHANCE, async (host, sim) => {
       const folders = Object.keys(changes).map(name =>
         Array.from({ length: copies }, (_, i) => join(host.folder, `${name} ${i}`)),
       )
@@ -188,7 +191,7 @@ describe('a power-off', () => {
   })
 
   it('treats the names of a file as one after an earlier power-off, and says what was lost', () =>
-    onHost({}, async host => {
+    onHost(BY_CHANCE, async host => {
       const [a, b] = [join(host.folder, 'a'), join(host.folder, 'b')]
       fs.writeFileSync(a, OLD)
       fs.linkSync(a, b)

@@ -193,3 +193,63 @@ it.each(['write', 'appendFile'] as const)('a sync does not cover a %s that is no
   expect(await saveAndLosePower({ seeds: [1, 5, 9, 13, 17, 21] }, () => {})).not.toContain(true)
   expect(await saveAndLosePower({ seeds: 4 }, step => step)).not.toContain(false)
 })
+
+it('a link that became slow does not hide a sync that is not awaited', async () => {
+  const kept = await keeps({}, async (sim, shop, path) => {
+    const till = await sim.host('till', IDLE)
+    await sim.impair(shop, till, { delay: '50ms' })
+    await shop.run(async () => {
+      const server = http.createServer((_, response) => void SAVES['sync']!(path, () => response.end('ok')))
+      await once(server.listen(80), 'listening')
+    })
+    await till.run(async () => (await fetch('http://shop')).text())
+    await shop.powerOff()
+  })
+  expect(kept).toEqual([false])
+})
+
+describe('the default seed, and each fourth after it', () => {
+  const seeds = [1, 5, 9, 13, 17, 21]
+
+  it.each(['x', ORDER, ORDER.repeat(1_000)])('loses an append without a sync, case %#', async text => {
+    const runs = await simulate({ seeds, record: false }, async sim => {
+      const shop = await sim.host('shop', IDLE)
+      const path = join(shop.folder, 'orders')
+      fs.writeFileSync(path, '')
+      await shop.run(() => fs.appendFileSync(path, text))
+      await shop.powerOff()
+      return fs.readFileSync(path, 'utf8')
+    })
+    expect(runs.map(({ value }) => value)).toEqual(seeds.map(() => ''))
+  })
+
+  it('empties a file that is rewritten in place', async () => {
+    const runs = await simulate({ seeds, record: false }, async sim => {
+      const shop = await sim.host('shop', IDLE)
+      const path = join(shop.folder, 'orders')
+      fs.writeFileSync(path, 'old')
+      await shop.run(() => fs.writeFileSync(path, ORDER))
+      await shop.powerOff()
+      return fs.readFileSync(path, 'utf8')
+    })
+    expect(runs.map(({ value }) => value)).toEqual(seeds.map(() => ''))
+  })
+
+  it.each([
+    ['the file', false, ''],
+    ['the folder', true, 'old'],
+  ])('finds a replacement that does not sync %s', async (_, flush, left) => {
+    const runs = await simulate({ seeds, record: false }, async sim => {
+      const shop = await sim.host('shop', IDLE)
+      const path = join(shop.folder, 'orders')
+      fs.writeFileSync(path, 'old')
+      await shop.run(async () => {
+        await fs.promises.writeFile(`${path}.new`, ORDER, { flush })
+        await fs.promises.rename(`${path}.new`, path)
+      })
+      await shop.powerOff()
+      return fs.readFileSync(path, 'utf8')
+    })
+    expect(runs.map(({ value }) => value)).toEqual(seeds.map(() => left))
+  })
+})

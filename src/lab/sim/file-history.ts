@@ -39,6 +39,11 @@ export class FileHistory {
     return this.changes.length === 0
   }
 
+  /** The smallest size that a change has left; infinite without one. */
+  get smallestSize(): number {
+    return this.changes.reduce((least, { size }) => Math.min(least, size), Number.POSITIVE_INFINITY)
+  }
+
   add(change: UnsyncedChange): void {
     const { changes } = this
     changes.push(change)

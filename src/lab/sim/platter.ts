@@ -143,9 +143,9 @@ export class Inode {
     this.restart(size)
   }
 
-  /** Leaves the file as it was at its last sync. */
+  /** Loses each write since the last sync, but keeps a truncation. */
   loseUnsynced(): void {
-    this.restart(this.stableSize)
+    this.restart(Math.min(this.stableSize, this.history.smallestSize))
   }
 
   /** Gives each dirty sector its own fate. */
@@ -364,9 +364,16 @@ export class Platter {
     this.pending = []
   }
 
-  /** @param random - null to lose all unsynced changes */
+  /**
+   * @param random - null to lose all unsynced data. A change of names is then kept only if its file loses data, so a
+   * file that was renamed before its sync replaces the old one
+   */
   losePower(random: Random | null): void {
-    if (random) this.keep(() => random.below(2) === 0)
+    this.keep(({ names }) =>
+      random
+        ? random.below(2) === 0
+        : names.some(([, entry]) => entry instanceof Inode && entry.hasUnsyncedData),
+    )
     this.pending = []
     this.names = new Map()
     // A name is lost if its folder is. Sorting puts folders before their contents.

@@ -19,8 +19,8 @@ export interface LifeOwner {
   fail(error: unknown, life: Life): void
   /** Longest virtual time of one piece of a host's background work, in µs. */
   readonly workUs?: number
-  /** Time that a message takes between two hosts, in µs. */
-  readonly transitUs?: number
+  /** Longest time that a message from this host now takes to another, in µs. */
+  transitUsFrom?(name: string): number
   /** Counts one operation on which `workTime` has acted. A test with none gets a warning. */
   noteWork?(): void
   readonly site?: Site

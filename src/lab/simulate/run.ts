@@ -136,8 +136,13 @@ export class SeedRun {
     this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${messageOf(error)}`))
   }
 
-  get transitUs(): number {
-    return transitUsOf(this.stage.topology)
+  transitUsFrom(name: string): number {
+    const { topology, lab } = this.stage
+    const links = topology.links.filter(({ ends }) => ends.some(({ node }) => node === name))
+    return transitUsOf(
+      links.map(link => lab.impairment(link.name)),
+      name,
+    )
   }
 
   noteWork(): void {

@@ -14,7 +14,7 @@ const { O_CREAT, O_RDWR, O_TRUNC, O_WRONLY } = fs.constants
 
 /** Most paths that the report of a power-off names. */
 const LOSSES_SHOWN = 8
-/** In one of this many seeds, starting with the first, a power-off after an incomplete sync loses all unsynced changes. */
+/** In one of this many seeds, starting with the first, a power-off loses all unsynced data. */
 const SEEDS_PER_TOTAL_LOSS = 4
 
 /** Resolves the symbolic links in the part of a path that exists; in its last name only if `isFollowed`. */
@@ -65,7 +65,7 @@ export class HostDisks {
     this.effect.times++
     this.effect.count += mirror.changedFiles
     this.effect.atRisk += mirror.filesAtRisk
-    const isTotal = mirror.isSyncIncomplete && seed % SEEDS_PER_TOTAL_LOSS === 1
+    const isTotal = seed % SEEDS_PER_TOTAL_LOSS === 1
     const lost = losePower(mirror, isTotal ? null : random)
     this.effect.damaged += lost.length
     this.add(name, mirror.root)

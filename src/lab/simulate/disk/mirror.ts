@@ -95,10 +95,6 @@ export class FolderMirror {
   readonly root: string
   /** Number of files that the host has opened for writing, or changed in another way. */
   changedFiles = 0
-  /** Number of syncs that have begun and not ended. */
-  private openSyncs = 0
-  /** The files that were written during their last sync. */
-  private readonly outrun = new Set<MirrorEntry>()
   private readonly platter = new Platter()
   private readonly top = new MirrorEntry('folder', '/0')
   private folders = 0
@@ -205,20 +201,11 @@ export class FolderMirror {
   beginSync(entry: MirrorEntry): (isDone: boolean) => void {
     const { changeCount } = this.platter
     const request = entry.kind === 'folder' ? undefined : entry.begin()
-    this.openSyncs++
     return isDone => {
-      this.openSyncs--
       if (!isDone) return
       if (request) entry.keep(request)
       else this.platter.syncFolder(entry.place, changeCount)
-      if (entry.hasUnsyncedData) this.outrun.add(entry)
-      else this.outrun.delete(entry)
     }
-  }
-
-  /** Whether a sync is under way, or has missed a write. The program may then take unsynced data for durable. */
-  get isSyncIncomplete(): boolean {
-    return this.openSyncs > 0 || this.outrun.size > 0
   }
 
   /** Protects `path` from a power loss, until the host changes it again. */

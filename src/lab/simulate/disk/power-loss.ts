@@ -7,7 +7,7 @@ import type { FolderMirror, MirrorEntry } from './mirror.ts'
 const { chmodSync, linkSync, mkdirSync, rmdirSync, symlinkSync, unlinkSync, writeFileSync } = fs
 
 /**
- * @param random - null to lose all unsynced changes
+ * @param random - null to lose all unsynced data
  * @returns a phrase for each path that has changed
  */
 export function losePower(mirror: FolderMirror, random: Random | null): string[] {

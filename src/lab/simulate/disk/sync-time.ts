@@ -3,7 +3,7 @@ import dgram from 'node:dgram'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { Socket } from '../../../stack/socket/net/socket.ts'
 import { impairOf } from '../../file/impairments.ts'
-import type { Topology } from '../../topology/topology.ts'
+import type { LabLink } from '../../topology/topology.ts'
 import type { Life } from '../life.ts'
 import type { Patches } from '../patches.ts'
 
@@ -25,11 +25,13 @@ export function watchSends(patches: Patches): void {
     })
 }
 
-/** Returns the time that a message takes between two hosts, without faults, in µs. All their links are alike. */
-export function transitUsOf({ links: [link] }: Topology): number {
-  if (link === undefined) return 0
-  const { delay, jitter } = parseImpairOptions(impairOf(link, link.ends[0]!.node)).out
-  return Math.min(delay + jitter, TRANSIT_US_MAX)
+/** Returns the longest time that a message from a node takes on these links, without retransmissions, in µs. */
+export function transitUsOf(links: readonly LabLink[], node: string): number {
+  const times = links.map(link => {
+    const { delay, jitter } = parseImpairOptions(impairOf(link, node) ?? {}).out
+    return delay + jitter
+  })
+  return Math.min(Math.max(0, ...times), TRANSIT_US_MAX)
 }
 
 /**
@@ -40,8 +42,9 @@ export function afterSyncTime(life: Life, callback: () => void): void {
   const { shortest, longest } = SYNC_US
   const us = shortest + life.random.below(longest - shortest)
   life.afterWork(us, () => {
-    const sentAt = lastSends.get(life) ?? Number.NEGATIVE_INFINITY
-    const leftUs = Math.ceil(sentAt + (life.owner.transitUs ?? 0) - life.machine.clock.now())
+    const sentAt = lastSends.get(life)
+    if (sentAt === undefined) return callback()
+    const leftUs = Math.ceil(sentAt + (life.owner.transitUsFrom?.(life.name) ?? 0) - life.machine.clock.now())
     if (leftUs >= 0) life.afterWork(leftUs + us, callback)
     else callback()
   })
