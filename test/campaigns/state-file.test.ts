@@ -30,12 +30,15 @@ describe('a program that keeps a count in a file', () => {
     expect(check({ workTime: '5ms' }, way, 'crash')).rejects.toThrow(/JSON.*1 of \d random faults/s),
   )
 
+  // Seed 1 fails too, but can strike when the file is already empty. The report then has no loss to name.
+  const seeds = Array.from({ length: 50 }, (_, i) => i + 2)
+
   it.each([
     ['sync', /JSON.*a\| putnext: after the power-off, state.json lost writes|went back.*state.json is gone/s],
     ['no sync of the file', /JSON.*state.json lost writes/s],
     ['no sync of the folder', /went back.*state.json is (an earlier file again|gone)/s],
   ])('(%s) is found by power-offs', (way, report) =>
-    expect(check({}, way, 'power-off')).rejects.toThrow(report),
+    expect(check({ seeds }, way, 'power-off')).rejects.toThrow(report),
   )
 
   it('never has a torn file with the steps of write-file-atomic, and loses nothing in a crash', async () => {
