@@ -19,11 +19,12 @@ const FIRST_PORT = 27_386
 const FILL_ROWS = 500
 const CALLERS = 64
 const PAUSE_MS_MAX = 50
-const RATE_ROUNDS = 41
+const RATE_PAIRS = 9
+const RATE_ROUNDS = 12
 /** The number of callers, and of their commands in a round. */
 const RATE_LOADS = [
   { callers: CALLERS, count: 10_000 },
-  { callers: 1, count: 300 },
+  { callers: 1, count: 150 },
 ]
 
 const RESTART_ROUNDS = 5
@@ -202,14 +203,19 @@ async function pauses(rows) {
 /** @param {number[]} values */
 const median = values => values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0
 
-/** The two groups take turns, so that a changing load on the machine hits both. @param {string} other @param {number} rows */
-async function rate(other, rows) {
+/**
+ * Starts both groups, which then take turns, so that a changing load on the machine hits both.
+ * @param {string} other @param {number} rows
+ * @returns for each load and unit, the median rates and the median of their ratios
+ */
+async function ratesOfPair(other, rows) {
   await using own = await startGroup(ROOT, 'Map')
   await using former = await startGroup(other, 'Map', FIRST_PORT + 3)
   for (const group of [own, former]) {
     await group.client.fill(rows)
     await group.turn(30_000)
   }
+  const results = []
   for (const { callers, count } of RATE_LOADS) {
     /** @param {typeof own} group */
     const round = async group => {
@@ -222,13 +228,31 @@ async function rate(other, rows) {
     }
     const rounds = []
     for (let left = RATE_ROUNDS; left > 0; left--)
-      rounds.push({ now: await round(own), was: await round(former) })
-    for (const unit of /** @type {const} */ (['second', 'CPU second'])) {
-      const rates = [rounds.map(({ now }) => now[unit]), rounds.map(({ was }) => was[unit])]
-      const text = rates.map(median).map(Math.round).join(' against ')
-      const ratio = median(rounds.map(({ now, was }) => now[unit] / was[unit])).toFixed(2)
-      console.log(`${callers} calling, commands a ${unit}: ${text}; median ratio ${ratio}`)
-    }
+      rounds.push(
+        left % 2 === 0
+          ? { now: await round(own), was: await round(former) }
+          : { was: await round(former), now: await round(own) },
+      )
+    for (const unit of /** @type {const} */ (['second', 'CPU second']))
+      results.push({
+        title: `${callers} calling, commands a ${unit}`,
+        now: median(rounds.map(({ now }) => now[unit])),
+        was: median(rounds.map(({ was }) => was[unit])),
+        ratio: median(rounds.map(({ now, was }) => now[unit] / was[unit])),
+      })
+  }
+  return results
+}
+
+/** The ratio differs by several percent from one start of the processes to the next. @param {string} other @param {number} rows */
+async function rate(other, rows) {
+  const results = []
+  for (let left = RATE_PAIRS; left > 0; left--) results.push(...(await ratesOfPair(other, rows)))
+  for (const [title, pairs] of Map.groupBy(results, ({ title }) => title)) {
+    const rates = [pairs.map(({ now }) => now), pairs.map(({ was }) => was)].map(median).map(Math.round)
+    const ratios = pairs.map(({ ratio }) => ratio)
+    const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`
+    console.log(`${title}: ${rates.join(' against ')}; median ratio ${median(ratios).toFixed(2)} (${range})`)
   }
 }
 

@@ -1,5 +1,5 @@
 /** The commands that an undo must repeat. They are kept as bytes, which cost the garbage collector nothing. */
-import { UNSIGNED } from './values/cbor.ts'
+import { FALSE, TRUE, UNSIGNED } from './values/cbor.ts'
 import { CborReader } from './values/reader.ts'
 import { CborWriter } from './values/writer.ts'
 
@@ -31,7 +31,7 @@ export class DoneCommands {
       last.nowMs === nowMs &&
       last.waitingCount === waitingCount &&
       last.waitingBytes === waitingBytes
-    writer.value(isAlike)
+    writer.byte(isAlike ? TRUE : FALSE)
     if (!isAlike) for (const field of [name, nowMs, waitingCount, waitingBytes]) writer.value(field)
     writer.head(UNSIGNED, input.seed)
     writer.byteString(input.argument)

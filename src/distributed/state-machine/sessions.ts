@@ -13,10 +13,14 @@ export interface MachineSession {
   firstOpen: number
   /** The highest number that has run. A lower one that has not was given up, and must not overtake it. */
   lastNumber: number
-  readonly replies: Map<number, Uint8Array>
+  /** The replies that are kept, and their calls' numbers, which rise. */
+  replies: Uint8Array[]
+  numbers: number[]
 }
 
-export type SavedSessions = readonly MachineSession[]
+export type SavedSessions = readonly (Omit<MachineSession, 'replies' | 'numbers'> & {
+  readonly replies: Map<number, Uint8Array>
+})[]
 
 /** The memory that a kept reply needs besides its bytes. */
 const REPLY_OVERHEAD_BYTES = 128
@@ -46,18 +50,22 @@ export class Sessions {
   open(id: number): void {
     if (this.byId.has(id)) return
     if (this.byId.size >= SESSIONS_MAX) this.close(this.byId.keys().next().value!)
-    this.byId.set(id, { id, usedMs: this.nowMs, firstOpen: 0, lastNumber: 0, replies: new Map() })
+    this.byId.set(id, { id, usedMs: this.nowMs, firstOpen: 0, lastNumber: 0, replies: [], numbers: [] })
   }
 
   close(id: number): void {
     const session = this.byId.get(id)
-    if (session !== undefined) this.dropAll(session)
+    if (session !== undefined) this.dropBelow(session, Number.POSITIVE_INFINITY)
     this.byId.delete(id)
   }
 
-  private dropAll({ replies }: MachineSession): void {
-    for (const reply of replies.values()) this.keptBytes -= weightOf(reply)
-    replies.clear()
+  private dropBelow(session: MachineSession, number: number): void {
+    const { replies, numbers } = session
+    let count = 0
+    while (count < numbers.length && numbers[count]! < number) this.keptBytes -= weightOf(replies[count++]!)
+    if (count === 0) return
+    session.replies = replies.slice(count)
+    session.numbers = numbers.slice(count)
   }
 
   /** Marks a session as used, and drops the replies below `firstOpen`. @returns null if the session has ended */
@@ -67,24 +75,15 @@ export class Sessions {
     session.usedMs = this.nowMs
     this.byId.delete(id)
     this.byId.set(id, session)
-    if (firstOpen > session.lastNumber) this.dropAll(session)
-    else if (firstOpen - session.firstOpen > session.replies.size) {
-      for (const number of session.replies.keys()) if (number < firstOpen) this.drop(session, number)
-    } else for (let number = session.firstOpen; number < firstOpen; number++) this.drop(session, number)
+    this.dropBelow(session, firstOpen)
     session.firstOpen = Math.max(session.firstOpen, firstOpen)
     return session
-  }
-
-  private drop({ replies }: MachineSession, number: number): void {
-    const reply = replies.get(number)
-    if (reply !== undefined) this.keptBytes -= weightOf(reply)
-    replies.delete(number)
   }
 
   /** @returns null if the call is new, and must run */
   replyTo(session: MachineSession, number: number): Uint8Array | null {
     if (number < session.firstOpen) return EXPIRED
-    if (number <= session.lastNumber) return session.replies.get(number) ?? EXPIRED
+    if (number <= session.lastNumber) return session.replies[session.numbers.indexOf(number)] ?? EXPIRED
     if (number - session.firstOpen < OPEN_CALLS_MAX) return null
     return refusalReply(
       new StackError(
@@ -99,25 +98,29 @@ export class Sessions {
     const room = KEPT_REPLY_BYTES_MAX - weightOf(reply)
     if (this.keptBytes > room)
       for (const other of this.byId.values()) {
-        if (other !== session && other.replies.size > 0) this.close(other.id)
+        if (other !== session && other.replies.length > 0) this.close(other.id)
         if (this.keptBytes <= room) break
       }
     const kept = this.keptBytes > room ? EXPIRED : reply
-    session.replies.set(number, kept)
+    session.replies.push(kept)
+    session.numbers.push(number)
     session.lastNumber = number
     this.keptBytes += weightOf(kept)
   }
 
-  /** The result is valid until the next change. */
   save(): SavedSessions {
-    return [...this.byId.values()]
+    return Array.from(this.byId.values(), ({ replies, numbers, ...rest }) => ({
+      ...rest,
+      replies: new Map(replies.map((reply, at) => [numbers[at]!, reply])),
+    }))
   }
 
   restore(saved: SavedSessions, nowMs: number): void {
     this.nowMs = nowMs
-    for (const session of saved) {
-      this.byId.set(session.id, session)
-      for (const reply of session.replies.values()) this.keptBytes += weightOf(reply)
+    for (const { id, usedMs, firstOpen, lastNumber, replies } of saved) {
+      const numbers = [...replies.keys()]
+      this.byId.set(id, { id, usedMs, firstOpen, lastNumber, replies: [...replies.values()], numbers })
+      for (const reply of replies.values()) this.keptBytes += weightOf(reply)
     }
   }
 }

@@ -130,15 +130,22 @@ const copyOf = (part: Uint8Array): Uint8Array => new Uint8Array(part)
 
 /**
  * @returns a function that gives a new copy of the present state. Those of a plain state share its tables.
- * @throws an error for {@link unsaveableError}
+ * @throws an error for {@link unsaveableError}, also if the copy would exceed `bytesMax`
  */
-export function copyOfState(machine: StateMachine, state: unknown): () => unknown {
+export function copyOfState(machine: StateMachine, state: unknown, bytesMax = STATE_BYTES_MAX): () => unknown {
   if (machine.snapshot) {
-    const parts = [...frozenState(machine, state)]
+    const parts: Uint8Array[] = []
+    readingTables(() => {
+      for (const part of saveState(machine, state)) {
+        bytesMax -= part.length + PART_COST_BYTES
+        if (bytesMax < 0) throw new TooLarge()
+        parts.push(copyOf(part))
+      }
+    })
     return () => restoreState(machine, parts.map(copyOf))
   }
   const tables: object[] = []
-  const bytes = encodeState(state, tables)
+  const bytes = encodeState(state, tables, bytesMax)
   return () => new CborReader(bytes, 0, number => tables[number]!).whole()
 }
 

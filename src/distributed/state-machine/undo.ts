@@ -30,7 +30,7 @@ const PERIOD_BYTES_MAX = 64 * 1024 * 1024
  * multiple of the time that a copy takes.
  */
 const REPEATED_TIME = milliseconds(10)
-const REPEATED_COPY_TIMES = 32
+const REPEATED_COPY_TIMES = 64
 /** A pause of the process during a copy must not make a throw slow. */
 const REPEATED_TIME_MAX = milliseconds(40)
 
@@ -150,17 +150,22 @@ export class Undo {
     this.dropCopy()
   }
 
-  private takeCopy(): void {
+  private takeCopy(bytesMax?: number): void {
     const begunAt = this.clock.now()
-    this.restoreCopy = copyOfState(this.machine, this.target.state)
+    const restoreCopy = copyOfState(this.machine, this.target.state, bytesMax)
+    this.dropCopy()
+    this.restoreCopy = restoreCopy
     const worthTime = REPEATED_COPY_TIMES * (this.clock.now() - begunAt)
     this.doneTimeMax = Math.min(REPEATED_TIME_MAX, Math.max(REPEATED_TIME, worthTime))
   }
 
   /** A state that has become too large, or cannot be saved, keeps its copy until the next measurement. */
   private renewCopy(): void {
-    if (sizeWithin(this.machine, this.target.state, UNDONE_BYTES_MAX) !== null) this.dropCopy()
-    else this.doneTime = Number.NEGATIVE_INFINITY
+    try {
+      this.takeCopy(UNDONE_BYTES_MAX)
+    } catch {
+      this.doneTime = Number.NEGATIVE_INFINITY
+    }
   }
 
   private dropCopy(): void {

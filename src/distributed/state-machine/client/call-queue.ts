@@ -37,6 +37,8 @@ export interface QueuedCall {
   readonly resolve: (reply: Uint8Array) => void
   readonly reject: (error: unknown) => void
   readonly signal: AbortSignal | undefined
+  /** Whether the caller still waits. */
+  isOpen: boolean
   /** Whether an attempt that has ended may have run the command. */
   mayHaveRun: boolean
   /** Whether an attempt with the command is in progress. */
@@ -57,8 +59,9 @@ export class CallQueue {
   private readonly machine: string
   private readonly send: SendBatch
   private readonly timedOut: typeof timedOut
-  /** In the order in which they were made. */
-  private readonly calls = new Set<QueuedCall>()
+  /** In the order in which they were made. Ended calls stay until they are the majority. */
+  private calls: QueuedCall[] = []
+  private openCount = 0
   /** One listener for each signal, since many calls may share one. */
   private readonly bySignal = new Map<AbortSignal, Set<QueuedCall>>()
   private bytes = 0
@@ -95,12 +98,14 @@ export class CallQueue {
         resolve,
         reject,
         signal,
+        isOpen: true,
         mayHaveRun: false,
         isSent: false,
         session: 0,
         number: 0,
       }
-      this.calls.add(call)
+      this.calls.push(call)
+      this.openCount++
       this.bytes += argument.length
       if (signal !== undefined) this.watch(signal).add(call)
       const isFirst = !this.expiry.armed || endsAt < this.expiry.at
@@ -114,7 +119,7 @@ export class CallQueue {
   private refusalFor(argument: Uint8Array, signal: AbortSignal | undefined): CallFailure | null {
     if (this.isClosed) return CLOSED
     if (signal?.aborted) return cancelled(signal)
-    return this.calls.size >= OPEN_CALLS_MAX || this.bytes + argument.length > QUEUED_BYTES_MAX
+    return this.openCount >= OPEN_CALLS_MAX || this.bytes + argument.length > QUEUED_BYTES_MAX
       ? TOO_MANY
       : null
   }
@@ -126,11 +131,6 @@ export class CallQueue {
       signal.addEventListener('abort', this.onAbort)
     }
     return calls
-  }
-
-  /** Whether the caller still waits for this call. */
-  has(call: QueuedCall): boolean {
-    return this.calls.has(call)
   }
 
   answer(call: QueuedCall, reply: Uint8Array): void {
@@ -146,11 +146,13 @@ export class CallQueue {
   }
 
   get oldest(): QueuedCall | undefined {
-    return this.calls.values().next().value
+    return this.calls.find(call => call.isOpen)
   }
 
   private remove(call: QueuedCall): boolean {
-    if (!this.calls.delete(call)) return false
+    if (!call.isOpen) return false
+    call.isOpen = false
+    if (2 * --this.openCount < this.calls.length) this.calls = this.calls.filter(other => other.isOpen)
     this.bytes -= call.argument.length
     const { signal } = call
     const sharing = signal && this.bySignal.get(signal)
@@ -164,7 +166,7 @@ export class CallQueue {
   private async sendAll(): Promise<void> {
     const { link, runtime } = this
     let answeredAt = runtime.clock.now()
-    while (this.calls.size > 0) {
+    while (this.openCount > 0) {
       const [batch, { moves }] = [this.nextBatch(), link]
       try {
         await this.send(batch, this)
@@ -188,6 +190,7 @@ export class CallQueue {
     let bytes = 0
     for (const call of this.calls) {
       if (batch.length === BATCH_CALLS || bytes >= BATCH_BYTES) break
+      if (!call.isOpen) continue
       batch.push(call)
       bytes += call.argument.length
     }
@@ -200,9 +203,9 @@ export class CallQueue {
     const cause = this.likelyCause()
     let next = Number.POSITIVE_INFINITY
     for (const call of this.calls)
-      if (call.endsAt <= now) this.fail(call, this.timedOut(call.timeoutMs, cause))
-      else next = Math.min(next, call.endsAt)
-    if (this.calls.size > 0)
+      if (call.isOpen && call.endsAt <= now) this.fail(call, this.timedOut(call.timeoutMs, cause))
+      else if (call.isOpen) next = Math.min(next, call.endsAt)
+    if (this.openCount > 0)
       timers.arm(this.expiry, Math.max(next, after(now, milliseconds(EXPIRY_STEP_MS))) as Instant)
   }
 

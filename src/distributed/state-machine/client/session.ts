@@ -57,7 +57,7 @@ export class ClientSession {
     const request = { label: this.label, calls, isSlow: false }
     const replies = repliesIn(await this.link.call('answer', api => askQueries(api, request, ATTEMPT)))
     for (const [at, reply] of replies.entries()) queue.answer(calls[at]!, reply)
-    if (replies.length === 0 && queue.has(calls[0]!)) await this.sendSlowQuery(calls[0]!, queue)
+    if (replies.length === 0 && calls[0]!.isOpen) await this.sendSlowQuery(calls[0]!, queue)
   }
 
   /** A query that needs long may cost its member the leadership, or its life. It must not go on to the next one. */
@@ -97,7 +97,7 @@ export class ClientSession {
   async sendCommands(batch: readonly QueuedCall[], queue: CallQueue): Promise<void> {
     if (this.id === 0) await this.open()
     for (const call of batch) if (call.session !== this.id) this.number(call, queue)
-    const calls = batch.filter(call => queue.has(call))
+    const calls = batch.filter(call => call.isOpen)
     if (calls.length === 0) return
     const replies = await this.attempt(calls)
     for (const [at, call] of calls.entries()) {
@@ -112,7 +112,7 @@ export class ClientSession {
   /** A command moves to a new session only if it cannot have run in its last one. */
   private number(call: QueuedCall, queue: CallQueue): void {
     if (call.mayHaveRun) queue.fail(call, SESSION_LOST)
-    if (!queue.has(call)) return
+    if (!call.isOpen) return
     call.session = this.id
     call.number = ++this.lastNumber
   }

@@ -13,7 +13,11 @@ const UNWRITTEN = ''
 
 export class TableStore implements StoredTable, TouchedTable, MadeTable {
   rows = new EncodedRows(0)
-  private readonly open = new Map<TableKey, unknown>()
+  /**
+   * It is replaced, not cleared. V8 would put the storage of a long-lived Map in the old generation each time, where it
+   * keeps the rows alive and lengthens the collector's pauses.
+   */
+  private open = new Map<TableKey, unknown>()
   private transaction: TableTransaction | null = null
 
   constructor() {
@@ -53,7 +57,7 @@ export class TableStore implements StoredTable, TouchedTable, MadeTable {
       this.rows = rows
     })
     this.rows = new EncodedRows(rows.nextSequence)
-    this.open.clear()
+    this.open = new Map()
   }
 
   /** Outside a transaction, as in a unit test, rows stay decoded, and the table acts just like a Map. */
@@ -87,7 +91,7 @@ export class TableStore implements StoredTable, TouchedTable, MadeTable {
   }
 
   discard(): void {
-    if (this.open.size > 0) this.open.clear()
+    if (this.open.size > 0) this.open = new Map()
     this.transaction = null
   }
 }

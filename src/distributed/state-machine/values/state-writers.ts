@@ -86,8 +86,8 @@ function strayKeyOf(value: object): string | symbol | undefined {
 class SharingWriter extends StateWriter {
   readonly tables: object[]
 
-  constructor(tables: object[]) {
-    super(STATE_BYTES_MAX)
+  constructor(tables: object[], bytesMax: number) {
+    super(bytesMax)
     this.tables = tables
   }
 
@@ -155,8 +155,8 @@ export function encodeRow(row: unknown): string {
 }
 
 /** @param tables - gets the state's tables, whose rows are left out @throws NotPlain, TooLarge */
-export function encodeState(state: unknown, tables: object[] = []): Uint8Array {
-  const writer = new SharingWriter(tables)
+export function encodeState(state: unknown, tables: object[] = [], bytesMax = STATE_BYTES_MAX): Uint8Array {
+  const writer = new SharingWriter(tables, bytesMax)
   writer.value(state)
   return writer.written
 }

@@ -501,6 +501,14 @@ export class Raft {
     if (this.part.role === 'leader' && this.part.isOver) this.follow(this.term, null, now)
   }
 
+  /**
+   * Call before {@link take} when there are new entries. They then carry the next heartbeat, if it is nearly due.
+   * @internal
+   */
+  heartbeatEarly(now: Instant): void {
+    if (this.part.role === 'leader') this.part.heartbeatEarly(now)
+  }
+
   /** Call when {@link pollAt} is reached, after handling the messages received by then. */
   tick(now: Instant): void {
     checkNow(now)

@@ -36,6 +36,9 @@ interface Transfer {
   isAsked: boolean
 }
 
+/** A heartbeat may leave early by this share of its interval. */
+const EARLY_SHARE = 0.25
+
 export class Leader {
   readonly role = 'leader'
   readonly leader: bigint
@@ -100,8 +103,17 @@ export class Leader {
     if (now >= this.quietUntil) this.giveUp(now)
     if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
     if (this.commitNewsAt !== null && now >= this.commitNewsAt) this.isCommitNewsDue = true
-    if (now < this.signOfLifeAt) return
-    this.signOfLifeAt = after(now, heartbeat)
+    if (now >= this.signOfLifeAt) this.heartbeat(now)
+  }
+
+  /** Lets the entries that are about to leave carry a heartbeat that is nearly due. */
+  heartbeatEarly(now: Instant): void {
+    const leftTime = this.signOfLifeAt - now
+    if (leftTime > 0 && leftTime < EARLY_SHARE * this.self.settings.heartbeat) this.heartbeat(now)
+  }
+
+  private heartbeat(now: Instant): void {
+    this.signOfLifeAt = after(now, this.self.settings.heartbeat)
     this.isSignOfLifeDue = true
     this.rounds.begin(now)
     const there = this.witness.review(now, this.awakeSince)

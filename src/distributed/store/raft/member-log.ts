@@ -407,6 +407,7 @@ export class MemberLog implements CommandLog {
   private turn(): void {
     const { core, options } = this
     this.watchDisk()
+    if (this.leads && this.log.isDirty) core.heartbeatEarly(this.now)
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
     this.entryMarks?.turn()
     if (messages.length > 0) options.others.send(messages, core.members)
@@ -417,7 +418,9 @@ export class MemberLog implements CommandLog {
     for (const member of toSnapshot) void this.sendSnapshot(member)
     for (const member of toProbe) void this.probe(member)
     const mayWait = !this.hasMore && !this.leads && this.applied < core.commitIndex
-    this.isCollecting = mayWait && core.role === 'follower' && this.now < this.applyAt
+    // A busy follower applies while it waits for its disk, and not between a write and its acknowledgement.
+    const applyAt = isWriting ? this.applyAt : this.applyAt + (options.applyInterval ?? 0) / 2
+    this.isCollecting = mayWait && core.role === 'follower' && this.now < applyAt
     // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
     if (!this.isCollecting) {
       const isLeader = this.leads || core.role === 'leader'
@@ -427,7 +430,7 @@ export class MemberLog implements CommandLog {
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
     const usual = this.isWary ? WARY_PAUSE : this.wasLate ? READ_PAUSE : SOON
     const pause = this.isWithdrawn ? WITHDRAWN_PAUSE : usual
-    const pollAt = this.isCollecting ? Math.min(this.applyAt, core.pollAt) : core.pollAt
+    const pollAt = this.isCollecting ? Math.min(applyAt, core.pollAt) : core.pollAt
     const at = Math.max(this.hasMore ? 0 : pollAt, after(this.now, pause)) as Instant
     this.dueAt = at
     options.timers.arm(this.timer, at)

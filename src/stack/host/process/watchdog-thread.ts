@@ -12,11 +12,14 @@ export const WATCHDOG_SLOTS = {
 /** The thread runs the text of this function, so it must use nothing else of this module. */
 export async function watchMainThread(slots: typeof WATCHDOG_SLOTS): Promise<never> {
   const CHECK_MS = 25
+  const LONG_LIMIT_MS = 1_000
   /** The unit of times in /proc, in ms. */
   const JIFFY_MS = 10
   const shared: Int32Array = process.getBuiltinModule('node:worker_threads').workerData
   const { readFileSync } = process.getBuiltinModule('node:fs')
-  const { setTimeout: delay } = process.getBuiltinModule('node:timers/promises')
+  const never = new Int32Array(new SharedArrayBuffer(4))
+  /** Far cheaper than a timer, and the thread has nothing else to do. */
+  const sleep = (): unknown => Atomics.wait(never, 0, 0, CHECK_MS)
 
   /** Without /proc, the thread counts as sleeping. @see proc_pid_stat(5) */
   function mainThread(): { isSleeping: boolean; ranMs: number } {
@@ -30,10 +33,13 @@ export async function watchMainThread(slots: typeof WATCHDOG_SLOTS): Promise<nev
   }
 
   /** Sleep is counted in checks, which a paused process does not make. @returns false if the call ends in time */
-  async function exceedsLimit(call: number): Promise<boolean> {
+  function exceedsLimit(call: number): boolean {
+    // Nearly every call is over one check later. With a long limit, /proc is read only for the others.
+    if (shared[slots.limitMs]! >= LONG_LIMIT_MS) sleep()
+    if (Atomics.load(shared, slots.call) !== call) return false
     let before = mainThread()
     for (let spentMs = 0; spentMs < shared[slots.limitMs]!;) {
-      await delay(CHECK_MS)
+      sleep()
       if (Atomics.load(shared, slots.call) !== call) return false
       const now = mainThread()
       spentMs += Math.max(now.ranMs - before.ranMs, now.isSleeping ? CHECK_MS : 0)
@@ -57,10 +63,10 @@ export async function watchMainThread(slots: typeof WATCHDOG_SLOTS): Promise<nev
   setInterval(() => {}, 2 ** 30)
   for (;;) {
     Atomics.store(shared, slots.isIdle, 1)
-    await delay(CHECK_MS)
+    sleep()
     const call = Atomics.load(shared, slots.call)
     // It sleeps only after a whole period without a call, since waking it costs the main thread a system call.
     if (call <= 0) Atomics.wait(shared, slots.isIdle, 1)
-    else if (await exceedsLimit(call)) await stop(call)
+    else if (exceedsLimit(call)) await stop(call)
   }
 }
