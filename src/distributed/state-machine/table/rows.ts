@@ -37,6 +37,12 @@ function hashOfKey(key: TableKey): number {
   return mixed((key | 0) === key ? key : hashOfText(`${key}`, 1))
 }
 
+/** The largest shard gets twice as many keys as the smallest. Equal shards would all be rehashed at the same time. */
+function shardNumberOf(key: TableKey): number {
+  const share = (hashOfKey(key) >>> 0) / 2 ** 32
+  return Math.floor((SHARDS * share * (2 + share)) / 3)
+}
+
 const hashOfRow = (sequence: number, key: TableKey, row: EncodedRow | undefined): number =>
   row === undefined ? 0 : mixed(hashOfText(row, hashOfKey(key) ^ Math.imul(sequence, 0x9e37_79b1)))
 
@@ -157,12 +163,12 @@ export class EncodedRows {
   }
 
   private shardOf(key: TableKey): Map<TableKey, number> {
-    return this.shards[this.shards.length === 1 ? 0 : hashOfKey(key) & (SHARDS - 1)]!
+    return this.shards[this.shards.length === 1 ? 0 : shardNumberOf(key)]!
   }
 
   private shard(): void {
     const shards = Array.from({ length: SHARDS }, () => new Map<TableKey, number>())
-    for (const [key, sequence] of this.shards[0]!) shards[hashOfKey(key) & (SHARDS - 1)]!.set(key, sequence)
+    for (const [key, sequence] of this.shards[0]!) shards[shardNumberOf(key)]!.set(key, sequence)
     this.shards = shards
   }
 }

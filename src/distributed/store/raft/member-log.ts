@@ -496,12 +496,15 @@ export class MemberLog implements CommandLog {
     const isSettled = this.settle()
     this.applyTime += this.now - began
     // The node's own timers also run between two reads. Virtual time never gets here, since it stands during work.
-    if (this.applyTime >= APPLY_TIME)
-      setImmediate(() => {
-        this.applyTime = 0
-        this.soon()
-      })
+    if (this.applyTime >= APPLY_TIME) void this.rest()
     return isSettled
+  }
+
+  /** The first immediate may run before the event loop has read any input, or run a timer. */
+  private async rest(): Promise<void> {
+    for (let turns = 0; turns < 2; turns++) await new Promise(resolve => setImmediate(resolve))
+    this.applyTime = 0
+    this.soon()
   }
 
   /** Reports committed entries and changes of leadership. @returns whether all committed entries are applied */
