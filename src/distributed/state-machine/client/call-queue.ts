@@ -39,6 +39,8 @@ export interface QueuedCall {
   readonly signal: AbortSignal | undefined
   /** Whether the caller still waits. */
   isOpen: boolean
+  /** Its place in the queue, while it is open. */
+  position: number
   /** Whether an attempt that has ended may have run the command. */
   mayHaveRun: boolean
   /** Whether an attempt with the command is in progress. */
@@ -59,8 +61,11 @@ export class CallQueue {
   private readonly machine: string
   private readonly send: SendBatch
   private readonly timedOut: typeof timedOut
-  /** In the order in which they were made. Ended calls stay until they are the majority. */
-  private calls: QueuedCall[] = []
+  /**
+   * In the order in which they were made. A call that ends leaves a gap, since it holds its argument and its reply. The
+   * array is replaced when gaps are the majority, so a loop over it may still meet calls that have ended.
+   */
+  private calls: (QueuedCall | null)[] = []
   private openCount = 0
   /** One listener for each signal, since many calls may share one. */
   private readonly bySignal = new Map<AbortSignal, Set<QueuedCall>>()
@@ -99,6 +104,7 @@ export class CallQueue {
         reject,
         signal,
         isOpen: true,
+        position: this.calls.length,
         mayHaveRun: false,
         isSent: false,
         session: 0,
@@ -146,13 +152,14 @@ export class CallQueue {
   }
 
   get oldest(): QueuedCall | undefined {
-    return this.calls.find(call => call.isOpen)
+    return this.calls.find(call => call !== null)
   }
 
   private remove(call: QueuedCall): boolean {
     if (!call.isOpen) return false
     call.isOpen = false
-    if (2 * --this.openCount < this.calls.length) this.calls = this.calls.filter(other => other.isOpen)
+    this.calls[call.position] = null
+    if (2 * --this.openCount < this.calls.length) this.closeGaps()
     this.bytes -= call.argument.length
     const { signal } = call
     const sharing = signal && this.bySignal.get(signal)
@@ -161,6 +168,12 @@ export class CallQueue {
       signal.removeEventListener('abort', this.onAbort)
     }
     return true
+  }
+
+  private closeGaps(): void {
+    const calls: QueuedCall[] = []
+    for (const call of this.calls) if (call !== null) call.position = calls.push(call) - 1
+    this.calls = calls
   }
 
   private async sendAll(): Promise<void> {
@@ -190,7 +203,7 @@ export class CallQueue {
     let bytes = 0
     for (const call of this.calls) {
       if (batch.length === BATCH_CALLS || bytes >= BATCH_BYTES) break
-      if (!call.isOpen) continue
+      if (call === null) continue
       batch.push(call)
       bytes += call.argument.length
     }
@@ -203,8 +216,8 @@ export class CallQueue {
     const cause = this.likelyCause()
     let next = Number.POSITIVE_INFINITY
     for (const call of this.calls)
-      if (call.isOpen && call.endsAt <= now) this.fail(call, this.timedOut(call.timeoutMs, cause))
-      else if (call.isOpen) next = Math.min(next, call.endsAt)
+      if (call?.isOpen && call.endsAt <= now) this.fail(call, this.timedOut(call.timeoutMs, cause))
+      else if (call?.isOpen) next = Math.min(next, call.endsAt)
     if (this.openCount > 0)
       timers.arm(this.expiry, Math.max(next, after(now, milliseconds(EXPIRY_STEP_MS))) as Instant)
   }
@@ -222,6 +235,6 @@ export class CallQueue {
   close(): void {
     this.isClosed = true
     this.runtime.timers.cancel(this.expiry)
-    for (const call of this.calls) this.fail(call, CLOSED)
+    for (const call of this.calls) if (call !== null) this.fail(call, CLOSED)
   }
 }
