@@ -132,7 +132,11 @@ const copyOf = (part: Uint8Array): Uint8Array => new Uint8Array(part)
  * @returns a function that gives a new copy of the present state. Those of a plain state share its tables.
  * @throws an error for {@link unsaveableError}, also if the copy would exceed `bytesMax`
  */
-export function copyOfState(machine: StateMachine, state: unknown, bytesMax = STATE_BYTES_MAX): () => unknown {
+export function copyOfState(
+  machine: StateMachine,
+  state: unknown,
+  bytesMax = machine.snapshot ? OWN_SNAPSHOT_BYTES_MAX : STATE_BYTES_MAX,
+): () => unknown {
   if (machine.snapshot) {
     const parts: Uint8Array[] = []
     readingTables(() => {
