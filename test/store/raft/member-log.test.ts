@@ -1,4 +1,5 @@
 /** What one member does with the answers of its core, on a disk in virtual time. */
+import { setImmediate } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import {
@@ -9,7 +10,7 @@ import {
 import { type Members, RaftKind } from '../../../src/distributed/store/raft/raft-types.ts'
 import { World } from '../../../src/lab/sim/world.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
-import { milliseconds } from '../../../src/stack/base/time.ts'
+import { type Instant, milliseconds } from '../../../src/stack/base/time.ts'
 import { timersOf } from '../../../src/stack/machine/timers.ts'
 
 const [LEADER, LATE] = [1n, 2n]
@@ -101,6 +102,89 @@ it('a member stands for no election while it still applies what it knows to be c
   applied = LAST
   await world.run(20)
   expect(sent).toContain(RaftKind.RAFT_PRE_VOTE)
+  await world.until(log.close())
+  await world.end()
+})
+
+it('entries carry a heartbeat that is nearly due, and other heartbeats keep their interval', async () => {
+  const world = new World({ seed: 1 })
+  /** The first message of each round. A round's number is the time at which it began, in µs. */
+  const firsts: { round: number; entryCount: number }[] = []
+  let answering: MemberLog | undefined
+  const send: Others['send'] = messages => {
+    for (const { term, body } of messages) {
+      if (body.kind !== RaftKind.RAFT_APPEND) continue
+      const { round, entries, previousIndex } = body.append
+      if (round !== firsts.at(-1)?.round) firsts.push({ round, entryCount: entries.length })
+      const appended = { isAccepted: true, index: previousIndex + entries.length, term: 0, round, forgot: 0 }
+      const answer = { from: LATE, to: LEADER, term, body: { kind: RaftKind.RAFT_APPENDED, appended } }
+      queueMicrotask(() => answering?.receive([answer]))
+    }
+  }
+  const log = await member(world, { send })
+  answering = log
+  await world.run(100)
+  firsts.splice(0, firsts.length - 1)
+  const start = firsts[0]!.round
+  const runUntil = (ms: number): Promise<unknown> =>
+    world.run(ms - (world.machine('n1').clock.now() - start) / 1_000)
+  // The interval is 20 ms, so the first entry is too early for the next heartbeat.
+  for (const ms of [54, 76]) {
+    await runUntil(ms)
+    log.append(Uint8Array.of(0))
+    log.decide()
+  }
+  await runUntil(120)
+  expect(firsts.map(({ round, entryCount }) => [Math.round((round - start) / 1_000), entryCount])).toEqual([
+    [0, 0],
+    [20, 0],
+    [40, 0],
+    [60, 0],
+    [76, 1],
+    [96, 0],
+    [116, 0],
+  ])
+  await world.until(log.close())
+  await world.end()
+})
+
+it('a follower that catches up rests for a whole turn of the event loop, and then goes on by itself', async () => {
+  const world = new World({ seed: 1 })
+  const { clock } = world.machine('n1')
+  const count = 5
+  let applied = LAST
+  let workTime = 0
+  let isSent = false
+  const log = await member(
+    world,
+    {},
+    {
+      members: { index: LAST, members: { ...members, voters: [LEADER, LATE] } },
+      clock: { ...clock, now: () => (clock.now() + workTime) as Instant },
+      // Each portion is one entry, and takes 3 ms.
+      onCommitted() {
+        if (applied === LAST + count || !isSent) return applied
+        workTime += milliseconds(3)
+        return ++applied
+      },
+    },
+  )
+  const entries = Array.from({ length: count }, () => ({ term: 1, data: Uint8Array.of(0) }))
+  const append = { previousIndex: LAST, previousTerm: 1, commit: LAST + count, round: 1, entries }
+  isSent = true
+  log.receive([{ from: LATE, to: LEADER, term: 1, body: { kind: RaftKind.RAFT_APPEND, append } }])
+  /** Like the messages of one read, which each start a turn. */
+  const appliedAfterTurns = async (): Promise<number> => {
+    for (let left = 20; left > 0; left--) await Promise.resolve(log.decide())
+    return applied - LAST
+  }
+  expect(await appliedAfterTurns()).toBe(3)
+  await setImmediate()
+  expect(await appliedAfterTurns()).toBe(3)
+  await setImmediate()
+  expect(applied - LAST).toBe(4)
+  await world.run(50)
+  expect(applied - LAST).toBe(count)
   await world.until(log.close())
   await world.end()
 })

@@ -7,12 +7,15 @@
  * All events of one run of the microtask queue share that turn, and so one message to each member and one sync.
  * A turn takes the core's output and does it in this order:
  *
- *   1. Send the messages that promise nothing. A leader's entries leave here, so followers write while it does.
+ *   1. Send the messages that promise nothing. A leader's entries leave here, so followers write while it does. They
+ *      carry the next heartbeat if that is nearly due, which saves a message to each member, and its answer.
  *   2. Flush the journal: entries, term and vote. The turn does not wait for that.
  *   3. After the flush, send the messages that promise something: votes, acknowledgements, questions to the quorum
  *      device. A member that sent them earlier could break its word by crashing. The flush is then an event, too.
  *   4. Apply committed entries, in portions, so that a member that catches up still answers its leader. A follower
- *      that has something to write leaves this to the next turn.
+ *      that has something to write leaves this to the next turn. With `applyInterval`, it collects entries for that
+ *      long, and then up to half as long again for its next write, so that it applies while it waits for its disk.
+ *      After `APPLY_TIME` of applying, it rests until the event loop has read its input and run its timers.
  *   5. When all are applied, answer the callers that wait for a commit or for a confirmed read.
  *
  * The core calls itself leader from its election on. `leads` follows later, when an entry of its own term is applied:
@@ -183,7 +186,7 @@ export class MemberLog implements CommandLog {
   private hasMore = false
   /** True while committed entries wait only for `applyInterval`. The member is not behind then. */
   isCollecting = false
-  /** Earliest time at which a follower applies its next batch. */
+  /** Earliest time at which a follower applies its next batch. Without a write, it waits half an interval more. */
   private applyAt = 0 as Instant
   private applied = 0
   private leads = false
