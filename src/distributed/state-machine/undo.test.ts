@@ -46,6 +46,11 @@ class Member<State> {
   }
 }
 
+interface Padded {
+  count: number
+  pad: string
+}
+
 let runs = 0
 
 const bank = defineStateMachine({
@@ -189,6 +194,42 @@ describe('a command that throws', () => {
       expect([one.state.count, one.state.rows.size]).toEqual([110, 110])
     }
     expect(member.undo.saved).toEqual(fast.undo.saved)
+  })
+
+  it.each([
+    ['plain', undefined],
+    [
+      'saved by its own snapshot',
+      {
+        save: (state: Padded) => [Buffer.from(JSON.stringify(state))],
+        restore: ([part]: readonly Uint8Array[]): Padded => JSON.parse(Buffer.from(part!).toString()),
+      },
+    ],
+  ])('goes back to the former copy if the state, %s, has become too large for a new one', (_, snapshot) => {
+    const clock = new ManualClock()
+    const growing = defineStateMachine({
+      name: 'growing',
+      initial: (): Padded => ({ count: 0, pad: '' }),
+      commands: {
+        pad(state, length: number) {
+          runs++
+          clock.advance(milliseconds(20))
+          state.count++
+          state.pad = 'x'.repeat(length)
+        },
+        spoil(state) {
+          state.count = -1
+          throw new Error('halfway')
+        },
+      },
+      ...(snapshot && { snapshot }),
+    })
+    const member = new Member(growing, undefined, clock)
+    for (const length of [1, 2, 70_000, 70_001]) member.call('pad', length)
+    runs = 0
+    expect(member.call('spoil')).toBe('halfway')
+    // The last copy that fitted was taken before the third command.
+    expect([runs, member.state.count, member.state.pad.length]).toEqual([2, 4, 70_001])
   })
 
   it.each([
