@@ -121,7 +121,7 @@ it('entries carry a heartbeat that is nearly due, and other heartbeats keep thei
       queueMicrotask(() => answering?.receive([answer]))
     }
   }
-  const log = await member(world, { send })
+  const log = await member(world, { send }, { hasEarlyHeartbeats: true })
   answering = log
   await world.run(100)
   firsts.splice(0, firsts.length - 1)

@@ -33,6 +33,7 @@ export function machineKind(
     describe: entry => ({ text: entryText(name, entry) }),
     apiOf: rpc => new MachineV1Client(rpc),
     applyInterval: APPLY_INTERVAL,
+    hasEarlyHeartbeats: true,
     objectionTo: rpc => objectionTo(rpc, name, current()?.plain.applier),
     restore: (parts, log) => AppliedMachine.restore(machine, parts, log, events, clock),
   })

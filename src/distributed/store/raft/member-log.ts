@@ -7,8 +7,8 @@
  * All events of one run of the microtask queue share that turn, and so one message to each member and one sync.
  * A turn takes the core's output and does it in this order:
  *
- *   1. Send the messages that promise nothing. A leader's entries leave here, so followers write while it does. They
- *      carry the next heartbeat if that is nearly due, which saves a message to each member, and its answer.
+ *   1. Send the messages that promise nothing. A leader's entries leave here, so followers write while it does. With
+ *      `hasEarlyHeartbeats`, they carry the next heartbeat if that is nearly due, which saves a message and its answer.
  *   2. Flush the journal: entries, term and vote. The turn does not wait for that.
  *   3. After the flush, send the messages that promise something: votes, acknowledgements, questions to the quorum
  *      device. A member that sent them earlier could break its word by crashing. The flush is then an event, too.
@@ -95,6 +95,8 @@ export interface MemberLogOptions {
   readonly onCommitted: () => number
   /** Least time between two batches that a follower applies, unless it is catching up. Default: none. */
   readonly applyInterval?: Duration | undefined
+  /** Whether a leader's entries carry a heartbeat that is nearly due. Default: false. */
+  readonly hasEarlyHeartbeats?: boolean | undefined
   /** Reports whether this member answers clients: it leads, and has applied all that earlier leaders acknowledged. */
   readonly onLeads: (leads: boolean) => void
   /** Called when data that other members need is corrupt on disk. This member still has the data in memory. */
@@ -410,7 +412,7 @@ export class MemberLog implements CommandLog {
   private turn(): void {
     const { core, options } = this
     this.watchDisk()
-    if (this.leads && this.log.isDirty) core.heartbeatEarly(this.now)
+    if (options.hasEarlyHeartbeats && this.leads && this.log.isDirty) core.heartbeatEarly(this.now)
     const { messages, messagesAfterFlush, toLoad, toSnapshot, toProbe, toDevice } = core.take()
     this.entryMarks?.turn()
     if (messages.length > 0) options.others.send(messages, core.members)

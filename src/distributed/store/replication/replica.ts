@@ -181,6 +181,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       onLogged: restored.onLogged,
       onCommitted: () => replica.state.apply(),
       applyInterval: kind.applyInterval,
+      hasEarlyHeartbeats: kind.hasEarlyHeartbeats,
       onLeads: leads => replica.leads(leads),
       onDamaged: () => replica.saveAnew(),
       onEnded: error => events.onOver(error),

@@ -56,6 +56,8 @@ export interface GroupKind {
   readonly apiOf: GroupApiOf
   /** Least time between two batches that a follower applies. For a state whose batches have a fixed cost. */
   readonly applyInterval?: Duration
+  /** Whether a leader's entries carry a heartbeat that is nearly due. Default: false. */
+  readonly hasEarlyHeartbeats?: boolean
   /**
    * Asks a node that is to be added whether it runs the same thing, before any other question.
    * @returns the reason for a `StoreRefusal`; null if it does. A rejection counts as no answer
