@@ -49,6 +49,9 @@ import {
 } from './protocol.ts'
 import { RemoteRequests, streamOver } from './remote-requests.ts'
 
+/** Least credit that is returned along with a datagram, where it needs no write of its own. */
+const RIDING_CREDIT_BYTES = DATAGRAM_CREDIT_STEP_BYTES / 4
+
 const COUNTERS = declareCounters({
   'request-malformed': ASKED,
 })
@@ -132,7 +135,11 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
 
   private giveBack(cost: number): void {
     this.handedOn += cost
-    if (this.handedOn < DATAGRAM_CREDIT_STEP_BYTES || this.isOver) return
+    this.returnCredit(DATAGRAM_CREDIT_STEP_BYTES)
+  }
+
+  private returnCredit(leastBytes: number): void {
+    if (this.handedOn < leastBytes || this.isOver) return
     this.port.send(this.id, CREDIT, this.handedOn, null)
     this.handedOn = 0
   }
@@ -209,6 +216,7 @@ export class RemoteEndpoint implements DatagramEnd, RemoteStream {
     strip(request)
     this.credit -= costOf(messageBytes(request))
     this.port.send(this.id, DATAGRAM, 0, request)
+    this.returnCredit(RIDING_CREDIT_BYTES)
     // Block the write queue while blocks are scarce, so that a writer that checks for room first can always allocate
     // one.
     if (this.q.stream.runtime.arena.spares(FRAME_BLOCK_BYTES)) return null

@@ -45,6 +45,8 @@ const READ_TURN_BYTES = 1024 * 1024
 const WRITE_FRAMES = FRAME_BLOCK_BYTES / HEADER_BYTES
 /** Word index of the fragments in the descriptor array. */
 const AT = DESC_WORDS
+/** Most service calls for which frames without a body wait while other queues have work. */
+const DEFERRALS_MAX = 4
 const RETRY = milliseconds(5)
 
 /** Services that a channel needs from its process. */
@@ -77,6 +79,8 @@ export class SocketChannel implements Channel {
   private readonly headers: UniqueMblk
   /** Bytes of the first frame that were written. */
   private sent = 0
+  /** Service calls for which the queued frames have waited. */
+  private deferrals = 0
   private closed = false
   private readable = false
   /** The socket's send buffer is full. */
@@ -211,7 +215,16 @@ export class SocketChannel implements Channel {
       if (!this.closed && this.queue.count > 0 && !this.blocked) qenable(this.q)
       return
     }
-    if (!this.blocked) this.writeAll()
+    if (this.blocked) return
+    // Credit alone would wake the other process for nothing, if the answers to its data are about to follow.
+    const mayWait = this.queue.count > 0 && this.queue.bytes === 0 && this.deferrals < DEFERRALS_MAX
+    if (mayWait && !this.runtime.scheduler.idle) {
+      this.deferrals++
+      qenable(this.q)
+    } else {
+      this.deferrals = 0
+      this.writeAll()
+    }
   }
 
   // ---- writing

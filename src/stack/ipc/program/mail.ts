@@ -22,9 +22,9 @@ const SHARED_WORDS = 3
 const ASLEEP = 0
 /** A wake-up is on its way. */
 const WOKEN = 1
-/** The reader looks again within {@link WATCH_MS}, so the writer can finish its turn before it wakes the reader. */
+/** The reader looks again within twice {@link WATCH_MS}, so the writer can finish its turn before it wakes the reader. */
 const WATCHING = 2
-const WATCH_MS = 5
+const WATCH_MS = 3
 
 /** The originals, saved because a program's tests may replace the timers. */
 export const soon = setImmediate
@@ -123,6 +123,8 @@ export class MailReader<T> extends MailEnd {
   private readonly onDatagram: OnDatagram
   private readonly allocate: (bytes: number) => Buffer
   private isWatching = false
+  /** The writer's position when the timer was set. */
+  private watchedFrom = 0
 
   /** @param allocate - makes room for a datagram's data; by default in memory of its own */
   constructor(
@@ -149,14 +151,24 @@ export class MailReader<T> extends MailEnd {
 
   private watch(): void {
     Atomics.store(this.shared, STATE, WATCHING)
-    if (!this.isWatching) later(() => this.endWatch(), WATCH_MS).unref()
-    this.isWatching = true
+    if (!this.isWatching) this.checkLater()
   }
 
-  private endWatch(): void {
+  private checkLater(): void {
+    this.isWatching = true
+    this.watchedFrom = Atomics.load(this.shared, WRITTEN)
+    later(() => this.check(), WATCH_MS).unref()
+  }
+
+  /** A busy writer is left to finish its turn. A batch that is read in two halves needs two wake-ups at each later step. */
+  private check(): void {
+    const { shared, watchedFrom } = this
+    const isBusy = Atomics.load(shared, WRITTEN) !== watchedFrom
     this.isWatching = false
-    Atomics.store(this.shared, STATE, ASLEEP)
-    this.readDatagrams()
+    if (isBusy) this.checkLater()
+    else Atomics.store(shared, STATE, ASLEEP)
+    const isOverdue = ((watchedFrom - Atomics.load(shared, READ)) | 0) > 0
+    if (isOverdue || !isBusy) this.readDatagrams()
   }
 
   private readDatagrams(): void {
