@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { MailReader, MailWriter, newMailMemory, type Posted } from './mail.ts'
 
@@ -56,6 +57,20 @@ test('a datagram arrives even if its writer never finishes its turn', async () =
   reader.receive(null)
   new MailWriter(memory, { postMessage: () => {} }).write(7, Buffer.from('a'), null)
   expect(await promise).toBe(7)
+})
+
+test('the same holds while the writer goes on writing', async () => {
+  const memory = newMailMemory()
+  const ids: number[] = []
+  const reader = new MailReader(
+    memory,
+    () => {},
+    id => ids.push(id),
+  )
+  reader.receive(null)
+  const writer = new MailWriter(memory, { postMessage: () => {} })
+  for (let id = 7; ids.length === 0; await nextTurn()) writer.write(id++, Buffer.alloc(0), null)
+  expect(ids[0]).toBe(7)
 })
 
 test('a full ring refuses a datagram, and loses none as it wraps', () => {
