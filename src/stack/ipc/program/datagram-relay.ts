@@ -22,10 +22,13 @@ import {
   type UdpOption,
   UNSENT,
 } from './messages.ts'
+import { scratchAllocator } from './scratch.ts'
 import { SendBacklog } from './send-backlog.ts'
 
 /** Calls that wait for a reply from the node. All others complete synchronously. */
 const ANSWERED_BY_NODE: ReadonlySet<UdpOption> = new Set([...GROUP_OPTIONS, 'setMulticastInterface'])
+
+const scratch = scratchAllocator()
 
 class ProgramSocket extends DatagramSocket {
   private onAnswer: (error: Error | null) => void = () => {}
@@ -97,6 +100,10 @@ class ProgramSocket extends DatagramSocket {
   end(): void {
     this.reportDrops()
     if (this.isOpen) this.close()
+  }
+
+  protected override allocate(bytes: number): Buffer {
+    return scratch(bytes)
   }
 
   protected override answeredLate(error: Error | null): void {

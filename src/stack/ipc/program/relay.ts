@@ -21,6 +21,7 @@ import {
 import { NameRelay } from './name-relay.ts'
 import { nodeLinks, sortAddresses } from './node-addresses.ts'
 import { askNames, openPort } from './node-control.ts'
+import { scratchAllocator } from './scratch.ts'
 
 const { path, control, lateMs, share, orders } = workerData as RelayData
 /** Workers share only the servers that their primary passes to them. */
@@ -182,8 +183,7 @@ const mail = new MailReader<RelayOrder | RelayRequest>(
   orders,
   order => relay.obey(order),
   (id, data, to) => relay.obey({ kind: 'send', id, data, to }),
-  // The relay keeps a datagram only until the node has room, so parts of Node's pool will do.
-  Buffer.allocUnsafe,
+  scratchAllocator(),
 )
 // Orders sent during startup have been queued in the port.
 parentPort!.on('message', message => mail.receive(message))

@@ -23,9 +23,11 @@ export class SendBacklog {
     return this.steps.length === 0 && this.sender.waitingCount === 0
   }
 
+  /** @param order - its data is borrowed */
   send(order: Send, done?: Done): void {
-    if (this.isEmpty) this.pass(order, done)
-    else this.steps.push(() => this.pass(order, done))
+    if (this.isEmpty) return this.pass(order, done)
+    const kept = { ...order, data: Buffer.from(order.data) }
+    this.steps.push(() => this.pass(kept, done))
   }
 
   /** Resolves when the datagrams that wait now have left. */

@@ -9,6 +9,7 @@ import { errorMonitor } from 'node:events'
 import { isIP } from 'node:net'
 import { isPort } from '../../base/address/port-mapping.ts'
 import { requireNode } from '../../base/other-runtime.ts'
+import { newChunk } from '../../memory/chunks.ts'
 import type { Stream } from '../../streams/stream.ts'
 import { boundClass } from '../bound-class.ts'
 import { argumentTypeError } from '../coded-error.ts'
@@ -103,11 +104,17 @@ export class DatagramSocket extends NodeSocket {
       this.closed || this.emit('message', data, remote)
     state.handle = new UdpHandle(host, options, {
       onData: host.program?.buffer(onData, () => state.handle?.askedBytes ?? 0) ?? onData,
+      allocate: bytes => this.allocate(bytes),
       lacksListener: () => this.listenerCount('message') === 0,
       onError: bind(error => this.closed || this.emit('error', error)),
       onLateAnswer: error => this.answeredLate(error),
       onDown: bind(error => process.nextTick(() => this.#down(error))),
     })
+  }
+
+  /** Returns the memory for a received datagram. @internal */
+  protected allocate(bytes: number): Buffer {
+    return newChunk(bytes)
   }
 
   protected get closed(): boolean {

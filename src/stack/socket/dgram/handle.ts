@@ -109,6 +109,7 @@ export class UdpHandle extends ClosedHandle {
     this.receiver = new DgramReceiver(this.stream, this.family, {
       onData: (data, remote) => !isListed(blocked, remote.address) && owner.onData(data, remote),
       onError: owner.onError,
+      allocate: owner.allocate,
       // The stack may run in a tick, but a datagram must not overtake the callback of its own `send`. A simulated
       // program gets both in order from `bind`.
       mustWait: () => isCallbackDue() && this.keepalive !== null && this.program === undefined,

@@ -23,6 +23,8 @@ export interface DatagramReceiver {
   /** @returns true if the datagram had a listener */
   onData(data: Buffer, remote: RemoteInfo): unknown
   onError(error: Error): void
+  /** Returns the memory for a datagram's data; by default a new chunk. */
+  readonly allocate?: ((bytes: number) => Buffer) | undefined
   /** A node in another process refused a datagram, after `send` had returned. */
   onRefused?(refusal: UdpError): void
   /** Whether datagrams must wait until the ticks and promises of this turn of Node's event loop have run. */
@@ -87,7 +89,7 @@ export class DgramReceiver {
 
   private receiveData(mp: Mblk): void {
     const size = mp.cont === null ? 0 : messageBytes(mp.cont)
-    const data = newChunk(size)
+    const data = this.to.allocate?.(size) ?? newChunk(size)
     if (size > 0) readMessage(mp.cont!, 0, data, 0, size, 'edge')
     this.stream.runtime.watcher?.copied(this.stream, size)
     const remote: RemoteInfo = {

@@ -1,0 +1,12 @@
+/** Memory for a datagram that the relay copies on at once. New memory for each would keep the garbage collector busy. */
+
+/** @returns an allocator whose result is valid until its next call */
+export function scratchAllocator(): (bytes: number) => Buffer {
+  let whole = Buffer.alloc(0)
+  let last = whole
+  return bytes => {
+    if (bytes > whole.length) whole = Buffer.allocUnsafeSlow(bytes)
+    if (bytes !== last.length) last = whole.subarray(0, bytes)
+    return last
+  }
+}
