@@ -44,12 +44,14 @@ export function element(name: string, attributes: SvgAttributes, ...children: re
   return children.length === 0 ? `<${name}${given}/>` : `<${name}${given}>${children.join('')}</${name}>`
 }
 
+export type TextAnchor = 'start' | 'middle' | 'end'
+
 /** Draws one line of text at a point. @param anchor - which end of the text is at that point */
 export function textAt(
   x: number,
   y: number,
   text: string,
-  anchor: 'start' | 'middle' | 'end' = 'start',
+  anchor: TextAnchor = 'start',
   className?: string,
 ): string {
   const attributes = { x, y, 'text-anchor': anchor === 'start' ? undefined : anchor, class: className }

@@ -1,6 +1,6 @@
 /** Draws one plot of a sweep as an SVG file. */
 import { axisOf, type PlotAxis } from '../plot/axis.ts'
-import { element, SHAPES, TICK_FONT_SIZE, textAt, units } from '../plot/svg.ts'
+import { element, SHAPES, type TextAnchor, TICK_FONT_SIZE, textAt, units } from '../plot/svg.ts'
 import { scaledUnit } from './figures.ts'
 import { pointsOf, type SweepPlot, type SweepPlots, type SweepSeries } from './plots.ts'
 import { AREA, COLOURS, legendY, SERIES_MAX, sheetSvg, tickNumber } from './sheet.ts'
@@ -73,7 +73,15 @@ interface Setting {
   readonly cap: number
 }
 
-function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setting: Setting): string {
+/** A sign beside a point, which a note below the plot explains. */
+type Annotation = 'short' | 'deviating' | 'unfinished' | 'unknown'
+
+interface DrawnSeries {
+  readonly svg: string
+  readonly annotations: ReadonlySet<Annotation>
+}
+
+function drawSeries(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setting: Setting): DrawnSeries {
   const { x, y, style, shift, row, cap } = setting
   const points = pointsOf(series, plot.figure)
   const unknown = series.unknown.get(plot.figure) ?? new Set()
@@ -87,7 +95,12 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
       fill: isOwn ? colour : '#fff',
     })
   const marks = [shape(AREA.left + 14, legendY(row))]
-  const counts: string[] = []
+  const labels: string[] = []
+  const annotations = new Set<Annotation>()
+  const annotate = (kind: Annotation, left: number, top: number, text: string, anchor: TextAnchor): void => {
+    annotations.add(kind)
+    labels.push(textAt(left, top, text, anchor, `${kind === 'short' ? 'tick' : 'title'} ${kind}`))
+  }
   let path = `M${AREA.left} ${legendY(row)}h28`
   let isJoined = false
   for (const value of [...(isOwn ? all.xValuesOf(plot) : [...points.keys(), ...unknown])].sort(
@@ -95,10 +108,10 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
   )) {
     const [point, at] = [points.get(value), x.place(value) + shift]
     const count = point?.count ?? 0
-    if (unknown.has(value)) counts.push(textAt(at, AREA.top + 4, '↑', 'middle', 'title unknown'))
+    if (unknown.has(value)) annotate('unknown', at, AREA.top + 4, '↑', 'middle')
     else if (isOwn && count < all.seeds) {
       const top = AREA.bottom - 4 - row * TICK_FONT_SIZE
-      counts.push(textAt(at + 6, top, `${count}/${all.seeds}`, 'start', 'tick short'))
+      annotate('short', at + 6, top, `${count}/${all.seeds}`, 'start')
     }
     if (point !== undefined) {
       const { mean, margin } = point
@@ -110,8 +123,8 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
       }
       marks.push(shape(at, up(mean)))
       if (series.deviating.has(value))
-        counts.push(textAt(at + 8, up(mean) - 6, '!', 'start', 'title deviating'))
-      if (series.unfinished.has(value)) counts.push(textAt(at - 5, up(mean), '*', 'end', 'title unfinished'))
+        annotate('deviating', at + 8, up(mean) - 6, '!', 'start')
+      if (series.unfinished.has(value)) annotate('unfinished', at - 5, up(mean), '*', 'end')
     }
     // A value without a result leaves a gap.
     isJoined = point !== undefined && x.scale !== 'categories'
@@ -121,10 +134,8 @@ function seriesMarks(all: SweepPlots, plot: SweepPlot, series: SweepSeries, sett
     'stroke-width': 1.5,
     'stroke-dasharray': isOwn ? undefined : '6 4',
   })
-  return (
-    element('g', { stroke: colour, fill: 'none' }, curve, ...marks) +
-    element('g', { fill: colour }, ...counts)
-  )
+  const svg = element('g', { stroke: colour, fill: 'none' }, curve, ...marks) + element('g', { fill: colour }, ...labels)
+  return { svg, annotations }
 }
 
 /** @param caption - sentences below the legend */
@@ -142,19 +153,20 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
     // A series from another file has the colour of the one that it is compared with, unless an earlier file has.
     const isTaken = series.slice(0, row).some(({ beside }, i) => beside !== null && names[i] === names[row])
     const style = isTaken ? row : names.indexOf(names[row]!)
-    return seriesMarks(all, plot, one, { x, y, style, row, shift: shifts[row]!, cap })
+    return drawSeries(all, plot, one, { x, y, style, row, shift: shifts[row]!, cap })
   })
 
+  const has = (kind: Annotation): boolean => drawn.some(({ annotations }) => annotations.has(kind))
   const notes = [...caption]
   if (all.unanswered.has(plot.kind) && plot.figure.endsWith('Ms'))
     notes.push('Some requests got no answer; these times are those of the others.')
-  if (drawn.some(marks => marks.includes('tick short')))
+  if (has('short'))
     notes.push(`A label n/${all.seeds} marks a value at which only n runs measured this figure.`)
-  if (drawn.some(marks => marks.includes('title deviating')))
+  if (has('deviating'))
     notes.push('A "!" marks a point with a run that deviated.')
-  if (drawn.some(marks => marks.includes('title unfinished')))
+  if (has('unfinished'))
     notes.push('A "*" marks a point with unfinished flows.')
-  if (drawn.some(marks => marks.includes('title unknown')))
+  if (has('unknown'))
     notes.push('An arrow replaces a point that is unknown, because it depends on unfinished flows.')
   if (wanted.length > SERIES_MAX) notes.push(`${wanted.length - SERIES_MAX} more series are not plotted.`)
   const xName = all.x === 'flow' && plot.kind === 'link' ? 'link' : all.x
@@ -166,7 +178,7 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
     right,
     y,
     yLabel: y.label,
-    marks: drawn,
+    marks: drawn.map(({ svg }) => svg),
     legend,
     notes,
   })
