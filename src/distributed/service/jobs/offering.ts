@@ -8,6 +8,7 @@ import { clusterKeys } from '../../cluster/names.ts'
 import { doIf, put, remove } from '../../cluster/steps.ts'
 import { OperationKind } from '../../store/protocol/store-types.ts'
 import { offerXdr } from './jobs-types.ts'
+import { asUnhealthy } from './offer-health.ts'
 import { CHECK_MS, REST_MS, REST_MS_MAX } from './limits.ts'
 import type { JobNodeContext } from './node-context.ts'
 
@@ -98,7 +99,7 @@ export class Offering {
     try {
       const { revision, result } = await member.act('offer', ({ store, number: incarnation }) => {
         if (isWithdrawn) return doIf(store, [], [remove(key), remove(troubleKey)])
-        const value = xdr.encode(offerXdr, { ...offer, cpus: trouble === null ? offer.cpus : 0, incarnation })
+        const value = xdr.encode(offerXdr, { ...(trouble === null ? offer : asUnhealthy(offer)), incarnation })
         const text = Buffer.from(`1 ${incarnation} it takes no jobs: ${trouble}`)
         return doIf(
           store,

@@ -7,6 +7,7 @@ import { mayRun } from './access.ts'
 import { hasJobEnded, taskPlaced } from './job.ts'
 import { type Job, type Offer, type Order, type TaskPast, TaskState } from './jobs-types.ts'
 import { ENDED_JOBS_MAX } from './limits.ts'
+import { isHealthy } from './offer-health.ts'
 import { afterLoss, isAvoided, type JobHistory, lacksFiles } from './restarts.ts'
 
 /** A live member. */
@@ -141,7 +142,7 @@ export function lacking(
   submitter: string,
   rooms: Iterable<{ readonly offer: Offer }>,
 ): string | null {
-  const all = [...rooms].filter(({ offer }) => offer.cpus > 0)
+  const all = [...rooms].filter(({ offer }) => isHealthy(offer))
   const allowed = all.filter(({ offer }) => mayRun(offer.submitters, submitter))
   const large = allowed.filter(({ offer }) => fits(offer, order))
   if (large.length >= order.nodes) return null

@@ -14,6 +14,7 @@ import {
   type WaitQuestion,
 } from './jobs-types.ts'
 import { WAIT_MS_MAX } from './limits.ts'
+import { isHealthy } from './offer-health.ts'
 import { lacking } from './plan.ts'
 import { lacksFiles } from './restarts.ts'
 import { noJob } from './stored-jobs.ts'
@@ -110,7 +111,7 @@ export class JobView {
     return {
       jobs,
       mayBeOld,
-      unhealthy: [...this.offers].flatMap(([name, { cpus }]) => (cpus === 0 ? [name] : [])),
+      unhealthy: [...this.offers].flatMap(([name, offer]) => (isHealthy(offer) ? [] : [name])),
     }
   }
 
