@@ -6,7 +6,7 @@ import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts
 import { parseBytes } from '../../../stack/base/text/size.ts'
 import { parseTimeMs } from '../../../stack/base/text/units.ts'
 import { shownImpair } from '../../../stack/module/impair/impair-keys.ts'
-import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { MissingImpairSetting, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { checkImpairValues } from '../../../stack/module/impair/impair-values.ts'
 import {
   findLink,
@@ -164,7 +164,7 @@ function checkReplacement(values: LabEvent['options']): void {
   try {
     parseImpairOptions(values)
   } catch (error) {
-    if (error instanceof Error && / needs (a rate|loss|the queue)/.test(error.message))
+    if (error instanceof MissingImpairSetting)
       error.message += `; to keep the link's other values, add --keep (in an event: keep=yes)`
     throw error
   }

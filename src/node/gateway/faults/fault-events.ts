@@ -3,7 +3,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { parseTimeMs } from '../../../stack/base/text/units.ts'
 import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
-import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
+import { MissingImpairSetting, parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
 import { IMPAIR_PRESETS } from '../../../stack/module/impair/impair-presets.ts'
 import { refuseLoneKeys } from '../../config/impair-places.ts'
 import { splitWords } from '../../config/impair-words.ts'
@@ -73,7 +73,7 @@ function readEvent(text: string): FaultEvent {
     checkQueues(parseImpairOptions(values))
   } catch (error) {
     // With `keep`, only the values in force at that time show whether all go together.
-    if (keep === undefined || !/ needs (a rate|loss|the queue)/.test(String(error))) throw error
+    if (keep === undefined || !(error instanceof MissingImpairSetting)) throw error
   }
   if (keep === undefined) refuseLoneKeys(values, {}, 'give both; to keep the other values, add keep=yes')
   return {

@@ -390,6 +390,10 @@ const usualBytes = ({ rate, traceData, delay, jitter }: ImpairSettings): number 
   )
 
 const refusal = (text: string): StackError => new StackError('ERR_BAD_CONFIG', `impair: ${text}`)
+
+/** Refuses a setting that acts only with another one, which the values already in force on a link may supply. */
+export class MissingImpairSetting extends StackError {}
+
 const hasRate = ({ rate, traceData }: ImpairSettings): boolean => rate > 0 || traceData !== null
 const hasCodel = ({ queue }: ImpairSettings): boolean => queue === 'fq_codel'
 
@@ -425,7 +429,8 @@ function changed(before: ImpairSettings, changes: readonly Partial<ImpairSetting
   const after = changes.reduce<ImpairSettings>(overlaid, before)
   for (const [key, canAct, text] of NEEDS) {
     if (canAct(after)) continue
-    if (after[key] !== 0 && after[key] !== null && changes.some(change => key in change)) throw refusal(text)
+    if (after[key] !== 0 && after[key] !== null && changes.some(change => key in change))
+      throw key === 'trace' ? refusal(text) : new MissingImpairSetting('ERR_BAD_CONFIG', `impair: ${text}`)
     Object.assign(after, { [key]: NO_IMPAIRMENT[key] })
   }
   // At least one packet passes between two bursts.
