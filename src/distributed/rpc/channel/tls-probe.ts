@@ -1,5 +1,5 @@
 /** The probe of RFC 9289 §4.1: a NULL call with which a client asks the server to begin TLS on the connection. */
-import { StackError } from '../../../stack/base/errors.ts'
+import type { StackError } from '../../../stack/base/errors.ts'
 import { freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
@@ -9,6 +9,7 @@ import { optionalText, RUN_BYTES_MAX } from '../call-audit.ts'
 import { ReplyHeader, readReply, writeCall } from '../message.ts'
 import { XdrDecoder, XdrEncoder } from '../xdr/index.ts'
 import type { RelayConnect } from './relay-call.ts'
+import { ServerIsNoNode, ServerWithoutTls } from './tls-refusals.ts'
 
 export const AUTH_TLS = 7
 /** The verifier with which a server agrees. */
@@ -43,7 +44,7 @@ export function serverRefusal(
 ): StackError | null {
   if (serverRule === undefined || peer?.kind === 'node' || trust.refusalOf(serverRule, peer, true) === null)
     return null
-  return new StackError(
+  return new ServerIsNoNode(
     'ERR_ACCESS',
     `the server at ${server} is not a node: it has the certificate of the ${peer?.kind} ${peer?.name}`,
     {
@@ -84,7 +85,7 @@ export function readProbeReply(
   const { flavor, body } = reply.verifier
   const agrees = flavor === AUTH_NONE && String(body) === String(STARTTLS.body)
   if (fault === null && reply.xid === xid && agrees) return { auditRun }
-  return new StackError('ERR_ACCESS', `the server at ${server} does not offer RPC with TLS`, {
+  return new ServerWithoutTls('ERR_ACCESS', `the server at ${server} does not offer RPC with TLS`, {
     hint: 'give the server "trust" too; to call it in plain text, list its address under trust.plain',
   })
 }

@@ -101,7 +101,11 @@ describe('putnext centre', () => {
     expect(await run(`centre status --centre 127.0.0.1:${port}`, bob)).toMatchObject({ code: 77 })
     const local = await run('centre status', bob)
     expect(local.code).toBe(0)
-    expect(local.stderr).toContain('calling as the node')
+    expect(local.stderr).toContain('calling as the node, since the centre refuses your ticket: the server ')
+
+    // A centre without TLS has not refused the ticket.
+    await start('c2', { port: await freePort(), kernel: true })
+    expect(await run('centre status --centre c2', bob)).toMatchObject({ code: 0, stderr: '' })
   })
 
   it('writes NODE in a reason only if several nodes share it', () => {

@@ -5,6 +5,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { placeWithTicket } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+import { ServerWithoutTls } from '../../../../distributed/rpc/channel/tls-refusals.ts'
+import { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
@@ -27,8 +29,9 @@ export function nodeCaller(invocation: Invocation, control: ControlClient, servi
       caller.call(procedure, value).catch(error => {
         if (caller === asNode || !(error instanceof StackError) || error.code !== 'ERR_ACCESS') throw error
         // The ticket may be for another cluster. A user of the control socket controls the node anyway.
-        const reason = error.message.replace(/^the centre at [^:]*: /, '')
-        if (!reason.includes('does not offer RPC with TLS'))
+        const call = error.cause instanceof RpcError ? error.cause : null
+        const reason = call?.why() ?? error.message
+        if (!(call?.cause instanceof ServerWithoutTls))
           invocation.out.warn(`calling as the node, since the centre refuses your ticket: ${reason}`)
         caller = asNode
         return asNode.call(procedure, value)

@@ -102,6 +102,18 @@ it("a person's commands refuse a store that has only a host's certificate", asyn
   expect(said.stderr).toContain("give the store a node's certificate")
 })
 
+it("a person's commands refuse a store without TLS", async () => {
+  const port = await freePort()
+  const config = checkNodeConfig({
+    ...{ version: 1, name: 'n3', arena: { size: '8MiB' }, control: false },
+    services: { store: { directory: 'plain', kernel: true, port } },
+  })
+  const node = await Node.start(config, { directory })
+  const said = await as('bob', `kv get 127.0.0.1:${port} k`).finally(() => node.close())
+  expect(said).toMatchObject(refused(`port ${port}: the server cannot be reached: the server at`))
+  expect(said.stderr).toContain('commands use only TLS')
+})
+
 const noClients = missingProgram('etcdctl', 'curl')
 
 it.skipIf(noClients !== '')(titled('the lines of whoami work in curl and etcdctl', noClients), async () => {

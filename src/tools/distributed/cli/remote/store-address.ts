@@ -2,6 +2,7 @@
 
 import { placeWithTicket } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
 import { useTicket } from '../../../../distributed/plugins/trust/ticket/use-ticket.ts'
+import { ServerIsNoNode, ServerWithoutTls } from '../../../../distributed/rpc/channel/tls-refusals.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { expectStore, type FoundStore } from '../../../../distributed/store/client/identity.ts'
 import { RAFT_RULE } from '../../../../distributed/store/protocol/port.ts'
@@ -78,7 +79,7 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
       } catch (cause) {
         signal.throwIfAborted()
         if (!(cause instanceof RpcError) || cause.code === 'ERR_BAD_ARGUMENT') throw cause
-        const why = cause.message.replace(`${procedure.name}: `, '')
+        const why = cause.why()
         const place = `${service.address} port ${port}`
         if (cause.code === 'ERR_ACCESS')
           throw new StackError(cause.code, `the ${name} at ${place}: ${why}`, {
@@ -100,12 +101,12 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
 }
 
 /** The hints of RPC are written for the node file of a caller, which a person does not have. */
-function accessHint({ message, hint }: StackError, env: CommandHost['env']): string {
+function accessHint({ cause, hint }: StackError, env: CommandHost['env']): string {
   // A gate has refused this host or user, and names the line to add.
   if (hint?.includes('"from')) return hint
   if (placeWithTicket(env) === null) return 'get a ticket: "putnext login ADDRESS --root FINGERPRINT"'
-  if (message.includes('does not offer RPC with TLS'))
+  if (cause instanceof ServerWithoutTls)
     return 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text'
-  if (message.includes('is not a node')) return "check the address, or give the store a node's certificate"
+  if (cause instanceof ServerIsNoNode) return "check the address, or give the store a node's certificate"
   return hint ?? '"putnext whoami" checks your ticket'
 }
