@@ -7,8 +7,8 @@ import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
 import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
 import { inprocStatus, type LabStatus } from '../inspect/status.ts'
 import { withoutNamespaces } from '../netns/running-lab.ts'
-import type { LabEvent } from '../topology/topology.ts'
-import { type LabCaller, type LabFault, LabHandle, type LabProblem } from './lab-handle.ts'
+import type { LabEvent, LabNode } from '../topology/topology.ts'
+import { type LabCaller, type LabFault, LabHandle, type LabProblem, type NodeRemedy } from './lab-handle.ts'
 
 export class LabInOneProcess extends LabHandle {
   namespaces(): null {
@@ -51,6 +51,11 @@ export class LabInOneProcess extends LabHandle {
   async apply({ words }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
     const before = await askLab(this.directory, undefined, { signal })
     return [before.state, (await askLab(this.directory, words, { signal })).state]
+  }
+
+  override async remedyFor({ name }: LabNode): Promise<NodeRemedy | null> {
+    const { ended, pause } = (await askLab(this.directory)).state.nodes
+    return ended?.includes(name) ? 'start' : pause?.includes(name) ? 'continue' : null
   }
 
   async run(): Promise<never> {

@@ -1,6 +1,6 @@
 /**
- * All that a command may do with a running lab. `openLab` picks the implementation, so commands never ask which kind of
- * lab they have. A kind refuses what it cannot do.
+ * All that a command may do with a running lab. `openLab` picks the implementation, so a command need not ask which kind
+ * of lab it has. A kind refuses what it cannot do.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
@@ -15,11 +15,12 @@ import type { ByteSink } from '../machines/client.ts'
 import type { ExecOptions } from '../netns/exec.ts'
 import { conditionOf, type LabIntegrity } from '../netns/prune.ts'
 import { type Removal, removeLab } from '../netns/remove.ts'
-import { notUp, type RunningLab } from '../netns/running-lab.ts'
+import { notUp, type RunningLab, withoutNamespaces } from '../netns/running-lab.ts'
 import { type JournalSummary, readSummary } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, signalProcess } from '../state/marks.ts'
-import type { LabEvent, Topology } from '../topology/topology.ts'
+import { lifeState } from '../state/node-life.ts'
+import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 
 /** Time in ms allowed for an unfinished `lab up` to roll back. */
 const ROLL_BACK_MS = 10_000
@@ -69,6 +70,8 @@ export interface LabFault {
 export interface LabProblem {
   readonly problem: string
 }
+
+export type NodeRemedy = 'start' | 'continue'
 
 export interface EndedLab {
   readonly removal: Removal & { readonly machines?: readonly string[] }
@@ -137,6 +140,20 @@ export abstract class LabHandle {
 
   /** @returns the namespaces, for tools that work on a node's kernel; null if the nodes have no kernel */
   abstract namespaces(): RunningLab | null
+
+  /** As {@link namespaces}, for a command that cannot work without them. @throws StackError `ERR_NOT_SUPPORTED` */
+  requireNamespaces(): RunningLab {
+    const namespaces = this.namespaces()
+    if (namespaces === null) throw withoutNamespaces(this.name)
+    return namespaces
+  }
+
+  /** @returns the fault that would let a stopped or paused node run; null if it runs */
+  async remedyFor({ name, kind }: LabNode): Promise<NodeRemedy | null> {
+    const summary = this.summary()
+    if (kind === 'linux' ? summary.stopped.has(name) : lifeState(summary, name) === 'ended') return 'start'
+    return summary.paused.has(name) ? 'continue' : null
+  }
 
   /** @returns the path of a node's log, or the exit code if the command had to run again on the node's machine */
   abstract log(node: string, caller: LabCaller): Promise<string | number>

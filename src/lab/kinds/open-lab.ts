@@ -1,7 +1,9 @@
 /** Opens a running lab of any kind by its name. Each kind loads only its own code. */
 
-import { LabDirectory } from '../state/lab-directory.ts'
-import { type LabKind, labKind } from '../state/lab-kind.ts'
+import { readSummary } from '../state/journal.ts'
+import { knownLabs, LabDirectory } from '../state/lab-directory.ts'
+import { type LabKind, labKind, traitsOf } from '../state/lab-kind.ts'
+import { isAlive } from '../state/marks.ts'
 import { refuseOldLab } from '../state/old-lab.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
@@ -32,6 +34,14 @@ export async function openLabToEnd(name: string): Promise<Pick<LabHandle, 'name'
   const directory = new LabDirectory(name)
   return await handleOf(directory, directory.readTopology())
 }
+
+/** The names of the labs, without the folders that a killed launcher or lab in one process has left behind. */
+export const labsInUse = (state: string): string[] =>
+  knownLabs(state).filter(name => {
+    const directory = new LabDirectory(name, state)
+    const { id, owner } = readSummary(directory.journal)
+    return id !== null && (!traitsOf(directory.readTopology()).endsWithOwner || isAlive(owner!))
+  })
 
 const handleOf = async (directory: LabDirectory, topology: Topology | null): Promise<LabHandle> =>
   new (await HANDLES[labKind(topology)]())(directory, topology)

@@ -1,5 +1,6 @@
+import { hasStack } from '../../lab/kinds/lab-nodes.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
-import { isInOneProcess, type Topology } from '../../lab/topology/topology.ts'
+import type { Topology } from '../../lab/topology/topology.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
@@ -15,7 +16,7 @@ export function labNodeClient(directory: LabDirectory, topology: Topology, name:
   const node = topology.nodes.find(one => one.name === name)
   if (node === undefined)
     throw new StackError('ERR_NOT_FOUND', `the lab ${topology.name} has no node ${name}`)
-  if (node.kind === 'linux' && !isInOneProcess(topology))
+  if (!hasStack(topology, node))
     throw new StackError('ERR_NOT_SUPPORTED', `${name} is a kernel host: it has no streams or modules`)
   return new ControlClient(directory.socket(name))
 }

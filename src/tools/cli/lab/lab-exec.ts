@@ -37,16 +37,15 @@ export const labExec: CommandRun = async invocation => {
   // A container may lack the user's shell, and a script is written for /bin/sh.
   const isOwnShell = isatty(0) && nodeOf(lab.topology, node).host?.image === undefined
   const command = isShell ? [(isOwnShell && host.env['SHELL']) || '/bin/sh'] : args.rest
-  const namespaces = lab.namespaces()
-  const advice = namespaces && kernelAdvice(namespaces, node)
+  const advice = kernelAdvice(lab.requireNamespaces(), node)
   if (isShell && advice !== null) out.note(advice)
   const replaced = Object.keys(nodeOf(lab.topology, node).replace ?? {}).map(name => name.toUpperCase())
-  if (namespaces !== null && replaced.length > 0)
+  if (replaced.length > 0)
     out.note(
       `${node} replaces ${replaced.join(' and ')}, so Linux's ${replaced.join(' and ')} servers cannot be reached there; clients work`,
     )
   const stdio: StdioOptions = out.json ? ['inherit', 2, 2] : 'inherit'
-  if (namespaces !== null) await checkNodeRuns(lab, nodeOf(lab.topology, node))
+  await checkNodeRuns(lab, nodeOf(lab.topology, node))
   let enrolled: EnrolledProgram | undefined
   const onStart = (pid: number): void => {
     enrolled = enrolProgram(lab.directory, node, pid)

@@ -25,7 +25,7 @@ export class KernelHostTarget {
   static async open(host: KernelHostName, invocation: Invocation): Promise<KernelHostTarget | number> {
     const lab = await openLab(host.lab, host.state)
     const exitCode = await lab.enter(invocation, { node: host.name })
-    return exitCode ?? new KernelHostTarget(lab.namespaces()!, host.name)
+    return exitCode ?? new KernelHostTarget(lab.requireNamespaces(), host.name)
   }
 
   /** @returns the first address of the lab's name `word`, or else `word` */

@@ -2,15 +2,13 @@
 
 import { isIP } from 'node:net'
 import { interfaceOf, resolveRoute } from '../../../lab/file/expand/routes.ts'
-import { wireFinder, wiresOf } from '../../../lab/file/inproc-wiring.ts'
-import { onWire } from '../../../lab/file/routes/wire-routes.ts'
 import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { linkOfRoute } from '../../../lab/kinds/route-link.ts'
 import { kernelMetric } from '../../../lab/netns/route-plan.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { resolveLabNode } from '../../../lab/state/targets.ts'
 import { asHostRoute, cidrAddress, familyOf, isCidr, subnetOf } from '../../../lab/topology/addressing.ts'
 import {
-  isInOneProcess,
   type LabNode,
   linksOf,
   nodeOf,
@@ -110,10 +108,7 @@ function spelledOut(route: RouteConfig, place: NodeInLab | null): RouteConfig {
   const { lab, node } = place
   try {
     const found = resolveRoute(lab, node.name, route)[0]!
-    const link = isInOneProcess(lab)
-      ? onWire(lab, node.name, found, wireFinder(wiresOf(lab), node.name))
-      : found.device
-    return { ...route, via: found.via, link }
+    return { ...route, via: found.via, link: linkOfRoute(lab, node.name, found) }
   } catch (error) {
     if (route.via && !isIP(route.via)) throw new StackError('ERR_BAD_ARGUMENT', (error as Error).message)
     return { ...route, link: route.link && (interfaceOf(lab, node.name, route.link) ?? route.link) }

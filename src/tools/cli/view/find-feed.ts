@@ -2,12 +2,10 @@
 
 import { statSync } from 'node:fs'
 import type { LabHandle } from '../../../lab/kinds/lab-handle.ts'
-import { openLab } from '../../../lab/kinds/open-lab.ts'
+import { labsInUse, openLab } from '../../../lab/kinds/open-lab.ts'
 import { notUp } from '../../../lab/netns/running-lab.ts'
-import { readSummary } from '../../../lab/state/journal.ts'
-import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { type LabKind, labKind, traitsOf } from '../../../lab/state/lab-kind.ts'
-import { isAlive } from '../../../lab/state/marks.ts'
+import { LabDirectory } from '../../../lab/state/lab-directory.ts'
+import { type LabKind, labKind } from '../../../lab/state/lab-kind.ts'
 import { refuseIgnored } from '../../../lab/topology/ignored.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { knownNodes } from '../../../node/base/find-node.ts'
@@ -22,14 +20,8 @@ import { nodeClient } from '../remote/node-target.ts'
 
 export const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
 
-/** A lab in one process, or a launcher, leaves its folder behind if it is killed. */
-function isThere(directory: LabDirectory): boolean {
-  const { id, owner } = readSummary(directory.journal)
-  return id !== null && (!traitsOf(directory.readTopology()).endsWithOwner || isAlive(owner!))
-}
-
 const namespaceFeed = async (lab: LabHandle): Promise<Feed> =>
-  new (await import('../../view/namespace-feed.ts')).NamespaceFeed(lab.namespaces()!)
+  new (await import('../../view/namespace-feed.ts')).NamespaceFeed(lab.requireNamespaces())
 
 const FEEDS: Readonly<Record<LabKind, (lab: LabHandle) => Promise<Feed>>> = {
   namespaces: namespaceFeed,
@@ -50,9 +42,8 @@ async function runningFeed(name: string, state: string): Promise<Feed> {
 export async function feedAround(invocation: Invocation): Promise<{ feed: Feed; node: string }> {
   const { args, host } = invocation
   const [word, state] = [args.required('NODE'), stateDirectory(host.env)]
-  const inLabs = knownLabs(state).flatMap(lab => {
-    const directory = new LabDirectory(lab, state)
-    const nodes = (isThere(directory) && directory.readTopology()?.nodes) || []
+  const inLabs = labsInUse(state).flatMap(lab => {
+    const nodes = new LabDirectory(lab, state).readTopology()?.nodes ?? []
     return nodes.map(({ name }) => `${lab}/${name}`).filter(name => `/${name}`.endsWith(`/${word}`))
   })
   if (inLabs.length === 0 || (!word.includes('/') && knownNodes(host.env).includes(word))) {
@@ -160,7 +151,7 @@ export async function findFeed(
 ): Promise<Feed> {
   const { args, out, host } = invocation
   const state = stateDirectory(host.env)
-  const up = knownLabs(state).filter(name => isThere(new LabDirectory(name, state)))
+  const up = labsInUse(state)
   const word = args.optional('LAB') ?? onlyLab(up)
   const isLabFile = !up.includes(word) && (isFile(word) || /\.ya?ml$/.test(word))
   const found = isLabFile ? await readToRun(invocation, word, up) : { name: word }
