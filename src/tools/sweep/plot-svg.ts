@@ -122,8 +122,7 @@ function drawSeries(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setti
         marks.push(element('path', { d }))
       }
       marks.push(shape(at, up(mean)))
-      if (series.deviating.has(value))
-        annotate('deviating', at + 8, up(mean) - 6, '!', 'start')
+      if (series.deviating.has(value)) annotate('deviating', at + 8, up(mean) - 6, '!', 'start')
       if (series.unfinished.has(value)) annotate('unfinished', at - 5, up(mean), '*', 'end')
     }
     // A value without a result leaves a gap.
@@ -134,7 +133,9 @@ function drawSeries(all: SweepPlots, plot: SweepPlot, series: SweepSeries, setti
     'stroke-width': 1.5,
     'stroke-dasharray': isOwn ? undefined : '6 4',
   })
-  const svg = element('g', { stroke: colour, fill: 'none' }, curve, ...marks) + element('g', { fill: colour }, ...labels)
+  const svg =
+    element('g', { stroke: colour, fill: 'none' }, curve, ...marks) +
+    element('g', { fill: colour }, ...labels)
   return { svg, annotations }
 }
 
@@ -162,10 +163,8 @@ export function plotSvg(all: SweepPlots, plot: SweepPlot, caption: readonly stri
     notes.push('Some requests got no answer; these times are those of the others.')
   if (has('short'))
     notes.push(`A label n/${all.seeds} marks a value at which only n runs measured this figure.`)
-  if (has('deviating'))
-    notes.push('A "!" marks a point with a run that deviated.')
-  if (has('unfinished'))
-    notes.push('A "*" marks a point with unfinished flows.')
+  if (has('deviating')) notes.push('A "!" marks a point with a run that deviated.')
+  if (has('unfinished')) notes.push('A "*" marks a point with unfinished flows.')
   if (has('unknown'))
     notes.push('An arrow replaces a point that is unknown, because it depends on unfinished flows.')
   if (wanted.length > SERIES_MAX) notes.push(`${wanted.length - SERIES_MAX} more series are not plotted.`)

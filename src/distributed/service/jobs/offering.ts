@@ -8,9 +8,9 @@ import { clusterKeys } from '../../cluster/names.ts'
 import { doIf, put, remove } from '../../cluster/steps.ts'
 import { OperationKind } from '../../store/protocol/store-types.ts'
 import { offerXdr } from './jobs-types.ts'
-import { asUnhealthy } from './offer-health.ts'
 import { CHECK_MS, REST_MS, REST_MS_MAX } from './limits.ts'
 import type { JobNodeContext } from './node-context.ts'
+import { asUnhealthy } from './offer-health.ts'
 
 export class Offering {
   /** The reason why this node takes no tasks; null while it is healthy. */
@@ -99,7 +99,10 @@ export class Offering {
     try {
       const { revision, result } = await member.act('offer', ({ store, number: incarnation }) => {
         if (isWithdrawn) return doIf(store, [], [remove(key), remove(troubleKey)])
-        const value = xdr.encode(offerXdr, { ...(trouble === null ? offer : asUnhealthy(offer)), incarnation })
+        const value = xdr.encode(offerXdr, {
+          ...(trouble === null ? offer : asUnhealthy(offer)),
+          incarnation,
+        })
         const text = Buffer.from(`1 ${incarnation} it takes no jobs: ${trouble}`)
         return doIf(
           store,

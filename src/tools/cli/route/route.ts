@@ -8,12 +8,7 @@ import { kernelMetric } from '../../../lab/netns/route-plan.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { resolveLabNode } from '../../../lab/state/targets.ts'
 import { asHostRoute, cidrAddress, familyOf, isCidr, subnetOf } from '../../../lab/topology/addressing.ts'
-import {
-  type LabNode,
-  linksOf,
-  nodeOf,
-  type Topology,
-} from '../../../lab/topology/topology.ts'
+import { type LabNode, linksOf, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
 import { knownNodes } from '../../../node/base/find-node.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import type { RouteConfig } from '../../../node/config/schema.ts'
