@@ -2,7 +2,7 @@
  * A failed module as a node reports it. A node has one entry for each kind of code, name and stream, also with several
  * threads. Each thread remembers up to 256. `reason` has at most 1,000 characters.
  */
-import type { ModuleFailure } from '../../stack/checks/failures.ts'
+import type { ModuleFailure } from '../../stack/streams/health/failures.ts'
 
 /** A module that has failed, and was neither replaced nor dismissed. */
 export interface FailedModule extends ModuleFailure {

@@ -2,6 +2,7 @@
 
 import { ASKED, declareCounters, plainCounters } from '../base/counter-classes.ts'
 import { builtIn } from '../streams/built-in.ts'
+import type { ModuleFailure } from '../streams/health/failures.ts'
 import { closeModule } from '../streams/instance.ts'
 import { CTL_LINK_INFO, controlCode, makeLinkInfo, readLinkInfo } from '../streams/link-info.ts'
 import { freemsg } from '../streams/mblk/alloc.ts'
@@ -12,7 +13,6 @@ import { detach, flushRemoved, place, plumbingChanged } from '../streams/plumbin
 import { putnext } from '../streams/putnext.ts'
 import { makePair } from '../streams/queue.ts'
 import { listedName, listFailure } from './code-failure.ts'
-import type { ModuleFailure } from './failures.ts'
 import { changeInstance, instanceOf, notePolicy, openedWith, policyOf } from './instance.ts'
 
 const COUNTERS = declareCounters({

@@ -41,8 +41,8 @@ class Flow {
   constructor(q: AnyQueue, isEnding: boolean) {
     this.queues = isEnding ? [q] : [q, q.other]
     this.types = isEnding ? [M_DATA] : [M_DATA, M_PROTO]
-    this.keeper = q.keeper
-    this.inHand = inHand(q.keeper)
+    this.keeper = q.keeper as ModuleKeeper | null
+    this.inHand = inHand(this.keeper)
     this.inHandBytes =
       this.inHand !== null && this.types.includes(this.inHand.type) ? keptSize(this.inHand) : 0
   }

@@ -17,6 +17,7 @@ export {
   seconds,
 } from '../base/time.ts'
 export { Timer, Timers } from '../base/timers.ts'
+export type { ModuleFailure } from '../streams/health/failures.ts'
 export type { Ioctl } from '../streams/ioctl.ts'
 export {
   CTL_LINK_INFO,
@@ -192,5 +193,4 @@ export {
   rmvq,
   WR,
 } from './calls/queues.ts'
-export type { ModuleFailure } from './failures.ts'
 export { Runtime } from './runtime.ts'

@@ -11,6 +11,7 @@ import type { Arena } from '../streams/mblk/arena.ts'
 import type { BlockKeeper, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
+import type { QueueKeeper } from '../streams/supervisor.ts'
 import { Account } from './account.ts'
 import { moduleFault } from './faults.ts'
 import { InstanceRecord } from './instance.ts'
@@ -23,15 +24,13 @@ const PROCEDURES = ['put', 'service', 'timer', 'callback']
 
 const runsModule = (arena: Arena): boolean => arena.running !== null
 
-export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
+export class ModuleKeeper extends InstanceRecord implements QueueKeeper {
   /** The instance's read queue. */
   readonly queue: AnyQueue
   /** False for a copy of a built-in module. */
   readonly usesCheckedCalls: boolean
   violation: Error | null = null
-  /** True once a fault has removed the instance. Its timers no longer run. */
   hasFailed = false
-  /** Handles the exceptions of a link's driver, also those of its lower side. */
   onFault: ((q: AnyQueue, error: unknown) => void) | null = null
   /** The last message that arrived. */
   latest: Mblk | null = null
@@ -41,7 +40,6 @@ export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
   dequeuedProto: Mblk | null = null
   /** True once a procedure has returned a Promise. */
   isAsync = false
-  /** Number of the instance's timers that are armed. `Timers` counts them. */
   armedTimers = 0
   readonly arena: Arena
   private readonly up = new Account()
@@ -65,7 +63,6 @@ export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
     return `${this.queue.stream.name}/${this.name}`
   }
 
-  /** Makes the instance the holder of a message that arrives at one of its queues. */
   receive(q: AnyQueue, mp: Mblk): void {
     let size = mp.wptr - mp.rptr
     mp.keeper = this
@@ -82,12 +79,10 @@ export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
     return q.isRead === true ? this.up : this.down
   }
 
-  /** @param bytes - negative for a message that leaves */
   owe(q: AnyQueue, mp: Mblk, bytes: number): void {
     this.account(q).add(mp.type, bytes)
   }
 
-  /** Bytes of M_DATA or M_PROTO that the instance has received in one direction, less those that it has sent. */
   balance(q: AnyQueue, type: number): number {
     // Unchecked calls leave no trace in the account.
     if (!this.usesCheckedCalls) return 0
@@ -105,7 +100,7 @@ export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
 
   /** The `entry` of an instance's queues: calls the put procedure. @param mp - consumed */
   static runPut(q: AnyQueue, mp: Mblk): void {
-    const keeper = q.keeper!
+    const keeper = q.keeper as ModuleKeeper
     const { arena } = keeper
     const outer = arena.running
     let result: unknown
@@ -122,7 +117,6 @@ export class ModuleKeeper extends InstanceRecord implements BlockKeeper {
     if (result !== undefined || keeper.violation !== null) keeper.review('put', result)
   }
 
-  /** Calls another function of the module. @param hook - its name, for messages */
   run<Argument, Result>(
     hook: string,
     work: (argument: Argument) => Result,

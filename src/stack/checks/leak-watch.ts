@@ -54,13 +54,11 @@ class Suspect {
 }
 
 export class LeakWatch {
-  /** True if a user's module may hold messages. Only then is a check worth its time. */
-  isNeeded = false
   private checkAt = 0
   private readonly suspects = new WeakMap<object, Suspect>()
 
   check(runtime: Runtime, now: number): void {
-    if (!this.isNeeded || now < this.checkAt) return
+    if (!runtime.leaks.isNeeded || now < this.checkAt) return
     this.checkAt = now + CHECK_EVERY_US
     const held = new Map<object, Mblk[]>()
     for (const mp of runtime.arena.keptMessages()) {
@@ -70,7 +68,7 @@ export class LeakWatch {
       if (!held.has(holder)) held.set(holder, [])
       if (++mp.heldChecks > 1) held.get(holder)!.push(mp)
     }
-    this.isNeeded = held.size > 0
+    runtime.leaks.isNeeded = held.size > 0
     for (const [holder, stale] of held) {
       if (!this.suspects.has(holder)) this.suspects.set(holder, new Suspect())
       judge(runtime, this.suspects.get(holder)!, stale)

@@ -1,25 +1,13 @@
-/**
- * Connects the checks to the framework. Code that makes a `Runtime` imports the class from here: without this file, its
- * constructor throws. The file also adds the members for failures and leaks to `Runtime`.
- */
-import { Runtime } from '../streams/runtime.ts'
-import { superviseWith } from '../streams/supervisor.ts'
-import { ModuleFailures } from './failures.ts'
-import { LeakWatch } from './leak-watch.ts'
+/** Connects the checks to the framework. */
+import { type RuntimeOptions, Runtime as StreamsRuntime } from '../streams/runtime.ts'
 import { Checks } from './supervisor.ts'
 
-export { Runtime }
-
-declare module '../streams/runtime.ts' {
-  interface Runtime {
-    /** The modules that have failed, and were neither replaced nor dismissed. */
-    readonly failures: ModuleFailures
-    /** @internal */
-    readonly leaks: LeakWatch
+/**
+ * The resources that all streams of one stack share: memory, clock, timers, random numbers, scheduler and module
+ * registry. A module gets it as `q.stream.runtime`, and a program as `node.runtime`.
+ */
+export class Runtime extends StreamsRuntime {
+  constructor(options: RuntimeOptions) {
+    super(options, runtime => new Checks(runtime))
   }
 }
-
-superviseWith(runtime => {
-  Object.assign(runtime, { failures: new ModuleFailures(), leaks: new LeakWatch() })
-  return new Checks(runtime)
-})

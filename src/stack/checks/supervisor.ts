@@ -14,27 +14,14 @@ import { closeFault, moduleFault } from './faults.ts'
 import { watchLoss } from './held-data.ts'
 import { noteOptions, notePolicy } from './instance.ts'
 import { ModuleKeeper } from './keeper.ts'
+import { LeakWatch } from './leak-watch.ts'
 import { locateOpenError } from './open-error.ts'
-
-declare module '../streams/supervisor.ts' {
-  /** @internal */
-  interface QueueKeeper extends ModuleKeeper {}
-}
-
-declare module '../streams/mblk/mblk.ts' {
-  /** @internal */
-  interface BlockKeeper {
-    /** The first misuse of a call. It fails the module even if the module catches the error. */
-    violation: Error | null
-    /** True if the instance was closed without a fault, so that no later call can report a violation. */
-    readonly isClosed?: boolean
-  }
-}
 
 export class Checks implements StreamSupervisor {
   readonly offered = checkSent
   readonly inserted = replaceFallen
   readonly closeFault = closeFault
+  private readonly leaks = new LeakWatch()
   private readonly runtime: Runtime
 
   constructor(runtime: Runtime) {
@@ -106,6 +93,6 @@ export class Checks implements StreamSupervisor {
   }
 
   watch(now: number): void {
-    this.runtime.leaks.check(this.runtime, now)
+    this.leaks.check(this.runtime, now)
   }
 }

@@ -18,6 +18,7 @@ import { Timer, Timers } from '../base/timers.ts'
 import type { DeferredLinks } from './deferred-links.ts'
 import { Deviations } from './health/deviations.ts'
 import { UnaskedDrops } from './health/drops.ts'
+import { ModuleFailures } from './health/failures.ts'
 import { MemoryWatch } from './health/memory-watch.ts'
 import type { Pace } from './health/pace.ts'
 import type { Arena } from './mblk/arena.ts'
@@ -29,7 +30,7 @@ import { fault } from './putnext.ts'
 import { Registry } from './registry.ts'
 import { Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
-import { type StreamSupervisor, supervisorFor } from './supervisor.ts'
+import type { StreamSupervisor } from './supervisor.ts'
 
 const COUNTERS = declareCounters({
   'module-faults': TALLY,
@@ -180,8 +181,12 @@ export class Runtime {
   readonly payload: PayloadCounts = makePayloadCounts()
   /** The drops, delays and failures that no setting asked for. */
   readonly deviations = new Deviations(() => this.wallMs())
+  /** The modules that have failed, and were neither replaced nor dismissed. */
+  readonly failures = new ModuleFailures()
   /** Counts drops for {@link deviations}. Not for modules. @internal */
   readonly drops = new UnaskedDrops(() => this.wallMs())
+  /** `isNeeded` is true if a user's module may hold messages. Only then does the supervisor look for leaks. @internal */
+  readonly leaks = { isNeeded: false }
   /** Checks users' code, and handles faults. @internal */
   readonly supervisor: StreamSupervisor
   /**
@@ -213,7 +218,8 @@ export class Runtime {
   private readonly wake: () => void
   private readonly onEvent: (event: StackEvent) => void
 
-  constructor(options: RuntimeOptions) {
+  /** @param supervise - has no default, since users' code would then run unchecked @internal */
+  constructor(options: RuntimeOptions, supervise: (runtime: Runtime) => StreamSupervisor) {
     this.arena = options.arena
     this.memory = new MemoryWatch(options.arena)
     this.clock = options.clock
@@ -226,7 +232,7 @@ export class Runtime {
     this.scheduler = new Scheduler(wake)
     this.timers = new Timers(wake)
     this.onEvent = options.onEvent ?? (() => {})
-    this.supervisor = supervisorFor(this)
+    this.supervisor = supervise(this)
     this.deviations.probes.add(() => ({
       deviations: this.drops.read((this.clock.now() - this.recent[0]!) / 1_000),
     }))

@@ -2,15 +2,34 @@
  * All that the framework knows of users' code. STREAMS trusts its modules, but Putnext also runs modules that it did not
  * write. The framework therefore tells a supervisor of each step in which such a module can do harm.
  */
-import type { Holder, Mblk } from './mblk/mblk.ts'
+import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
 import type { AnyModule, AnyQueue, FaultPolicy } from './module.ts'
-import type { Runtime } from './runtime.ts'
 import type { Stream } from './stream.ts'
 
-/** The supervisor's record of an instance of a user's module. */
-export interface QueueKeeper extends Holder {
-  /** Number of its timers that are armed, which `Timers` counts. */
+/** Runs the code of one instance of a user's module, and records what the instance holds. */
+export interface QueueKeeper extends BlockKeeper {
+  /** Number of the instance's timers that are armed. `Timers` counts them. */
   armedTimers: number
+  readonly awaitsTimer: boolean
+  /** True once a fault has removed the instance. Its timers no longer run. */
+  hasFailed: boolean
+  /** Handles the exceptions of a link's driver, also those of its lower side. */
+  onFault: ((q: AnyQueue, error: unknown) => void) | null
+  /** Calls a function of the module, and passes its exception on. @param hook - its name, for messages */
+  run<Argument, Result>(
+    hook: string,
+    work: (argument: Argument) => Result,
+    self: unknown,
+    argument: Argument,
+  ): Result
+  /** Makes the instance the holder of a message that arrives at one of its queues. */
+  receive(q: AnyQueue, mp: Mblk): void
+  /** Adds to the {@link balance}. @param bytes - negative for a message that leaves */
+  owe(q: AnyQueue, mp: Mblk, bytes: number): void
+  /** Bytes of M_DATA or M_PROTO that the instance has received in one direction, less those that it has sent. */
+  balance(q: AnyQueue, type: number): number
+  /** Makes the instance fail outside its procedures. */
+  fail(error: unknown): void
 }
 
 export interface StreamSupervisor {
@@ -47,20 +66,6 @@ export interface StreamSupervisor {
   closeFault(read: AnyQueue, error: unknown): void
   /** Called about once a second, between procedures. @param now - in µs */
   watch(now: number): void
-}
-
-let makeSupervisor: ((runtime: Runtime) => StreamSupervisor) | null = null
-
-/** Names the supervisor of all runtimes. */
-export function superviseWith(make: (runtime: Runtime) => StreamSupervisor): void {
-  makeSupervisor = make
-}
-
-/** There is no default, since users' code would then run unchecked without a word. */
-export function supervisorFor(runtime: Runtime): StreamSupervisor {
-  if (makeSupervisor === null)
-    throw new Error('a runtime needs a supervisor: import Runtime from putnext/streams or checks/runtime.ts')
-  return makeSupervisor(runtime)
 }
 
 /** Calls a function of the module of `q`. Not for the data path. @param hook - the function's name */

@@ -7,7 +7,7 @@ import {
   type VerdictRules,
   verdictError,
 } from '../../stack/base/verdict-rules.ts'
-import type { ModuleFailure } from '../../stack/checks/failures.ts'
+import type { ModuleFailure } from '../../stack/streams/health/failures.ts'
 import type { Invocation } from './command.ts'
 import type { Output } from './output.ts'
 

@@ -118,14 +118,14 @@ function sendUsual(q: AnyQueue, mp: Mblk, keeper: ModuleKeeper): boolean {
 }
 
 function sendNext(q: AnyQueue, mp: Mblk): void {
-  const keeper = q?.keeper
+  const keeper = q?.keeper as ModuleKeeper | null
   if (keeper && mp && (mp.type === M_PROTO || keeper.endedSides !== 0) && breaksOrder(q, mp)) return
   send(putnext, q, q?.next, mp)
 }
 
 /** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
 export function putnext(q: AnyQueue, mp: Mblk): void {
-  const keeper = q?.keeper
+  const keeper = q?.keeper as ModuleKeeper | null
   // Here and in `sendUsual`, comparisons are spelled out: V8 needs a dozen instructions to find that a value is truthy.
   const mayBeUsual = keeper !== undefined && keeper !== null && mp !== undefined && mp !== null
   if (!mayBeUsual || sendUsual(q, mp, keeper) === false) sendNext(q, mp)
@@ -226,7 +226,7 @@ function dequeued(q: AnyQueue, mp: Mblk): Mblk {
 export function getq(q: AnyQueue): Mblk | null {
   mustBeQueue(getq, q)
   const mp = queue.getq(q)
-  if (mp?.type === M_PROTO && q.keeper !== null) q.keeper.dequeuedProto = mp
+  if (mp?.type === M_PROTO && q.keeper !== null) (q.keeper as ModuleKeeper).dequeuedProto = mp
   return mp === null ? null : dequeued(q, mp)
 }
 

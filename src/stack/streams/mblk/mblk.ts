@@ -45,6 +45,10 @@ const MAKER: Holder = { holderName: 'the program that made it', isProgram: true 
 
 /** The instance of a user's module, as the holder of blocks. The supervisor makes it. */
 export interface BlockKeeper extends Holder {
+  /** The first misuse of a call. It fails the module even if the module catches the error. */
+  violation: Error | null
+  /** True if the instance was closed without a fault, so that no later call can report a violation. */
+  readonly isClosed?: boolean
   /** Gives back memory that the module has lent with `esballoc`. */
   runFreeRoutine(routine: FreeRoutine, bytes: Uint8Array, cookie: number): void
 }
