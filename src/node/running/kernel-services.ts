@@ -54,8 +54,8 @@ export class KernelServices {
     this.sockets = new KernelSockets(loopOf(runtime))
     checkUsersOn(runtime)
     this.drivers = {
-      tcp: builtIn({ ...tcpDriver(this.sockets), name: 'kernel-tcp' }),
-      udp: builtIn({ ...udpDriver(this.sockets), name: 'kernel-udp' }),
+      tcp: builtIn({ ...tcpDriver(this.sockets), name: 'kernel-tcp', isSocket: false }),
+      udp: builtIn({ ...udpDriver(this.sockets), name: 'kernel-udp', isSocket: false }),
     }
     for (const service of this.services) if (service.info.listenAgain === undefined) this.lead(service)
   }

@@ -33,6 +33,7 @@ export function portDriver(port: ClientPort): DriverInfo<PortStream> {
   return builtIn({
     name: 'tcp',
     driver: true,
+    isSocket: true,
     streamKind: state => (state instanceof RemoteConnection ? 'connection' : 'listener'),
     // Data without credit from the node waits here; the queue is full from its first byte on.
     hiwat: 1,
@@ -58,6 +59,7 @@ export function datagramDriver(port: ClientPort): DriverInfo<RemoteEndpoint> {
   return builtIn({
     name: 'udp',
     driver: true,
+    isSocket: true,
     streamKind: () => 'datagram',
     splitDatagrams: splitAboveUdp,
     // As for TCP: the write queue is full from its first byte, and datagrams that cannot be sent wait there.

@@ -147,6 +147,8 @@ export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   checkOptions?(options: unknown): void
   /** True if it sends through its node's IP, and has neither a device nor lower links. @internal */
   readonly isTunnel?: boolean
+  /** True if its streams are sockets, whose data counts as payload. @internal */
+  readonly isSocket?: boolean
   /** Declares the kind of a stream. Default: `link`. @internal */
   streamKind?(state: S): StreamKind
   /** The name of a stream that was opened without one; called on demand. */

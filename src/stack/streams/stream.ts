@@ -46,7 +46,7 @@ export interface OpenOptions {
   readonly name?: string
   /** Passed to the driver's `open`. */
   readonly options?: unknown
-  /** Whether the stream's data is payload. By default, that of the drivers `tcp` and `udp` is. @internal */
+  /** Whether the stream's data is payload. Default: the driver's `isSocket`. @internal */
   readonly isSocket?: boolean
 }
 
@@ -128,8 +128,7 @@ export class Stream {
     if (!isDriver(info))
       throw new StackError('ERR_PLUMBING', `${info.name} is a module, not a driver: push it on a stream`)
     const stream = new Stream(runtime, info, options.name ?? null, options.options)
-    if (options.isSocket ?? (info.name === 'tcp' || info.name === 'udp'))
-      stream.payload = payloadOfNew(stream, options.options)
+    if (options.isSocket ?? info.isSocket) stream.payload = payloadOfNew(stream, options.options)
     runtime.streams.add(stream)
     try {
       for (const spec of runtime.registry.autopush(info.name))

@@ -40,6 +40,7 @@ export function socketDriver(name: string, sockets: SocketOpener): DriverInfo<Dr
   return builtIn({
     name,
     driver: true,
+    isSocket: name === 'tcp',
     streamKind: state => ('remote' in state ? 'connection' : 'listener'),
     // Data that the connection has no room for waits here; the queue is full from its first byte on.
     hiwat: 1,

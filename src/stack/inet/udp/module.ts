@@ -75,6 +75,7 @@ export function datagramMultiplexor(name: string): DriverInfo<UdpStream> {
   return builtIn({
     name,
     driver: true,
+    isSocket: name === 'udp',
     streamKind: state => (state instanceof UdpState ? 'datagram' : 'control'),
     splitDatagrams: splitAboveUdp,
     hiwat: SEND_HIWAT,

@@ -66,6 +66,7 @@ export function tcpDriver(settings: Partial<TcpSettings> = {}): DriverInfo<TcpSt
   return builtIn({
     name: 'tcp',
     driver: true,
+    isSocket: true,
     streamKind: state =>
       state instanceof ConnectionStream ? 'connection' : state instanceof Listening ? 'listener' : 'control',
     hiwat: WRITE_HIWAT,
