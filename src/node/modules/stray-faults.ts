@@ -15,7 +15,7 @@ import { listFailure, recordFailure, traceOf } from '../../stack/checks/code-fai
 import { kindOf } from '../../stack/checks/declaration.ts'
 import { isOutdated } from '../../stack/checks/fallen.ts'
 import { moduleFault } from '../../stack/checks/faults.ts'
-import type { ModuleKeeper } from '../../stack/checks/keeper.ts'
+import type { ModuleSupervisor } from '../../stack/checks/module-supervisor.ts'
 import { placeOfError } from '../../stack/checks/open-error.ts'
 import { MAIN_FILE } from '../../stack/host/package-path.ts'
 import { claimUncaught, isListening } from '../../stack/host/process/uncaught.ts'
@@ -98,7 +98,7 @@ const firstVersions = (files: readonly Loaded[]): Loaded[] =>
 
 function runningFile(): Loaded | undefined {
   for (const file of loaded) {
-    const info = (file.runtime.arena.running as ModuleKeeper | null)?.queue?.info
+    const info = (file.runtime.arena.running as ModuleSupervisor | null)?.queue?.info
     if (info !== undefined && file.modules.includes(info as AnyModule)) return file
   }
   return undefined

@@ -11,7 +11,7 @@ import { M_DATA, M_PROTO } from '../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
 import { converterOf } from './converter.ts'
 import { isByteStream } from './drain.ts'
-import type { ModuleKeeper } from './keeper.ts'
+import type { ModuleSupervisor } from './module-supervisor.ts'
 
 /** Bytes of a user's chain, as far as it is intact. */
 function keptSize(mp: Mblk): number {
@@ -22,7 +22,7 @@ function keptSize(mp: Mblk): number {
 }
 
 /** The message that a module is working on, if the module itself makes the change. It can still pass that one on. */
-function inHand(keeper: ModuleKeeper | null): Mblk | null {
+function inHand(keeper: ModuleSupervisor | null): Mblk | null {
   if (keeper === null || keeper.queue.stream.runtime.arena.running !== keeper) return null
   const { latest } = keeper
   return latest?.live && latest.keeper === keeper && !latest.queued && latest.type <= M_PROTO ? latest : null
@@ -33,7 +33,7 @@ class Flow {
   private readonly queues: readonly AnyQueue[]
   /** A close sends the end of the data by itself, and discards what was received. */
   private readonly types: readonly number[]
-  private readonly keeper: ModuleKeeper | null
+  private readonly keeper: ModuleSupervisor | null
   private readonly inHand: Mblk | null
   private readonly inHandBytes: number
 
@@ -41,7 +41,7 @@ class Flow {
   constructor(q: AnyQueue, isEnding: boolean) {
     this.queues = isEnding ? [q] : [q, q.other]
     this.types = isEnding ? [M_DATA] : [M_DATA, M_PROTO]
-    this.keeper = q.keeper as ModuleKeeper | null
+    this.keeper = q.keeper as ModuleSupervisor | null
     this.inHand = inHand(this.keeper)
     this.inHandBytes =
       this.inHand !== null && this.types.includes(this.inHand.type) ? keptSize(this.inHand) : 0

@@ -3,7 +3,7 @@
 import type { ModuleFailure } from '../streams/health/failures.ts'
 import type { AnyQueue, FaultPolicy } from '../streams/module.ts'
 import { kindOfStream } from '../streams/stream-kinds.ts'
-import type { QueueKeeper } from '../streams/supervisor.ts'
+import type { InstanceSupervisor } from '../streams/supervisor.ts'
 
 /** For a user's module, this record is its keeper. A built-in module gets one when it needs one. */
 export class InstanceRecord {
@@ -25,7 +25,7 @@ const BLANK: Readonly<InstanceRecord> = new InstanceRecord()
 
 /** @param read - the read queue of the instance */
 export const instanceOf = (read: AnyQueue): Readonly<InstanceRecord> =>
-  (read.keeper as (QueueKeeper & InstanceRecord) | null) ?? builtIns.get(read) ?? BLANK
+  (read.keeper as (InstanceSupervisor & InstanceRecord) | null) ?? builtIns.get(read) ?? BLANK
 
 export function changeInstance(read: AnyQueue, change: Partial<InstanceRecord>): void {
   if (instanceOf(read) === BLANK) builtIns.set(read, new InstanceRecord())

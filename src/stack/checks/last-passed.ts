@@ -4,7 +4,7 @@
  */
 import { StackError } from '../base/errors.ts'
 import { sharedValue } from '../base/shared-table.ts'
-import type { BlockKeeper, Mblk } from '../streams/mblk/mblk.ts'
+import type { BlockOwner, Mblk } from '../streams/mblk/mblk.ts'
 
 const FIELDS = ['rptr', 'wptr', 'cont', 'type'] as const
 
@@ -16,7 +16,7 @@ class LastPassed {
   private cont: Mblk | null = null
   private type = 0
 
-  note(mp: Mblk, giver: BlockKeeper): void {
+  note(mp: Mblk, giver: BlockOwner): void {
     // The message may have been freed, or have come back.
     if (!mp.live || mp.keeper === giver) return
     this.mp = mp
@@ -27,7 +27,7 @@ class LastPassed {
   }
 
   /** Undoes a change of the message, so that its new holder is unharmed, and makes that the module's violation. */
-  check(giver: BlockKeeper): void {
+  check(giver: BlockOwner): void {
     const { mp } = this
     if (mp === null) return
     this.mp = null
@@ -35,7 +35,7 @@ class LastPassed {
       this.undo(mp, giver)
   }
 
-  private undo(mp: Mblk, giver: BlockKeeper): void {
+  private undo(mp: Mblk, giver: BlockOwner): void {
     if (!mp.live || mp.keeper === giver) return
     const field = FIELDS.find(name => mp[name] !== this[name])
     for (const name of FIELDS) Reflect.set(mp, name, this[name])

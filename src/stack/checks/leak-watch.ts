@@ -10,7 +10,7 @@ import { wholeBlock } from '../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { failureOf, noteCodeFailure } from './code-failure.ts'
 import { moduleFault } from './faults.ts'
-import type { ModuleKeeper } from './keeper.ts'
+import type { ModuleSupervisor } from './module-supervisor.ts'
 
 type Runtime = AnyQueue['stream']['runtime']
 
@@ -62,7 +62,7 @@ export class LeakWatch {
     this.checkAt = now + CHECK_EVERY_US
     const held = new Map<object, Mblk[]>()
     for (const mp of runtime.arena.keptMessages()) {
-      const { queue } = mp.keeper as ModuleKeeper
+      const { queue } = mp.keeper as ModuleSupervisor
       if (queue.stream.runtime !== runtime || !isIdle(mp)) continue
       const holder = queue.removed ? queue.info : queue
       if (!held.has(holder)) held.set(holder, [])
@@ -84,7 +84,7 @@ function judge(runtime: Runtime, suspect: Suspect, stale: readonly Mblk[]): void
   const oldest = stale.filter(({ heldChecks }) => heldChecks > 2)
   if (oldest.length < before) suspect.growths = 0
   if (oldest.length < before || stale.length === 0) return
-  const { queue, holderName } = stale.at(-1)!.keeper as ModuleKeeper
+  const { queue, holderName } = stale.at(-1)!.keeper as ModuleSupervisor
   const remedy = queue.removed ? AT_CLOSE : stale[0]!.queued ? NO_SERVICE : REMEDY
   const text = `holds ${stale.length} messages, and has neither passed on nor freed them for seconds. ${remedy}`
   if (runtime.arena.isLow && exhausts(runtime.arena, oldest)) {

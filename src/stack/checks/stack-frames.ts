@@ -5,7 +5,7 @@ import { fileFrames, placeOfFrame } from '../base/stack-trace.ts'
 const OWN_FILE =
   /\/dist\/(chunks\/|streams\/|packet\/|connection\.js|testing\.js)|\/src\/stack\/(base|streams|checks|inet|packet|module|transport)\/(?!.*\.test\.ts)/
 /** The callers of a module's code. Frames beyond them belong to the test. */
-const CALLER = /^(ModuleKeeper\.run|runAttempt)/
+const CALLER = /^(ModuleSupervisor\.run|runAttempt)/
 
 interface Frame {
   readonly name: string

@@ -13,8 +13,8 @@ import { forgetFailures, forgetFallen, replaceFallen, stopperOf } from './fallen
 import { closeFault, moduleFault } from './faults.ts'
 import { watchLoss } from './held-data.ts'
 import { noteOptions, notePolicy } from './instance.ts'
-import { ModuleKeeper } from './keeper.ts'
 import { LeakWatch } from './leak-watch.ts'
+import { ModuleSupervisor } from './module-supervisor.ts'
 import { locateOpenError } from './open-error.ts'
 
 export class Checks implements StreamSupervisor {
@@ -30,10 +30,10 @@ export class Checks implements StreamSupervisor {
 
   attach(read: AnyQueue, info: AnyModule, upper?: AnyQueue): void {
     if (isDriver(info)) admit(info)
-    const keeper = new ModuleKeeper(read, info)
+    const keeper = new ModuleSupervisor(read, info)
     keeper.onFault = upper?.keeper?.onFault ?? null
     read.keeper = read.other.keeper = keeper
-    read.entry = read.other.entry = ModuleKeeper.runPut
+    read.entry = read.other.entry = ModuleSupervisor.runPut
   }
 
   run<Argument, Result>(

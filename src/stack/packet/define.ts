@@ -29,8 +29,8 @@ import {
   unshare,
   WR,
 } from '../checks/index.ts'
-import { runnerOf } from '../checks/keeper.ts'
 import { KINDS } from '../checks/kinds.ts'
+import { runnerOf } from '../checks/module-supervisor.ts'
 import { Packet } from './checked/packet.ts'
 import { splitPacket } from './headers.ts'
 import { checkHoldLimits, HeldPackets, type HoldLimits } from './held.ts'

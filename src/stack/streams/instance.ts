@@ -8,12 +8,12 @@ import { callModule } from './supervisor.ts'
 export function openInstance(read: AnyQueue, options: unknown, former?: unknown): void {
   setState(
     read,
-    read.keeper === null ? read.info.open(read, options, former) : openKept(read, options, former),
+    read.keeper === null ? read.info.open(read, options, former) : openSupervised(read, options, former),
   )
 }
 
 /** A separate function, because its closure would make the caller allocate a context for every connection. */
-function openKept(read: AnyQueue, options: unknown, former: unknown): unknown {
+function openSupervised(read: AnyQueue, options: unknown, former: unknown): unknown {
   return callModule(read, 'open', () => read.info.open(read, options, former))
 }
 

@@ -13,7 +13,7 @@ import { isHighPriority, M_DATA, M_PCPROTO, M_PROTO, QPCTL } from './mblk/types.
 import type { AnyModule, AnyQueue, PutProcedure, ServiceProcedure } from './module.ts'
 import type { RunLevel, Scheduler } from './scheduler.ts'
 import type { Stream } from './stream.ts'
-import type { QueueKeeper } from './supervisor.ts'
+import type { InstanceSupervisor } from './supervisor.ts'
 
 /** Highest band number: 255, as in STREAMS. A band's record is allocated only when it is used. */
 export const BAND_MAX = 255
@@ -107,7 +107,7 @@ export class Queue<S = unknown> implements Band {
    * The supervisor's record of the instance; null for a built-in module. Both queues of the pair share it.
    * @internal
    */
-  keeper: QueueKeeper | null = null
+  keeper: InstanceSupervisor | null = null
 
   /** @internal */
   constructor(stream: Stream, info: AnyModule, isRead: boolean, state: S) {

@@ -2,12 +2,12 @@
  * All that the framework knows of users' code. STREAMS trusts its modules, but Putnext also runs modules that it did not
  * write. The framework therefore tells a supervisor of each step in which such a module can do harm.
  */
-import type { BlockKeeper, Mblk } from './mblk/mblk.ts'
+import type { BlockOwner, Mblk } from './mblk/mblk.ts'
 import type { AnyModule, AnyQueue, FaultPolicy } from './module.ts'
 import type { Stream } from './stream.ts'
 
 /** Runs the code of one instance of a user's module, and records what the instance holds. */
-export interface QueueKeeper extends BlockKeeper {
+export interface InstanceSupervisor extends BlockOwner {
   /** Number of the instance's timers that are armed. `Timers` counts them. */
   armedTimers: number
   readonly awaitsTimer: boolean

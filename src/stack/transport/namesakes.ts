@@ -1,7 +1,7 @@
 /** A definition stops the running one of its name. That is how a protocol is replaced, but between rivals it is a mistake. */
 import { StackError } from '../base/errors.ts'
 import { isReloadOf, placeIn, withPlace } from '../base/user-code.ts'
-import type { ModuleKeeper } from '../checks/keeper.ts'
+import type { ModuleSupervisor } from '../checks/module-supervisor.ts'
 import { isProtocol } from './custom.ts'
 
 /**
@@ -24,7 +24,7 @@ export function refuseNamesake(
 }
 
 /** Whether `owner` is open, and `other` is neither it nor its next version, which opens before it closes. */
-export function isRival({ queue: owner }: ModuleKeeper, { queue: other }: ModuleKeeper): boolean {
+export function isRival({ queue: owner }: ModuleSupervisor, { queue: other }: ModuleSupervisor): boolean {
   if (owner.removed || owner === other) return false
   return owner.stream !== other.stream || owner.info === other.info || owner.info.name !== other.info.name
 }

@@ -18,7 +18,7 @@ import {
 } from '../../streams/mblk/types.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import { BAND_MAX } from '../../streams/queue.ts'
-import { runnerOf } from '../keeper.ts'
+import { runnerOf } from '../module-supervisor.ts'
 import { mustBeArena, mustBeQueue, mustBeWhole } from './arguments.ts'
 import { type Call, misuse, shown } from './misuse.ts'
 import { acquired, checkBorrowed, checkHeld } from './ownership.ts'

@@ -7,7 +7,7 @@ import * as copy from '../../streams/mblk/copy.ts'
 import {
   type BorrowedMblk,
   type FreeRoutine,
-  isKeeper,
+  isModuleOwner,
   type Mblk,
   type UniqueMblk,
 } from '../../streams/mblk/mblk.ts'
@@ -249,7 +249,7 @@ export function linkb(mp: Mblk, tail: Mblk): void {
   }
   message.linkb(mp, tail)
   const keeper = mp.dblk.arena.running ?? mp.keeper
-  if (!isKeeper(keeper)) return void acquired(mp)
+  if (!isModuleOwner(keeper)) return void acquired(mp)
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = keeper
 }
 

@@ -6,7 +6,7 @@ import { RETIRED_MAX } from '../../streams/mblk/arena.ts'
 import { isStopper } from '../fallen.ts'
 import { moduleFault } from '../faults.ts'
 import * as s from '../index.ts'
-import type { ModuleKeeper } from '../keeper.ts'
+import type { ModuleSupervisor } from '../module-supervisor.ts'
 import { chainOf, flat } from '../testing/messages.ts'
 import { numberedPacket, packetNumber } from '../testing/packets.ts'
 import { insertBetween, makeRig, type Rig } from '../testing/probe.ts'
@@ -556,7 +556,7 @@ describe('the short way of putnext', () => {
     for (const bp of chain(message)) bp.wptr += 10
     ownRig.top.send(message)
     const reasons = own.runtime.failures.list().map(({ reason }) => reason.replace(/^put(next)?:/, ''))
-    return [seen, reasons, { ...(keeper as ModuleKeeper).account(other) }]
+    return [seen, reasons, { ...(keeper as ModuleSupervisor).account(other) }]
   }
 
   it.each([

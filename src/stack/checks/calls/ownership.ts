@@ -33,14 +33,14 @@
 import { StackError } from '../../base/errors.ts'
 import { freeb } from '../../streams/mblk/alloc.ts'
 import {
-  type BlockKeeper,
+  type BlockOwner,
   type BorrowedMblk,
   byProgram,
-  isKeeper,
+  isModuleOwner,
   type Mblk,
 } from '../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../streams/module.ts'
-import type { ModuleKeeper } from '../keeper.ts'
+import type { ModuleSupervisor } from '../module-supervisor.ts'
 import type { Call } from './misuse.ts'
 import { FOREIGN, LENT, notLive, PASSED, QUEUED, violation } from './sent.ts'
 
@@ -48,15 +48,15 @@ import { FOREIGN, LENT, notLive, PASSED, QUEUED, violation } from './sent.ts'
 const BLOCKS_MAX = 1 << 21
 
 /** Returns true if the queue `at` comes after the module on its stream. A message there has passed the module. */
-function isAhead(at: Mblk['at'], { queue }: ModuleKeeper): boolean {
+function isAhead(at: Mblk['at'], { queue }: ModuleSupervisor): boolean {
   for (let q: AnyQueue | null = (at as AnyQueue | null)?.isRead ? queue : queue.other; q !== null; q = q.next)
     if (q.next === at) return at !== null
   return false
 }
 
 /** Returns true if a module may use a block that another module, or a program, holds. */
-function isShared({ keeper, giver, at }: Mblk, caller: BlockKeeper): boolean {
-  if (isKeeper(keeper)) return giver !== caller && !isAhead(at, caller as ModuleKeeper)
+function isShared({ keeper, giver, at }: Mblk, caller: BlockOwner): boolean {
+  if (isModuleOwner(keeper)) return giver !== caller && !isAhead(at, caller as ModuleSupervisor)
   return at?.isProgram === true && keeper !== 'passed' && giver !== caller
 }
 
@@ -80,7 +80,7 @@ function sizeOfBlock(call: Call, mp: Mblk, bp: Mblk): number {
 }
 
 /** The usual case, in which {@link checkHeld} has nothing against a block. @param caller - the running module */
-export const isPlainlyHeld = (bp: Mblk, caller: BlockKeeper): boolean =>
+export const isPlainlyHeld = (bp: Mblk, caller: BlockOwner): boolean =>
   bp.keeper === caller && bp.live === true && bp.queued === false && isInBounds(bp)
 
 const circle = (call: Call, mp: Mblk): Error =>
@@ -140,7 +140,7 @@ export function checkNotPassed(call: Call, borrowed: BorrowedMblk): number {
 /** Makes the caller the holder of a message that a call returns. @returns `mp` */
 export function acquired<Message extends Mblk | null>(mp: Message): Message {
   if (mp === null) return mp
-  const caller = mp.dblk.arena.running as ModuleKeeper | null
+  const caller = mp.dblk.arena.running as ModuleSupervisor | null
   if (caller === null) return byProgram(mp)
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) bp.keeper = caller
   if (mp.at === null || mp.at.isProgram) mp.at = caller

@@ -1,15 +1,15 @@
 /** The calls on queues as users get them: each checks its arguments, and then calls the built-in one. */
 
 import { freemsg } from '../../streams/mblk/alloc.ts'
-import { isKeeper, type Mblk, OFFLOAD_GSO, toProgram } from '../../streams/mblk/mblk.ts'
+import { isModuleOwner, type Mblk, OFFLOAD_GSO, toProgram } from '../../streams/mblk/mblk.ts'
 import { M_DATA, M_PROTO } from '../../streams/mblk/types.ts'
 import type { AnyQueue } from '../../streams/module.ts'
 import * as passing from '../../streams/putnext.ts'
 import * as queue from '../../streams/queue.ts'
 import { resetConnection } from '../drain.ts'
 import { isFirstWarning } from '../first-warning.ts'
-import type { ModuleKeeper } from '../keeper.ts'
 import { lastPassed } from '../last-passed.ts'
+import type { ModuleSupervisor } from '../module-supervisor.ts'
 import { mustBeQueue, mustBeWhole } from './arguments.ts'
 import { type Call, misuse } from './misuse.ts'
 import { acquired, checkBlock, checkHeld, isPlainlyHeld } from './ownership.ts'
@@ -53,11 +53,11 @@ function checkOutgoing(call: Call, q: AnyQueue, mp: Mblk): number {
  * @param q - the queue in whose direction the message travels
  * @returns the module that was running, which must be restored as `arena.running`
  */
-export function suspend(call: Call, q: AnyQueue, mp: Mblk): ModuleKeeper | null {
+export function suspend(call: Call, q: AnyQueue, mp: Mblk): ModuleSupervisor | null {
   const size = checkOutgoing(call, q, mp)
   const { arena } = mp.dblk
-  const caller = arena.running as ModuleKeeper | null
-  const giver = caller ?? (isKeeper(mp.keeper) ? (mp.keeper as ModuleKeeper) : q.keeper)
+  const caller = arena.running as ModuleSupervisor | null
+  const giver = caller ?? (isModuleOwner(mp.keeper) ? (mp.keeper as ModuleSupervisor) : q.keeper)
   giver?.owe(q, mp, -size)
   handOn(mp, giver)
   arena.running = null
@@ -93,7 +93,7 @@ function breaksOrder(q: AnyQueue, mp: Mblk): boolean {
  * function refuses nothing, so each error has one source. `ownership.test.ts` shows that the two agree.
  * @returns false if it has done nothing
  */
-function sendUsual(q: AnyQueue, mp: Mblk, keeper: ModuleKeeper): boolean {
+function sendUsual(q: AnyQueue, mp: Mblk, keeper: ModuleSupervisor): boolean {
   const { arena } = keeper
   const { next } = q
   if (arena.running !== keeper || keeper.endedSides !== 0 || lastPassed.mp !== null || next === null)
@@ -118,14 +118,14 @@ function sendUsual(q: AnyQueue, mp: Mblk, keeper: ModuleKeeper): boolean {
 }
 
 function sendNext(q: AnyQueue, mp: Mblk): void {
-  const keeper = q?.keeper as ModuleKeeper | null
+  const keeper = q?.keeper as ModuleSupervisor | null
   if (keeper && mp && (mp.type === M_PROTO || keeper.endedSides !== 0) && breaksOrder(q, mp)) return
   send(putnext, q, q?.next, mp)
 }
 
 /** Hands a message to the next queue of the stream. @param mp - consumed @see putnext(9F) */
 export function putnext(q: AnyQueue, mp: Mblk): void {
-  const keeper = q?.keeper as ModuleKeeper | null
+  const keeper = q?.keeper as ModuleSupervisor | null
   // Here and in `sendUsual`, comparisons are spelled out: V8 needs a dozen instructions to find that a value is truthy.
   const mayBeUsual = keeper !== undefined && keeper !== null && mp !== undefined && mp !== null
   if (!mayBeUsual || sendUsual(q, mp, keeper) === false) sendNext(q, mp)
@@ -160,7 +160,7 @@ function countSelfPuts(q: AnyQueue, mp: Mblk): number {
 }
 
 /** A built-in neighbour expects its messages in its put procedure. Its service procedure may still pass them on. */
-function checkNeighbour(call: Call, q: AnyQueue, caller: ModuleKeeper): void {
+function checkNeighbour(call: Call, q: AnyQueue, caller: ModuleSupervisor): void {
   const { stream, info } = caller.queue
   if (q.stream !== stream) return
   const text = `the queue belongs to ${q.info.name}. To pass a message on, call putnext(q, mp)`
@@ -175,7 +175,7 @@ function checkNeighbour(call: Call, q: AnyQueue, caller: ModuleKeeper): void {
 
 function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueue, mp: Mblk): void {
   const size = checkOutgoing(call, q, mp)
-  const caller = mp.dblk.arena.running as ModuleKeeper | null
+  const caller = mp.dblk.arena.running as ModuleSupervisor | null
   if (q.removed) {
     // No service procedure would ever take it.
     const isData = mp.type <= M_PROTO
@@ -186,7 +186,7 @@ function enqueue(call: Call, insert: (q: AnyQueue, mp: Mblk) => void, q: AnyQueu
   }
   if (q.keeper === null && caller !== null) checkNeighbour(call, q, caller)
   if (q.keeper === null || q.keeper !== mp.keeper || (caller !== null && caller !== q.keeper)) {
-    const giver = caller ?? (isKeeper(mp.keeper) ? (mp.keeper as ModuleKeeper) : null)
+    const giver = caller ?? (isModuleOwner(mp.keeper) ? (mp.keeper as ModuleSupervisor) : null)
     giver?.owe(q, mp, -size)
     handOn(mp, giver === q.keeper ? null : giver)
     q.keeper?.receive(q, mp)
@@ -226,7 +226,7 @@ function dequeued(q: AnyQueue, mp: Mblk): Mblk {
 export function getq(q: AnyQueue): Mblk | null {
   mustBeQueue(getq, q)
   const mp = queue.getq(q)
-  if (mp?.type === M_PROTO && q.keeper !== null) (q.keeper as ModuleKeeper).dequeuedProto = mp
+  if (mp?.type === M_PROTO && q.keeper !== null) (q.keeper as ModuleSupervisor).dequeuedProto = mp
   return mp === null ? null : dequeued(q, mp)
 }
 

@@ -1,6 +1,6 @@
 /** The checks at a stream's head, and the errors of ownership. Every node loads this file, unlike `ownership.ts`. */
 
-import type { BlockKeeper, Mblk } from '../../streams/mblk/mblk.ts'
+import type { BlockOwner, Mblk } from '../../streams/mblk/mblk.ts'
 import { lastPassed } from '../last-passed.ts'
 import { type Call, misuse, shown } from './misuse.ts'
 
@@ -42,14 +42,14 @@ function checkMarks(call: Call, mp: Mblk): void {
 }
 
 /** Notes that a checked message leaves its holder. @param giver - null for a program */
-export function handOn(mp: Mblk, giver: BlockKeeper | null): void {
+export function handOn(mp: Mblk, giver: BlockOwner | null): void {
   // The code that gets this message may change the previous one, as TCP does when it links the two.
   const { running } = mp.dblk.arena
   if (running !== null) lastPassed.check(running)
   for (let bp: Mblk | null = mp; bp !== null; bp = bp.cont) markPassed(bp, giver)
 }
 
-export function markPassed(bp: Mblk, giver: BlockKeeper | null): void {
+export function markPassed(bp: Mblk, giver: BlockOwner | null): void {
   bp.giver = giver
   bp.keeper = 'passed'
   bp.at = null

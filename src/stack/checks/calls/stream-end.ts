@@ -6,7 +6,7 @@ import type { AnyQueue } from '../../streams/module.ts'
 import { ORDREL_IND, ORDREL_REQ } from '../../streams/stream-kinds.ts'
 import { isByteStream } from '../drain.ts'
 import { pendingBytes, warnAtEnd } from '../held-data.ts'
-import type { ModuleKeeper } from '../keeper.ts'
+import type { ModuleSupervisor } from '../module-supervisor.ts'
 import { type Call, misuse } from './misuse.ts'
 
 const REMEDY = 'Keep M_PROTO messages in order with M_DATA, or free the data first'
@@ -21,7 +21,7 @@ const isEnd = ({ isRead }: AnyQueue, { dblk, rptr, wptr }: Mblk): boolean =>
  * @returns the module's mistake, if it has made one
  */
 export function orderMistake(call: Call, q: AnyQueue, mp: Mblk): Error | null {
-  const keeper = q.keeper as ModuleKeeper
+  const keeper = q.keeper as ModuleSupervisor
   const side = q.isRead ? 1 : 2
   let text = 'this data comes after the end of the stream, which the module has passed on already'
   if (mp.type !== M_DATA) {

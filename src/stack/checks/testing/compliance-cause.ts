@@ -6,7 +6,7 @@ import { textOf } from '../../base/user-code.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, typeName } from '../../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../../streams/module.ts'
-import type { ModuleKeeper } from '../keeper.ts'
+import type { ModuleSupervisor } from '../module-supervisor.ts'
 import { placeInStack } from '../stack-frames.ts'
 import type { Bench } from './compliance-bench.ts'
 import { ModuleMistake } from './mistake.ts'
@@ -96,7 +96,7 @@ function leakedMessage({ test }: Bench): ModuleMistake | null {
       'mp = prepend(mp, size), and end with putnext, putq or freemsg. Free kept messages in "close"'
     return new ModuleMistake(text, { block: [dblk, 'allocated'] })
   }
-  const { queue } = keeper as ModuleKeeper
+  const { queue } = keeper as ModuleSupervisor
   const q = (at as AnyQueue) === queue ? queue : queue.other
   const what = type === M_DATA ? 'a message' : `a message of the type ${typeName(type)}`
   const text =

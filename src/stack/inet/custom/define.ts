@@ -8,8 +8,8 @@ import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '.
 import { endReplaced } from '../../checks/code-failure.ts'
 import { madeFrom } from '../../checks/declaration.ts'
 import { checkDefinition, refusal } from '../../checks/definition.ts'
-import type { ModuleKeeper } from '../../checks/keeper.ts'
 import { KINDS, type Kind, type KindName } from '../../checks/kinds.ts'
+import type { ModuleSupervisor } from '../../checks/module-supervisor.ts'
 import { refusePromise } from '../../checks/runner.ts'
 import { builtIn } from '../../streams/built-in.ts'
 import type { DriverInfo } from '../../streams/module.ts'
@@ -197,10 +197,10 @@ function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
 }
 
 /** The instance of a driver or module whose code has installed a protocol. */
-const owners = sharedTable<InstalledProtocol, ModuleKeeper | null>('protocolOwners')
+const owners = sharedTable<InstalledProtocol, ModuleSupervisor | null>('protocolOwners')
 
 /** Two links that each install their own definition: the second would silently take all packets. */
-function refuseRival(former: InstalledProtocol, definition: Definition, by: ModuleKeeper | null): void {
+function refuseRival(former: InstalledProtocol, definition: Definition, by: ModuleSupervisor | null): void {
   const owner = owners.get(former)
   if (!owner || by === null || !isRival(owner, by)) return
   const hint = 'define it once for all links, or give the driver a "tunnel", which links can share'
@@ -220,7 +220,7 @@ function install(
   if (host === undefined) throw new StackError('ERR_NOT_SUPPORTED', `${name} needs a running stack with IP`)
   const { installed } = host
   const former = installed.get(name)
-  const owner = runtime.arena.running as ModuleKeeper | null
+  const owner = runtime.arena.running as ModuleSupervisor | null
   if (former !== undefined) refuseRival(former, definition, owner)
   checkInstall(runtime, definition)
   const replaced = placeOf(host, kind, definition)

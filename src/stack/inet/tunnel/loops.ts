@@ -13,7 +13,7 @@ import {
 } from '../../base/address/address.ts'
 import { IPV4_HEADER_SIZE, IPV6_HEADER_SIZE } from '../../base/wire.ts'
 import { hostedDrivers } from '../../checks/hosted-driver.ts'
-import type { ModuleKeeper } from '../../checks/keeper.ts'
+import type { ModuleSupervisor } from '../../checks/module-supervisor.ts'
 import { freemsg } from '../../streams/mblk/alloc.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import type { AnyDriver } from '../../streams/module.ts'
@@ -149,7 +149,7 @@ export class LoopGuard {
 
   /** A driver may also send from a timer or a callback, and a plain `DriverInfo` never says that it transmits. */
   private runningDriver(): Stream | null {
-    const queue = (this.ip.arena.running as ModuleKeeper | null)?.queue
+    const queue = (this.ip.arena.running as ModuleSupervisor | null)?.queue
     if (queue === undefined || queue !== queue.stream.bottom || queue.stream.linked.size > 0) return null
     return hostedDrivers.has(queue.stream) ? queue.stream : null
   }

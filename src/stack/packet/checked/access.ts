@@ -1,7 +1,7 @@
 /** Knows whether a user's code may still use a `Packet`, and whether the `Packet` still owns its message. */
 import { type Call, misuse } from '../../checks/calls/misuse.ts'
 import { acquired, checkBorrowed, checkHeld } from '../../checks/calls/ownership.ts'
-import type { ModuleKeeper } from '../../checks/keeper.ts'
+import type { ModuleSupervisor } from '../../checks/module-supervisor.ts'
 import type { Arena } from '../../streams/mblk/arena.ts'
 import { type BorrowedMblk, type Mblk, toProgram } from '../../streams/mblk/mblk.ts'
 import type { AnyQueue } from '../../streams/module.ts'
@@ -55,7 +55,7 @@ export class PacketAccess {
     if (this.isOver) throw this.lateUse(call)
     if (cursor.message !== mp) {
       // The instances of a module may share one `Packet`, and one of them may have failed while it was open.
-      if ((this.keeper as ModuleKeeper | null)?.hasFailed === true) this.abandon()
+      if ((this.keeper as ModuleSupervisor | null)?.hasFailed === true) this.abandon()
       else this.mustOwn(call)
     }
     checkHeld(call, mp)

@@ -8,11 +8,11 @@ import { AssertionError, assert } from '../../base/assert.ts'
 import { rethrow } from '../../base/rethrow.ts'
 import { type CopyCounts, type Memory, makeCopyCounts, portableMemory } from './copy.ts'
 import {
-  type BlockKeeper,
+  type BlockOwner,
   Dblk,
   type FreeRoutine,
   type Holder,
-  isKeeper,
+  isModuleOwner,
   Mblk,
   type UniqueMblk,
   wholeBlock,
@@ -139,7 +139,7 @@ export class Arena {
   /** @internal */
   foreignInUse = 0
   /** The user's module whose own code is running; it holds the blocks that are allocated meanwhile. @internal */
-  running: BlockKeeper | null = null
+  running: BlockOwner | null = null
   /** A ring of the last freed `Mblk`s that users' modules have seen. */
   private readonly retired: Mblk[] = []
   private retiredAt = 0
@@ -456,7 +456,7 @@ export class Arena {
 
   /** The first blocks of the messages that a user's module holds, queued or not. Scans all views. @internal */
   keptMessages(): Mblk[] {
-    const blocks = this.views.filter(mp => mp.live && isKeeper(mp.keeper) && mp.at !== null)
+    const blocks = this.views.filter(mp => mp.live && isModuleOwner(mp.keeper) && mp.at !== null)
     const later = new Set(blocks.map(({ cont }) => cont))
     return blocks.filter(mp => !later.has(mp))
   }
@@ -471,7 +471,8 @@ export class Arena {
     const { own } = dblk
     if (own.live && own.at !== null) return own.at.holderName
     const views = this.views.filter(mp => mp.live && mp.dblk === dblk)
-    const holder = views.find(({ at }) => at !== null)?.at ?? views.map(({ keeper }) => keeper).find(isKeeper)
+    const holder =
+      views.find(({ at }) => at !== null)?.at ?? views.map(({ keeper }) => keeper).find(isModuleOwner)
     return holder?.holderName ?? 'an unknown holder'
   }
 
@@ -535,7 +536,7 @@ export class Arena {
   salvage(mp: Mblk): void {
     const { keeper } = mp
     for (let bp: Mblk | null = mp; bp?.live === true && !bp.queued;) {
-      if (isKeeper(keeper) && bp.keeper !== keeper) return
+      if (isModuleOwner(keeper) && bp.keeper !== keeper) return
       const next: Mblk | null = bp.cont
       bp.dblk.arena.giveBack(bp)
       bp = next

@@ -44,7 +44,7 @@ const READER: Holder = { holderName: 'a program that took it with getmsg', isPro
 const MAKER: Holder = { holderName: 'the program that made it', isProgram: true }
 
 /** The instance of a user's module, as the holder of blocks. The supervisor makes it. */
-export interface BlockKeeper extends Holder {
+export interface BlockOwner extends Holder {
   /** The first misuse of a call. It fails the module even if the module catches the error. */
   violation: Error | null
   /** True if the instance was closed without a fault, so that no later call can report a violation. */
@@ -53,7 +53,7 @@ export interface BlockKeeper extends Holder {
   runFreeRoutine(routine: FreeRoutine, bytes: Uint8Array, cookie: number): void
 }
 
-export const isKeeper = (keeper: Mblk['keeper']): keeper is BlockKeeper =>
+export const isModuleOwner = (keeper: Mblk['keeper']): keeper is BlockOwner =>
   typeof keeper === 'object' && keeper !== null
 
 /**
@@ -121,9 +121,9 @@ export class Mblk implements BorrowedMblk {
    * It is `lent` while a user's protocol or queue may read the block.
    * @internal
    */
-  keeper: BlockKeeper | 'passed' | 'taken' | 'lent' | null = null
+  keeper: BlockOwner | 'passed' | 'taken' | 'lent' | null = null
   /** The user's module that last handed the block on. @internal */
-  giver: BlockKeeper | null = null
+  giver: BlockOwner | null = null
   /** Number of the supervisor's looks at which the same module has held the message. @internal */
   heldChecks = 0
   /** Number of times in a row that a user's put procedure has given the message to itself. @internal */
@@ -163,9 +163,9 @@ export class Mblk implements BorrowedMblk {
 }
 
 /** @param caller - the running module; null for a program */
-function hasLeft({ keeper, giver, at }: Mblk, caller: BlockKeeper | null): boolean {
+function hasLeft({ keeper, giver, at }: Mblk, caller: BlockOwner | null): boolean {
   if (caller === null || keeper === caller) return false
-  return giver === caller || !(isKeeper(keeper) || at?.isProgram)
+  return giver === caller || !(isModuleOwner(keeper) || at?.isProgram)
 }
 
 /** Checks a user's mark. */
@@ -224,7 +224,7 @@ export class Dblk {
   /** @internal */
   freeRoutine: FreeRoutine | null = null
   /** The user's module whose `freeRoutine` it is. @internal */
-  lender: BlockKeeper | null = null
+  lender: BlockOwner | null = null
   /** A number for use by the provider of the memory. @internal */
   cookie = 0
   /** @internal */

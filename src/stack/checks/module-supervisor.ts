@@ -8,10 +8,10 @@ import { payloadWatcher } from '../base/payload.ts'
 import { rethrow } from '../base/rethrow.ts'
 import { hasBuiltInCode } from '../streams/built-in.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
-import type { BlockKeeper, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
+import type { BlockOwner, FreeRoutine, Mblk } from '../streams/mblk/mblk.ts'
 import { M_DATA } from '../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
-import type { QueueKeeper } from '../streams/supervisor.ts'
+import type { InstanceSupervisor } from '../streams/supervisor.ts'
 import { Account } from './account.ts'
 import { moduleFault } from './faults.ts'
 import { InstanceRecord } from './instance.ts'
@@ -24,7 +24,7 @@ const PROCEDURES = ['put', 'service', 'timer', 'callback']
 
 const runsModule = (arena: Arena): boolean => arena.running !== null
 
-export class ModuleKeeper extends InstanceRecord implements QueueKeeper {
+export class ModuleSupervisor extends InstanceRecord implements InstanceSupervisor {
   /** The instance's read queue. */
   readonly queue: AnyQueue
   /** False for a copy of a built-in module. */
@@ -100,7 +100,7 @@ export class ModuleKeeper extends InstanceRecord implements QueueKeeper {
 
   /** The `entry` of an instance's queues: calls the put procedure. @param mp - consumed */
   static runPut(q: AnyQueue, mp: Mblk): void {
-    const keeper = q.keeper as ModuleKeeper
+    const keeper = q.keeper as ModuleSupervisor
     const { arena } = keeper
     const outer = arena.running
     let result: unknown
@@ -139,13 +139,13 @@ export class ModuleKeeper extends InstanceRecord implements QueueKeeper {
   }
 
   /** @param outer - the module that was running before this one */
-  private leave(outer: BlockKeeper | null): void {
+  private leave(outer: BlockOwner | null): void {
     this.arena.running = outer
     if (lastPassed.mp !== null) lastPassed.check(this)
   }
 
   /** @returns the reason of the failure: a misuse comes before the exception, which may only be its consequence */
-  private leaveWith(error: unknown, outer: BlockKeeper | null): unknown {
+  private leaveWith(error: unknown, outer: BlockOwner | null): unknown {
     const reason = this.takeViolation() ?? error
     this.leave(outer)
     return reason
