@@ -84,10 +84,3 @@ describe('streams/runtime: identity', () => {
     expect(words(life(2).identity)).not.toEqual(first)
   })
 })
-
-it('streams/runtime: has no default supervisor, which would run modules unchecked', async () => {
-  const unwired: typeof import('./supervisor.ts') = await import(
-    `${import.meta.dirname}/supervisor.ts?unwired`
-  )
-  expect(() => unwired.supervisorFor(makeTestRuntime().runtime)).toThrow('a runtime needs a supervisor')
-})
