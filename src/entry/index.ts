@@ -25,7 +25,7 @@ export {
   milliseconds,
   seconds,
 } from '../stack/base/time.ts'
-export { Runtime } from '../stack/checks/runtime.ts'
+export { CheckedRuntime as Runtime } from '../stack/checks/runtime.ts'
 export { InetStack } from '../stack/inet/stack.ts'
 export {
   type AddressInfo,

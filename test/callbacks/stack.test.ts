@@ -12,7 +12,7 @@ import { SmallServices } from '../../src/node/services/small/small-services.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
 import { Timer } from '../../src/stack/base/timers.ts'
 import * as streams from '../../src/stack/checks/index.ts'
-import { Runtime } from '../../src/stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../src/stack/checks/runtime.ts'
 import { makeTestRuntime } from '../../src/stack/checks/testing/runtime.ts'
 import { kernelHost } from '../../src/stack/kernel/host.ts'
 import { timersOf } from '../../src/stack/machine/timers.ts'
@@ -298,7 +298,7 @@ const LOOPS: Case[] = [
     'uncaught',
     scene => {
       const { arena, clock, random } = makeTestRuntime().runtime
-      new Runtime({ arena, clock, random, onEvent: scene.bug }).event('info', 'test.event', '')
+      new CheckedRuntime({ arena, clock, random, onEvent: scene.bug }).event('info', 'test.event', '')
     },
   ],
   [

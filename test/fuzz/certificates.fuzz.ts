@@ -13,7 +13,7 @@ import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { ManualClock } from '../../src/stack/base/time.ts'
-import { Runtime } from '../../src/stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../src/stack/checks/runtime.ts'
 import { freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import { Arena } from '../../src/stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../src/stack/streams/mblk/mblk.ts'
@@ -98,7 +98,7 @@ const HANDSHAKES = [
 const KEY_LOG = [`SERVER_HANDSHAKE_TRAFFIC_SECRET 00 ${'ab'.repeat(32)}`]
 
 const arena = new Arena({ sizeBytes: 8 * 2 ** 20 })
-const runtime = new Runtime({
+const runtime = new CheckedRuntime({
   arena,
   clock: new ManualClock(),
   random: new Prng(1),

@@ -94,7 +94,7 @@ export function nameSection(
   const parts = (overloads.length > 0 ? overloads : statements).flatMap(statement => {
     const signature = signatureOf(name, { path, statement })
     const { text: description, tags } = describe(commentBefore(text, statement['start']))
-    const members = membersOf({ path, statement }, described)
+    const members = membersOf({ path, statement }, described, name)
     return [
       /^(\w+ )?\w+$/.test(signature) ? '' : fenced('ts', signature),
       description,

@@ -203,12 +203,17 @@ function membersOfType(path: string, node: SyntaxNode, described: ReadonlySet<un
 /**
  * The public members of a class or type, including inherited ones.
  * @param described - statements that have a section of their own, so that their members need not be repeated
+ * @param className - the exported name, which may differ from the declared one
  */
-export function membersOf({ path, statement }: Declared, described: ReadonlySet<unknown>): Signature[] {
+export function membersOf(
+  { path, statement }: Declared,
+  described: ReadonlySet<unknown>,
+  className?: string,
+): Signature[] {
   const { type, id, body, typeAnnotation, superClass, extends: bases = [] } = declarationOf(statement)
   if (type === 'TSTypeAliasDeclaration') return membersOfType(path, typeAnnotation, described)
   if (!/^(Class|TSInterface)Declaration$/.test(type)) return []
-  const own = [...membersIn(path, body.body, id.name), ...addedMembers(path, id.name)]
+  const own = [...membersIn(path, body.body, className ?? id.name), ...addedMembers(path, id.name)]
   const parents: SyntaxNode[] = superClass ? [superClass] : bases
   const inherited = parents.flatMap(parent => membersOfType(path, parent, described))
   const isReplaced = (name: string): boolean => name === 'constructor' || own.some(one => one.name === name)

@@ -22,7 +22,7 @@
  */
 
 import type { Random } from '../../stack/base/prng.ts'
-import { Runtime } from '../../stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../stack/checks/runtime.ts'
 import { bypassModule } from '../../stack/driver/bypass.ts'
 import { shimMemory } from '../../stack/driver/shim-memory.ts'
 import { type DeviceKind, tunDriver, watchDevice } from '../../stack/driver/tun.ts'
@@ -38,7 +38,7 @@ import { Pace } from '../../stack/streams/health/pace.ts'
 import { Arena } from '../../stack/streams/mblk/arena.ts'
 import type { AnyQueue } from '../../stack/streams/module.ts'
 import { qenable, WR } from '../../stack/streams/queue.ts'
-import type { StackEvent } from '../../stack/streams/runtime.ts'
+import type { Runtime, StackEvent } from '../../stack/streams/runtime.ts'
 import { BusyPoll } from './busy-poll.ts'
 import { PaceWatch } from './pace-watch.ts'
 
@@ -136,7 +136,7 @@ export class NodeLoop {
     const maySpin = grantedCpus() > 1 && machine.nodesInProcess === undefined
     this.busyPoll = new BusyPoll(options.spinUs ?? (maySpin ? SPIN_US : 0))
     this.pollers = this.busyPoll.others
-    this.runtime = new Runtime({
+    this.runtime = new CheckedRuntime({
       arena,
       clock: machine.clock,
       random: options.random ?? life.random,

@@ -193,4 +193,4 @@ export {
   rmvq,
   WR,
 } from './calls/queues.ts'
-export { Runtime } from './runtime.ts'
+export { CheckedRuntime as Runtime } from './runtime.ts'

@@ -2,8 +2,8 @@
 import { Prng } from '../base/prng.ts'
 import { type Duration, ManualClock } from '../base/time.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
-import type { StackEvent } from '../streams/runtime.ts'
-import { Runtime } from './runtime.ts'
+import type { Runtime, StackEvent } from '../streams/runtime.ts'
+import { CheckedRuntime } from './runtime.ts'
 
 /** Maximum turns at one instant before a livelock is assumed. */
 const TURNS_MAX = 100_000
@@ -22,7 +22,7 @@ export class Lockstep {
   /** Adds a stack. @param seed - seed for all its randomness */
   add(seed: number, onEvent: (event: StackEvent) => void = () => {}, arena: Arena = this.arena): Runtime {
     const random = new Prng(seed)
-    const runtime = new Runtime({ arena, clock: this.clock, random, identity: random, onEvent })
+    const runtime = new CheckedRuntime({ arena, clock: this.clock, random, identity: random, onEvent })
     this.runtimes.push(runtime)
     return runtime
   }

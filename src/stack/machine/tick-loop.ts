@@ -3,8 +3,9 @@
  * the next turn of the event loop, so that their writes are batched.
  */
 import { HostRandom } from '../base/host-random.ts'
-import { Runtime } from '../checks/runtime.ts'
+import { CheckedRuntime } from '../checks/runtime.ts'
 import type { Arena } from '../streams/mblk/arena.ts'
+import type { Runtime } from '../streams/runtime.ts'
 import { Deadline } from './deadline.ts'
 import type { Machine } from './machine.ts'
 
@@ -38,7 +39,7 @@ export class TickLoop {
 
   constructor(machine: Machine, arena: Arena) {
     this.machine = machine
-    this.runtime = new Runtime({
+    this.runtime = new CheckedRuntime({
       arena,
       clock: machine.clock,
       random: new HostRandom(),

@@ -2,11 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { Prng, type Random } from '../base/prng.ts'
 import { after, ManualClock, milliseconds } from '../base/time.ts'
 import { Timer } from '../base/timers.ts'
-import { Runtime } from '../checks/runtime.ts'
+import { CheckedRuntime } from '../checks/runtime.ts'
 import { makeTestRuntime } from '../checks/testing/runtime.ts'
 import { Arena } from './mblk/arena.ts'
 import { putnext } from './putnext.ts'
 import { qenable } from './queue.ts'
+import type { Runtime } from './runtime.ts'
 import { Stream } from './stream.ts'
 
 describe('streams/runtime: the time of a turn', () => {
@@ -69,7 +70,7 @@ describe('streams/runtime: identity', () => {
 
   it('two starts with one seed have the same chances, and are not the same', () => {
     const arena = new Arena({ sizeBytes: 1024 * 1024 })
-    const start = (): Runtime => new Runtime({ arena, clock: new ManualClock(), random: new Prng(7) })
+    const start = (): Runtime => new CheckedRuntime({ arena, clock: new ManualClock(), random: new Prng(7) })
     const [one, two] = [start(), start()]
     expect(words(one.random)).toEqual(words(two.random))
     expect(words(one.identity)).not.toEqual(words(two.identity))
@@ -78,7 +79,7 @@ describe('streams/runtime: identity', () => {
   it('a simulation says who it is', () => {
     const arena = new Arena({ sizeBytes: 1024 * 1024 })
     const life = (number: number): Runtime =>
-      new Runtime({ arena, clock: new ManualClock(), random: new Prng(7), identity: new Prng(number) })
+      new CheckedRuntime({ arena, clock: new ManualClock(), random: new Prng(7), identity: new Prng(number) })
     const first = words(life(1).identity)
     expect(words(life(1).identity)).toEqual(first)
     expect(words(life(2).identity)).not.toEqual(first)

@@ -1,7 +1,7 @@
 /** A stack of its own for tests of sockets: driven by the event loop, with its loopback, poisoned and checked at the end. */
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { type Clock, instant, ManualClock } from '../../../src/stack/base/time.ts'
-import { Runtime } from '../../../src/stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../../src/stack/checks/runtime.ts'
 import { InetStack, type InetStackOptions } from '../../../src/stack/inet/stack.ts'
 import type { SocketHost } from '../../../src/stack/socket/host.ts'
 import { Arena, type ArenaOptions } from '../../../src/stack/streams/mblk/arena.ts'
@@ -34,7 +34,7 @@ export function makeTestHost(
   let refs = 0
   let alarm: NodeJS.Timeout | undefined
   const random = new Prng(1)
-  const runtime = new Runtime({
+  const runtime = new CheckedRuntime({
     arena,
     clock,
     random,

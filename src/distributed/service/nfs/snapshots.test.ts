@@ -24,8 +24,9 @@ import { FileSite, NOTHING_SET } from '../../../../test/support/nfs/file-site.ts
 import { until } from '../../../../test/support/until.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { ManualClock, seconds } from '../../../stack/base/time.ts'
-import { Runtime } from '../../../stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../../stack/checks/runtime.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Nfsstat3 as S } from './protocol/nfs3-types.ts'
 import { Snapshots } from './snapshots.ts'
 
@@ -45,7 +46,7 @@ describe('nfs/snapshots', () => {
     nowMs = Date.parse('2030-01-31T12:00:00Z')
     clock = new ManualClock()
     const parts = { arena: new Arena({ sizeBytes: 2 ** 20 }), clock, random: new Prng(1) }
-    runtime = new Runtime({
+    runtime = new CheckedRuntime({
       ...parts,
       wallMs: () => nowMs,
       onEvent: ({ name, text }) => troubles.push(`${name}: ${text}`),

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { derOf, TestAuthority } from '../../../../test/support/trust.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { ManualClock, seconds } from '../../../stack/base/time.ts'
-import { Runtime } from '../../../stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../../stack/checks/runtime.ts'
 import { Arena } from '../../../stack/streams/mblk/arena.ts'
 import { certificatesPem } from './certificate.ts'
 import { readCertificates, readKey, readKeyHolder } from './files.ts'
@@ -70,7 +70,7 @@ describe('the files of a running node', () => {
     const clock = new ManualClock()
     const events: string[] = []
     const onEvent = ({ name, text }: { name: string; text: string }) => events.push(`${name} ${text}`)
-    const runtime = new Runtime({
+    const runtime = new CheckedRuntime({
       arena: new Arena({ sizeBytes: 2 ** 20 }),
       clock,
       random: new Prng(1),

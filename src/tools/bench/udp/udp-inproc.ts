@@ -2,7 +2,7 @@
 
 import { Prng } from '../../../stack/base/prng.ts'
 import { instant } from '../../../stack/base/time.ts'
-import { Runtime } from '../../../stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../../stack/checks/runtime.ts'
 import { makeWire } from '../../../stack/driver/wire.ts'
 import { InetStack } from '../../../stack/inet/stack.ts'
 import { destination, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
@@ -10,6 +10,7 @@ import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { messageBytes } from '../../../stack/streams/mblk/message.ts'
 import type { AnyDriver } from '../../../stack/streams/module.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import { type CopiesByPlace, type CopiesPerDatagram, copiesPerDatagram } from '../harness/copy-counts.ts'
 import type { Arm } from '../harness/harness.ts'
@@ -48,7 +49,7 @@ function openSide(arena: Arena, link: AnyDriver, number: 1 | 2): Side {
   // Read the clock every turn, as a node does: that is part of the cost.
   const clock = { now: () => instant(performance.now() * 1_000) }
   const random = new Prng(number)
-  const runtime = new Runtime({ arena, clock, random, identity: random })
+  const runtime = new CheckedRuntime({ arena, clock, random, identity: random })
   const stack = new InetStack(runtime)
   const wire = Stream.open(runtime, link, { name: 'wire0' })
   stack.attachLink(wire, {

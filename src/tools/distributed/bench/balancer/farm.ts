@@ -6,7 +6,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import { Prng } from '../../../../stack/base/prng.ts'
 import { instant } from '../../../../stack/base/time.ts'
 import { ACK, IPPROTO_TCP, IPV4_HEADER_SIZE, SYN, TCP_HEADER_SIZE } from '../../../../stack/base/wire.ts'
-import { Runtime } from '../../../../stack/checks/runtime.ts'
+import { CheckedRuntime } from '../../../../stack/checks/runtime.ts'
 import { discardDriver } from '../../../../stack/driver/null.ts'
 import { InetStack } from '../../../../stack/inet/stack.ts'
 import { emitIpv4 } from '../../../../stack/inet/wire/ipv4.ts'
@@ -14,6 +14,7 @@ import { emitTcp } from '../../../../stack/inet/wire/tcp.ts'
 import { allocb } from '../../../../stack/streams/mblk/alloc.ts'
 import { Arena, HEADROOM_BYTES } from '../../../../stack/streams/mblk/arena.ts'
 import { putnext } from '../../../../stack/streams/putnext.ts'
+import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { Stream } from '../../../../stack/streams/stream.ts'
 import type { Arm } from '../../../bench/harness/harness.ts'
 import {
@@ -62,7 +63,7 @@ class Router {
   private constructor(way: Way) {
     const clock = { now: () => instant(performance.now() * 1_000) }
     const random = new Prng(1)
-    this.runtime = new Runtime({ arena: this.arena, clock, random, identity: random })
+    this.runtime = new CheckedRuntime({ arena: this.arena, clock, random, identity: random })
     this.stack = new InetStack(this.runtime)
     this.stack.setForwarding(true)
     const open = (name: string, address: string): Stream => {
