@@ -66,6 +66,9 @@ function describeExport(value, classes) {
   // An error has some of its fields from the error that it extends.
   const parent = Object.getPrototypeOf(value)
   if (parent.prototype instanceof Error) bases.push(parent)
+  // A class that only adds a constructor has the members of the class that it extends.
+  const addsNothing = bases.length + members(value).length + members(value.prototype).length === 0
+  if (addsNothing && /^class\b/.test(String(parent))) return describeExport(parent, classes)
   const methods = [value, ...bases].flatMap(({ prototype }) => members(prototype))
   const all = [...members(value).map(name => `static ${name}`), ...methods]
   // Several classes may have one name: it is the smallest that has all of its members.
