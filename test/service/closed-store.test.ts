@@ -10,7 +10,7 @@ import {
   MemberWish,
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
-import { Heard, RaftV1Client } from '../../src/distributed/store/raft/raft-types.ts'
+import { RaftV1Client, ReceiveStatus } from '../../src/distributed/store/raft/raft-types.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 
@@ -60,11 +60,11 @@ it('another host gets no key, lease, user or change of members, and cannot switc
 })
 
 it('another host cannot speak as a member', async () => {
-  const { heard } = await from('router', 2, async (api, rpc) => {
+  const { status } = await from('router', 2, async (api, rpc) => {
     const { cluster, members } = await api.members()
     return new RaftV1Client(rpc).say({ cluster, from: members[0]!, messages: [] })
   })
-  expect(heard).toBe(Heard.NOT_A_MEMBER)
+  expect(status).toBe(ReceiveStatus.NOT_A_MEMBER)
 })
 
 it('the node and the members go on', async () => {
@@ -87,11 +87,11 @@ it('a member that calls from another address than the log has is admitted', asyn
 it('a member that restarts without a quorum is closed before it applies its log', async () => {
   for (const name of ['n1', 'n2', 'n3']) await world.kill(name)
   await world.start(memberConfig(2))
-  const { heard } = await from('router', 2, async (api, rpc) => {
+  const { status } = await from('router', 2, async (api, rpc) => {
     const { cluster, members } = await api.members()
     return new RaftV1Client(rpc).say({ cluster, from: members[0]!, messages: [] })
   })
-  expect(heard).toBe(Heard.NOT_A_MEMBER)
+  expect(status).toBe(ReceiveStatus.NOT_A_MEMBER)
 })
 
 it('members that all call from other addresses find each other after that', async () => {

@@ -47,7 +47,7 @@ export class Candidate {
     const { witness } = membership.latest.members
     const votes = [...this.answers].flatMap(([voter, isYes]) => (isYes ? [voter] : []))
     if (witness === null || !this.mayAskDevice || this.asked !== null) return
-    if (this.hasWon || !this.haveSaid(this.yes, votes)) return
+    if (this.hasWon || !this.hasQuorumOf(this.yes, votes)) return
     const last = { term: this.self.ask(false).lastTerm, subterm: witness.since }
     const vote = { term: this.isReal ? term : term + 1, candidate: id, last, votes, isTrial: !this.isReal }
     this.asked = { kind: QuestionKind.VOTE, vote }
@@ -60,21 +60,21 @@ export class Candidate {
   }
 
   /** The members that form a majority together with the quorum device; null if there is a majority without it. */
-  get there(): readonly bigint[] | null {
-    return this.haveSaid(this.yes, []) ? null : this.helped
+  get deviceQuorum(): readonly bigint[] | null {
+    return this.hasQuorumOf(this.yes, []) ? null : this.helped
   }
 
   private readonly yes = (id: bigint): number => (this.answers.get(id) === true ? 1 : 0)
 
   get hasWon(): boolean {
-    return this.haveSaid(this.yes)
+    return this.hasQuorumOf(this.yes)
   }
 
   get hasLost(): boolean {
-    return !this.haveSaid(id => (this.answers.get(id) === false ? 0 : 1), [])
+    return !this.hasQuorumOf(id => (this.answers.get(id) === false ? 0 : 1), [])
   }
 
-  private haveSaid(measure: (id: bigint) => number, helped = this.helped): boolean {
+  private hasQuorumOf(measure: (id: bigint) => number, helped = this.helped): boolean {
     const { voters, leaving } = this.self.membership.latest.members
     return reached(voters, leaving, measure, id => helped.includes(id)) >= 1
   }

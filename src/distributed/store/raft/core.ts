@@ -421,7 +421,7 @@ export class Raft {
   private endCampaign(candidate: Candidate, now: Instant): void {
     if (!candidate.hasWon) return
     if (candidate.isReal) this.lead(candidate, now)
-    else this.campaign(now, false, candidate.there !== null)
+    else this.campaign(now, false, candidate.deviceQuorum !== null)
   }
 
   /**
@@ -488,7 +488,7 @@ export class Raft {
     this.self.log.healed?.()
     this.clock.newLeader()
     const index = this.self.log.lastIndex + 1
-    this.part = new Leader(this.self, now, candidate.there)
+    this.part = new Leader(this.self, now, candidate.deviceQuorum)
     if (this.part.firstIndex !== index)
       throw misuse(
         `log.append() returned ${this.part.firstIndex} for entry ${index}`,

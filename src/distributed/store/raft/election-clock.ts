@@ -97,9 +97,9 @@ export class ElectionClock {
     this.probeIn(PROBE_PAUSE * 2 ** Math.max(0, ++this.probes - STEADY_PROBES), now)
   }
 
-  private probeIn(signs: number, now: Instant): void {
+  private probeIn(heartbeats: number, now: Instant): void {
     const { heartbeat, loyalty } = this.settings
-    if (loyalty !== undefined) this.probeAt = after(now, Math.ceil(signs * heartbeat) as Duration)
+    if (loyalty !== undefined) this.probeAt = after(now, Math.ceil(heartbeats * heartbeat) as Duration)
   }
 
   /**

@@ -4,7 +4,7 @@
  */
 import { after, type Clock, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
-import { Heard, RaftKind, type RaftMessage, type Said } from './raft-types.ts'
+import { type BatchReply, RaftKind, type RaftMessage, ReceiveStatus } from './raft-types.ts'
 
 /** Maximum time that a call is held, in ms. Shorter than the caller's patience. */
 export const HELD_MS = 100
@@ -20,9 +20,12 @@ interface Time {
   readonly timers: Timers
 }
 
-type Reply = (said: Said) => void
+type Reply = (reply: BatchReply) => void
 
-export const said = (heard: Heard, messages: readonly RaftMessage[] = []): Said => ({ heard, messages })
+export const batchReply = (status: ReceiveStatus, messages: readonly RaftMessage[] = []): BatchReply => ({
+  status,
+  messages,
+})
 
 export class HeldCalls {
   private readonly runtime: Time
@@ -34,7 +37,7 @@ export class HeldCalls {
     this.runtime = runtime
   }
 
-  hold(member: bigint): Promise<Said> {
+  hold(member: bigint): Promise<BatchReply> {
     const { clock, timers } = this.runtime
     if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(HELD_MS)))
     return new Promise(resolve => {
@@ -49,7 +52,8 @@ export class HeldCalls {
     const calls = this.held.get(member)
     if (calls === undefined || !messages.every(({ body }) => ANSWERS.has(body.kind))) return false
     this.held.delete(member)
-    for (const [i, reply] of calls.entries()) reply(said(Heard.HEARD, i === 0 ? messages : []))
+    for (const [i, reply] of calls.entries())
+      reply(batchReply(ReceiveStatus.RECEIVED, i === 0 ? messages : []))
     return true
   }
 
@@ -58,6 +62,6 @@ export class HeldCalls {
     this.runtime.timers.cancel(this.timer)
     const { held } = this
     this.held = new Map()
-    for (const calls of held.values()) for (const reply of calls) reply(said(Heard.HEARD))
+    for (const calls of held.values()) for (const reply of calls) reply(batchReply(ReceiveStatus.RECEIVED))
   }
 }

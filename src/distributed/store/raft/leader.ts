@@ -50,8 +50,8 @@ export class Leader {
   private readonly replication: Replication
   private readonly rounds = new Rounds()
   private readonly witness: WitnessTalk
-  private signOfLifeAt: Instant
-  private isSignOfLifeDue = true
+  private heartbeatAt: Instant
+  private isHeartbeatDue = true
   private commitNewsAt: Instant | null = null
   private isCommitNewsDue = false
   /** Time from which the followers' silence is measured. */
@@ -67,24 +67,25 @@ export class Leader {
   private point: ReadPoint | null = null
 
   /**
-   * @param there - the members that form a majority with the quorum device, if the device helped to elect this member
+   * @param deviceQuorum - the members that form a majority with the quorum device, if the device helped to elect this
+   * member
    */
-  constructor(self: Standing, now: Instant, there: readonly bigint[] | null = null) {
+  constructor(self: Standing, now: Instant, deviceQuorum: readonly bigint[] | null = null) {
     this.self = self
     this.leader = self.id
     this.replication = new Replication(self)
     this.firstIndex = self.log.append(self.term, NOTHING)
     this.awakeSince = this.leadsSince = now
     this.rounds.begin(now)
-    this.signOfLifeAt = after(now, self.settings.heartbeat)
+    this.heartbeatAt = after(now, self.settings.heartbeat)
     this.countRounds()
     this.witness = new WitnessTalk(self, this.replication, this.firstIndex)
-    if (there !== null) this.goOnWith(there)
+    if (deviceQuorum !== null) this.goOnWith(deviceQuorum)
   }
 
   get pollAt(): Instant {
     const { commitNewsAt, transfer } = this
-    let at = Math.min(this.signOfLifeAt, this.quietUntil)
+    let at = Math.min(this.heartbeatAt, this.quietUntil)
     if (commitNewsAt !== null) at = Math.min(at, commitNewsAt)
     if (transfer !== null) at = Math.min(at, transfer.until)
     return at as Instant
@@ -99,25 +100,25 @@ export class Leader {
     const { heartbeat } = this.self.settings
     // This member was stalled, so replies may be waiting unread: restart the timeout. Only once, since its timer may be
     // late every time.
-    if (now > this.signOfLifeAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
+    if (now > this.heartbeatAt + heartbeat && this.awakeSince < this.rounds.confirmed) this.awakeSince = now
     if (now >= this.quietUntil) this.giveUp(now)
     if (this.transfer !== null && now >= this.transfer.until) this.transfer = null
     if (this.commitNewsAt !== null && now >= this.commitNewsAt) this.isCommitNewsDue = true
-    if (now >= this.signOfLifeAt) this.heartbeat(now)
+    if (now >= this.heartbeatAt) this.heartbeat(now)
   }
 
   /** Lets the entries that are about to leave carry a heartbeat that is nearly due. */
   heartbeatEarly(now: Instant): void {
-    const leftTime = this.signOfLifeAt - now
+    const leftTime = this.heartbeatAt - now
     if (leftTime > 0 && leftTime < EARLY_SHARE * this.self.settings.heartbeat) this.heartbeat(now)
   }
 
   private heartbeat(now: Instant): void {
-    this.signOfLifeAt = after(now, this.self.settings.heartbeat)
-    this.isSignOfLifeDue = true
+    this.heartbeatAt = after(now, this.self.settings.heartbeat)
+    this.isHeartbeatDue = true
     this.rounds.begin(now)
-    const there = this.witness.review(now, this.awakeSince)
-    if (there !== null) this.goOnWith(there)
+    const deviceQuorum = this.witness.review(now, this.awakeSince)
+    if (deviceQuorum !== null) this.goOnWith(deviceQuorum)
     this.witness.ask(now)
   }
 
@@ -142,7 +143,7 @@ export class Leader {
 
   /** Handles the quorum device's answer, or its timeout. */
   deviceSaid(question: Question, answer: Answer | null, now: Instant): void {
-    this.witness.said(question, answer, now)
+    this.witness.receiveReply(question, answer, now)
     this.countRounds()
     this.commit(now)
     this.witness.ask(now)
@@ -155,10 +156,10 @@ export class Leader {
 
   /** Sends all pending messages. */
   act(): void {
-    this.rounds.leave(this.isSignOfLifeDue)
+    this.rounds.leave(this.isHeartbeatDue)
     this.replication.send(this.rounds.reported, this.isCommitNewsDue)
-    if (this.isSignOfLifeDue || this.isCommitNewsDue) this.commitNewsAt = null
-    this.isSignOfLifeDue = this.isCommitNewsDue = false
+    if (this.isHeartbeatDue || this.isCommitNewsDue) this.commitNewsAt = null
+    this.isHeartbeatDue = this.isCommitNewsDue = false
   }
 
   flushed(now: Instant): void {

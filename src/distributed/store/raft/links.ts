@@ -16,19 +16,19 @@ import { Lasting } from './lasting.ts'
 import { type Dialed, MemberLink } from './member-link.ts'
 import type { Others } from './member-log.ts'
 import {
-  Heard,
+  type BatchReply,
   MEMBERS,
   type Member,
   type Members,
   RaftKind,
   type RaftMessage,
   RaftV1Client,
-  type Said,
+  ReceiveStatus,
 } from './raft-types.ts'
 import { sendSnapshot, snapshotName } from './snapshot-transfer.ts'
 
 /**
- * Least time for a connection's first answer, and for a snapshot piece, in ms. The receiver writes a piece to disk
+ * Least time for a connection's first answer, and for a snapshot chunk, in ms. The receiver writes a chunk to disk
  * before it answers.
  */
 const LONG_WAIT_MS = 30_000
@@ -130,7 +130,7 @@ export class Links implements Others {
   private readonly options: LinksOptions
   private readonly links = new Map<bigint, Link>()
   /** Members from which a message arrived. The log may not list them yet. */
-  private readonly heard = new Map<bigint, Member>()
+  private readonly callers = new Map<bigint, Member>()
   private readonly device: DeviceLink
   private readonly held: HeldCalls
   private isClosed = false
@@ -155,14 +155,14 @@ export class Links implements Others {
       else list.push(message)
     }
     for (const [id, list] of byMember) {
-      const member = members.all.find(one => one.id === id) ?? this.heard.get(id)
+      const member = members.all.find(one => one.id === id) ?? this.callers.get(id)
       if (this.held.answer(id, list) || member === undefined) continue
       for (const call of callsOf(list)) void this.sendMessages(member, call)
     }
   }
 
   addressOf(id: bigint, { all }: Members): string | null {
-    return (all.find(one => one.id === id) ?? this.heard.get(id))?.address ?? null
+    return (all.find(one => one.id === id) ?? this.callers.get(id))?.address ?? null
   }
 
   /** Sends the others an empty call to announce this member's start, so that they reconnect immediately. */
@@ -173,11 +173,11 @@ export class Links implements Others {
   /**
    * Records that a member has called, and so is up. @returns the reply, held until there are messages for that member
    */
-  receiveFrom(from: Member, isGreeting: boolean): Promise<Said> {
+  receiveFrom(from: Member, isGreeting: boolean): Promise<BatchReply> {
     const link = this.links.get(from.id)
     if (isGreeting && link !== undefined) drop(link)
-    if (this.heard.size >= MEMBERS && !this.heard.has(from.id)) this.heard.clear()
-    this.heard.set(from.id, from)
+    if (this.callers.size >= MEMBERS && !this.callers.has(from.id)) this.callers.clear()
+    this.callers.set(from.id, from)
     return this.held.hold(from.id)
   }
 
@@ -193,12 +193,12 @@ export class Links implements Others {
         if (bytes > 0) onUnreachable(member.id)
         return
       }
-      const said = await link.line.say({ cluster: cluster(), from, messages }, bytes)
-      if (said === null) return
-      this.reportStranger(link, member, said.heard === Heard.OTHER_CLUSTER)
+      const reply = await link.line.send({ cluster: cluster(), from, messages }, bytes)
+      if (reply === null) return
+      this.reportStranger(link, member, reply.status === ReceiveStatus.OTHER_CLUSTER)
       this.reportSpeed(link, member)
-      if (said.heard !== Heard.HEARD) onUnreachable(member.id)
-      else if (said.messages.length > 0) onAnswers(said.messages)
+      if (reply.status !== ReceiveStatus.RECEIVED) onUnreachable(member.id)
+      else if (reply.messages.length > 0) onAnswers(reply.messages)
     } catch (error) {
       // A message that cannot be sent at all is a bug in this program, not a network fault.
       if (error instanceof RpcError && error.code === 'ERR_BAD_ARGUMENT')
@@ -211,9 +211,9 @@ export class Links implements Others {
   private async overtake({ bypass }: Link, messages: readonly RaftMessage[]): Promise<void> {
     if (bypass.calls >= CALLS_MAX) return
     const { cluster, self: from, onAnswers } = this.options
-    const say = { cluster: cluster(), from, messages: messages.map(overtaking) }
-    const said = await bypass.say(say, 0).catch(() => null)
-    if (said !== null && said.messages.length > 0) onAnswers(said.messages)
+    const batch = { cluster: cluster(), from, messages: messages.map(overtaking) }
+    const reply = await bypass.send(batch, 0).catch(() => null)
+    if (reply !== null && reply.messages.length > 0) onAnswers(reply.messages)
   }
 
   private reportSpeed({ line, slowness }: Link, member: Member): void {

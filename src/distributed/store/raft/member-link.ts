@@ -9,7 +9,7 @@ import type { Clock, Instant } from '../../../stack/base/time.ts'
 import type { RpcClient } from '../../rpc/index.ts'
 import { HELD_MS } from './held-calls.ts'
 import { LARGE_BYTES, longestMsOf, Patience } from './patience.ts'
-import { RaftV1Client, type Said, type Say } from './raft-types.ts'
+import { type BatchReply, type MessageBatch, RaftV1Client } from './raft-types.ts'
 
 export interface Dialed {
   readonly client: RpcClient
@@ -76,17 +76,17 @@ export class MemberLink {
    * @returns null if it failed on a connection that is no longer in use
    * @throws RpcError
    */
-  async say(say: Say, bytes: number): Promise<Said | null> {
+  async send(batch: MessageBatch, bytes: number): Promise<BatchReply | null> {
     const connection = this.connection()
     const isWarm = connection.hasAnswered
     const call = this.begin(connection, bytes)
     try {
-      const said = await connection.api.say(say)
+      const reply = await connection.api.say(batch)
       if (this.answered(connection, call) && isWarm) {
-        const heldMs = said.messages.length === 0 ? HELD_MS : 0
+        const heldMs = reply.messages.length === 0 ? HELD_MS : 0
         this.roundTripMs = Math.max(0, this.msSince(call.at) - heldMs)
       }
-      return said
+      return reply
     } catch (error) {
       connection.hasAnswered = false
       if (connection === this.current) throw error

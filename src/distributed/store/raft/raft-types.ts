@@ -7,7 +7,7 @@ export const MEMBERS = 64
 export const ENTRIES = 65536
 export const ENTRY_BYTES = 8388608
 /** Of a snapshot, in one message. */
-export const PIECE_BYTES = 1048576
+export const CHUNK_BYTES = 1048576
 
 /** An entry of the log, with the term in which a leader appended it. */
 export interface Entry {
@@ -174,20 +174,20 @@ export const raftMessageXdr: XdrCodec<RaftMessage> = xdr.struct(() => ({
   body: raftBodyXdr,
 }))
 
-export interface Say {
+export interface MessageBatch {
   readonly cluster: bigint
   /** one that was just added knows nobody yet */
   readonly from: Member
   readonly messages: readonly RaftMessage[]
 }
-export const sayXdr: XdrCodec<Say> = xdr.struct(() => ({
+export const messageBatchXdr: XdrCodec<MessageBatch> = xdr.struct(() => ({
   cluster: xdr.hyper,
   from: memberXdr,
   messages: xdr.array(raftMessageXdr, 1024),
 }))
 
-/** A piece of a snapshot, in order. The first has the number 0. */
-export interface Piece {
+/** A chunk of a snapshot, in order. The first has the number 0. */
+export interface SnapshotChunk {
   readonly cluster: bigint
   readonly from: bigint
   readonly to: bigint
@@ -203,7 +203,7 @@ export interface Piece {
   /** so is all of it */
   readonly isLast: boolean
 }
-export const pieceXdr: XdrCodec<Piece> = xdr.struct(() => ({
+export const snapshotChunkXdr: XdrCodec<SnapshotChunk> = xdr.struct(() => ({
   cluster: xdr.hyper,
   from: xdr.hyper,
   to: xdr.hyper,
@@ -216,23 +216,23 @@ export const pieceXdr: XdrCodec<Piece> = xdr.struct(() => ({
   isLast: xdr.bool,
 }))
 
-export const Heard = {
-  HEARD: 0,
+export const ReceiveStatus = {
+  RECEIVED: 0,
   OTHER_CLUSTER: 1,
   NOT_A_MEMBER: 2,
   OUT_OF_ORDER: 3,
   /** of a snapshot */
   HAS_ALL: 4,
 } as const
-export type Heard = (typeof Heard)[keyof typeof Heard]
-export const heardXdr: XdrCodec<Heard> = xdr.enum(Heard)
+export type ReceiveStatus = (typeof ReceiveStatus)[keyof typeof ReceiveStatus]
+export const receiveStatusXdr: XdrCodec<ReceiveStatus> = xdr.enum(ReceiveStatus)
 
-export interface Said {
-  readonly heard: Heard
+export interface BatchReply {
+  readonly status: ReceiveStatus
   readonly messages: readonly RaftMessage[]
 }
-export const saidXdr: XdrCodec<Said> = xdr.struct(() => ({
-  heard: heardXdr,
+export const batchReplyXdr: XdrCodec<BatchReply> = xdr.struct(() => ({
+  status: receiveStatusXdr,
   messages: xdr.array(raftMessageXdr, 1024),
 }))
 
@@ -241,15 +241,15 @@ export const RAFT_V1 = 1
 
 /** The procedures of version 1 of RAFT. */
 export const raftV1Procedures = rpcProcedures(544239106, 1, {
-  say: [1, 'RAFT_SAY', sayXdr, saidXdr, 'idempotent'],
-  piece: [2, 'RAFT_PIECE', pieceXdr, heardXdr, 'idempotent'],
+  say: [1, 'RAFT_SAY', messageBatchXdr, batchReplyXdr, 'idempotent'],
+  piece: [2, 'RAFT_PIECE', snapshotChunkXdr, receiveStatusXdr, 'idempotent'],
   level: [3, 'RAFT_LEVEL', xdr.void, xdr.uint, 'idempotent'],
 })
 
 /** Calls version 1 of RAFT: each method is a procedure on the other side. */
 export interface RaftV1Client {
-  say(argument: Say, options?: RpcCallOptions): Promise<Said>
-  piece(argument: Piece, options?: RpcCallOptions): Promise<Heard>
+  say(argument: MessageBatch, options?: RpcCallOptions): Promise<BatchReply>
+  piece(argument: SnapshotChunk, options?: RpcCallOptions): Promise<ReceiveStatus>
   /** of commands, which this member knows */
   level(options?: RpcCallOptions): Promise<number>
 }
@@ -257,8 +257,8 @@ export const RaftV1Client = rpcClientClass<RaftV1Client>('RaftV1Client', raftV1P
 
 /** The methods that a server of version 1 of RAFT implements. */
 export interface RaftV1Service {
-  say(argument: Say, context: RpcContext): Awaitable<Said>
-  piece(argument: Piece, context: RpcContext): Awaitable<Heard>
+  say(argument: MessageBatch, context: RpcContext): Awaitable<BatchReply>
+  piece(argument: SnapshotChunk, context: RpcContext): Awaitable<ReceiveStatus>
   /** of commands, which this member knows */
   level(context: RpcContext): Awaitable<number>
 }

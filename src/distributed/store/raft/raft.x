@@ -1,5 +1,5 @@
 /*
- * What members of a replicated log say to each other. Members have 64-bit ids; terms and indexes are those of the journal.
+ * Messages between members of a replicated log. Members have 64-bit ids; terms and indexes are those of the journal.
  * An entry is a command of the state machine, or nothing (a new leader's first), or the members from there on: see members.ts.
  */
 
@@ -7,7 +7,7 @@ const MEMBERS = 64;
 const ENTRIES = 65536;
 const ENTRY_BYTES = 8388608;
 /** Of a snapshot, in one message. */
-const PIECE_BYTES = 1048576;
+const CHUNK_BYTES = 1048576;
 
 /** An entry of the log, with the term in which a leader appended it. */
 struct entry {
@@ -83,14 +83,14 @@ struct raft_message {
   raft_body body;
 };
 
-struct say {
+struct message_batch {
   hyper cluster;
   member from;                                /* one that was just added knows nobody yet */
   raft_message messages<1024>;
 };
 
-/** A piece of a snapshot, in order. The first has the number 0. */
-struct piece {
+/** A chunk of a snapshot, in order. The first has the number 0. */
+struct snapshot_chunk {
   hyper cluster;
   hyper from;
   hyper to;
@@ -98,21 +98,21 @@ struct piece {
   unsigned hyper index;                       /* @number the last entry that the snapshot has */
   unsigned hyper index_term;                  /* @number */
   unsigned number;
-  opaque bytes<PIECE_BYTES>;
+  opaque bytes<CHUNK_BYTES>;
   bool ends_part;                             /* a part of the snapshot is complete */
   bool is_last;                               /* so is all of it */
 };
 
-enum heard {
-  HEARD = 0, OTHER_CLUSTER = 1, NOT_A_MEMBER = 2, OUT_OF_ORDER = 3,
+enum receive_status {
+  RECEIVED = 0, OTHER_CLUSTER = 1, NOT_A_MEMBER = 2, OUT_OF_ORDER = 3,
   HAS_ALL = 4                                 /* of a snapshot */
 };
-struct said { heard heard; raft_message messages<1024>; };  /* what the member has to say then */
+struct batch_reply { receive_status status; raft_message messages<1024>; };  /* messages for the caller */
 
 program RAFT {
   version RAFT_V1 {
-    said RAFT_SAY(say) = 1;                   /* @idempotent */
-    heard RAFT_PIECE(piece) = 2;              /* @idempotent */
+    batch_reply RAFT_SAY(message_batch) = 1;  /* @idempotent */
+    receive_status RAFT_PIECE(snapshot_chunk) = 2; /* @idempotent */
     unsigned RAFT_LEVEL(void) = 3;            /* @idempotent of commands, which this member knows */
   } = 1;
 } = 0x20706e02;

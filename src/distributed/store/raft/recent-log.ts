@@ -8,7 +8,7 @@ import type { RaftLog } from './core-types.ts'
 import type { Entry } from './raft-types.ts'
 
 /** Number of entries dropped from the front at once, since each drop moves the rest. */
-const PIECE = 4_096
+const DROP_BATCH = 4_096
 
 export class RecentLog implements RaftLog {
   readonly journal: Journal
@@ -133,7 +133,7 @@ export class RecentLog implements RaftLog {
     const last = Math.min(applied, this.durableIndex)
     while (this.bytes - this.spareBytes > keptBytes && this.first + this.spareCount <= last)
       this.spareBytes += this.recent[this.spareCount++]!.data.length
-    if (this.spareCount < PIECE && this.bytes < 2 * keptBytes) return
+    if (this.spareCount < DROP_BATCH && this.bytes < 2 * keptBytes) return
     this.recent.splice(0, this.spareCount)
     this.first += this.spareCount
     this.bytes -= this.spareBytes

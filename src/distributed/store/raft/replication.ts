@@ -89,7 +89,7 @@ export class Replication {
    * @param since - its last answer must have arrived after this time
    * @param round - and must belong to a round that began after this time
    */
-  isThere(id: bigint, since: number, round: number): boolean {
+  isResponsive(id: bigint, since: number, round: number): boolean {
     const peer = this.peers.get(id) ?? this.own
     return (
       peer.heardAt > since &&
@@ -110,7 +110,7 @@ export class Replication {
     this.latest = null
     for (const peer of this.peers.values()) {
       const isBehind = isCommitNews && peer.reportedCommit < this.self.commitIndex
-      if (!this.sendEntries(peer) && (isNewRound || isBehind)) this.sendSign(peer)
+      if (!this.sendEntries(peer) && (isNewRound || isBehind)) this.sendHeartbeat(peer)
     }
   }
 
@@ -135,7 +135,7 @@ export class Replication {
     return isReported
   }
 
-  private sendSign(peer: RaftPeer): void {
+  private sendHeartbeat(peer: RaftPeer): void {
     const { log } = this.self
     const previousTerm = log.termAt(peer.next - 1)
     if (previousTerm === null && peer.state !== 'restoring') this.restore(peer)

@@ -28,8 +28,8 @@ export class Rounds {
    * Starts the requested round. It waits until the previous round is confirmed, so that many reads share one round,
    * unless a heartbeat is due.
    */
-  leave(isSignOfLife: boolean): void {
-    if (this.wanted === null || (this.confirmed < this.reported && !isSignOfLife)) return
+  leave(isHeartbeat: boolean): void {
+    if (this.wanted === null || (this.confirmed < this.reported && !isHeartbeat)) return
     this.reported = this.wanted
     this.wanted = null
   }

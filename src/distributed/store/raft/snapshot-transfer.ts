@@ -1,14 +1,14 @@
-/** Transfers a snapshot from one member to another, piece by piece. */
+/** Transfers a snapshot from one member to another, chunk by chunk. */
 import type { Clock } from '../../../stack/base/time.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { SnapshotInfo } from '../journal/snapshot.ts'
-import { Heard, type Piece, type RaftV1Client } from './raft-types.ts'
+import { type RaftV1Client, ReceiveStatus, type SnapshotChunk } from './raft-types.ts'
 
-/** The range of a piece's size. It starts small, and follows the bandwidth, so that each piece arrives in time. */
-const PIECE_BYTES_MIN = 32 * 1024
-const PIECE_BYTES_MAX = 512 * 1024
-/** The share of its timeout that a piece should take at most. */
-const PIECE_SHARE = 1 / 4
+/** The range of a chunk's size. It starts small, and follows the bandwidth, so that each chunk arrives in time. */
+const CHUNK_BYTES_MIN = 32 * 1024
+const CHUNK_BYTES_MAX = 512 * 1024
+/** The share of its timeout that a chunk should take at most. */
+const CHUNK_SHARE = 1 / 4
 const NOTHING = new Uint8Array(0)
 
 /** Name of the mark with which a leader begins a transfer. */
@@ -18,30 +18,30 @@ export const snapshotName = (to: bigint, term: number): string => `snapshot for 
 export async function sendSnapshot(
   to: Pick<RaftV1Client, 'piece'>,
   journal: Journal,
-  who: Pick<Piece, 'cluster' | 'from' | 'to' | 'term'>,
+  who: Pick<SnapshotChunk, 'cluster' | 'from' | 'to' | 'term'>,
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
 ): Promise<number | null> {
   const { snapshot } = journal
   if (snapshot === null) return null
   const head = { ...who, index: snapshot.index, indexTerm: snapshot.term }
   let number = 0
-  const send = (bytes: Uint8Array, endsPart: boolean, isLast: boolean): Promise<Heard> =>
+  const send = (bytes: Uint8Array, endsPart: boolean, isLast: boolean): Promise<ReceiveStatus> =>
     to.piece({ ...head, number: number++, bytes, endsPart, isLast })
-  let heard: Heard = Heard.HEARD
-  let pieceBytes = PIECE_BYTES_MIN
+  let status: ReceiveStatus = ReceiveStatus.RECEIVED
+  let chunkBytes = CHUNK_BYTES_MIN
   for await (const part of journal.readSnapshot()) {
-    for (let at = 0; at < part.length && heard === Heard.HEARD;) {
-      const bytes = part.slice(at, at + pieceBytes)
+    for (let at = 0; at < part.length && status === ReceiveStatus.RECEIVED;) {
+      const bytes = part.slice(at, at + chunkBytes)
       const began = clock.now()
       at += bytes.length
-      heard = await send(bytes, at === part.length, false)
-      const fitting = (bytes.length * PIECE_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - began)
-      pieceBytes = Math.max(PIECE_BYTES_MIN, Math.min(PIECE_BYTES_MAX, Math.floor(fitting)))
+      status = await send(bytes, at === part.length, false)
+      const fitting = (bytes.length * CHUNK_SHARE * timeoutMs * 1_000) / Math.max(1, clock.now() - began)
+      chunkBytes = Math.max(CHUNK_BYTES_MIN, Math.min(CHUNK_BYTES_MAX, Math.floor(fitting)))
     }
-    if (heard !== Heard.HEARD) break
+    if (status !== ReceiveStatus.RECEIVED) break
   }
-  if (heard === Heard.HEARD) heard = await send(NOTHING, false, true)
-  return heard === Heard.HEARD || heard === Heard.HAS_ALL ? snapshot.index : null
+  if (status === ReceiveStatus.RECEIVED) status = await send(NOTHING, false, true)
+  return status === ReceiveStatus.RECEIVED || status === ReceiveStatus.HAS_ALL ? snapshot.index : null
 }
 
 /** A snapshot being received: it yields the parts as they arrive. */
@@ -50,30 +50,30 @@ export class SnapshotIntake {
   readonly from: bigint
   private readonly onLast: () => void
   private next = 0
-  private pieces: Uint8Array[] = []
+  private chunks: Uint8Array[] = []
   private part: Uint8Array | null = null
   private isOver = false
   private isGivenUp = false
   /** Wakes whichever side is waiting: the reader for a part, or `add` for the previous part to be taken. */
   private wake: () => void = () => {}
 
-  /** @param onLast - called when the last piece has arrived */
-  constructor({ index, indexTerm, from }: Piece, onLast: () => void) {
+  /** @param onLast - called when the last chunk has arrived */
+  constructor({ index, indexTerm, from }: SnapshotChunk, onLast: () => void) {
     this.info = { index, term: indexTerm }
     this.from = from
     this.onLast = onLast
   }
 
-  isOf({ index, indexTerm, from }: Piece): boolean {
+  isOf({ index, indexTerm, from }: SnapshotChunk): boolean {
     return index === this.info.index && indexTerm === this.info.term && from === this.from
   }
 
-  /** @returns whether this was the expected piece. Resolves when there is room for another */
-  async add({ number, bytes, endsPart, isLast }: Piece): Promise<boolean> {
+  /** @returns whether this was the expected chunk. Resolves when there is room for another */
+  async add({ number, bytes, endsPart, isLast }: SnapshotChunk): Promise<boolean> {
     if (number !== this.next || this.isGivenUp) return false
     this.next++
-    if (bytes.length > 0) this.pieces.push(bytes.slice())
-    if (endsPart) this.part = Buffer.concat(this.pieces.splice(0))
+    if (bytes.length > 0) this.chunks.push(bytes.slice())
+    if (endsPart) this.part = Buffer.concat(this.chunks.splice(0))
     this.isOver = isLast
     this.woken()
     while (this.part !== null && !this.isGivenUp) await this.change()

@@ -68,16 +68,18 @@ export class WitnessTalk {
     const since = now - MISSING_TIMEOUTS * this.self.settings.electionTimeout
     if (witness === null || awakeSince > since) return null
     const round = now - DISTANT_TIMEOUTS * this.self.settings.electionTimeout
-    const there = new Set([...voters, ...leaving].filter(id => this.replication.isThere(id, since, round)))
+    const responsive = new Set(
+      [...voters, ...leaving].filter(id => this.replication.isResponsive(id, since, round)),
+    )
     const isEnough = (holders: readonly bigint[]): boolean =>
       reached(
         voters,
         leaving,
-        id => (there.has(id) ? 1 : 0),
+        id => (responsive.has(id) ? 1 : 0),
         id => holders.includes(id),
       ) >= 1
     if (isEnough([])) return witness.holders.length > 0 || this.isToRenew(witness) ? [] : null
-    return isEnough(witness.holders) || !isEnough([...there]) ? null : [...there]
+    return isEnough(witness.holders) || !isEnough([...responsive]) ? null : [...responsive]
   }
 
   /**
@@ -128,7 +130,7 @@ export class WitnessTalk {
   }
 
   /** @param answer - null if the device did not answer */
-  said(question: Question, answer: Answer | null, now: Instant): void {
+  receiveReply(question: Question, answer: Answer | null, now: Instant): void {
     if (question !== this.asked) return
     this.asked = null
     this.silent = answer === null ? (this.members.witness?.number ?? null) : null

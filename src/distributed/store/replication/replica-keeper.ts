@@ -5,8 +5,8 @@ import type { SocketHost } from '../../rpc/index.ts'
 import type { RpcContext } from '../../rpc/stub-types.ts'
 import type { MembersTold } from '../protocol/store-types.ts'
 import { handOver } from '../raft/hand-over.ts'
-import { said } from '../raft/held-calls.ts'
-import { Heard, type Member, raftV1Service } from '../raft/raft-types.ts'
+import { batchReply } from '../raft/held-calls.ts'
+import { type Member, ReceiveStatus, raftV1Service } from '../raft/raft-types.ts'
 import { CallBacks } from './call-back.ts'
 import { diskService } from './disk-report.ts'
 import { type KeeperOptions, MemberKeeper } from './keeper.ts'
@@ -56,8 +56,10 @@ export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<S
     this.rpc.add(diskService(() => this.disk.isHung))
     this.rpc.add(
       raftV1Service({
-        say: (say, context) => (this.admits(context) ? this.member().say(say) : said(Heard.NOT_A_MEMBER)),
-        piece: (piece, context) => (this.admits(context) ? this.member().piece(piece) : Heard.NOT_A_MEMBER),
+        say: (batch, context) =>
+          this.admits(context) ? this.member().say(batch) : batchReply(ReceiveStatus.NOT_A_MEMBER),
+        piece: (chunk, context) =>
+          this.admits(context) ? this.member().piece(chunk) : ReceiveStatus.NOT_A_MEMBER,
         level: () => this.member().level(),
       }),
       // These calls wait for a disk, or are held until there is a reply.

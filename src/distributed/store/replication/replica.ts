@@ -6,20 +6,20 @@ import type { DeviceTrouble } from '../device/trouble.ts'
 import { DAMAGED } from '../journal/files.ts'
 import { Journal } from '../journal/journal.ts'
 import { MemberStage, type MembersTold } from '../protocol/store-types.ts'
-import { said } from '../raft/held-calls.ts'
+import { batchReply } from '../raft/held-calls.ts'
 import { Links } from '../raft/links.ts'
 import { MemberLog } from '../raft/member-log.ts'
 import { readMembers, writeMembers } from '../raft/members.ts'
 import {
-  Heard,
+  type BatchReply,
   type Member,
   type Members,
-  type Piece,
+  type MessageBatch,
   RaftKind,
   type RaftMessage,
   type RaftV1Service,
-  type Said,
-  type Say,
+  ReceiveStatus,
+  type SnapshotChunk,
 } from '../raft/raft-types.ts'
 import { SnapshotIntake, snapshotName } from '../raft/snapshot-transfer.ts'
 import { beginAgain, idOf } from './begin-again.ts'
@@ -51,7 +51,7 @@ export const ELECTION_MS = 500
  * Heartbeats per election timeout; and the election timeout divided by Raft's `loyalty` (how long after a heartbeat a
  * member votes for no other leader).
  */
-const SIGNS = 25
+const HEARTBEATS_PER_ELECTION = 25
 const LOYALTIES = 10
 const NO_MEMBERS: Members = { all: [], voters: [], leaving: [], removed: [], witness: null, level: 1 }
 const TERM = 1
@@ -174,7 +174,7 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
       keptBytes: (options.snapshotBytes ?? SNAPSHOT_BYTES) / 2,
       settings: {
         electionTimeout: milliseconds(electionMs),
-        heartbeat: milliseconds(electionMs / SIGNS),
+        heartbeat: milliseconds(electionMs / HEARTBEATS_PER_ELECTION),
         loyalty: milliseconds(electionMs / LOYALTIES),
       },
       isDiskHung: events.isDiskHung,
@@ -324,8 +324,8 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     return [this.id, member.id].every(id => members.voters.includes(id)) && this.links.isSilent(member)
   }
 
-  say({ cluster, from, messages }: Say): Promise<Said> {
-    if (this.isOther(cluster)) return Promise.resolve(said(Heard.OTHER_CLUSTER))
+  say({ cluster, from, messages }: MessageBatch): Promise<BatchReply> {
+    if (this.isOther(cluster)) return Promise.resolve(batchReply(ReceiveStatus.OTHER_CLUSTER))
     const answer = this.links.receiveFrom(from, messages.length === 0)
     this.receive(messages)
     return answer
@@ -355,31 +355,32 @@ export class Replica<State extends ReplicatedState = ReplicatedState> implements
     return own !== 0n && cluster !== 0n && own !== cluster
   }
 
-  async piece(piece: Piece): Promise<Heard> {
-    const { cluster, from, to, term, index, number } = piece
-    if (this.isOther(cluster)) return Heard.OTHER_CLUSTER
-    if (this.isClosed || to !== this.self.id) return Heard.OUT_OF_ORDER
+  async piece(chunk: SnapshotChunk): Promise<ReceiveStatus> {
+    const { cluster, from, to, term, index, number } = chunk
+    if (this.isOther(cluster)) return ReceiveStatus.OTHER_CLUSTER
+    if (this.isClosed || to !== this.self.id) return ReceiveStatus.OUT_OF_ORDER
     if (!this.log.takesSnapshot(from, term, index))
-      return index <= this.log.committedIndex ? Heard.HAS_ALL : Heard.OUT_OF_ORDER
-    if (number === 0) this.take(piece)
+      return index <= this.log.committedIndex ? ReceiveStatus.HAS_ALL : ReceiveStatus.OUT_OF_ORDER
+    if (number === 0) this.take(chunk)
     const { intake } = this
-    if (intake === null || !intake.isOf(piece) || !(await intake.add(piece))) return Heard.OUT_OF_ORDER
-    if (!piece.isLast) return Heard.HEARD
+    if (intake === null || !intake.isOf(chunk) || !(await intake.add(chunk)))
+      return ReceiveStatus.OUT_OF_ORDER
+    if (!chunk.isLast) return ReceiveStatus.RECEIVED
     this.runtime.watcher?.mark({
       kind: 'entry',
       text: `replaces its log with a snapshot that ends with entry ${index}`,
       because: [snapshotName(to, term)],
     })
     await this.saved
-    return Heard.HEARD
+    return ReceiveStatus.RECEIVED
   }
 
-  private take(piece: Piece): void {
+  private take(chunk: SnapshotChunk): void {
     this.intake?.giveUp()
     const before = this.saved.catch(() => {})
     let isPaused = false
-    // The snapshot's last piece invalidates the old log, so this member stays inactive until it is reopened.
-    const intake = new SnapshotIntake(piece, () => {
+    // The snapshot's last chunk invalidates the old log, so this member stays inactive until it is reopened.
+    const intake = new SnapshotIntake(chunk, () => {
       isPaused = true
       this.log.pause()
     })
