@@ -1,4 +1,4 @@
-/** Gives this thread the plug-ins of nodes, labs and `ControlClient`. Entry points and programs import it for that effect. */
+/** Gives this thread the plug-ins of nodes and labs. Entry points and programs import it for that effect. */
 import './with-node-plugins.ts'
 import * as labHooks from './lab-hooks.ts'
 import * as plugins from './plugins.ts'

@@ -48,9 +48,6 @@ export const {
   doWithout: doWithoutPlugins,
 } = pluginList('with-plugins.ts')
 
-/** The plug-ins of `ControlClient`. They have a list of their own, so that a command that runs no node starts fast. */
-export const clientPlugins = pluginList('client-plugins.ts')
-
 /** Returns a function that makes a table or schema from the plug-ins at its first call, and keeps it. */
 export function fromPlugins<Made>(make: (plugins: readonly Plugin[]) => Made): () => Made {
   let made: Made | undefined

@@ -62,7 +62,6 @@ export const CACHED_PROGRAMS = [
  * are never loaded without need. Any other module may be: it must only define things.
  */
 export const WITH_EFFECTS = [
-  'src/entry/client-plugins.ts',
   'src/entry/commands.ts',
   'src/entry/tool-plugins.ts',
   'src/entry/with-node-plugins.ts',

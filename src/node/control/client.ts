@@ -17,7 +17,6 @@ import type { NodeEvent } from '../base/event-log.ts'
 import type { FailedModule } from '../base/failed-module.ts'
 import { isFarNode, refuseFarAttach } from '../base/far-node.ts'
 import type { NodeConfigInput } from '../config/config.ts'
-import { clientPlugins, type Plugin } from '../given-plugins.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { LateReply } from '../network/late-replies.ts'
 import type { EchoResult, PartCounters } from '../network/network.ts'
@@ -29,9 +28,12 @@ import type { CaptureRequest, InjectRequest, PlumbingRequest } from '../plumbing
 import type { IperfLine } from '../services/iperf/lines.ts'
 import type { TimelineEntry } from '../watch/entries.ts'
 import { BridgedStream, STREAM_PROTOCOL } from './bridged-stream.ts'
+import { signatureHeaders } from './change-signer.ts'
 import { DATAGRAMS_PROTOCOL } from './datagram-frames.ts'
+import type { BalancerStatus, FarmRequest } from './farm-messages.ts'
 import type { PingSummary } from './ping-statistics.ts'
 import type { IperfOptions, PingOptions, ServeOptions, TcpListenInput } from './requests.ts'
+import type { RpcCallLine, RpcOptions } from './rpc-messages.ts'
 import type { ServeLine } from './serve.ts'
 import type { ListenLine } from './tcp.ts'
 
@@ -87,25 +89,6 @@ export interface ProgramPort {
   readonly path: string
   /** Only a node with several processors has it. */
   readonly processors?: number
-}
-
-/** A request that may change something. @sealed */
-export interface ControlCall {
-  readonly method: string
-  /** Path and query. */
-  readonly target: string
-  readonly body: string
-}
-
-/** All that a plug-in may add to the client. */
-export interface ClientPart extends Plugin {
-  /** Further methods. The plug-in declares them in `interface ControlClient`. */
-  readonly clientMethods?: Partial<ControlClient> & ThisType<ControlClient>
-  changeHeaders?(
-    client: ControlClient,
-    env: UserEnvironment,
-    call: ControlCall,
-  ): Promise<Record<string, string>>
 }
 
 /**
@@ -445,17 +428,38 @@ export class ControlClient {
     return this.follow('POST', '/iperf', options, signal)
   }
 
+  /** Makes remote calls one after the other; a failed call is yielded, not thrown. */
+  rpc(
+    options: RpcOptions & { serverName?: string | undefined; store?: string | undefined },
+    signal?: AbortSignal,
+  ): AsyncGenerator<RpcCallLine> {
+    const { serverName, store, ...body } = options
+    const query = `${new URLSearchParams({ ...(serverName && { serverName }), ...(store && { store }) })}`
+    return this.follow('POST', query === '' ? '/rpc' : `/rpc?${query}`, body, signal)
+  }
+
+  /** Resolves once the services that the node announces can be found by others. */
+  announced(): Promise<{ announced: boolean }> {
+    return this.json('GET', '/names/announced')
+  }
+
+  /**
+   * Returns the state of the node's load balancer.
+   * @throws StackError `ERR_NOT_FOUND` if the node is not a load balancer
+   */
+  farm(): Promise<BalancerStatus> {
+    return this.json('GET', '/farm')
+  }
+
+  /** Drains, undrains, adds or removes a backend of the node's load balancer, and returns the new state. */
+  changeFarm(request: FarmRequest): Promise<BalancerStatus> {
+    return this.json('POST', '/farm', request)
+  }
+
   /** Yields a node's streamed response line by line. */
   async *follow<T>(method: string, path: string, body: unknown, signal?: AbortSignal): AsyncGenerator<T> {
     await this.checkAnswers()
     yield* lines<T>(this.path, await this.send(method, path, body, signal), signal)
-  }
-
-  private async changeHeaders(call: ControlCall): Promise<Record<string, string>> {
-    const headers = {}
-    const plugins: readonly ClientPart[] = clientPlugins.get()
-    for (const plugin of plugins) Object.assign(headers, await plugin.changeHeaders?.(this, this.env, call))
-    return headers
   }
 
   /** Turns a request into a channel of another protocol. @internal */
@@ -467,7 +471,11 @@ export class ControlClient {
   ): Promise<{ socket: Duplex; headers: IncomingHttpHeaders }> {
     const search = new URLSearchParams()
     for (const [key, value] of Object.entries(query)) search.set(key, String(value))
-    const added = await this.changeHeaders({ method: 'GET', target: `${path}?${search}`, body: '' })
+    const added = await signatureHeaders(this, this.env, {
+      method: 'GET',
+      target: `${path}?${search}`,
+      body: '',
+    })
     return new Promise((resolve, reject) => {
       const asked = request({
         ...NO_SERVER_NAME,
@@ -526,7 +534,8 @@ export class ControlClient {
       this.checkRelease((JSON.parse(await textOf(answer)) as NodeStatus).version)
     }
     const text = body === undefined ? '' : JSON.stringify(body)
-    const added = method === 'POST' ? await this.changeHeaders({ method, target: path, body: text }) : {}
+    const added =
+      method === 'POST' ? await signatureHeaders(this, this.env, { method, target: path, body: text }) : {}
     return new Promise((resolve, reject) => {
       // Use chunked encoding. After a fixed-length body Node makes an extra empty write, which fails with EPIPE if the
       // node has already closed.
@@ -544,11 +553,6 @@ export class ControlClient {
     })
   }
 }
-
-clientPlugins.when((plugins: readonly ClientPart[]) => {
-  for (const [name, value] of plugins.flatMap(({ clientMethods = {} }) => Object.entries(clientMethods)))
-    Object.defineProperty(ControlClient.prototype, name, { value, writable: true, configurable: true })
-})
 
 function peerName(header: string | string[] | undefined): PeerName {
   const [address = '', port = '0'] = String(header ?? '').split(' ')

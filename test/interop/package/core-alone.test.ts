@@ -28,7 +28,7 @@ const COPIED = [
   'tsconfig.build.json',
 ]
 /** The files that name the plug-ins and other parts of the layer, one to a line. */
-const LISTS = ['plugins', 'client-plugins', 'tool-plugins', 'lab-hooks', 'testing']
+const LISTS = ['plugins', 'with-node-plugins', 'lab-forward', 'tool-plugins', 'lab-hooks', 'testing']
 const TSC = 'node_modules/typescript/bin/tsc'
 
 const MODULE = `import { writeFileSync } from 'node:fs'
@@ -83,7 +83,10 @@ beforeAll(() => {
   for (const path of ['node_modules', 'build/putnext.node', 'prebuilds'])
     symlinkSync(PACKAGE_ROOT + path, at(path))
   for (const list of LISTS.map(name => at(`src/entry/${name}.ts`)))
-    writeFileSync(list, readFileSync(list, 'utf8').replace(/^.*distributed.*\n/gm, ''))
+    writeFileSync(
+      list,
+      readFileSync(list, 'utf8').replace(/^.*(distributed|signChangesWithTicket).*\n/gm, ''),
+    )
   writeFileSync(at('noting.mjs'), MODULE)
   writeFileSync(at('lab.yaml'), LAB)
   // Without PATH, since the build needs only Node.

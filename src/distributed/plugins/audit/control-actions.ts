@@ -1,5 +1,5 @@
 /** Describes a request of the control port for the audit log. The command that signs it and the node do this alike. */
-import type { ControlCall } from '../../../node/control/client.ts'
+import type { ControlCall } from '../../../node/control/change-signer.ts'
 import type { AuditAction } from '../../../stack/transport/audit.ts'
 import { factsOf, namesOf } from '../../../stack/transport/audit-details.ts'
 import { actionOfBytes } from '../../trust/audit/audited-calls.ts'

@@ -1,5 +1,5 @@
 /** Signs a command's requests to a node that keeps an audit log. */
-import type { ControlCall } from '../../../node/control/client.ts'
+import type { ControlCall } from '../../../node/control/change-signer.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
 import { type RequestTarget, signRequest } from '../../trust/audit/signed-request.ts'

@@ -1,6 +1,6 @@
 /** The signatures on requests to the control port of a node that keeps an audit log. */
 
-import type { ControlCall, ControlClient } from '../../../node/control/client.ts'
+import type { ControlCall, SigningClient } from '../../../node/control/change-signer.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { AuditHead } from '../../trust/audit/log.ts'
 import type { RequestTarget } from '../../trust/audit/signed-request.ts'
@@ -16,14 +16,14 @@ export interface AuditStatus extends RequestTarget {
 /** Time for which a node without an audit log is not asked again, in ms. */
 const UNAUDITED_MS = 1_000
 
-const unauditedSince = new WeakMap<ControlClient, number>()
+const unauditedSince = new WeakMap<SigningClient, number>()
 
 /**
  * Signs a request if the node keeps a log. Asks the node each time, since its run may change during a long command.
  * @param ticket - path of the file with the user's key and certificate
  */
 export async function signedHeaders(
-  client: ControlClient,
+  client: SigningClient,
   ticket: string,
   call: ControlCall,
 ): Promise<Record<string, string>> {

@@ -3,30 +3,27 @@
 import * as v from 'valibot'
 import { text } from '../../../node/base/check-request.ts'
 import type { RouteHandler } from '../../../node/control/control-plugin.ts'
+import type { BalancerStatus, FarmRequest } from '../../../node/control/farm-messages.ts'
 import type { Node } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { readBackend } from '../../service/balancer/read-address.ts'
-import type { BalancerService, BalancerStatus } from '../../service/balancer/service.ts'
+import type { BalancerService } from '../../service/balancer/service.ts'
 
 /** POST /farm: changes the backends behind the virtual address of a balancer. */
-const farmRequest = v.strictObject({
+const farmRequest: v.GenericSchema<unknown, FarmRequest> = v.strictObject({
   op: v.picklist(['drain', 'undrain', 'add', 'remove']),
-  /** Address of the backend, optionally with a port. */
   backend: v.pipe(
     text,
     v.check(given => readBackend(given) !== null, 'must be an address, as 10.0.0.1 or 10.0.0.1:8080'),
   ),
-  /** The virtual address, with an optional port. Needed if the node has several. */
   of: v.optional(
     v.pipe(
       text,
       v.check(given => readBackend(given) !== null, 'must be a virtual address, as 10.0.0.9 or 10.0.0.9:80'),
     ),
   ),
-  /** Weight of a backend that is added; 0 for a spare. */
   weight: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(1_000)), 1),
 })
-export type FarmRequest = v.InferOutput<typeof farmRequest>
 
 export const statusRoute: RouteHandler = { run: ({ node }) => balancerOf(node).status() }
 

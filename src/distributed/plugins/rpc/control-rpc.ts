@@ -1,28 +1,26 @@
 /** POST /rpc: remote calls on the node's own stack, each result a line of JSON. */
+
 import * as v from 'valibot'
 import { port, text, whole } from '../../../node/base/check-request.ts'
 import type { ControlContext } from '../../../node/control/context.ts'
 import type { RouteHandler } from '../../../node/control/control-plugin.ts'
+import type { RpcOptions } from '../../../node/control/rpc-messages.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { type RpcCallsRequest, rpcCalls } from './rpc-calls.ts'
 
-const rpcRequest = v.strictObject({
+const rpcRequest: v.GenericSchema<RpcOptions, unknown> = v.strictObject({
   address: text,
-  /** Server port. If omitted, it is looked up with the server's rpcbind. */
   port: v.optional(port),
   transport: v.optional(v.picklist(['tcp', 'udp']), 'tcp'),
   program: whole(0, 0xffff_ffff),
   version: whole(0, 0xffff_ffff),
   procedure: v.optional(whole(0, 0xffff_ffff), 0),
-  /** The call's arguments as base64-encoded XDR. */
   args: v.optional(v.pipe(v.string(), v.base64('must be base64')), ''),
   count: v.optional(whole(1, 1_000_000), 1),
   intervalMs: v.optional(v.pipe(v.number(), v.minValue(0), v.maxValue(3_600_000)), 1_000),
   timeoutMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(3_600_000)), 10_000),
-  /** User id for AUTH_SYS credentials; without it no credentials are sent. */
   uid: v.optional(whole(0, 0xffff_ffff)),
 })
-export type RpcOptions = v.InferInput<typeof rpcRequest>
 
 export const rpcRoute: RouteHandler = { schema: rpcRequest, run: postRpc }
 

@@ -2,9 +2,10 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { FileSite } from '../../../../test/support/nfs/file-site.ts'
 import { makeNetHost, type TestHost } from '../../../../test/support/socket/host.ts'
+import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
 import { RPCBIND_PORT } from '../../rpc/rpcbind/well-known.ts'
-import { type RpcCallLine, type RpcCallsRequest, rpcCalls } from './rpc-calls.ts'
+import { type RpcCallsRequest, rpcCalls } from './rpc-calls.ts'
 
 const REQUEST: RpcCallsRequest = {
   address: '127.0.0.1',

@@ -2,7 +2,9 @@
  * Remote calls with raw bytes as arguments and results. The `putnext rpc …` commands run them on a node's stack, or
  * directly on the kernel's.
  */
+
 import { setTimeout as delay } from 'node:timers/promises'
+import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { forOtherSystems, rpcTransportOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { type OpaqueAuth, sysAuth } from '../../rpc/auth.ts'
@@ -10,7 +12,7 @@ import { checkedClient } from '../../rpc/client/checked-client.ts'
 import { RpcClient } from '../../rpc/client/client.ts'
 import { connectPrivileged } from '../../rpc/client/privileged-port.ts'
 import { isAddress } from '../../rpc/client/source.ts'
-import { RpcError, type RpcOutcome } from '../../rpc/outcome.ts'
+import { RpcError } from '../../rpc/outcome.ts'
 import { rpcbindLookup } from '../../rpc/rpcbind/client.ts'
 import { RPCBIND_PROGRAM } from '../../rpc/rpcbind/well-known.ts'
 import type { RpcProcedure } from '../../rpc/stub-types.ts'
@@ -57,36 +59,6 @@ const FIRST_UNASSIGNED_PROGRAM = 0x2000_0000
 
 /** NFS, MOUNT, NLM and NFS_ACL, which are called from a privileged port if this process may have one. */
 const FILE_PROGRAMS = [100_003, 100_005, 100_021, 100_227]
-
-/** The outcome of one call. */
-export type RpcCallLine = {
-  readonly store?: FoundStore
-  /** The user's transport that carried the call in place of TCP. */
-  readonly carrier?: string
-} & (
-  | {
-      readonly kind: 'answer'
-      readonly sequence: number
-      /** Address and port of the server. */
-      readonly from: string
-      readonly milliseconds: number
-      /** XDR-encoded result, in base64. */
-      readonly result: string
-    }
-  | {
-      readonly kind: 'failed'
-      readonly sequence: number
-      readonly milliseconds: number
-      readonly code: string
-      readonly message: string
-      readonly hint?: string | undefined
-      /** Whether the call may have run; see `RpcError`. */
-      readonly outcome: RpcOutcome
-      /** Status of the server's answer: `PROG_MISMATCH`, … */
-      readonly status: string | null
-      readonly versions: readonly [low: number, high: number] | null
-    }
-)
 
 /**
  * Makes the calls and reports the outcome of each.

@@ -146,7 +146,8 @@ export const stateMachinesInLab: LabHooks = {
     const names = runHere(entriesOf(node)).flatMap(([name, { members }]) =>
       members?.some(isListed) ? name : [],
     )
-    return names.length === 0 ? undefined : control.stateMachinesReady(names)
+    if (names.length === 0) return undefined
+    return import('./groups-ready.ts').then(({ untilGroupsReady }) => untilGroupsReady(control, names))
   },
   // A client closes its session, for which it needs the group.
   endingTurn(node) {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { parseLab } from '../../../lab/file/lab-file.ts'
 import { Simulation } from '../../../lab/sim/lab.ts'
-import { type RpcCallLine, rpcCalls } from '../rpc/rpc-calls.ts'
+import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
+import { rpcCalls } from '../rpc/rpc-calls.ts'
 
 const LAB = `version: 1
 name: shop

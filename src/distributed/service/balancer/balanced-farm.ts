@@ -3,6 +3,12 @@
  * forwarder.
  */
 
+import type {
+  BackendView,
+  BalancedMode,
+  BalancedProtocol,
+  FarmView,
+} from '../../../node/control/farm-messages.ts'
 import type { PacketService } from '../../../node/network/packet-balancer.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
@@ -21,10 +27,6 @@ import {
   withConfigs,
 } from './farm.ts'
 import type { NamedInstance, NameWatcher } from './named.ts'
-
-/** `http` and `rpc` are balanced per request, the others per connection. */
-export type BalancedProtocol = 'tcp' | 'udp' | 'http' | 'rpc'
-export type BalancedMode = 'direct' | 'nat' | 'requests'
 
 /**
  * The complete configuration of a backend pool behind one virtual address. `makeFarm` fills in the defaults.
@@ -63,35 +65,6 @@ export interface FarmConfig {
   readonly idleMs?: number
   /** With the protocol `rpc`: procedures that may run twice. */
   readonly idempotent: readonly number[]
-}
-
-/** One backend's status, for display. */
-export interface BackendView {
-  readonly address: string
-  readonly port: number
-  /** `well` and `ill` mean healthy and unhealthy. `silent`: was healthy, but has stopped responding. */
-  readonly state: 'checking' | 'well' | 'silent' | 'ill' | 'leaving'
-  readonly weight: number
-  /** Share of new connections, from 0 to 1. */
-  readonly share: number
-  /** Open connections, or pending requests when requests are balanced. */
-  readonly connections: number
-  /** Requests that the backend has answered; null when connections are balanced. */
-  readonly requests: number | null
-  /** Connections that the backend did not answer and that went to another one. */
-  readonly unanswered: number
-  /** Whether the backend has answered no connection. If it is healthy, its answers are not reaching clients. */
-  readonly isMute: boolean
-}
-
-/** The current state of a backend pool, as the balancer's status reports it. */
-export interface FarmView {
-  readonly address: string
-  readonly ports: readonly number[]
-  readonly protocol: BalancedProtocol
-  readonly mode: BalancedMode
-  readonly service: string | null
-  readonly backends: readonly BackendView[]
 }
 
 const LIMITS: HealthLimits = { fall: 2, rise: 2 }

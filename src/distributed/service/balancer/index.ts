@@ -4,9 +4,10 @@
  * healthy. See docs/distributed/cluster-services.md#load-balancing.
  */
 
-export type { BackendView, FarmConfig, FarmView } from './balanced-farm.ts'
+export type { BackendView, BalancerStatus, FarmView } from '../../../node/control/farm-messages.ts'
+export type { FarmConfig } from './balanced-farm.ts'
 export type { Check } from './checks.ts'
 export type { BackendConfig } from './farm.ts'
 export { type FarmOptions, makeFarm } from './make-farm.ts'
-export type { BalancerConfig, BalancerStatus } from './service.ts'
+export type { BalancerConfig } from './service.ts'
 export { BalancerService } from './service.ts'

@@ -9,6 +9,7 @@
  *   Clients should not notice even two failed servers. A request that crashes its server can crash five.
  */
 
+import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
 import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
 import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/network/packet-balancer.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -18,7 +19,7 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import { XdrBytes } from '../../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { lateStore, noStore, storeAt } from '../../store/client/late-store.ts'
-import { BalancedFarm, type FarmConfig, type FarmView } from './balanced-farm.ts'
+import { BalancedFarm, type FarmConfig } from './balanced-farm.ts'
 import { HandOver } from './hand-over.ts'
 import { fixedRoutes, noLinkToBackends } from './links.ts'
 import type { NameWatcher } from './named.ts'
@@ -35,16 +36,6 @@ export interface BalancerConfig {
     readonly port: number
     readonly ttlMs: number
   } | null
-}
-
-/** The state of a load balancer, as {@link BalancerService.status} returns it. */
-export interface BalancerStatus {
-  /** Whether this node currently holds the virtual addresses. */
-  readonly serves: boolean
-  readonly farms: readonly FarmView[]
-  readonly counters: Readonly<Record<string, number>>
-  /** Faults of the links, the routes or the store that keep this balancer from serving; absent if there are none. */
-  readonly warnings?: readonly string[]
 }
 
 const TEND_MS = 250

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { runLine, type Said } from '../../../../../test/support/cli/run-line.ts'
 import { until } from '../../../../../test/support/until.ts'
-import type { BalancerStatus } from '../../../../distributed/service/balancer/service.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
+import type { BalancerStatus } from '../../../../node/control/farm-messages.ts'
 import { statusText } from './farm.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'putnext-farm-'))

@@ -1,11 +1,14 @@
 /** `putnext farm`: the backends behind a virtual address, as a text diagram. */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import type { FarmRequest } from '../../../../distributed/plugins/balancer/control-farm.ts'
-import type { BackendView, FarmView } from '../../../../distributed/service/balancer/balanced-farm.ts'
 import { readBackend } from '../../../../distributed/service/balancer/read-address.ts'
-import type { BalancerStatus } from '../../../../distributed/service/balancer/service.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
+import type {
+  BackendView,
+  BalancerStatus,
+  FarmRequest,
+  FarmView,
+} from '../../../../node/control/farm-messages.ts'
 import { addressesOfHost, splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'

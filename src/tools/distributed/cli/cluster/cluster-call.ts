@@ -1,4 +1,8 @@
 /** `putnext cluster call`: runs one command or query of a state machine. */
+import type {
+  MachineCallAnswer,
+  MachineCallRequest,
+} from '../../../../distributed/plugins/state-machine/control-call.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
@@ -9,8 +13,15 @@ export const clusterCall: CommandRun = async invocation => {
   const { args, out, signal } = invocation
   const [machine, call, given] = [args.required('MACHINE'), args.required('CALL'), args.optional('ARGUMENT')]
   const argument = given === undefined ? undefined : argumentOf(given)
+  const request: MachineCallRequest = { machine, call, argument }
   try {
-    for await (const answer of nodeClient(invocation).callStateMachine({ machine, call, argument }, signal)) {
+    const client = nodeClient(invocation)
+    for await (const answer of client.follow<MachineCallAnswer>(
+      'POST',
+      '/state-machines/call',
+      request,
+      signal,
+    )) {
       if ('thrown' in answer) throw new StackError('ERR_HOST', `${call} ran, and threw: ${answer.thrown}`)
       return out.report(answer, answer.text)
     }

@@ -1,11 +1,11 @@
 /** Calls a node's service by having the node make the RPC on its own stack. */
 import { setMaxListeners } from 'node:events'
-import type { RpcCallLine } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
 import type { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
 import type { FoundStore } from '../../../../distributed/store/client/identity.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
+import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { type ErrorCode, StackError, type StackErrorOptions } from '../../../../stack/base/errors.ts'
 import { chooseAddress } from '../../../cli/remote/dial.ts'
 import { calledName } from '../../../cli/remote/host-port.ts'

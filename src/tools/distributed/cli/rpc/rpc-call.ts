@@ -1,6 +1,5 @@
 /** `putnext rpc call`: calls a procedure described by an interface file, with arguments and result in JSON. */
 
-import type { RpcCallLine } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
 import { analyze } from '../../../../distributed/rpc/idl/analyze.ts'
 import { DynamicCodecs } from '../../../../distributed/rpc/idl/dynamic-codec.ts'
 import { argumentFromJson, valueFromJson, valueToJson } from '../../../../distributed/rpc/idl/json-values.ts'
@@ -13,6 +12,7 @@ import type {
 } from '../../../../distributed/rpc/idl/model.ts'
 import { formatProblem } from '../../../../distributed/rpc/idl/source.ts'
 import type { XdrCodec } from '../../../../distributed/rpc/xdr/index.ts'
+import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { decodeText } from '../../../../stack/base/text/decode.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { EXIT_BAD_CONFIG, EXIT_DONE, EXIT_FAILED, ExitError, UsageError } from '../../../cli/exit-codes.ts'

@@ -1,6 +1,6 @@
 /** `putnext rpc info`: the registrations of an rpcbind, as rpcinfo(8) prints them. */
 
-import type { CallMaker, RpcCallLine } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
+import type { CallMaker } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
 import { NETIDS } from '../../../../distributed/rpc/rpcbind/netid.ts'
 import { programName } from '../../../../distributed/rpc/rpcbind/program-names.ts'
 import {
@@ -10,6 +10,7 @@ import {
   rpcbindV4Procedures,
 } from '../../../../distributed/rpc/rpcbind/rpcbind-types.ts'
 import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../../../distributed/rpc/rpcbind/well-known.ts'
+import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../../../cli/exit-codes.ts'

@@ -1,8 +1,9 @@
 /** `putnext rpc ping`: null calls, with output like that of ping(8). */
 
-import type { CallMaker, RpcCallLine } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
+import type { CallMaker } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
 import { programName } from '../../../../distributed/rpc/rpcbind/program-names.ts'
 import { PingStatistics, type PingSummary } from '../../../../node/control/ping-statistics.ts'
+import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import type { CommandRun } from '../../../cli/command.ts'
 import { EXIT_DONE, EXIT_FAILED } from '../../../cli/exit-codes.ts'
 import { type CallBase, callBase, callMaker, callOnce, parseVersion, programOf } from './rpc-target.ts'

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import type { RpcCallLine, RpcCallsRequest } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
+import type { RpcCallsRequest } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
+import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import type { CommandHost } from '../../../cli/command-host.ts'
 import { Output } from '../../../cli/output.ts'
 import { reportingWaits } from './rpc-target.ts'

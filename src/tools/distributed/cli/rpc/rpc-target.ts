@@ -2,7 +2,6 @@
 
 import {
   type CallMaker,
-  type RpcCallLine,
   type RpcCallsRequest,
   rpcCalls,
 } from '../../../../distributed/plugins/rpc/rpc-calls.ts'
@@ -11,6 +10,7 @@ import { programNumber } from '../../../../distributed/rpc/rpcbind/program-names
 import { RPCBIND_PORT } from '../../../../distributed/rpc/rpcbind/well-known.ts'
 import { resolveNode } from '../../../../node/base/find-node.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
+import type { RpcCallLine } from '../../../../node/control/rpc-messages.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { kernelHost } from '../../../../stack/kernel/index.ts'
 import type { Invocation } from '../../../cli/command.ts'
