@@ -42,7 +42,7 @@ export interface NodePlugin extends Plugin {
 
   // Starting
 
-  /** Methods, getters and initial values of fields for every node. Add their types to the interface `Node`. */
+  /** The documented members of `Node`, for users' programs. Only `node-members.ts` has this hook: a plug-in keeps its own state. */
   readonly members?: Partial<Node> & ThisType<Node>
   /** Protocol modules that every node can push without loading a file. */
   readonly builtinModules?: readonly AnyModule[]

@@ -89,6 +89,8 @@ export interface ProgramPort {
   readonly path: string
   /** Only a node with several processors has it. */
   readonly processors?: number
+  /** Only a node with `trust` has it. `plain` lists the servers that the node calls without TLS. */
+  readonly trust?: { readonly plain: string[] }
 }
 
 /**

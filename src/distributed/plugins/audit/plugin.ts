@@ -2,7 +2,7 @@
 
 import type { LabPlugin } from '../../../lab/plugin.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { auditInNode } from './in-node.ts'
+import { auditInNode, auditLogOf } from './in-node.ts'
 import { auditSchema } from './options.ts'
 
 declare module '../../../node/config/schema.ts' {
@@ -23,7 +23,6 @@ declare module '../../../node/services/declaration.ts' {
 }
 
 export type * from './in-lab.ts'
-export type * from './in-node.ts'
 
 export const auditPlugin: LabPlugin = {
   name: 'audit',
@@ -42,13 +41,16 @@ export const auditPlugin: LabPlugin = {
       path: '/audit',
       summary: 'the last entry of the audit log, and the names that a signed request needs',
       run: ({ node }) => {
-        if (node.audit !== null) return node.audit.status
+        const audit = auditLogOf(node)
+        if (audit !== null) return audit.status
         throw new StackError('ERR_NOT_FOUND', `${node.name} keeps no audit log`, {
           hint: 'add audit: {directory: PATH} to its file',
         })
       },
     },
   ],
-  aroundChange: ({ audit }, request, body, run) =>
-    audit === null ? run() : audit.control(request, body, run),
+  aroundChange(node, request, body, run) {
+    const audit = auditLogOf(node)
+    return audit === null ? run() : audit.control(request, body, run)
+  },
 }

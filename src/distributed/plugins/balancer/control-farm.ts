@@ -6,6 +6,7 @@ import type { RouteHandler } from '../../../node/control/control-plugin.ts'
 import type { BalancerStatus, FarmRequest } from '../../../node/control/farm-messages.ts'
 import type { Node } from '../../../node/node.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { balancer as balancerService } from '../../service/balancer/declaration.ts'
 import { readBackend } from '../../service/balancer/read-address.ts'
 import type { BalancerService } from '../../service/balancer/service.ts'
 
@@ -33,8 +34,9 @@ export const changeRoute: RouteHandler = {
 }
 
 /** @throws StackError `ERR_NOT_FOUND` */
-function balancerOf({ balancer, name }: Node): BalancerService {
-  if (balancer !== null) return balancer
+function balancerOf({ services, name }: Node): BalancerService {
+  const service = services.find(balancerService)?.running.service
+  if (service !== undefined) return service
   throw new StackError('ERR_NOT_FOUND', `${name} balances nothing`, {
     hint: 'a node does if its file has services: {balancer: {address: ADDRESS, port: 80, backends: [ADDRESS]}}',
   })

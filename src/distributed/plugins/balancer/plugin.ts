@@ -3,18 +3,10 @@
 import type { LabPlugin } from '../../../lab/plugin.ts'
 import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
-import type { BalancerService } from '../../service/balancer/service.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
     balancer: typeof balancer
-  }
-}
-
-declare module '../../../node/node.ts' {
-  interface Node {
-    /** The node's load balancer service; null if none is configured. */
-    readonly balancer: BalancerService | null
   }
 }
 
@@ -27,11 +19,6 @@ declare module '../../../node/services/declaration.ts' {
 export const balancerPlugin: LabPlugin = {
   name: 'balancer',
   order: 90,
-  members: {
-    get balancer() {
-      return this.services.find(balancer)?.running.service ?? null
-    },
-  },
   services: { balancer },
   effects: {
     harmless: [

@@ -3,7 +3,6 @@
 import type { LabPlugin } from '../../../lab/plugin.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { boot } from '../../service/boot/declaration.ts'
-import type { BootService } from '../../service/boot/service.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
@@ -11,20 +10,9 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
-declare module '../../../node/node.ts' {
-  interface Node {
-    readonly boot: BootService | null
-  }
-}
-
 export const bootPlugin: LabPlugin = {
   name: 'boot',
   order: 120,
-  members: {
-    get boot() {
-      return this.services.find(boot)?.running.service ?? null
-    },
-  },
   services: { boot },
   effects: {
     writes: ['services.boot.directory'],
@@ -43,7 +31,8 @@ export const bootPlugin: LabPlugin = {
       path: '/boot/leases',
       summary: 'the leases of a boot service, and the last step of each machine',
       run: ({ node }) => {
-        if (node.boot !== null) return node.boot.list()
+        const service = node.services.find(boot)?.running.service ?? null
+        if (service !== null) return service.list()
         throw new StackError('ERR_NOT_FOUND', `${node.name} runs no boot service`, {
           hint: 'a node does if its file has services: {boot: {directory: PATH}}',
         })

@@ -5,18 +5,12 @@ import type { Node } from '../../../node/node.ts'
 import type { NodePlugin } from '../../../node/plugin.ts'
 import { gauge, type MetricFamily } from '../../../node/status/metrics.ts'
 import type { StartContext } from '../../../node/steps.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { CallTally, callTallies } from '../../../stack/transport/call-tally.ts'
 import { centre as centreService } from '../../service/centre/declaration.ts'
 import { NODE_TROUBLES } from '../../service/centre/protocol/overview.ts'
 import type { Keeping } from './managed/image.ts'
 import type { FollowerStatus, NodeFollower } from './managed/node-parts.ts'
-
-declare module '../../../node/node.ts' {
-  interface Node {
-    /** Null unless the node is managed. */
-    follower: NodeFollower | null
-  }
-}
 
 declare module '../../../node/node-options.ts' {
   interface NodeOptions {
@@ -32,9 +26,14 @@ declare module '../../../node/status/node-status.ts' {
   }
 }
 
+const followers = new WeakMap<Runtime, NodeFollower>()
+
+/** Returns null unless the node is managed. */
+export const followerOf = ({ runtime }: Node): NodeFollower | null => followers.get(runtime) ?? null
+
 async function openFollower(node: Node, start: StartContext): Promise<void> {
   const { CentreFollower } = await import('./managed/follower.ts')
-  node.follower = await CentreFollower.open(node, start, start.options.keeper)
+  followers.set(node.runtime, await CentreFollower.open(node, start, start.options.keeper))
 }
 
 function gauges({ services }: Node): MetricFamily[] {
@@ -63,13 +62,15 @@ export const centreInNode: Partial<NodePlugin> = {
     manages: config => config.centre !== undefined,
     loadSupervisor: async () => (await import('./keeper/keep-node.ts')).keepNode,
     insteadOfServices: openFollower,
-    started: ({ follower }) => follower?.start(),
-    serving: ({ follower }) => follower?.serving,
-    applyFile: ({ follower }, file, reopen) => follower?.changeOwn(file, reopen),
-    ending: ({ follower }) => follower?.stop(),
+    started: node => followerOf(node)?.start(),
+    serving: node => followerOf(node)?.serving,
+    applyFile: (node, file, reopen) => followerOf(node)?.changeOwn(file, reopen),
+    ending: node => followerOf(node)?.stop(),
   },
-  members: { follower: null },
-  status: ({ follower }) => (follower === null ? {} : { centre: follower.status() }),
+  status(node) {
+    const follower = followerOf(node)
+    return follower === null ? {} : { centre: follower.status() }
+  },
   gauges,
   joinProcessor({ config, runtime }) {
     if (config.centre !== undefined) callTallies.set(runtime, new CallTally())

@@ -7,6 +7,7 @@ import { Player, type Plays } from '../../../lab/player/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import type { Piece } from '../../cluster/piece.ts'
+import { memberOf } from './node-member.ts'
 
 const GROUP = 'work'
 /** Changes within this time, in ms, are reported together. */
@@ -38,7 +39,7 @@ export class LabMembers extends Player {
       before = node
       this.work.set(name, new Set())
       node.events.listen(event => this.onEvent(event.name, event.text))
-      const { member } = node
+      const member = memberOf(node)
       if (member === null) this.say(`${name} is not a member of a cluster: its services name none`)
       // A request goes unanswered only if its node has died.
       void member?.work(GROUP, piece => this.do(name, piece)).catch(() => {})

@@ -13,6 +13,7 @@ import { MapReduceService } from '../../service/mapreduce/service.ts'
 import { stepsOf } from '../../service/mapreduce/task/task.ts'
 import type { StoreClient } from '../../store/client/client.ts'
 import { lateStore } from '../../store/client/late-store.ts'
+import { memberOf } from './node-member.ts'
 
 const JOB = 'words'
 const VOCABULARY = 'to be or not that is the question'.split(' ')
@@ -58,12 +59,13 @@ export class LabWordCount extends Player {
   }
 
   private async work(node: Node): Promise<void> {
-    const { name, runtime, member } = node
+    const { name, runtime } = node
+    const member = memberOf(node)!
     const { signal } = this.ended
     const over = anyAborted(signal)
     const place = new MemoryPlace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
     const { store, cluster } = clusterOf(node)
-    const service = await MapReduceService.start({ host: node, member: member!, store, cluster, name, place })
+    const service = await MapReduceService.start({ host: node, member, store, cluster, name, place })
     await over
     if (!this.lab.names.includes(name) || this.lab.node(name) !== node) return
     await service.close()

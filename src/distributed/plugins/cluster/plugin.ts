@@ -1,7 +1,6 @@
 /** Members of a cluster, and the work that they share. */
 
 import type { LabPlugin } from '../../../lab/plugin.ts'
-import type { Member } from '../../cluster/member.ts'
 import {
   type ClusterConfig,
   clusterSchema,
@@ -54,24 +53,12 @@ declare module '../../../node/services/declaration.ts' {
   }
 }
 
-declare module '../../../node/node.ts' {
-  interface Node {
-    /** This node as a member of its cluster; null if the configuration names none. */
-    readonly member: Member | null
-  }
-}
-
 export type * from './events.ts'
 export type * from './in-lab.ts'
 
 export const clusterPlugin: LabPlugin = {
   name: 'cluster',
   order: 80,
-  members: {
-    get member() {
-      return this.services.find(member)?.running.member ?? null
-    },
-  },
   keys: { cluster: clusterSchema },
   keysBefore: 'trust',
   sharedKeys: ['cluster'],

@@ -3,6 +3,7 @@
 import { Player, type PlayerReports, type Plays } from '../../../lab/player/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { type StepDocument, stepDocument, stepText } from '../../lecture/election/step-reports.ts'
+import { electionOf } from './node-election.ts'
 
 export interface ElectionStep extends StepDocument {
   /** Virtual time of the step, in seconds. */
@@ -21,7 +22,8 @@ export class LabElections extends Player {
   readonly plays: Plays = { elect: ({ targets }) => this.begin(this.lab.node(targets[0]!)) }
   private readonly steps: ElectionStep[] = []
 
-  override started({ election }: Node): void {
+  override started(node: Node): void {
+    const election = electionOf(node)
     election?.watch(step => {
       const seconds = Math.round(this.world.nowMs * 1_000) / 1e6
       this.steps.push({ seconds, ...stepDocument(step, election.members) })
@@ -29,14 +31,15 @@ export class LabElections extends Player {
     })
   }
 
-  private begin({ name, election }: Node): void {
-    if (election === null) this.stage.say(`${name} is not a member of elections`)
+  private begin(node: Node): void {
+    const election = electionOf(node)
+    if (election === null) this.stage.say(`${node.name} is not a member of elections`)
     // A disk error is already reported in the node's log.
     else election.call().catch(() => {})
   }
 
   override isBusy(): boolean {
-    return this.lab.names.some(name => this.lab.node(name).election?.isUnderWay)
+    return this.lab.names.some(name => electionOf(this.lab.node(name))?.isUnderWay)
   }
 
   override report(): Partial<PlayerReports> {

@@ -1,7 +1,6 @@
 /** Elections, fallacies and attacks, for teaching. */
 
 import type { LabPlugin } from '../../../lab/plugin.ts'
-import type { ElectionServer } from '../../lecture/election/server.ts'
 import { election } from '../../service/election/declaration.ts'
 import { LECTURE_EVENTS } from './events.ts'
 
@@ -11,23 +10,11 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
-declare module '../../../node/node.ts' {
-  interface Node {
-    /** The node's election server; null if none is configured. */
-    readonly election: ElectionServer | null
-  }
-}
-
 export type * from './events.ts'
 
 export const lecturePlugin: LabPlugin = {
   name: 'lecture',
   order: 50,
-  members: {
-    get election() {
-      return this.services.find(election)?.running.server ?? null
-    },
-  },
   services: { election },
   effects: {
     writes: ['services.election.directory', 'services.election.name'],

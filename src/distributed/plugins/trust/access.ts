@@ -9,6 +9,7 @@ import { ANYONE, listeningPorts, type PortAccess } from '../../../node/status/po
 import { trustOf } from '../../../stack/transport/trust.ts'
 import type { TlsTrust } from '../../trust/tls/enable.ts'
 import { admittedBy, ownFrom } from './admitted.ts'
+import { ownCertificateProblem } from './in-node.ts'
 import type { CertificateProblem } from './own-certificate.ts'
 import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
 
@@ -67,7 +68,7 @@ export async function describeAccess(node: Node): Promise<NodeAccess> {
     ],
     plain: config.trust?.plain ?? [],
     certificates: await certificatesOf(node),
-    certificateProblem: node.certificateProblem(),
+    certificateProblem: ownCertificateProblem(node.runtime),
   }
 }
 

@@ -11,6 +11,7 @@ import { shownOf } from '../../service/authority/records.ts'
 import type { AuthorityService } from '../../service/authority/service.ts'
 import { REVOCATION_REASONS } from '../../service/authority/settings.ts'
 import { certificateGroup } from '../../service/label-options.ts'
+import { authorityOf } from './in-node.ts'
 
 const CODE_MS_MAX = 7 * 86_400_000
 const BY = 'the control port'
@@ -46,8 +47,9 @@ export interface JoinedFiles {
   readonly key: string
 }
 
-function authorityOf({ node }: ControlContext): AuthorityService {
-  if (node.authority !== null) return node.authority
+function requireAuthority({ node }: ControlContext): AuthorityService {
+  const authority = authorityOf(node)
+  if (authority !== null) return authority
   throw new StackError('ERR_NOT_FOUND', `${node.name} is not a CA`, {
     hint: 'a node is one if its file has services: {authority: {directory: DIRECTORY}}',
   })
@@ -55,14 +57,14 @@ function authorityOf({ node }: ControlContext): AuthorityService {
 
 async function postCode(context: ControlContext): Promise<unknown> {
   const { lifetimeMs, ...grant } = context.body as v.InferOutput<typeof codeRequest>
-  const authority = authorityOf(context)
+  const authority = requireAuthority(context)
   const code = await authority.makeCode(grant, BY, lifetimeMs)
   return { ...code, root: authority.root.fingerprint, authority: authority.address }
 }
 
 async function postRevoke(context: ControlContext): Promise<unknown> {
   const { target, reason } = context.body as v.InferOutput<typeof revokeRequest>
-  const authority = authorityOf(context)
+  const authority = requireAuthority(context)
   const revoked = await authority.revoke(target, reason, BY)
   const { unconfirmed = [] } = authority.list()
   return { revoked: revoked.map(shownOf), withinMs: authority.refreshMs, unconfirmed }
@@ -73,7 +75,7 @@ async function postJoin({ node, body, signal }: ControlContext): Promise<JoinedF
   return joinAuthority(node, body as JoinRequest, signal)
 }
 
-export const listRoute: RouteHandler = { run: context => authorityOf(context).list() }
+export const listRoute: RouteHandler = { run: context => requireAuthority(context).list() }
 export const codeRoute: RouteHandler = { schema: codeRequest, run: postCode }
 export const revokeRoute: RouteHandler = { schema: revokeRequest, run: postRevoke }
 export const joinRoute: RouteHandler = { schema: joinRequest, run: postJoin }

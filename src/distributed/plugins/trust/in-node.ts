@@ -15,14 +15,6 @@ import { readKeyWord } from '../../trust/signatures/key-word.ts'
 import type { TlsTrust } from '../../trust/tls/enable.ts'
 import type { CertificateProblem } from './own-certificate.ts'
 
-declare module '../../../node/node.ts' {
-  interface Node {
-    /** Returns the reason why peers refuse the node's certificate, or null. */
-    certificateProblem: () => CertificateProblem | null
-    readonly authority: AuthorityService | null
-  }
-}
-
 declare module '../../../node/status/node-status.ts' {
   interface NodeStatus {
     readonly certificateProblem?: CertificateProblem
@@ -34,16 +26,27 @@ declare module '../../../node/status/node-status.ts' {
 export const credentialsOf = (runtime: Runtime): HeldCredentials | null =>
   ((trustOf(runtime) as TlsTrust | null)?.credentials as HeldCredentials | undefined) ?? null
 
+/** Returns null if the node is not a CA. */
+export const authorityOf = ({ services }: Node): AuthorityService | null =>
+  services.find(authority)?.running.service ?? null
+
+/** The check of each node that has started with `trust`. Its code is loaded only then. */
+const certificateChecks = new WeakMap<Runtime, () => CertificateProblem | null>()
+
+/** Returns the reason why peers refuse a node's certificate, or null. */
+export const ownCertificateProblem = (runtime: Runtime): CertificateProblem | null =>
+  certificateChecks.get(runtime)?.() ?? null
+
 async function trust(node: Node, { machine, directory }: StartContext): Promise<void> {
   await machine.atRest?.()
   const { certificateProblemOf, startTrust } = await import('./start-trust.ts')
   const credentials = startTrust(node, node.config.trust!, machine, directory)
-  node.certificateProblem = () => certificateProblemOf(credentials)
+  certificateChecks.set(node.runtime, () => certificateProblemOf(credentials))
 }
 
 async function renewal(node: Node, { machine, directory }: StartContext): Promise<void> {
   await machine.atRest?.()
-  await (await import('./start-renewal.ts')).startRenewal(node, machine, directory)
+  await (await import('./start-renewal.ts')).startRenewal(node, authorityOf(node), machine, directory)
 }
 
 const FOLLOW_CREDENTIALS = processorTask<CredentialState>('trust.credentials')
@@ -70,7 +73,9 @@ const security: NonNullable<NodePlugin['security']> = {
     if (node.config.trust !== undefined) (await import('./start-trust.ts')).followTrust(node, followed!)
   },
   startRenewal: (node, start) =>
-    node.config.trust?.authority !== undefined || node.authority !== null ? renewal(node, start) : undefined,
+    node.config.trust?.authority !== undefined || authorityOf(node) !== null
+      ? renewal(node, start)
+      : undefined,
   programFacts: ({ config: { trust } }) => trust && { trust: { plain: trust.plain ?? [] } },
   makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
 }
@@ -87,7 +92,7 @@ function gauges(node: Node): MetricFamily[] {
     gauge(
       'putnext_certificate_valid',
       'Whether it is neither expired nor revoked.',
-      node.certificateProblem() === null,
+      ownCertificateProblem(node.runtime) === null,
     ),
   ]
 }
@@ -101,15 +106,9 @@ export const trustInNode: Partial<NodePlugin> = {
     })
   },
   beforeServices: (node, start) => node.config.trust && trust(node, start),
-  members: {
-    certificateProblem: () => null,
-    get authority() {
-      return this.services.find(authority)?.running.service ?? null
-    },
-  },
   status(node) {
-    const certificateProblem = node.certificateProblem()
-    const overdueRevocation = node.authority?.overdueRevocation()
+    const certificateProblem = ownCertificateProblem(node.runtime)
+    const overdueRevocation = authorityOf(node)?.overdueRevocation()
     return {
       ...(certificateProblem && { certificateProblem }),
       ...(overdueRevocation && { overdueRevocation }),

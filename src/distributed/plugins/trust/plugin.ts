@@ -24,12 +24,6 @@ declare module '../../../node/base/code-source.ts' {
   interface CodeGate extends Pick<SignedCode, 'admit' | 'admitModule'> {}
 }
 
-declare module '../../../node/control/client.ts' {
-  interface ProgramPort {
-    readonly trust?: { readonly plain: string[] }
-  }
-}
-
 declare module '../../../node/services/declaration.ts' {
   interface NodeOutline {
     readonly trust?: object | undefined

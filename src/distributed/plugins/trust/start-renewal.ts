@@ -28,7 +28,6 @@ import type { TlsTrust } from '../../trust/tls/enable.ts'
 
 interface RenewingNode extends SocketHost {
   readonly config: NodeConfig
-  readonly authority: AuthorityService | null
 }
 
 /** Kept between the lives that a keeper runs in one process: to register costs two TLS connections and a new key. */
@@ -42,11 +41,17 @@ function registrationOf(machine: Machine, authority: string): RegisteredChain {
 
 /**
  * Starts to renew the certificate and to fetch revocations, from the node's own authority or from `trust.authority`.
+ * @param authority - the node's own; null if it is not a CA
  * @param directory - base directory for relative paths
  * @throws StackError `ERR_BAD_CONFIG`
  */
-export async function startRenewal(node: RenewingNode, machine: Machine, directory = '.'): Promise<void> {
-  const { runtime, authority } = node
+export async function startRenewal(
+  node: RenewingNode,
+  authority: AuthorityService | null,
+  machine: Machine,
+  directory = '.',
+): Promise<void> {
+  const { runtime } = node
   const credentials = (trustOf(runtime) as TlsTrust).credentials as HeldCredentials
   const isOnHost = machine instanceof HostMachine
   const source = authority ?? (await remoteSource(node, credentials, isOnHost))

@@ -12,6 +12,7 @@ import { failedModulesOf } from '../../../../node/plumbing/failed-modules.ts'
 import type { ConfiguredParts } from '../../../../node/running/apply-settings.ts'
 import { callTallies, type ServiceCalls } from '../../../../stack/transport/call-tally.ts'
 import { type Health, type RecentCrashes, SERVICES_MAX } from '../../../service/centre/protocol/messages.ts'
+import { ownCertificateProblem } from '../../trust/in-node.ts'
 import type { Crash, Keeping } from './image.ts'
 import type { ManagedNode } from './node-parts.ts'
 
@@ -45,7 +46,7 @@ export function healthOf(
   }
   // Each thread has the failures of links. Those of connections count as errors, below.
   problems.push(...failedModulesOf(runtime).filter(isOnLink).map(failureText))
-  const certificate = node.certificateProblem()
+  const certificate = ownCertificateProblem(runtime)
   if (certificate !== null) problems.push(certificate.message)
   const { sum: ofServers, programs } = callTallies.get(runtime)!
   // A module that throws on a connection resets it, which is a failed call for the client.

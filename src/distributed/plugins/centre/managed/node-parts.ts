@@ -14,7 +14,6 @@ export interface ManagedNode extends ChangingNode, SocketHost {
     applySettings(config: NodeConfig, keys: readonly string[]): Promise<void>
     confirmLinks(): Promise<void>
   } | null
-  certificateProblem(): { readonly message: string } | null
 }
 
 /** The part `centre` of a managed node's status. */

@@ -3,10 +3,12 @@
  * processor, which one real machine could not provide. Stacks, balancer and calls are the real code. Clients always
  * saturate the farm.
  */
+
 import { RpcClient } from '../../../../distributed/rpc/client/client.ts'
 import { RpcServer } from '../../../../distributed/rpc/server/server.ts'
 import { rpcHandler } from '../../../../distributed/rpc/stub-types.ts'
 import { XdrOpaque } from '../../../../distributed/rpc/xdr/index.ts'
+import { balancer } from '../../../../distributed/service/balancer/declaration.ts'
 import { BLOB_CALL, PORT_RPC } from '../rpc/rpc-program.ts'
 import { FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 
@@ -124,7 +126,7 @@ class CapacityFarm {
       await world.until(server.listen({ port: PORT_RPC, transports: ['tcp'] }))
       this.servers.push(server)
       const backend = { address, port: 0, weight: 1, priority: 0, isLeaving: false }
-      world.node('front').balancer!.farm(null, null).add(backend)
+      world.node('front').services.find(balancer)!.running.service.farm(null, null).add(backend)
     }
     await world.run(2_000)
   }
