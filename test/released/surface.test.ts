@@ -55,6 +55,13 @@ const BREAKS: readonly Break[] = [
     step: "A command's context has the new member `schedule`",
     losses: ['StateMachineContext.schedule is new and required'],
   },
+  {
+    // Both were marked as internal in 0.7.0. Its record has them because a plug-in declared them outside the class.
+    step: 'The undocumented methods `callStateMachine` and `stateMachinesReady` of `ControlClient` are gone',
+    losses: ['callStateMachine', 'stateMachinesReady'].map(
+      name => `exports > ./node > ControlClient > ${name} is gone`,
+    ),
+  },
   { step: '`signedCode.prepare` takes only the path', losses: ['CodeGate.prepare(strip) is gone'] },
   {
     step: 'Write `lab.address(node)` for `lab.kernelAddress(node)`',
