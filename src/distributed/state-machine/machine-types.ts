@@ -97,7 +97,7 @@ export const memberRequestXdr: XdrCodec<MemberRequest> = xdr.struct(() => ({
 }))
 
 /** What a member runs. */
-export interface MachineTold {
+export interface DescribeReply {
   readonly machine: string
   readonly machineVersion: number
   /** it is the first of the members that it lists, or has yet to find out */
@@ -108,7 +108,7 @@ export interface MachineTold {
   readonly founding: string
   readonly group: MembersTold
 }
-export const machineToldXdr: XdrCodec<MachineTold> = xdr.struct(() => ({
+export const describeReplyXdr: XdrCodec<DescribeReply> = xdr.struct(() => ({
   machine: xdr.string(255),
   machineVersion: xdr.uint,
   mayFound: xdr.bool,
@@ -270,7 +270,7 @@ export type TrialOutcome = (typeof TrialOutcome)[keyof typeof TrialOutcome]
 export const trialOutcomeXdr: XdrCodec<TrialOutcome> = xdr.enum(TrialOutcome)
 
 /** What a member can run. */
-export interface CapabilitiesTold {
+export interface CapabilitiesReply {
   readonly member: bigint
   /** the highest format of the log */
   readonly format: number
@@ -285,7 +285,7 @@ export interface CapabilitiesTold {
   /** how many commands had run then */
   readonly triedAfter: number
 }
-export const capabilitiesToldXdr: XdrCodec<CapabilitiesTold> = xdr.struct(() => ({
+export const capabilitiesReplyXdr: XdrCodec<CapabilitiesReply> = xdr.struct(() => ({
   member: xdr.hyper,
   format: xdr.uint,
   machineVersion: xdr.uint,
@@ -386,13 +386,13 @@ export const MACHINE_V1 = 1
 
 /** The procedures of version 1 of MACHINE. */
 export const machineV1Procedures = rpcProcedures(544239122, 1, {
-  describe: [1, 'MACHINE_DESCRIBE', xdr.void, machineToldXdr, 'idempotent'],
+  describe: [1, 'MACHINE_DESCRIBE', xdr.void, describeReplyXdr, 'idempotent'],
   openSession: [2, 'MACHINE_OPEN_SESSION', machineLabelXdr, openReplyXdr],
   commands: [3, 'MACHINE_COMMANDS', commandsRequestXdr, callsReplyXdr],
   queries: [4, 'MACHINE_QUERIES', queriesRequestXdr, callsReplyXdr, 'idempotent'],
   closeSession: [5, 'MACHINE_CLOSE_SESSION', closeRequestXdr, xdr.void, 'idempotent'],
   report: [6, 'MACHINE_REPORT', reportRequestXdr, encodedXdr, 'idempotent'],
-  capabilities: [7, 'MACHINE_CAPABILITIES', xdr.uint, capabilitiesToldXdr, 'idempotent'],
+  capabilities: [7, 'MACHINE_CAPABILITIES', xdr.uint, capabilitiesReplyXdr, 'idempotent'],
   clock: [8, 'MACHINE_CLOCK', xdr.void, wallMsXdr, 'idempotent'],
   awaitChange: [9, 'MACHINE_AWAIT_CHANGE', waitRequestXdr, callsReplyXdr, 'idempotent'],
   cancelWait: [10, 'MACHINE_CANCEL_WAIT', waitNumberXdr, xdr.void, 'idempotent'],
@@ -408,7 +408,7 @@ export const machineV1Procedures = rpcProcedures(544239122, 1, {
 
 /** Calls version 1 of MACHINE: each method is a procedure on the other side. */
 export interface MachineV1Client {
-  describe(options?: RpcCallOptions): Promise<MachineTold>
+  describe(options?: RpcCallOptions): Promise<DescribeReply>
   openSession(argument: MachineLabel, options?: RpcCallOptions): Promise<OpenReply>
   commands(argument: CommandsRequest, options?: RpcCallOptions): Promise<CallsReply>
   queries(argument: QueriesRequest, options?: RpcCallOptions): Promise<CallsReply>
@@ -416,7 +416,7 @@ export interface MachineV1Client {
   /** digests of the state; empty if not yet there */
   report(argument: ReportRequest, options?: RpcCallOptions): Promise<Encoded>
   /** takes a version; 0.7.0 lacks it */
-  capabilities(argument: number, options?: RpcCallOptions): Promise<CapabilitiesTold>
+  capabilities(argument: number, options?: RpcCallOptions): Promise<CapabilitiesReply>
   /** 0.7.0 lacks it */
   clock(options?: RpcCallOptions): Promise<WallMs>
   /** without a reply, ask again; 0.7.0 lacks it */
@@ -442,7 +442,7 @@ export const MachineV1Client = rpcClientClass<MachineV1Client>('MachineV1Client'
 
 /** The methods that a server of version 1 of MACHINE implements. */
 export interface MachineV1Service {
-  describe(context: RpcContext): Awaitable<MachineTold>
+  describe(context: RpcContext): Awaitable<DescribeReply>
   openSession(argument: MachineLabel, context: RpcContext): Awaitable<OpenReply>
   commands(argument: CommandsRequest, context: RpcContext): Awaitable<CallsReply>
   queries(argument: QueriesRequest, context: RpcContext): Awaitable<CallsReply>
@@ -450,7 +450,7 @@ export interface MachineV1Service {
   /** digests of the state; empty if not yet there */
   report(argument: ReportRequest, context: RpcContext): Awaitable<Encoded>
   /** takes a version; 0.7.0 lacks it */
-  capabilities(argument: number, context: RpcContext): Awaitable<CapabilitiesTold>
+  capabilities(argument: number, context: RpcContext): Awaitable<CapabilitiesReply>
   /** 0.7.0 lacks it */
   clock(context: RpcContext): Awaitable<WallMs>
   /** without a reply, ask again; 0.7.0 lacks it */

@@ -37,7 +37,7 @@ enum member_wish { ADD_MEMBER = 0, REMOVE_MEMBER = 1, LEAD_NEXT = 2, SET_WITNESS
 struct member_request { member_wish wish; string name<63>; string address<255>; unsigned port; };
 
 /** What a member runs. */
-struct machine_told {
+struct describe_reply {
   string machine<NAME_BYTES>;
   unsigned machine_version;
   bool may_found;                             /* it is the first of the members that it lists, or has yet to find out */
@@ -102,7 +102,7 @@ struct report_request {
 typedef string command_name<NAME_BYTES>;
 enum trial_outcome { UNTRIED = 0, PASSED = 1, FAILED = 2 };
 /** What a member can run. */
-struct capabilities_told {
+struct capabilities_reply {
   hyper member;
   unsigned format;                            /* the highest format of the log */
   unsigned machine_version;                   /* the highest that it has */
@@ -143,13 +143,13 @@ typedef hyper wall_ms;                        /* @number since 1970 */
 
 program MACHINE {
   version MACHINE_V1 {
-    machine_told MACHINE_DESCRIBE(void) = 1;                      /* @idempotent */
+    describe_reply MACHINE_DESCRIBE(void) = 1;                      /* @idempotent */
     open_reply MACHINE_OPEN_SESSION(machine_label) = 2;
     calls_reply MACHINE_COMMANDS(commands_request) = 3;
     calls_reply MACHINE_QUERIES(queries_request) = 4;             /* @idempotent */
     void MACHINE_CLOSE_SESSION(close_request) = 5;                /* @idempotent */
     encoded MACHINE_REPORT(report_request) = 6;                   /* @idempotent digests of the state; empty if not yet there */
-    capabilities_told MACHINE_CAPABILITIES(unsigned) = 7;         /* @idempotent takes a version; 0.7.0 lacks it */
+    capabilities_reply MACHINE_CAPABILITIES(unsigned) = 7;         /* @idempotent takes a version; 0.7.0 lacks it */
     wall_ms MACHINE_CLOCK(void) = 8;                              /* @idempotent 0.7.0 lacks it */
     calls_reply MACHINE_AWAIT_CHANGE(wait_request) = 9;           /* @idempotent without a reply, ask again; 0.7.0 lacks it */
     void MACHINE_CANCEL_WAIT(wait_number) = 10;                   /* @idempotent on the connection of the wait */

@@ -2,7 +2,7 @@
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { type RpcCaller, RpcError } from '../rpc/index.ts'
 import type { MemberAddress } from '../store/client/identity.ts'
-import { type MachineRefusal, type MachineTold, MachineV1Client } from './machine-types.ts'
+import { type DescribeReply, type MachineRefusal, MachineV1Client } from './machine-types.ts'
 import { placeText } from './places.ts'
 
 export const NO_LEADER = 'no member leads: that needs a majority of members that can reach each other'
@@ -60,7 +60,7 @@ export async function describeMember(
   rpc: RpcCaller,
   name: string,
   place?: MemberAddress,
-): Promise<MachineTold> {
+): Promise<DescribeReply> {
   const where = place === undefined ? 'at the address of a member' : `at ${placeText(place)}`
   const stranger = (what: string): StackError =>
     new StackError('ERR_BAD_CONFIG', `${what} answers ${where}`, {

@@ -286,10 +286,10 @@ export const jobSurveyXdr: XdrCodec<JobSurvey> = xdr.struct(() => ({
   unhealthy: xdr.array(nameXdr, 256),
 }))
 
-export type SurveyTold =
+export type SurveyReply =
   | { readonly isDone: true; readonly survey: JobSurvey }
   | { readonly isDone: false; readonly refusal: Refusal }
-export const surveyToldXdr: XdrCodec<SurveyTold> = xdr.union('isDone', xdr.bool, () => ({
+export const surveyReplyXdr: XdrCodec<SurveyReply> = xdr.union('isDone', xdr.bool, () => ({
   true: { survey: jobSurveyXdr },
   false: { refusal: refusalXdr },
 }))
@@ -339,10 +339,10 @@ export const outputPieceXdr: XdrCodec<OutputPiece> = xdr.struct(() => ({
   isEnd: xdr.bool,
 }))
 
-export type OutputTold =
+export type OutputReply =
   | { readonly isDone: true; readonly piece: OutputPiece }
   | { readonly isDone: false; readonly refusal: Refusal }
-export const outputToldXdr: XdrCodec<OutputTold> = xdr.union('isDone', xdr.bool, () => ({
+export const outputReplyXdr: XdrCodec<OutputReply> = xdr.union('isDone', xdr.bool, () => ({
   true: { piece: outputPieceXdr },
   false: { refusal: refusalXdr },
 }))
@@ -369,10 +369,10 @@ export const startsQuestionXdr: XdrCodec<StartsQuestion> = xdr.struct(() => ({
   isOwn: xdr.bool,
 }))
 
-export type StartsTold =
+export type StartsReply =
   | { readonly isDone: true; readonly starts: readonly Start[] }
   | { readonly isDone: false; readonly refusal: Refusal }
-export const startsToldXdr: XdrCodec<StartsTold> = xdr.union('isDone', xdr.bool, () => ({
+export const startsReplyXdr: XdrCodec<StartsReply> = xdr.union('isDone', xdr.bool, () => ({
   true: { starts: xdr.array(startXdr, 4096) },
   false: { refusal: refusalXdr },
 }))
@@ -428,10 +428,10 @@ export const fileQuestionXdr: XdrCodec<FileQuestion> = xdr.struct(() => ({
   offset: xdr.uhyperNumber,
 }))
 
-export type FileTold =
+export type FileReply =
   | { readonly isDone: true; readonly bytes: Uint8Array }
   | { readonly isDone: false; readonly refusal: Refusal }
-export const fileToldXdr: XdrCodec<FileTold> = xdr.union('isDone', xdr.bool, () => ({
+export const fileReplyXdr: XdrCodec<FileReply> = xdr.union('isDone', xdr.bool, () => ({
   true: { bytes: xdr.opaque(262144) },
   false: { refusal: refusalXdr },
 }))
@@ -448,10 +448,10 @@ export const jobClusterXdr: XdrCodec<JobCluster> = xdr.struct(() => ({
   predecessors: xdr.array(xdr.hyper, 64),
 }))
 
-export type ClusterTold =
+export type ClusterReply =
   | { readonly isDone: true; readonly cluster: JobCluster }
   | { readonly isDone: false; readonly refusal: Refusal }
-export const clusterToldXdr: XdrCodec<ClusterTold> = xdr.union('isDone', xdr.bool, () => ({
+export const clusterReplyXdr: XdrCodec<ClusterReply> = xdr.union('isDone', xdr.bool, () => ({
   true: { cluster: jobClusterXdr },
   false: { refusal: refusalXdr },
 }))
@@ -465,17 +465,17 @@ export const jobsV1Procedures = rpcProcedures(544239109, 1, {
   list: [2, 'JOBS_LIST', xdr.uhyper, cancelledXdr, 'idempotent'],
   show: [3, 'JOBS_SHOW', waitQuestionXdr, cancelledXdr, 'idempotent'],
   cancel: [4, 'JOBS_CANCEL', xdr.uhyper, cancelledXdr, 'idempotent'],
-  output: [5, 'JOBS_OUTPUT', outputQuestionXdr, outputToldXdr, 'idempotent'],
+  output: [5, 'JOBS_OUTPUT', outputQuestionXdr, outputReplyXdr, 'idempotent'],
   put: [6, 'JOBS_PUT', filePieceXdr, fileKeptXdr, 'idempotent'],
-  get: [7, 'JOBS_GET', fileQuestionXdr, fileToldXdr, 'idempotent'],
+  get: [7, 'JOBS_GET', fileQuestionXdr, fileReplyXdr, 'idempotent'],
   copy: [8, 'JOBS_COPY', fileXdr, fileKeptXdr, 'idempotent'],
   request: [9, 'JOBS_REQUEST', requestXdr, submittedXdr, 'idempotent'],
-  earlier: [10, 'JOBS_EARLIER', startsQuestionXdr, startsToldXdr, 'idempotent'],
-  earlierOutput: [11, 'JOBS_EARLIER_OUTPUT', startQuestionXdr, outputToldXdr, 'idempotent'],
+  earlier: [10, 'JOBS_EARLIER', startsQuestionXdr, startsReplyXdr, 'idempotent'],
+  earlierOutput: [11, 'JOBS_EARLIER_OUTPUT', startQuestionXdr, outputReplyXdr, 'idempotent'],
   find: [12, 'JOBS_FIND', filePlaceXdr, fileKeptXdr, 'idempotent'],
-  cluster: [13, 'JOBS_CLUSTER', xdr.void, clusterToldXdr, 'idempotent'],
-  survey: [14, 'JOBS_SURVEY', xdr.uhyper, surveyToldXdr, 'idempotent'],
-  surveyOne: [15, 'JOBS_SURVEY_ONE', waitQuestionXdr, surveyToldXdr, 'idempotent'],
+  cluster: [13, 'JOBS_CLUSTER', xdr.void, clusterReplyXdr, 'idempotent'],
+  survey: [14, 'JOBS_SURVEY', xdr.uhyper, surveyReplyXdr, 'idempotent'],
+  surveyOne: [15, 'JOBS_SURVEY_ONE', waitQuestionXdr, surveyReplyXdr, 'idempotent'],
 })
 
 /** Calls version 1 of JOBS: each method is a procedure on the other side. */
@@ -485,21 +485,21 @@ export interface JobsV1Client {
   list(argument: bigint, options?: RpcCallOptions): Promise<Cancelled>
   show(argument: WaitQuestion, options?: RpcCallOptions): Promise<Cancelled>
   cancel(argument: bigint, options?: RpcCallOptions): Promise<Cancelled>
-  output(argument: OutputQuestion, options?: RpcCallOptions): Promise<OutputTold>
+  output(argument: OutputQuestion, options?: RpcCallOptions): Promise<OutputReply>
   /** without bytes it only asks how much is there */
   put(argument: FilePiece, options?: RpcCallOptions): Promise<FileKept>
-  get(argument: FileQuestion, options?: RpcCallOptions): Promise<FileTold>
+  get(argument: FileQuestion, options?: RpcCallOptions): Promise<FileReply>
   /** get it from the others */
   copy(argument: File, options?: RpcCallOptions): Promise<FileKept>
   request(argument: Request, options?: RpcCallOptions): Promise<Submitted>
-  earlier(argument: StartsQuestion, options?: RpcCallOptions): Promise<StartsTold>
-  earlierOutput(argument: StartQuestion, options?: RpcCallOptions): Promise<OutputTold>
+  earlier(argument: StartsQuestion, options?: RpcCallOptions): Promise<StartsReply>
+  earlierOutput(argument: StartQuestion, options?: RpcCallOptions): Promise<OutputReply>
   /** it takes what comes next of it; asked again until all is there */
   find(argument: FilePlace, options?: RpcCallOptions): Promise<FileKept>
-  cluster(options?: RpcCallOptions): Promise<ClusterTold>
+  cluster(options?: RpcCallOptions): Promise<ClusterReply>
   /** those with larger numbers, as many as fit; none: that was all */
-  survey(argument: bigint, options?: RpcCallOptions): Promise<SurveyTold>
-  surveyOne(argument: WaitQuestion, options?: RpcCallOptions): Promise<SurveyTold>
+  survey(argument: bigint, options?: RpcCallOptions): Promise<SurveyReply>
+  surveyOne(argument: WaitQuestion, options?: RpcCallOptions): Promise<SurveyReply>
 }
 export const JobsV1Client = rpcClientClass<JobsV1Client>('JobsV1Client', jobsV1Procedures)
 
@@ -510,21 +510,21 @@ export interface JobsV1Service {
   list(argument: bigint, context: RpcContext): Awaitable<Cancelled>
   show(argument: WaitQuestion, context: RpcContext): Awaitable<Cancelled>
   cancel(argument: bigint, context: RpcContext): Awaitable<Cancelled>
-  output(argument: OutputQuestion, context: RpcContext): Awaitable<OutputTold>
+  output(argument: OutputQuestion, context: RpcContext): Awaitable<OutputReply>
   /** without bytes it only asks how much is there */
   put(argument: FilePiece, context: RpcContext): Awaitable<FileKept>
-  get(argument: FileQuestion, context: RpcContext): Awaitable<FileTold>
+  get(argument: FileQuestion, context: RpcContext): Awaitable<FileReply>
   /** get it from the others */
   copy(argument: File, context: RpcContext): Awaitable<FileKept>
   request(argument: Request, context: RpcContext): Awaitable<Submitted>
-  earlier(argument: StartsQuestion, context: RpcContext): Awaitable<StartsTold>
-  earlierOutput(argument: StartQuestion, context: RpcContext): Awaitable<OutputTold>
+  earlier(argument: StartsQuestion, context: RpcContext): Awaitable<StartsReply>
+  earlierOutput(argument: StartQuestion, context: RpcContext): Awaitable<OutputReply>
   /** it takes what comes next of it; asked again until all is there */
   find(argument: FilePlace, context: RpcContext): Awaitable<FileKept>
-  cluster(context: RpcContext): Awaitable<ClusterTold>
+  cluster(context: RpcContext): Awaitable<ClusterReply>
   /** those with larger numbers, as many as fit; none: that was all */
-  survey(argument: bigint, context: RpcContext): Awaitable<SurveyTold>
-  surveyOne(argument: WaitQuestion, context: RpcContext): Awaitable<SurveyTold>
+  survey(argument: bigint, context: RpcContext): Awaitable<SurveyReply>
+  surveyOne(argument: WaitQuestion, context: RpcContext): Awaitable<SurveyReply>
 }
 /** The dispatch table of version 1 of JOBS, to be registered with a server. */
 export function jobsV1Service(service: JobsV1Service): RpcService {

@@ -116,7 +116,7 @@ struct job_survey {
   bool may_be_old;                            /* the node could not compare its copy with the store */
   name unhealthy<256>;                        /* nodes that take no tasks now */
 };
-union survey_told switch (bool is_done) { case TRUE: job_survey survey; case FALSE: refusal refusal; };
+union survey_reply switch (bool is_done) { case TRUE: job_survey survey; case FALSE: refusal refusal; };
 
 enum stream { STDOUT = 0, STDERR = 1 };
 struct output_question {
@@ -134,12 +134,12 @@ struct output_piece {
   opaque bytes<PIECE_BYTES>;
   bool is_end;                                /* the program has ended, and this is the last */
 };
-union output_told switch (bool is_done) { case TRUE: output_piece piece; case FALSE: refusal refusal; };
+union output_reply switch (bool is_done) { case TRUE: output_piece piece; case FALSE: refusal refusal; };
 
 /** One start of a task whose output is kept, though there was a later one. */
 struct start { unsigned task; name node; hyper number; };
 struct starts_question { unsigned hyper id; /* @number */ bool is_own; /* only those of the node that is asked */ };
-union starts_told switch (bool is_done) { case TRUE: start starts<STARTS>; case FALSE: refusal refusal; };
+union starts_reply switch (bool is_done) { case TRUE: start starts<STARTS>; case FALSE: refusal refusal; };
 struct start_question { name node; output_question output; };
 
 struct file_piece {
@@ -155,11 +155,11 @@ union file_kept switch (bool is_done) {
 /** A file that the node finds itself: both are on the same machine. */
 struct file_place { hash hash; unsigned hyper size; /* @number */ string path<4096>; };
 struct file_question { hash hash; unsigned hyper offset; /* @number */ };
-union file_told switch (bool is_done) { case TRUE: opaque bytes<PIECE_BYTES>; case FALSE: refusal refusal; };
+union file_reply switch (bool is_done) { case TRUE: opaque bytes<PIECE_BYTES>; case FALSE: refusal refusal; };
 
 /** A node's cluster: its name, the id of its store, and the stores that this one succeeds. */
 struct job_cluster { name name; hyper store; hyper predecessors<64>; };
-union cluster_told switch (bool is_done) { case TRUE: job_cluster cluster; case FALSE: refusal refusal; };
+union cluster_reply switch (bool is_done) { case TRUE: job_cluster cluster; case FALSE: refusal refusal; };
 
 program JOBS {
   version JOBS_V1 {
@@ -167,16 +167,16 @@ program JOBS {
     cancelled JOBS_LIST(unsigned hyper) = 2;  /* @idempotent */
     cancelled JOBS_SHOW(wait_question) = 3;   /* @idempotent */
     cancelled JOBS_CANCEL(unsigned hyper) = 4; /* @idempotent */
-    output_told JOBS_OUTPUT(output_question) = 5; /* @idempotent */
+    output_reply JOBS_OUTPUT(output_question) = 5; /* @idempotent */
     file_kept JOBS_PUT(file_piece) = 6;       /* @idempotent without bytes it only asks how much is there */
-    file_told JOBS_GET(file_question) = 7;    /* @idempotent */
+    file_reply JOBS_GET(file_question) = 7;    /* @idempotent */
     file_kept JOBS_COPY(file) = 8;            /* @idempotent get it from the others */
     submitted JOBS_REQUEST(request) = 9;      /* @idempotent */
-    starts_told JOBS_EARLIER(starts_question) = 10; /* @idempotent */
-    output_told JOBS_EARLIER_OUTPUT(start_question) = 11; /* @idempotent */
+    starts_reply JOBS_EARLIER(starts_question) = 10; /* @idempotent */
+    output_reply JOBS_EARLIER_OUTPUT(start_question) = 11; /* @idempotent */
     file_kept JOBS_FIND(file_place) = 12;     /* @idempotent it takes what comes next of it; asked again until all is there */
-    cluster_told JOBS_CLUSTER(void) = 13;     /* @idempotent */
-    survey_told JOBS_SURVEY(unsigned hyper) = 14; /* @idempotent those with larger numbers, as many as fit; none: that was all */
-    survey_told JOBS_SURVEY_ONE(wait_question) = 15; /* @idempotent */
+    cluster_reply JOBS_CLUSTER(void) = 13;     /* @idempotent */
+    survey_reply JOBS_SURVEY(unsigned hyper) = 14; /* @idempotent those with larger numbers, as many as fit; none: that was all */
+    survey_reply JOBS_SURVEY_ONE(wait_question) = 15; /* @idempotent */
   } = 1;
 } = 0x20706e05;

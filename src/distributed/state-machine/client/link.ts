@@ -5,7 +5,7 @@ import { type RpcCaller, RpcError, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { LeaderLink } from '../../store/client/leader-link.ts'
 import { OUT_OF_REACH, REACH_LEADER } from '../../store/client/leaderless.ts'
-import { type MachineTold, MachineV1Client, MemberStage, type MembersTold } from '../machine-types.ts'
+import { type DescribeReply, MachineV1Client, MemberStage, type MembersTold } from '../machine-types.ts'
 import { describeMember, errorOf } from '../refusal.ts'
 
 /** First and longest time for one address to accept a connection, in ms. It doubles with each round. */
@@ -16,7 +16,7 @@ const RETRY_MS = 100
 
 /** A client of the RPC program that accepts only the members of one machine. */
 class MachineApi extends MachineV1Client {
-  readonly describeAt: (place?: MemberAddress) => Promise<MachineTold>
+  readonly describeAt: (place?: MemberAddress) => Promise<DescribeReply>
 
   constructor(rpc: RpcCaller, name: string) {
     super(rpc)

@@ -8,7 +8,7 @@
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { withoutProcedure } from '../client/failure.ts'
-import { type MachineTold, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
+import { type DescribeReply, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
 import { placeText } from '../places.ts'
 import { describeMember, textOf } from '../refusal.ts'
 import { machineGroupWords } from '../words.ts'
@@ -17,7 +17,7 @@ import type { Peers } from './peers.ts'
 /** What a listed member has answered, or why it has not. */
 export interface Heard {
   readonly place: MemberAddress
-  readonly answer: MachineTold | Error
+  readonly answer: DescribeReply | Error
 }
 
 export type FoundingStep =

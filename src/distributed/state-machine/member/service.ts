@@ -19,14 +19,14 @@ import { type CommandCall, callsEntry, closeEntry, openEntry } from '../entries.
 import { REPLIES_BYTES } from '../limits.ts'
 import {
   type CallsReply,
-  type CapabilitiesTold,
+  type CapabilitiesReply,
   type CloseRequest,
   type CommandsRequest,
+  type DescribeReply,
   type LoadReply,
   type LoadRequest,
   type MachineLabel,
   type MachineRefusal,
-  type MachineTold,
   type MachineV1Service,
   type MemberRequest,
   type OpenReply,
@@ -124,7 +124,7 @@ export class MachineService implements MachineV1Service {
     this.members = this.group.members
   }
 
-  async describe(): Promise<MachineTold> {
+  async describe(): Promise<DescribeReply> {
     const group = await this.group.members()
     const { machine, member, keeper } = this
     const fault = keeper.state?.plain.fault
@@ -241,7 +241,7 @@ export class MachineService implements MachineV1Service {
     return (isAsked ? state.plain.applier.report(index) : null) ?? NO_REPORT
   }
 
-  capabilities(version: number): CapabilitiesTold {
+  capabilities(version: number): CapabilitiesReply {
     const { state, replica } = this.keeper
     if (state === null || replica === null) throw RpcStatusError.accepted(SYSTEM_ERR)
     return tellCapabilities(replica.id, state.plain.applier, version)

@@ -6,7 +6,7 @@ import type { Member } from '../../store/raft/raft-types.ts'
 import type { Applier } from '../applier.ts'
 import { commandNamesOf, LOG_FORMAT, type MemberCapabilities } from '../capabilities.ts'
 import { isHalt } from '../faults.ts'
-import { type CapabilitiesTold, MachineV1Client, TrialOutcome } from '../machine-types.ts'
+import { type CapabilitiesReply, MachineV1Client, TrialOutcome } from '../machine-types.ts'
 import type { AppliedMachine } from './applied.ts'
 import type { Peers } from './peers.ts'
 
@@ -23,11 +23,11 @@ export type Propose = (entry: Uint8Array) => Promise<number | null>
 
 export interface Surveyed extends MemberCapabilities {
   readonly id: bigint
-  readonly answer: CapabilitiesTold | 'silent' | 'halted'
+  readonly answer: CapabilitiesReply | 'silent' | 'halted'
 }
 
 /** One member's answer. */
-export function tellCapabilities(member: bigint, applier: Applier, version: number): CapabilitiesTold {
+export function tellCapabilities(member: bigint, applier: Applier, version: number): CapabilitiesReply {
   const definition = applier.definitionFor(version)
   const trial = applier.trial?.version === version ? applier.trial : null
   return {
@@ -72,7 +72,7 @@ async function ask(
   member: Member,
   version: number,
 ): Promise<Surveyed['answer']> {
-  const answerOf = (told: CapabilitiesTold): Surveyed['answer'] =>
+  const answerOf = (told: CapabilitiesReply): Surveyed['answer'] =>
     told.member !== member.id ? 'silent' : told.canRun ? told : 'halted'
   if (member.id === raft.core.id) return answerOf(tellCapabilities(member.id, applied.applier, version))
   // Caught here, so that the connection to a member of 0.7.0 stays open.
@@ -86,7 +86,7 @@ async function ask(
 }
 
 /** @returns null unless all have answered */
-export function answersOf(members: readonly Surveyed[]): CapabilitiesTold[] | null {
+export function answersOf(members: readonly Surveyed[]): CapabilitiesReply[] | null {
   const answers = members.map(({ answer }) => answer)
   return answers.every(answer => typeof answer === 'object') ? answers : null
 }

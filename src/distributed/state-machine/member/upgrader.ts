@@ -10,7 +10,7 @@ import { delay, pause } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { commonCommands } from '../capabilities.ts'
 import { trialEntry, upgradeEntry } from '../entries.ts'
-import { type CapabilitiesTold, TrialOutcome } from '../machine-types.ts'
+import { type CapabilitiesReply, TrialOutcome } from '../machine-types.ts'
 import { answersOf, type NegotiationOptions, type Propose, survey } from './survey.ts'
 
 /** How long commands wait for the others' trials after this member's own, in ms. */
@@ -43,10 +43,10 @@ export class Upgrader {
   }
 
   /** Begins an attempt if one is due. @param answers - of all members, for the running version */
-  async consider(answers: readonly CapabilitiesTold[]): Promise<void> {
+  async consider(answers: readonly CapabilitiesReply[]): Promise<void> {
     const { runtime, applied, raft } = this.options
     const { applier } = applied
-    const hasCaughtUp = ({ member }: CapabilitiesTold): boolean =>
+    const hasCaughtUp = ({ member }: CapabilitiesReply): boolean =>
       member === raft.core.id || raft.core.matchOf(member) >= this.committed
     const isReady = answers.every(hasCaughtUp) && runtime.clock.now() >= this.unfinishedUntil
     this.committed = raft.core.commitIndex
@@ -94,8 +94,8 @@ export class Upgrader {
     version: number,
     commandCount: number,
     over: AbortSignal,
-  ): Promise<CapabilitiesTold[] | null> {
-    const hasTried = ({ trial, triedAfter }: CapabilitiesTold): boolean =>
+  ): Promise<CapabilitiesReply[] | null> {
+    const hasTried = ({ trial, triedAfter }: CapabilitiesReply): boolean =>
       trial !== TrialOutcome.UNTRIED && triedAfter === commandCount
     for (; !over.aborted; await delay(this.options.runtime, ASK_AGAIN_MS)) {
       const answers = answersOf(await survey(this.options, version))
