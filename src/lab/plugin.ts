@@ -148,12 +148,12 @@ export interface LabSupervision {
   readonly load: LoadSupervisor
 }
 
-export type LoadSupervisor = () => Promise<new (place: SupervisorPlace) => Supervisor>
+export type LoadSupervisor = () => Promise<new (place: SupervisorContext) => Supervisor>
 
 /** Called for each life of a node. It may return a function, which is called before that life ends. */
 export type LifeListener = (node: Node) => Promise<(() => Promise<void>) | undefined> | undefined
 
-export interface SupervisorPlace {
+export interface SupervisorContext {
   /** The supervisor's own machine, which outlasts the node's lives. */
   readonly machine: Machine
   readonly disk: Disk

@@ -15,7 +15,7 @@ import {
   type JobState,
   StepKind,
 } from '../../src/distributed/service/mapreduce/mapreduce-types.ts'
-import { MemorySink } from '../../src/distributed/service/mapreduce/memory-place.ts'
+import { MemorySink } from '../../src/distributed/service/mapreduce/memory-workplace.ts'
 import { MapReduceService } from '../../src/distributed/service/mapreduce/service.ts'
 import { MemorySource } from '../../src/distributed/service/mapreduce/task/bytes-source.ts'
 import type { RunPart } from '../../src/distributed/service/mapreduce/task/records.ts'

@@ -1,6 +1,6 @@
 /** A simulated worker that hangs, is slow, or has trouble with its disk. */
 
-import { MemoryPlace, SharedFolder } from '../../src/distributed/service/mapreduce/memory-place.ts'
+import { MemoryWorkplace, SharedFolder } from '../../src/distributed/service/mapreduce/memory-workplace.ts'
 import { WorkerTrouble } from '../../src/distributed/service/mapreduce/worker-trouble.ts'
 import type { DraftPart, MapMade, MapWork } from '../../src/distributed/service/mapreduce/workplace.ts'
 import { delay } from '../../src/stack/base/delay.ts'
@@ -11,7 +11,7 @@ export class FaultyFolder extends SharedFolder {
   beforePublish: () => Promise<unknown> = async () => {}
 }
 
-export class FaultyPlace extends MemoryPlace {
+export class FaultyPlace extends MemoryWorkplace {
   /** Tasks that begin now never end. */
   hangs = false
   /** The next task takes so many times as long. */

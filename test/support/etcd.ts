@@ -10,7 +10,7 @@ import { until } from './until.ts'
 
 const ADDRESS = '127.0.0.1'
 
-export interface EtcdPlace {
+export interface EtcdStartOptions {
   /** Where it answers clients. */
   readonly address?: string
   /** One that is free by default. */
@@ -35,7 +35,7 @@ export class Etcd {
   /** Of the whole cluster, itself too. */
   private cluster: readonly Etcd[] = [this]
 
-  private constructor(port: number, peerPort: number, place: EtcdPlace) {
+  private constructor(port: number, peerPort: number, place: EtcdStartOptions) {
     this.address = place.address ?? ADDRESS
     this.inside = place.inside ?? (act => act())
     this.tls = place.tls
@@ -43,14 +43,14 @@ export class Etcd {
     this.peerPort = peerPort
   }
 
-  static async start(place: EtcdPlace = {}): Promise<Etcd> {
+  static async start(place: EtcdStartOptions = {}): Promise<Etcd> {
     const etcd = new Etcd(place.port ?? (await freePort()), await freePort(), place)
     await etcd.start()
     return etcd
   }
 
   /** Several that have one cluster, at one address. */
-  static async startCluster(count: number, place: Omit<EtcdPlace, 'port'> = {}): Promise<Etcd[]> {
+  static async startCluster(count: number, place: Omit<EtcdStartOptions, 'port'> = {}): Promise<Etcd[]> {
     const members: Etcd[] = []
     while (members.length < count) members.push(new Etcd(await freePort(), await freePort(), place))
     for (const member of members) member.cluster = members

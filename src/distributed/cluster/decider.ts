@@ -24,7 +24,7 @@ const TURNS_MAX = 2
 /** How long the store remembers a member's dropout, in heartbeats. */
 const DROPS_HEARTBEATS = 120
 
-export interface DeciderPlace {
+export interface DeciderOptions {
   readonly cluster: Cluster
   /** Store client for writes that outlive this member. */
   readonly store: StoreClient
@@ -35,7 +35,7 @@ export interface DeciderPlace {
 }
 
 export class Decider {
-  private readonly place: DeciderPlace
+  private readonly place: DeciderOptions
   private readonly seat: MemberSeat
   private readonly again: Again
   private readonly counting: Again
@@ -44,7 +44,7 @@ export class Decider {
   /** Revision of the view at which this member resigned as master. */
   private resignedAt = -1n
 
-  constructor(place: DeciderPlace, seat: MemberSeat) {
+  constructor(place: DeciderOptions, seat: MemberSeat) {
     this.place = place
     this.seat = seat
     this.again = new Again(place.time, () => this.decide())

@@ -59,7 +59,7 @@ function pieceKeys(group: string, names: readonly string[]): string[] {
   return [...new Set(names)].map(name => `${group}/${name}`)
 }
 
-interface Place {
+interface MemberParts {
   readonly seat: MemberSeat
   readonly decider: Decider
   readonly worker: PieceWorker
@@ -124,7 +124,7 @@ export class Member {
   private readonly running = new Map<string, PieceRun>()
   /** Running activities other than pieces of work. */
   private readonly acts = new Set<Piece>()
-  private place: Place | null = null
+  private place: MemberParts | null = null
   private reportedView: View | null = null
   private role: 'master' | 'member' | null = null
   private leaving: Promise<void> | null = null
@@ -398,7 +398,7 @@ export class Member {
     return MemberSeat.take({ store, time, keys: cluster.keys, xdr, name }, presence)
   }
 
-  private placeOf(seat: MemberSeat): Place {
+  private placeOf(seat: MemberSeat): MemberParts {
     const { cluster, store, time, xdr, heartbeatMs, programs, running } = this
     const common = { cluster, store, time, xdr, heartbeatMs }
     const decider = new Decider({ ...common, rule: this.options.assign ?? balanced }, seat)
@@ -440,7 +440,7 @@ export class Member {
     this.mirror.end()
   }
 
-  private async giveUp({ seat, worker }: Place): Promise<void> {
+  private async giveUp({ seat, worker }: MemberParts): Promise<void> {
     await seat.publish({ isLeaving: true })
     const hasOthers = (): boolean =>
       [...this.cluster.present.values()].some(({ name, isLeaving }) => name !== this.name && !isLeaving)

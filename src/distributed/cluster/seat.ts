@@ -21,7 +21,7 @@ const PULSE_HEARTBEATS = 3
 /** Missed heartbeats until a member drops out. */
 export const LIFE_HEARTBEATS = 9
 
-export interface SeatPlace {
+export interface SeatOptions {
   readonly store: StoreClient
   readonly time: LeaseTime
   readonly keys: ClusterKeys
@@ -35,7 +35,7 @@ export class MemberSeat {
   readonly life: KeptLease
   /** Changes through this client are refused once this incarnation has dropped out. */
   readonly store: StoreClient
-  private readonly place: SeatPlace
+  private readonly place: SeatOptions
   /** The presence that this member last reported. */
   presence: Presence
   /** Whether the latest attempt to publish {@link presence} has failed. The next heartbeat tries again. */
@@ -43,7 +43,7 @@ export class MemberSeat {
   private latency: Latency = UNKNOWN
   private publishing: Promise<unknown> = Promise.resolve()
 
-  private constructor(place: SeatPlace, life: KeptLease, incarnation: bigint, presence: Presence) {
+  private constructor(place: SeatOptions, life: KeptLease, incarnation: bigint, presence: Presence) {
     this.place = place
     this.life = life
     this.incarnation = incarnation
@@ -55,7 +55,7 @@ export class MemberSeat {
   }
 
   /** @returns null if the name is taken @throws StackError if the store does not answer */
-  static async take(place: SeatPlace, presence: Presence): Promise<MemberSeat | null> {
+  static async take(place: SeatOptions, presence: Presence): Promise<MemberSeat | null> {
     const { store, time, keys, xdr, name } = place
     const askedAt = time.clock.now()
     const grant = await store.grant({ ttlMs: presence.heartbeatMs * LIFE_HEARTBEATS, savepoint: false })

@@ -2,8 +2,8 @@
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { type RpcCaller, RpcError } from '../rpc/index.ts'
 import type { MemberAddress } from '../store/client/identity.ts'
+import { placeText } from './addresses.ts'
 import { type DescribeReply, type MachineRefusal, MachineV1Client } from './machine-types.ts'
-import { placeText } from './places.ts'
 
 export const NO_LEADER = 'no member leads: that needs a majority of members that can reach each other'
 

@@ -2,7 +2,7 @@
  * Finds all that a valid lab file asks for, and that its mode cannot honour. Such a file can still be read, for
  * example to remove its lab. `refuseIgnored` keeps it from running.
  */
-import { impairPlaces, loneImpairKeys } from '../../node/config/impair-places.ts'
+import { impairEntries, loneImpairKeys } from '../../node/config/impair-entries.ts'
 import { eventPlaces, splitWords } from '../../node/config/impair-words.ts'
 import { declaredServices } from '../../node/config/services.ts'
 import { type ConfigFile, NO_FILE } from '../../node/config/yaml-reader.ts'
@@ -32,7 +32,7 @@ function loneShareModules({ shareModules }: LabInput, { mode, shareProcesses }: 
 /** A link's values are laid over those of `defaults`, and an event with `keep=yes` over both. */
 function loneLinkValues(written: LabInput): Complaint[] {
   const kept = eventPlaces(written).filter(([, values]) => 'keep' in values)
-  const all = impairPlaces(written)
+  const all = impairEntries(written)
   const usual = all.filter(([path]) => path[0] === 'defaults' && path[1] === 'link')
   return loneImpairKeys(written, path => [
     ...kept,

@@ -2,7 +2,7 @@
 
 import { dirname } from 'node:path'
 import * as v from 'valibot'
-import { tinyBursts } from '../../node/config/impair-places.ts'
+import { tinyBursts } from '../../node/config/impair-entries.ts'
 import { unitlessNumbers } from '../../node/config/impair-words.ts'
 import { servicesSchema } from '../../node/config/services.ts'
 import { TraceFiles } from '../../node/config/trace-file.ts'

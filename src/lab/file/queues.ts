@@ -1,5 +1,5 @@
 /** Checks the users' queues that a lab file's links and events name. */
-import { impairPlaces } from '../../node/config/impair-places.ts'
+import { impairEntries } from '../../node/config/impair-entries.ts'
 import { eventPlaces } from '../../node/config/impair-words.ts'
 import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -12,7 +12,7 @@ import { impairSteps } from './impairments.ts'
 export function namesOwnQueue({ links, nodes, events = [] }: Topology): boolean {
   const queues = [
     ...links.flatMap(impairSteps).map(([impair]) => impair?.queue),
-    ...impairPlaces(nodes).map(([, { queue }]) => queue),
+    ...impairEntries(nodes).map(([, { queue }]) => queue),
     ...events.map(({ options }) => options['queue']),
   ]
   return queues.some(queue => queue && !isBuiltinQueue(String(queue)))
@@ -30,7 +30,7 @@ export async function queuesOfLab({ code, nodes }: Topology): Promise<OwnQueues>
 /** @param content - of a lab file whose impairments are valid apart from these queues */
 export function queueComplaints(content: unknown, own?: OwnQueues): Complaint[] {
   const places = [
-    ...impairPlaces(content).map(([path, { queue }]) => ({ path: [...path, 'queue'], queue })),
+    ...impairEntries(content).map(([path, { queue }]) => ({ path: [...path, 'queue'], queue })),
     ...eventPlaces(content).map(([path, { queue }]) => ({ path, queue })),
   ]
   return places.flatMap(({ path, queue }) => {

@@ -1,5 +1,6 @@
 /** Plays one workload on any nodes: opens the sinks, starts the sources, and collects what both have seen. */
 
+import { ARRIVAL_US_MAX } from '../../node/flows/context.ts'
 import {
   type FlowNode,
   type OpenSink,
@@ -8,7 +9,6 @@ import {
   type SentFlow,
   STRAYS_ID,
 } from '../../node/flows/orders.ts'
-import { ARRIVAL_US_MAX } from '../../node/flows/place.ts'
 import { plannedFlows } from '../../node/flows/schedule.ts'
 import type { WorkloadPlan } from './plan.ts'
 
@@ -27,7 +27,7 @@ export interface FlowStage {
   readonly signal: AbortSignal
 }
 
-export interface WorkloadPlace {
+export interface WorkloadContext {
   readonly beginUs: number
   readonly port: number
   /** The receivers whose service `iperf` lends the port. */
@@ -122,7 +122,7 @@ function hasLanded(
 /** Waits for the connections that stay open. @returns the time at which all sources can begin together */
 async function whenConnected(
   stage: FlowStage,
-  { beginUs, due }: WorkloadPlace,
+  { beginUs, due }: WorkloadContext,
   sources: readonly Promise<OpenSource>[],
 ): Promise<number> {
   const connecting = sources.map(source =>
@@ -146,7 +146,7 @@ async function closeEnds(ends: readonly (OpenSink | OpenSource)[]): Promise<void
 export async function playWorkload(
   stage: FlowStage,
   plan: WorkloadPlan,
-  place: WorkloadPlace,
+  place: WorkloadContext,
 ): Promise<WorkloadRecords> {
   const { port, lenders, capOf, name, onEnded, onSent, totalFromUs, patienceUs } = place
   const { senders, receivers, schedule, settings, connections } = plan

@@ -15,7 +15,7 @@ import {
 import { presentMacs } from './host-macs.ts'
 import { setIfThere, using } from './namespaces.ts'
 import { reserveNeighbours } from './neighbours.ts'
-import type { LabPlace } from './node-process.ts'
+import type { LabProcessContext } from './node-process.ts'
 
 const SETTINGS = [
   ['ipv4', 'arp_notify'],
@@ -25,7 +25,7 @@ const SETTINGS = [
 const endsOf = (topology: Topology, name: string): LinkEnd[] =>
   linksOf(topology, name).flatMap(link => link.ends.filter(({ node }) => node === name))
 
-function announceEnd({ site, topology }: LabPlace, end: LinkEnd, mac = macOfEnd(end)): void {
+function announceEnd({ site, topology }: LabProcessContext, end: LinkEnd, mac = macOfEnd(end)): void {
   if (mac === null) return
   const namespace = namespaceName(topology.name, end.node)
   const device = end.interface
@@ -37,12 +37,12 @@ function announceEnd({ site, topology }: LabPlace, end: LinkEnd, mac = macOfEnd(
 /**
  * Announces a kernel host's addresses. Call it once the switches and stacks at the other ends have set up its links.
  */
-export function announceHost(place: LabPlace, { name }: LabNode): void {
+export function announceHost(place: LabProcessContext, { name }: LabNode): void {
   for (const end of endsOf(place.topology, name)) announceEnd(place, end)
 }
 
 /** Announces the MAC addresses that hosts' commands have set. A stack that was starting meanwhile has missed them. */
-export function announceOwnMacs(place: LabPlace, nodes: readonly LabNode[]): void {
+export function announceOwnMacs(place: LabProcessContext, nodes: readonly LabNode[]): void {
   const macOf = presentMacs(place)
   for (const { name } of nodes.filter(({ kind, exec }) => kind === 'linux' && exec.length > 0))
     for (const end of endsOf(place.topology, name)) {
@@ -52,7 +52,7 @@ export function announceOwnMacs(place: LabPlace, nodes: readonly LabNode[]): voi
 }
 
 /** Announces the kernels' ends whose `mac` differs from that in the lab's earlier file. */
-export function announceChangedMacs(place: LabPlace, before: Topology): void {
+export function announceChangedMacs(place: LabProcessContext, before: Topology): void {
   const { topology } = place
   for (const end of topology.links.flatMap(({ ends }) => ends)) {
     const earlier = endsOf(before, end.node).find(one => one.interface === end.interface)

@@ -9,7 +9,7 @@ import { request } from '../../stack/host/node-http.ts'
 import { readSummary } from '../state/journal.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { completeLog } from './node-log.ts'
-import { type LabPlace, logTail, type StartedNode } from './node-process.ts'
+import { type LabProcessContext, logTail, type StartedNode } from './node-process.ts'
 
 /**
  * Time in ms that a node may take to become healthy, from its own start. Only a hung node reaches it, since an exit is
@@ -37,7 +37,7 @@ export function controlAnswers(socketPath: string): Promise<boolean> {
   })
 }
 
-export function nodeFailure(place: LabPlace, node: LabNode, what: string): StackError {
+export function nodeFailure(place: LabProcessContext, node: LabNode, what: string): StackError {
   const { directory } = place
   completeLog(directory, readSummary(directory.journal), node.name)
   const tail = logTail(directory, node.name)
@@ -52,7 +52,7 @@ export function nodeFailure(place: LabPlace, node: LabNode, what: string): Stack
  * @throws StackError `ERR_HOST` with the end of the node's log if it ends or takes too long
  */
 export async function untilHealthy(
-  place: LabPlace,
+  place: LabProcessContext,
   node: LabNode,
   started: StartedNode,
   timeoutMs: number,

@@ -17,7 +17,7 @@ import type { LabDirectory } from '../state/lab-directory.ts'
 import { type LabNode, namespaceName } from '../topology/topology.ts'
 import { spawnInContainer } from './hosts/container.ts'
 import { makeOwnRun, sharedInRun } from './hosts/own-run.ts'
-import { type LabPlace, spawnInside } from './node-process.ts'
+import { type LabProcessContext, spawnInside } from './node-process.ts'
 
 /** A source such as systemd-resolved would answer before the lab's names. Most machines need no change. */
 function ownNsswitch(): EnterAction[] {
@@ -69,7 +69,7 @@ export const spawnProgram: typeof spawnWithView = (place, node, command, options
  * so that the child reports that error.
  */
 export function spawnWithView(
-  place: LabPlace,
+  place: LabProcessContext,
   { name, kind, host }: LabNode,
   command: readonly string[],
   { user, ...options }: SpawnOptions & { readonly cwd?: string; readonly user?: string | undefined },

@@ -11,7 +11,7 @@ import { isHere } from '../topology/placement.ts'
 import { type LinkEnd, linksOf, namespaceName, nodeOf, type Topology } from '../topology/topology.ts'
 import { eachPossible } from './kernel-routes.ts'
 import { using } from './namespaces.ts'
-import type { LabPlace } from './node-process.ts'
+import type { LabProcessContext } from './node-process.ts'
 
 /** Entries of a family that a lab may take from the shared table. Sixteen such labs fit in a default kernel. */
 const SHARE = 64
@@ -35,7 +35,10 @@ function linkLocal(mac: Uint8Array): Uint8Array {
 }
 
 /** The addresses under which an end appears in the tables of its neighbours. */
-function addressesOfEnd({ site, topology }: Pick<LabPlace, 'site' | 'topology'>, end: LinkEnd): Uint8Array[] {
+function addressesOfEnd(
+  { site, topology }: Pick<LabProcessContext, 'site' | 'topology'>,
+  end: LinkEnd,
+): Uint8Array[] {
   const node = nodeOf(topology, end.node)
   const own = node.addresses.filter(address => familyOf(address) === 4)
   const addresses = [...new Set([...end.addresses, ...own].map(cidrAddress))].map(addressBytes)
@@ -57,7 +60,10 @@ const fixedAddresses = new WeakMap<Topology, Map<LinkEnd, Uint8Array[]>>()
  * Gives the kernel hosts among these nodes their entries. Call it again whenever the kernel has emptied an interface's
  * table: after the interface was down, or its MAC address was set.
  */
-export function reserveNeighbours(place: Pick<LabPlace, 'site' | 'topology'>, nodes: Iterable<string>): void {
+export function reserveNeighbours(
+  place: Pick<LabProcessContext, 'site' | 'topology'>,
+  nodes: Iterable<string>,
+): void {
   const { topology } = place
   const hosts = [...new Set(nodes)].filter(
     name => isHere(topology, name) && nodeOf(topology, name).kind === 'linux',
@@ -67,7 +73,7 @@ export function reserveNeighbours(place: Pick<LabPlace, 'site' | 'topology'>, no
 }
 
 /** Without `ethernet`, no result depends on ARP: a stack that is paused or dead is silent, as in the other modes. */
-function pinStacks({ site, topology }: Pick<LabPlace, 'site' | 'topology'>, host: string): void {
+function pinStacks({ site, topology }: Pick<LabProcessContext, 'site' | 'topology'>, host: string): void {
   const entries = linksOf(topology, host).flatMap(({ ends }) => {
     const device = ends.find(({ node }) => node === host)!.interface
     return ends
@@ -86,7 +92,10 @@ function pinStacks({ site, topology }: Pick<LabPlace, 'site' | 'topology'>, host
   )
 }
 
-function reserveInLargeLab(place: Pick<LabPlace, 'site' | 'topology'>, hosts: readonly string[]): void {
+function reserveInLargeLab(
+  place: Pick<LabProcessContext, 'site' | 'topology'>,
+  hosts: readonly string[],
+): void {
   const lab = asRouted(place.topology)
   if (!exceedsShare(lab)) return
   if (!fixedAddresses.has(lab)) fixedAddresses.set(lab, new Map())

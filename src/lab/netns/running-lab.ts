@@ -20,7 +20,7 @@ import {
   type Topology,
 } from '../topology/topology.ts'
 import type { NamespaceSite } from './namespaces.ts'
-import type { LabPlace } from './node-process.ts'
+import type { LabProcessContext } from './node-process.ts'
 
 /**
  * A handle to a lab that is already running in network namespaces. The constructor finds the lab by name. Pass the
@@ -56,7 +56,7 @@ export class RunningLab {
     return this.topology.name
   }
 
-  get place(): LabPlace {
+  get place(): LabProcessContext {
     const { site, directory, topology } = this
     return { site, directory, topology, memories: this.summary().memories }
   }

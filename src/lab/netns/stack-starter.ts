@@ -4,17 +4,17 @@ import type { HostPorts } from '../state/host-ports.ts'
 import type { JournalSummary, LabJournal } from '../state/journal.ts'
 import type { LabNode } from '../topology/topology.ts'
 import { completeLog } from './node-log.ts'
-import { type LabPlace, type StartedNode, startNode } from './node-process.ts'
+import { type LabProcessContext, type StartedNode, startNode } from './node-process.ts'
 import { SharedProcesses } from './shared/processes.ts'
 import { ownProcessReason } from './shared/sharing.ts'
 
 export class StackStarter {
-  private readonly place: LabPlace
+  private readonly place: LabProcessContext
   private readonly summary: JournalSummary
   private readonly shared: SharedProcesses
 
   /** @param summary - the journal's state before the first start */
-  constructor(place: LabPlace, summary: JournalSummary) {
+  constructor(place: LabProcessContext, summary: JournalSummary) {
     this.place = place
     this.summary = summary
     this.shared = new SharedProcesses(place, summary)

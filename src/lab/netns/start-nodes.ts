@@ -24,7 +24,7 @@ import { startHost } from './hosts/life.ts'
 import { hasCommands, runPrograms } from './hosts/programs.ts'
 import { untilServing } from './late-services.ts'
 import { reserveNeighbours } from './neighbours.ts'
-import { configOf, type LabPlace, nodeStart, prepareNode } from './node-process.ts'
+import { configOf, type LabProcessContext, nodeStart, prepareNode } from './node-process.ts'
 import { endUnused } from './shared/processes.ts'
 import { sharedProcessesMax, sharesProcess } from './shared/sharing.ts'
 import { StackStarter } from './stack-starter.ts'
@@ -55,7 +55,7 @@ interface Starting {
 }
 
 /** Says how many nodes share, since that may be fewer than the user expects. Ends the processes that have none. */
-async function settleSharing(place: LabPlace, say: StartOptions['say']): Promise<void> {
+async function settleSharing(place: LabProcessContext, say: StartOptions['say']): Promise<void> {
   const { directory, topology } = place
   if (topology.shareProcesses === undefined) return
   const summary = readSummary(directory.journal)
@@ -70,7 +70,11 @@ async function settleSharing(place: LabPlace, say: StartOptions['say']): Promise
 }
 
 /** @param apart - the nodes that have processes of their own */
-function adviseOnModules(place: LabPlace, apart: readonly LabNode[], say: StartOptions['say']): void {
+function adviseOnModules(
+  place: LabProcessContext,
+  apart: readonly LabNode[],
+  say: StartOptions['say'],
+): void {
   const { topology } = place
   const files = apart.flatMap(node => {
     const config = configOf(place, node)
@@ -85,7 +89,11 @@ function adviseOnModules(place: LabPlace, apart: readonly LabNode[], say: StartO
 }
 
 /** @throws StackError from the first node that fails, once all other starts have settled */
-export async function startNodes(place: LabPlace, journal: LabJournal, options: StartOptions): Promise<void> {
+export async function startNodes(
+  place: LabProcessContext,
+  journal: LabJournal,
+  options: StartOptions,
+): Promise<void> {
   const nodes = options.nodes ?? nodesHere(place.topology)
   if (nodes.length === 0) return await settleSharing(place, options.say)
   await startInOrder(place, journal, { ...options, nodes })
@@ -98,7 +106,7 @@ export async function startNodes(place: LabPlace, journal: LabJournal, options: 
 
 /** @returns a function that starts a stack in its turn, waits until it is healthy, and says where it runs */
 function stackStarts(
-  place: LabPlace,
+  place: LabProcessContext,
   journal: LabJournal,
   { signal, healthTimeoutMs = HEALTH_TIMEOUT_MS }: ChosenStart,
   progress: LabProgress,
@@ -128,7 +136,11 @@ function stackStarts(
     })
 }
 
-async function startInOrder(place: LabPlace, journal: LabJournal, options: ChosenStart): Promise<void> {
+async function startInOrder(
+  place: LabProcessContext,
+  journal: LabJournal,
+  options: ChosenStart,
+): Promise<void> {
   const { nodes } = options
   const failure = new AbortController()
   const signal = AbortSignal.any([failure.signal, ...(options.signal === undefined ? [] : [options.signal])])

@@ -26,7 +26,7 @@ import { updateCable } from './cable.ts'
 import { setFlowHashes } from './flow-hash.ts'
 import { acceptRoutes, setRoutes } from './kernel-routes.ts'
 import { makePieces } from './make-pieces.ts'
-import { type LabPlace, startHolder } from './node-process.ts'
+import { type LabProcessContext, startHolder } from './node-process.ts'
 import { writePortFaults } from './port-faults.ts'
 import { accessFor, checkHolder, isInside } from './privileges.ts'
 import { isOrphaned } from './prune.ts'
@@ -217,7 +217,7 @@ async function makeLab({ directory, journal, id, topology }: Work, options: UpOp
   await stepThrough(nodes, 'nodes have their routes', options, node => setRoutes(site, topology, node))
   say(`made ${counted(nodes.length, 'namespace')} and ${counted(links.length, 'link')}`)
   const { memories } = readSummary(directory.journal)
-  const place: LabPlace = { site, directory, topology, memories }
+  const place: LabProcessContext = { site, directory, topology, memories }
   const lab = new RunningLab(topology.name, options.shim, options.state, true)
   await makeUplink(lab, warn)
   await updateCable(lab)

@@ -33,7 +33,7 @@ const HANDSHAKES_MS = 1_000
 const CONNECT_MS = 5_000
 const INTERRUPTED = 'it was interrupted'
 
-export interface PlayPlace {
+export interface FlowPlayContext {
   readonly topology: Topology
   /** Null for a lab in this process. */
   readonly running: RunningLab | null
@@ -44,7 +44,7 @@ export interface PlayPlace {
 }
 
 export class PlayedFlows {
-  private readonly place: PlayPlace
+  private readonly place: FlowPlayContext
   private readonly nodes: RealTimeNodes
   private readonly played: PlayedWorkloads
   private readonly iperf3: PlayedIperf
@@ -53,7 +53,7 @@ export class PlayedFlows {
   /** For each port that the file fixes on a node: the planned end of its last workload, in ms. */
   private readonly portsFreeMs = new Map<string, number>()
 
-  constructor(place: PlayPlace, flowNames: FlowNames, links: AskedLinks) {
+  constructor(place: FlowPlayContext, flowNames: FlowNames, links: AskedLinks) {
     const { topology, running, clock, note, signal } = place
     this.place = place
     this.nodes = new RealTimeNodes(topology, running, note, place.noteStall)

@@ -19,7 +19,7 @@ import { LabDirectory } from '../state/lab-directory.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
 import type { PlayClock } from './play-clock.ts'
-import { PlayedFlows, type PlayPlace } from './played-flows.ts'
+import { type FlowPlayContext, PlayedFlows } from './played-flows.ts'
 
 /** As `setInterval`, also for periods that one of Node's timers cannot hold. */
 export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
@@ -63,7 +63,7 @@ export class Workloads {
   private readonly waiting: Promise<void>[] = []
   private readonly ended = new AbortController()
 
-  constructor(place: PlayPlace) {
+  constructor(place: FlowPlayContext) {
     setMaxListeners(0, this.ended.signal)
     this.topology = place.topology
     this.running = place.running

@@ -141,7 +141,7 @@ function loggingWorld(seed: number, say: (text: string) => void): World {
   return world
 }
 
-export interface SimulationPlace {
+export interface SimulatedLabContext {
   /** The world to run in. Default: a new one with the lab's seed. */
   readonly world?: World
   readonly say: (text: string) => void
@@ -190,7 +190,7 @@ export class Simulation implements LiveLab, WholeStage {
   private readonly rules: VerdictRules
 
   /** @throws StackError of a node that cannot be started */
-  static async start(topology: Topology, options: SimulationPlace): Promise<Simulation> {
+  static async start(topology: Topology, options: SimulatedLabContext): Promise<Simulation> {
     refuseIgnored(topology, topology.events !== undefined && !options.isHeld)
     const brought = await Promise.all(labPlugins().map(plugin => plugin.players?.() ?? []))
     const simulation = new Simulation(topology, options, [LabFlows, LabMachines, ...brought.flat()])
@@ -207,7 +207,7 @@ export class Simulation implements LiveLab, WholeStage {
 
   private constructor(
     topology: Topology,
-    { world, say, mayPlay = () => true, rules }: SimulationPlace,
+    { world, say, mayPlay = () => true, rules }: SimulatedLabContext,
     players: readonly (new (stage: WholeStage) => Player)[],
   ) {
     this.mayPlay = mayPlay
@@ -225,7 +225,7 @@ export class Simulation implements LiveLab, WholeStage {
     this.players = all.sort((a, b) => a.order - b.order)
   }
 
-  private async startNodes(options: SimulationPlace): Promise<void> {
+  private async startNodes(options: SimulatedLabContext): Promise<void> {
     const { world, say, topology, players } = this
     const { sockets, onStarted, watch = new LabWatch(topology) } = options
     const place: InprocPlace = {

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path'
 import { readTextFile } from '../../stack/host/file/text-file.ts'
 import { refuseLabFile } from './file-kind.ts'
-import { loneImpairKeys, tinyBursts } from './impair-places.ts'
+import { loneImpairKeys, tinyBursts } from './impair-entries.ts'
 import { contradictions, validNodeConfig, withOwnFile } from './meaning.ts'
 import { type NodeConfig, nodeSchema } from './schema.ts'
 import { TraceFiles } from './trace-file.ts'

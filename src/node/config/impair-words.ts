@@ -1,6 +1,6 @@
 /** The words of impairments and events, and the warnings for values that are easy to misread. It loads no stack. */
 import { withUnits } from '../../stack/module/impair/impair-values.ts'
-import { type ImpairPlace, type ImpairRemark, impairPlaces, tinyBursts } from './impair-places.ts'
+import { type ImpairEntry, type ImpairRemark, impairEntries, tinyBursts } from './impair-entries.ts'
 
 /** The space in `rate=20 Mbit/s`. Only after keys that take a unit, since a node may be called `s`. */
 const SPACE_BEFORE_UNIT =
@@ -15,10 +15,10 @@ export function withPresetKey(words: readonly string[]): string[] {
 }
 
 /** Finds the `impair` events in the content of a lab file, each with its values. */
-export function eventPlaces(content: unknown): ImpairPlace[] {
+export function eventPlaces(content: unknown): ImpairEntry[] {
   const { events = [] } = content as { events?: Record<string, string>[] }
   return events.flatMap((event, i) =>
-    Object.entries(event).flatMap(([when, what]): ImpairPlace[] => {
+    Object.entries(event).flatMap(([when, what]): ImpairEntry[] => {
       const [action, ...words] = splitWords(what)
       const pairs = withPresetKey(words)
         .filter(word => word.includes('='))
@@ -28,14 +28,14 @@ export function eventPlaces(content: unknown): ImpairPlace[] {
   )
 }
 
-const unitless = (values: ImpairPlace[1]): [key: string, message: string][] =>
+const unitless = (values: ImpairEntry[1]): [key: string, message: string][] =>
   Object.entries(withUnits(values))
     .filter(([key, meant]) => meant !== values[key])
     .map(([key, meant]) => [key, `${values[key]} is ${meant}; write ${meant}`])
 
 /** @returns a warning for each number without a unit in a file's content */
 export const unitlessNumbers = (content: unknown): ImpairRemark[] => [
-  ...impairPlaces(content).flatMap(([path, values]) =>
+  ...impairEntries(content).flatMap(([path, values]) =>
     unitless(values).map(([key, message]) => ({ path: [...path, key], message })),
   ),
   ...eventPlaces(content).flatMap(([path, values]) =>

@@ -6,7 +6,7 @@ import { readTextFile, TEXT_BYTES_MAX } from '../../stack/host/file/text-file.ts
 import { SOCKET_SAFE } from '../../stack/host/socket-file.ts'
 import { packTrace, TRACE_STEPS_MAX } from '../../stack/module/impair/impair-options.ts'
 import { ExpansionBudget, overBudget, VALUE_CHARACTERS } from './budget.ts'
-import { type ImpairRemark, impairPlaces } from './impair-places.ts'
+import { type ImpairRemark, impairEntries } from './impair-entries.ts'
 
 const FILE_BYTES_MAX = 32 * 1024 * 1024
 /** Bytes of a trace file that count as one value of the budget. */
@@ -78,7 +78,7 @@ interface TraceUse {
 
 function traceUses(content: unknown): TraceUse[] {
   const uses: TraceUse[] = []
-  for (const [path, values] of impairPlaces(content)) {
+  for (const [path, values] of impairEntries(content)) {
     const { trace: file, traceData } = values
     if (typeof file === 'string' && traceData === undefined)
       uses.push({ path: [...path, 'trace'], file, give: packed => (values['traceData'] = packed) })

@@ -5,7 +5,7 @@
 
 import type { Duplex } from 'node:stream'
 import type { ConnectionChoice } from '../../stack/base/address/connection-choice.ts'
-import { refuseLoneKeysIn } from '../config/impair-places.ts'
+import { refuseLoneKeysIn } from '../config/impair-entries.ts'
 import { validNodeConfig } from '../config/meaning.ts'
 import type { NodeConfig } from '../config/schema.ts'
 import { loadDrivers, needsLoading } from '../links/links.ts'

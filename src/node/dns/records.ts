@@ -5,7 +5,7 @@ import { HEADER_BYTES } from './constants.ts'
 import { skipName } from './question.ts'
 
 /** Indices into the message. */
-export interface RecordPlace {
+export interface RecordOffsets {
   readonly type: number
   readonly start: number
   readonly ttlAt: number
@@ -13,10 +13,10 @@ export interface RecordPlace {
 }
 
 /** The records of all sections of a message with one question, in order. @returns null if it is malformed */
-export function recordsOf(message: Uint8Array): RecordPlace[] | null {
+export function recordsOf(message: Uint8Array): RecordOffsets[] | null {
   const nameEnd = skipName(message, HEADER_BYTES, message.length)
   if (u16(message, 4) !== 1 || nameEnd < 0 || nameEnd + 4 > message.length) return null
-  const records: RecordPlace[] = []
+  const records: RecordOffsets[] = []
   let start = nameEnd + 4
   for (let left = u16(message, 6) + u16(message, 8) + u16(message, 10); left > 0; left--) {
     const at = skipName(message, start, message.length)

@@ -21,7 +21,7 @@ import type { ReceivedFlow, SentFlow, SinkOrder, SourceOrder } from './orders.ts
 
 export const FLOWS_PROTOCOL = 'putnext-flows'
 
-interface EndPlace {
+interface FlowEndOptions {
   /** The lab's 0 s on the clock of `sharedNowUs`. */
   readonly zeroUs: number
   /** The path of a kernel host's network namespace. A stack needs none. */
@@ -30,7 +30,7 @@ interface EndPlace {
   readonly host?: string | undefined
 }
 
-export type OpenCommand = EndPlace &
+export type OpenCommand = FlowEndOptions &
   (
     | { readonly op: 'sink'; readonly order: SinkOrder }
     | { readonly op: 'source'; readonly order: SourceOrder }

@@ -1,6 +1,7 @@
 /** A sink for flows of datagrams. It counts those that were sent after the warm-up, whenever they arrive. */
 
 import { ArrivalMeter } from './arrival-meter.ts'
+import { ARRIVAL_US_MAX, type FlowAlarm, type FlowContext, type SharedSinkPort } from './context.ts'
 import { datagramNumberOf, datagramTimeOf, idOf } from './headers.ts'
 import {
   FLOW_DATAGRAM_BYTES_MIN,
@@ -9,14 +10,13 @@ import {
   type SinkOrder,
   straysRecord,
 } from './orders.ts'
-import { ARRIVAL_US_MAX, type FlowAlarm, type FlowPlace, type SharedSinkPort } from './place.ts'
 
 /** The missing datagrams count as lost after this time without an arrival, plus the longest delay; in µs. */
 const SILENCE_US = 1_000_000
 
 export class DatagramSink implements OpenSink {
   readonly done: Promise<void>
-  private readonly place: FlowPlace
+  private readonly place: FlowContext
   readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
   private readonly meters = new Map<number, ArrivalMeter>()
@@ -32,7 +32,7 @@ export class DatagramSink implements OpenSink {
   private waiting: { readonly expected: number; readonly alarm: FlowAlarm; readonly end: () => void } | null =
     null
 
-  constructor(place: FlowPlace, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
+  constructor(place: FlowContext, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
     this.place = place
     this.order = order
     this.onFlow = onFlow

@@ -4,7 +4,7 @@
  */
 
 import type { BulkConnection } from '../services/iperf/bulk.ts'
-import type { FlowAlarm, FlowClock } from './place.ts'
+import type { FlowAlarm, FlowClock } from './context.ts'
 
 /** Pause before a connection that failed without a transfer is opened again, in µs. */
 const RETRY_US = 100_000

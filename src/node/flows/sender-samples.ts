@@ -1,8 +1,8 @@
 /** Samples the connection of a long flow, so that the lab can say what limited it. */
 
 import type { BufferMax, BulkConnection } from '../services/iperf/bulk.ts'
+import type { FlowAlarm, FlowClock } from './context.ts'
 import type { FlowSample, SentFlow } from './orders.ts'
-import type { FlowAlarm, FlowClock } from './place.ts'
 import { ThinnedSeries } from './thinned-series.ts'
 
 /** The first gap between samples, in µs. It is no round number, so that it keeps step with no round trip. */

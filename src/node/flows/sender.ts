@@ -1,7 +1,7 @@
 /** The part of a sending flow that is the same for connections and for datagrams. */
 
+import type { FlowAlarm, FlowContext } from './context.ts'
 import type { PlannedFlow, SentFlow, SourceOrder } from './orders.ts'
-import type { FlowAlarm, FlowPlace } from './place.ts'
 
 export type SenderCounts = Pick<
   SentFlow,
@@ -9,7 +9,7 @@ export type SenderCounts = Pick<
 >
 
 export abstract class FlowSender {
-  protected readonly place: FlowPlace
+  protected readonly place: FlowContext
   protected readonly order: SourceOrder
   protected readonly flow: PlannedFlow
   protected startUs: number
@@ -20,7 +20,7 @@ export abstract class FlowSender {
   protected readonly pacer: FlowAlarm
   private readonly onOver: (flow: SentFlow) => void
 
-  constructor(place: FlowPlace, order: SourceOrder, flow: PlannedFlow, onOver: (flow: SentFlow) => void) {
+  constructor(place: FlowContext, order: SourceOrder, flow: PlannedFlow, onOver: (flow: SentFlow) => void) {
     this.place = place
     this.order = order
     this.flow = flow

@@ -1,9 +1,9 @@
 /** The receiving end of a workload on one node. */
 
 import type { BulkListener } from '../services/iperf/bulk.ts'
+import type { FlowContext } from './context.ts'
 import { DatagramSink } from './datagram-sink.ts'
 import type { OpenSink, ReceivedFlow, SinkOrder } from './orders.ts'
-import type { FlowPlace } from './place.ts'
 import { StreamSink } from './stream-sink.ts'
 
 /**
@@ -11,7 +11,7 @@ import { StreamSink } from './stream-sink.ts'
  * @throws Error if the port is in use
  */
 export function openFlowSink(
-  place: FlowPlace,
+  place: FlowContext,
   order: SinkOrder,
   onFlow: (flow: ReceivedFlow) => void,
   lent: BulkListener | null = null,

@@ -1,10 +1,10 @@
 /** The sending end of a workload on one node: starts each of the node's flows at its time. */
 
+import { connectionSettings, type FlowAlarm, type FlowContext } from './context.ts'
 import { DatagramSender } from './datagram-sender.ts'
 import { KeptConnections } from './kept-connections.ts'
 import { KeptSender } from './kept-sender.ts'
 import type { OpenSource, PlannedFlow, SentFlow, SourceGate, SourceOrder } from './orders.ts'
-import { connectionSettings, type FlowAlarm, type FlowPlace } from './place.ts'
 import { plannedFlows } from './schedule.ts'
 import type { FlowSender } from './sender.ts'
 import { fromSourcePort } from './source-ports.ts'
@@ -13,7 +13,7 @@ import { StreamSender } from './stream-sender.ts'
 export class FlowSource implements OpenSource {
   readonly done: Promise<void>
   readonly gate: SourceGate | undefined
-  private readonly place: FlowPlace
+  private readonly place: FlowContext
   private order: SourceOrder
   private readonly onFlow: (flow: SentFlow) => void
   private readonly planned: Iterator<PlannedFlow, void>
@@ -24,7 +24,7 @@ export class FlowSource implements OpenSource {
   private next: PlannedFlow | null = null
   private readonly completion = Promise.withResolvers<void>()
 
-  constructor(place: FlowPlace, order: SourceOrder, onFlow: (flow: SentFlow) => void) {
+  constructor(place: FlowContext, order: SourceOrder, onFlow: (flow: SentFlow) => void) {
     this.place = place
     this.order = order
     this.onFlow = onFlow

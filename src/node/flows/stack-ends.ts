@@ -9,15 +9,15 @@ import { connectionNamesOf } from '../base/connection-names.ts'
 import type { BulkListener } from '../services/iperf/bulk.ts'
 import { iperfServices } from '../services/iperf/server.ts'
 import { TcpNetwork } from '../services/iperf/tcp-network.ts'
+import type { FlowClock, FlowContext } from './context.ts'
 import type { FlowNode, FlowSettings, OpenSource } from './orders.ts'
-import type { FlowClock, FlowPlace } from './place.ts'
 import { openFlowSink } from './sink.ts'
 import { FlowSource } from './source.ts'
 
 /** A fault may slow the node's clock down. So a longer wait than this, in µs, is halved again and again. */
 const ALARM_STEP_US = 10_000
 
-const portsOfStacks = new WeakMap<Runtime, FlowPlace['datagramPorts']>()
+const portsOfStacks = new WeakMap<Runtime, FlowContext['datagramPorts']>()
 
 /** The alarms are timers of the stack, so that a paused node sends nothing. */
 export function stackClock({ clock, timers }: Runtime, nowUs: () => number): FlowClock {

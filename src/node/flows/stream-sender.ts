@@ -4,9 +4,9 @@
  */
 
 import type { BulkConnection } from '../services/iperf/bulk.ts'
+import { ARRIVAL_US_MAX, connectionSettings, endAfterHandshake, type FlowAlarm, nameFlow } from './context.ts'
 import { STREAM_HEADER_BYTES, writeStreamHeader } from './headers.ts'
 import { LONG_FLOW_BYTES } from './orders.ts'
-import { ARRIVAL_US_MAX, connectionSettings, endAfterHandshake, type FlowAlarm, nameFlow } from './place.ts'
 import { FlowSender, type SenderCounts } from './sender.ts'
 import { CapWatch } from './sender-cap.ts'
 import { SenderSamples } from './sender-samples.ts'

@@ -1,16 +1,16 @@
 /** A sink for flows over TCP or a user's transport. It counts the bytes of each, and frees them without a copy. */
 
 import type { BulkConnection, BulkListener } from '../services/iperf/bulk.ts'
-import { idOf, STREAM_HEADER_BYTES, streamSizeOf } from './headers.ts'
-import { LONG_FLOW_BYTES, type OpenSink, type ReceivedFlow, type SinkOrder, straysRecord } from './orders.ts'
 import {
   ARRIVAL_US_MAX,
   connectionSettings,
   endAfterHandshake,
   type FlowAlarm,
-  type FlowPlace,
+  type FlowContext,
   nameFlow,
-} from './place.ts'
+} from './context.ts'
+import { idOf, STREAM_HEADER_BYTES, streamSizeOf } from './headers.ts'
+import { LONG_FLOW_BYTES, type OpenSink, type ReceivedFlow, type SinkOrder, straysRecord } from './orders.ts'
 
 /** Tells the source that a transfer has arrived, so that its connection is free for the next. */
 const CONFIRMATION = new Uint8Array(1)
@@ -38,7 +38,7 @@ interface Arriving {
 
 export class StreamSink implements OpenSink {
   readonly done: Promise<void>
-  private readonly place: FlowPlace
+  private readonly place: FlowContext
   private readonly order: SinkOrder
   private readonly onFlow: (flow: ReceivedFlow) => void
   private readonly open = new Set<Arriving>()
@@ -50,7 +50,7 @@ export class StreamSink implements OpenSink {
   private waiting: { readonly expected: number; readonly alarm: FlowAlarm; readonly end: () => void } | null =
     null
 
-  constructor(place: FlowPlace, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
+  constructor(place: FlowContext, order: SinkOrder, onFlow: (flow: ReceivedFlow) => void) {
     this.place = place
     this.order = order
     this.onFlow = onFlow

@@ -1,6 +1,6 @@
 /** Refuses a change of a stream that gives `impair` a value which only modifies a missing one. */
 import type { Runtime } from '../../stack/streams/runtime.ts'
-import { refuseLoneKeys, valuesInForce } from '../config/impair-places.ts'
+import { refuseLoneKeys, valuesInForce } from '../config/impair-entries.ts'
 import { findStream } from './plumbing.ts'
 import { IMPAIR, type StreamChange } from './stream-change.ts'
 

@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import type { NodeOutline, OptionProblem } from './declaration.ts'
 import { ipAddress } from './options.ts'
 
-export interface KernelPlace {
+export interface KernelBinding {
   readonly kernel?: boolean | undefined
   readonly address?: string | undefined
 }
@@ -32,20 +32,20 @@ export const kernelKeys = {
 }
 
 /** Extracts the `kernel` and `address` options, if given, from any form of a service's options. */
-export function kernelPlaceOf(options: unknown): KernelPlace {
-  const { kernel, address } = (options ?? {}) as KernelPlace
+export function kernelBindingOf(options: unknown): KernelBinding {
+  const { kernel, address } = (options ?? {}) as KernelBinding
   return { ...(kernel === undefined ? {} : { kernel }), ...(address === undefined ? {} : { address }) }
 }
 
 /** Where a service listens on the kernel's sockets; null if it does not. */
 export function kernelAddressOf(options: unknown): string | null {
-  const { kernel, address = KERNEL_ADDRESS } = kernelPlaceOf(options)
+  const { kernel, address = KERNEL_ADDRESS } = kernelBindingOf(options)
   return kernel === true ? address : null
 }
 
 /** The `check` of a service with {@link kernelKeys}. */
 export function addressNeedsKernel(options: unknown): OptionProblem | null {
-  const { kernel, address } = kernelPlaceOf(options)
+  const { kernel, address } = kernelBindingOf(options)
   if (kernel === true || address === undefined) return null
   return {
     key: 'address',
@@ -59,7 +59,7 @@ export function addressNeedsKernel(options: unknown): OptionProblem | null {
  * @returns undefined for all addresses
  */
 export function stackAddressOf(options: unknown): string | undefined {
-  const { kernel, address = '::' } = kernelPlaceOf(options)
+  const { kernel, address = '::' } = kernelBindingOf(options)
   return kernel === true && address !== '::' && address !== '0.0.0.0' ? '127.0.0.1' : undefined
 }
 

@@ -81,7 +81,7 @@ export interface BlockSide {
   close(): void
 }
 
-interface MappedPlace {
+interface MappedChannelContext {
   readonly words: Int32Array
   readonly now: () => number
   /** Runs the run queue now. */
@@ -90,7 +90,7 @@ interface MappedPlace {
 
 export class MappedChannel implements Channel, ChannelUser {
   readonly counters = makeChannelCounters()
-  private readonly place: MappedPlace
+  private readonly place: MappedChannelContext
   private readonly bell: SocketChannel
   private readonly q: AnyQueue
   private readonly user: ChannelUser
@@ -124,7 +124,7 @@ export class MappedChannel implements Channel, ChannelUser {
   private readonly retry: Timer
 
   constructor(
-    place: MappedPlace,
+    place: MappedChannelContext,
     bell: SocketChannel,
     q: AnyQueue,
     rings: { readonly writer: RingWriter; readonly reader: RingReader },

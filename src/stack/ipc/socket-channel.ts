@@ -50,7 +50,7 @@ const DEFERRALS_MAX = 4
 const RETRY = milliseconds(5)
 
 /** Services that a channel needs from its process. */
-interface ChannelPlace {
+interface ChannelContext {
   readonly shim: Shim
   /** The shim's number of the runtime's arena. */
   readonly arenaId: number
@@ -99,7 +99,7 @@ export class SocketChannel implements Channel {
    * @param fd - a connected socket, which the channel takes over
    * @param q - the queue whose service procedure calls {@link serve}
    */
-  constructor(place: ChannelPlace, fd: number, q: AnyQueue, user: ChannelUser) {
+  constructor(place: ChannelContext, fd: number, q: AnyQueue, user: ChannelUser) {
     const { shim, arenaId, runtime } = place
     this.shim = shim
     this.runtime = runtime

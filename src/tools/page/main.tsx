@@ -31,14 +31,14 @@ function Page(): VNode {
 }
 
 /** Where the user was when a save restarted the lab. */
-interface KeptPlace {
+interface SavedViewState {
   readonly plumbed: string | null
   readonly step: number
   readonly presents: boolean
   readonly showsConnections: boolean
 }
 
-const kept: KeptPlace | null = history.state
+const kept: SavedViewState | null = history.state
 if (kept !== null) {
   plumbed.value = lab.outline.nodes.some(({ name }) => name === kept.plumbed) ? kept.plumbed : null
   turnLesson(kept.step)
@@ -53,7 +53,7 @@ let isReloading = false
 effect(() => {
   if (now.value === null || now.value.timelineId === lab.timelineId || isReloading) return
   isReloading = true
-  const place: KeptPlace = {
+  const place: SavedViewState = {
     plumbed: plumbed.peek(),
     step: lessonStep.peek(),
     presents: isPresenting.peek(),

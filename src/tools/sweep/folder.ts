@@ -25,7 +25,7 @@ import { readTextFile } from '../../stack/host/file/text-file.ts'
 import { writeError } from '../../stack/host/file/write-error.ts'
 import { tryShim } from '../../stack/host/shim.ts'
 import type { SingleFlows } from './rows.ts'
-import type { FlowsPlace, SweepRun } from './verdicts.ts'
+import type { FlowsExtent, SweepRun } from './verdicts.ts'
 
 export const RECORD_VERSION = 1
 const FLOWS_FILE = 'runs-flows.gz'
@@ -180,7 +180,7 @@ export class SweepFolder {
   }
 
   /** The bytes that a killed sweep has left stay in the file, where no line refers to them. */
-  private addFlows(flows: readonly SingleFlows[]): FlowsPlace {
+  private addFlows(flows: readonly SingleFlows[]): FlowsExtent {
     const bytes = gzipSync(`${JSON.stringify(flows)}\n`, { level: 1 })
     try {
       const { size } = fstatSync(this.openFlows())
@@ -192,7 +192,7 @@ export class SweepFolder {
   }
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if their file was damaged or removed */
-  flowsAt([offset, length]: FlowsPlace): SingleFlows[] {
+  flowsAt([offset, length]: FlowsExtent): SingleFlows[] {
     const bytes = Buffer.alloc(length)
     try {
       readSync(this.openFlows(), bytes, 0, length, offset)

@@ -13,14 +13,14 @@ import { type SweepRow, withoutFigures } from './rows.ts'
 const CELL_MAX = 4
 
 /** The place of a run's single flows in their file, in bytes. */
-export type FlowsPlace = readonly [offset: number, length: number]
+export type FlowsExtent = readonly [offset: number, length: number]
 
 /** A finished run, as the journal has it. Runs of 0.5.0 have only rows. */
 export interface SweepRun {
   readonly rows: readonly SweepRow[]
   readonly links?: readonly SweepRow[]
   readonly totals?: readonly SweepRow[]
-  readonly flowsAt?: FlowsPlace | undefined
+  readonly flowsAt?: FlowsExtent | undefined
   readonly verdict?: Verdict | undefined
   /** The hash of a simulation's packets. */
   readonly trace?: string | undefined
@@ -35,7 +35,7 @@ export interface JudgedRun {
   readonly links: readonly SweepRow[]
   readonly totals: readonly SweepRow[]
   /** Undefined if the run has no single flows, or its verdict has failed it. */
-  readonly flowsAt: FlowsPlace | undefined
+  readonly flowsAt: FlowsExtent | undefined
   /** Empty for a run that has failed as a whole. */
   readonly warnings: readonly Deviation[]
   /** All deviations that the lab has not asked for, also those of a failed run. */

@@ -9,7 +9,7 @@ import { until } from '../../../test/support/until.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { missing, skipFor, titled } from '../../stack/host/testing/requirements.ts'
 import { Timeline } from '../timeline/timeline.ts'
-import { openPage, type PagePlace } from './page-node.ts'
+import { openPage, type PageListenOptions } from './page-node.ts'
 import type { LabControls } from './service/shown.ts'
 
 interface Reply {
@@ -18,7 +18,7 @@ interface Reply {
   readonly text: string
 }
 
-async function open(place: PagePlace = {}, given: Partial<LabControls> | null = {}) {
+async function open(place: PageListenOptions = {}, given: Partial<LabControls> | null = {}) {
   const happened: string[] = []
   const controls = given && ({ happen: async what => void happened.push(what), ...given } as LabControls)
   const timeline = new Timeline({ name: 'lab', mode: 'sim', nodes: [], links: [] })

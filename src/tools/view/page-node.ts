@@ -11,7 +11,7 @@ import type { Shown } from './service/shown.ts'
 
 const PAGE_PORT = 80
 
-export interface PagePlace {
+export interface PageListenOptions {
   /** Address of the host to listen on; 127.0.0.1 by default. On any but a loopback address the page needs a ticket. */
   readonly address?: string | undefined
   /** A free one by default. */
@@ -30,7 +30,7 @@ const hostOf = (address: string): string =>
   address === '0.0.0.0' || address === '::' ? hostname() : address.includes(':') ? `[${address}]` : address
 
 /** @throws StackError if the host refuses the address or the port */
-export async function openPage(shown: Shown, place: PagePlace = {}): Promise<OpenPage> {
+export async function openPage(shown: Shown, place: PageListenOptions = {}): Promise<OpenPage> {
   const { address = LOOPBACK, port = 0, needsTicket = false } = place
   if (isIP(address) === 0)
     throw new StackError('ERR_BAD_ADDRESS', `"${address}" is not an IP address`, {

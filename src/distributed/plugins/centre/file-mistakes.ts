@@ -2,7 +2,7 @@
 
 import { checkNodeConfig } from '../../../node/config/config.ts'
 import { rulesOf } from '../../../node/config/filter.ts'
-import { loneKeyLines } from '../../../node/config/impair-places.ts'
+import { loneKeyLines } from '../../../node/config/impair-entries.ts'
 import { validNodeConfig } from '../../../node/config/meaning.ts'
 import { ConfigError } from '../../../node/config/yaml-reader.ts'
 import { kernelSideMistakes } from '../../../node/links/kernel-side.ts'

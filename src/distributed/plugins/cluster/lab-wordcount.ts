@@ -8,7 +8,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { submitJob, watchJob } from '../../service/mapreduce/job/submit.ts'
 import { JobPhase, type JobSpec, type JobState, StepKind } from '../../service/mapreduce/mapreduce-types.ts'
-import { MemoryPlace, SharedFolder } from '../../service/mapreduce/memory-place.ts'
+import { MemoryWorkplace, SharedFolder } from '../../service/mapreduce/memory-workplace.ts'
 import { MapReduceService } from '../../service/mapreduce/service.ts'
 import { stepsOf } from '../../service/mapreduce/task/task.ts'
 import type { StoreClient } from '../../store/client/client.ts'
@@ -63,7 +63,7 @@ export class LabWordCount extends Player {
     const member = memberOf(node)!
     const { signal } = this.ended
     const over = anyAborted(signal)
-    const place = new MemoryPlace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
+    const place = new MemoryWorkplace(this.folder, STEPS, runtime, runtime.random, TASK_MS)
     const { store, cluster } = clusterOf(node)
     const service = await MapReduceService.start({ host: node, member, store, cluster, name, place })
     await over

@@ -5,9 +5,9 @@ import type { NodePlugin } from '../../../node/plugin.ts'
 import { gauge } from '../../../node/status/metrics.ts'
 import { stateMachines } from '../../service/state-machine/declaration.ts'
 import type { StateMachineEntry } from '../../service/state-machine/options.ts'
+import { configuredMembers, parseMemberAddresses } from '../../state-machine/addresses.ts'
 import type { MachineMember } from '../../state-machine/member/member.ts'
 import type { StateMachineStatus } from '../../state-machine/member/start.ts'
-import { configuredMembers, placesOf } from '../../state-machine/places.ts'
 
 declare module '../../../node/status/node-status.ts' {
   interface NodeStatus {
@@ -22,7 +22,7 @@ export const machineMembersOf = ({ services }: Node): [name: string, member: Mac
 /** A node that runs a machine can ask its own member, also when all the listed ones have been replaced. */
 function placesFor({ module, members = [], port }: StateMachineEntry) {
   const own = module === undefined || members.includes('127.0.0.1') ? [] : ['127.0.0.1']
-  return placesOf([...own, ...members], port)
+  return parseMemberAddresses([...own, ...members], port)
 }
 
 export const stateMachinesInNode: Partial<NodePlugin> = {

@@ -98,7 +98,7 @@ function countIn(store: StoreClient): Promise<number> {
   })
 }
 
-export interface CounterPlace extends SimProgramContext {
+export interface CounterContext extends SimProgramContext {
   /** Addresses of the nodes that share the store, or that have a store each. */
   readonly addresses: readonly string[]
   readonly isShared: boolean
@@ -108,12 +108,12 @@ export interface CounterPlace extends SimProgramContext {
 
 export class Counter implements SimProgram {
   readonly numbers: number[] = []
-  private readonly place: CounterPlace
+  private readonly place: CounterContext
   private way: Way | null = null
   private isWaiting = false
   isOver = false
 
-  constructor(place: CounterPlace) {
+  constructor(place: CounterContext) {
     this.place = place
   }
 

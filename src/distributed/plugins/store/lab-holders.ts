@@ -25,7 +25,7 @@ const RESERVATION = 'reservation'
 /** How long the next master must wait after a master dies, in ms. */
 const RESERVATION_MS = 3_000
 
-export interface HolderPlace extends SimProgramContext {
+export interface HolderContext extends SimProgramContext {
   /** Address of the node with the store. */
   readonly address: string
   /** Whether the program keeps the lease as long as it can. */
@@ -34,11 +34,11 @@ export interface HolderPlace extends SimProgramContext {
 }
 
 export class LeaseHolder implements SimProgram {
-  private readonly place: HolderPlace
+  private readonly place: HolderContext
   private store: StoreClient | null = null
   isOver = false
 
-  constructor(place: HolderPlace) {
+  constructor(place: HolderContext) {
     this.place = place
   }
 

@@ -20,14 +20,14 @@ const RELAYS_PER_HOST_MAX = 128
 /** A connection ends after one to two times this long without data from its client, in ms. */
 const IDLE_MS = 30_000
 
-interface RelayPlace {
+interface RelayAddress {
   /** An address or a name. */
   readonly address: string
   readonly port: number
 }
 
 /** Returns the place of the server that a client asks for; null to refuse. */
-export type RelayRoute = (request: RelayConnect) => RelayPlace | null
+export type RelayRoute = (request: RelayConnect) => RelayAddress | null
 
 interface RelayedPair {
   readonly client: StreamChannel
@@ -102,7 +102,7 @@ export class RpcRelays {
     )
   }
 
-  private async connect({ address, port }: RelayPlace, signal: AbortSignal): Promise<StreamChannel> {
+  private async connect({ address, port }: RelayAddress, signal: AbortSignal): Promise<StreamChannel> {
     const { host } = this
     const addresses = isAddress(host, address) ? [address] : await resolveName(host, address)
     return StreamChannel.connectPlain(host, { addresses, port, limitMs: IDLE_MS, signal })

@@ -35,7 +35,7 @@ export type Check =
       readonly transport: 'tcp' | 'udp'
     }
 
-export interface CheckedPlace {
+export interface CheckTarget {
   readonly address: string
   readonly port: number
 }
@@ -49,7 +49,7 @@ export type CheckResult = 'well' | 'unwell' | 'silent'
 export function examine(
   host: SocketHost,
   check: Check,
-  place: CheckedPlace,
+  place: CheckTarget,
   timeoutMs: number,
 ): Promise<CheckResult> {
   switch (check.kind) {
@@ -69,7 +69,7 @@ const isRefusal = (error: unknown): boolean =>
 async function answersCall(
   host: SocketHost,
   { program, transport, version }: Extract<Check, { kind: 'rpc' }>,
-  place: CheckedPlace,
+  place: CheckTarget,
   timeoutMs: number,
 ): Promise<CheckResult> {
   const client = await RpcClient.connect(forOtherSystems(host), { ...place, transport, lazy: true })
@@ -86,7 +86,7 @@ async function answersCall(
 
 function answers(
   { runtime }: SocketHost,
-  place: CheckedPlace,
+  place: CheckTarget,
   timeoutMs: number,
   check: Extract<Check, { kind: 'tcp' | 'http' }>,
 ): Promise<CheckResult> {

@@ -86,7 +86,7 @@ export function shellAdvice(
 }
 
 /** The answer of a centre that is asked for a node's console. */
-export interface ConsolePlace {
+export interface ConsoleAddress {
   readonly address: string
   readonly port: number
   /** True if it listens on the sockets of its machine. */

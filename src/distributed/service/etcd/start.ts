@@ -18,7 +18,7 @@ export interface EtcdConfig {
   readonly maxTxnOps: number
 }
 
-interface EtcdPlace {
+interface EtcdStartOptions {
   readonly name: string
   /** Address at which clients reach the node, unless the configuration gives one. */
   readonly address: string
@@ -34,7 +34,7 @@ interface EtcdPlace {
 export async function startEtcd(
   host: SocketHost,
   store: StoreServer,
-  { name, address, config, electionMs, gate }: EtcdPlace,
+  { name, address, config, electionMs, gate }: EtcdStartOptions,
 ): Promise<EtcdServer> {
   const place = kernelAddressOf(config) ?? config.address ?? address
   const { port } = config

@@ -6,7 +6,7 @@ import { createReadStream } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
-import { type FilePiece, type FilePlace, type Hash, PIECE_BYTES } from './jobs-types.ts'
+import { type FilePiece, type Hash, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
 import { FILE_BYTES_MAX, FILE_IDLE_MS } from './limits.ts'
 
 const hex = (hash: Hash): string => Buffer.from(hash).toString('hex')
@@ -134,7 +134,7 @@ export class JobFiles {
    * @returns the bytes stored so far; unchanged if the file cannot be read
    * @throws StackError as {@link put}
    */
-  async takeFrom({ hash, size, path }: FilePlace): Promise<number> {
+  async takeFrom({ hash, size, path }: LocalFile): Promise<number> {
     let have = await this.put({ hash, size, offset: 0, bytes: new Uint8Array(0) })
     if ((await sizeOf(path)) !== size) return have
     const room = Buffer.allocUnsafe(Math.min(size, FOUND_PIECE_BYTES))

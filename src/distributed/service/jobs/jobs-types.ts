@@ -408,12 +408,12 @@ export const fileKeptXdr: XdrCodec<FileKept> = xdr.union('isDone', xdr.bool, () 
 }))
 
 /** A file that the node finds itself: both are on the same machine. */
-export interface FilePlace {
+export interface LocalFile {
   readonly hash: Hash
   readonly size: number
   readonly path: string
 }
-export const filePlaceXdr: XdrCodec<FilePlace> = xdr.struct(() => ({
+export const localFileXdr: XdrCodec<LocalFile> = xdr.struct(() => ({
   hash: hashXdr,
   size: xdr.uhyperNumber,
   path: xdr.string(4096),
@@ -472,7 +472,7 @@ export const jobsV1Procedures = rpcProcedures(544239109, 1, {
   request: [9, 'JOBS_REQUEST', requestXdr, submittedXdr, 'idempotent'],
   earlier: [10, 'JOBS_EARLIER', startsQuestionXdr, startsReplyXdr, 'idempotent'],
   earlierOutput: [11, 'JOBS_EARLIER_OUTPUT', startQuestionXdr, outputReplyXdr, 'idempotent'],
-  find: [12, 'JOBS_FIND', filePlaceXdr, fileKeptXdr, 'idempotent'],
+  find: [12, 'JOBS_FIND', localFileXdr, fileKeptXdr, 'idempotent'],
   cluster: [13, 'JOBS_CLUSTER', xdr.void, clusterReplyXdr, 'idempotent'],
   survey: [14, 'JOBS_SURVEY', xdr.uhyper, surveyReplyXdr, 'idempotent'],
   surveyOne: [15, 'JOBS_SURVEY_ONE', waitQuestionXdr, surveyReplyXdr, 'idempotent'],
@@ -495,7 +495,7 @@ export interface JobsV1Client {
   earlier(argument: StartsQuestion, options?: RpcCallOptions): Promise<StartsReply>
   earlierOutput(argument: StartQuestion, options?: RpcCallOptions): Promise<OutputReply>
   /** it takes what comes next of it; asked again until all is there */
-  find(argument: FilePlace, options?: RpcCallOptions): Promise<FileKept>
+  find(argument: LocalFile, options?: RpcCallOptions): Promise<FileKept>
   cluster(options?: RpcCallOptions): Promise<ClusterReply>
   /** those with larger numbers, as many as fit; none: that was all */
   survey(argument: bigint, options?: RpcCallOptions): Promise<SurveyReply>
@@ -520,7 +520,7 @@ export interface JobsV1Service {
   earlier(argument: StartsQuestion, context: RpcContext): Awaitable<StartsReply>
   earlierOutput(argument: StartQuestion, context: RpcContext): Awaitable<OutputReply>
   /** it takes what comes next of it; asked again until all is there */
-  find(argument: FilePlace, context: RpcContext): Awaitable<FileKept>
+  find(argument: LocalFile, context: RpcContext): Awaitable<FileKept>
   cluster(context: RpcContext): Awaitable<ClusterReply>
   /** those with larger numbers, as many as fit; none: that was all */
   survey(argument: bigint, context: RpcContext): Awaitable<SurveyReply>

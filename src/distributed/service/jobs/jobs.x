@@ -153,7 +153,7 @@ union file_kept switch (bool is_done) {
   case FALSE: refusal refusal;
 };
 /** A file that the node finds itself: both are on the same machine. */
-struct file_place { hash hash; unsigned hyper size; /* @number */ string path<4096>; };
+struct local_file { hash hash; unsigned hyper size; /* @number */ string path<4096>; };
 struct file_question { hash hash; unsigned hyper offset; /* @number */ };
 union file_reply switch (bool is_done) { case TRUE: opaque bytes<PIECE_BYTES>; case FALSE: refusal refusal; };
 
@@ -174,7 +174,7 @@ program JOBS {
     submitted JOBS_REQUEST(request) = 9;      /* @idempotent */
     starts_reply JOBS_EARLIER(starts_question) = 10; /* @idempotent */
     output_reply JOBS_EARLIER_OUTPUT(start_question) = 11; /* @idempotent */
-    file_kept JOBS_FIND(file_place) = 12;     /* @idempotent it takes what comes next of it; asked again until all is there */
+    file_kept JOBS_FIND(local_file) = 12;     /* @idempotent it takes what comes next of it; asked again until all is there */
     cluster_reply JOBS_CLUSTER(void) = 13;     /* @idempotent */
     survey_reply JOBS_SURVEY(unsigned hyper) = 14; /* @idempotent those with larger numbers, as many as fit; none: that was all */
     survey_reply JOBS_SURVEY_ONE(wait_question) = 15; /* @idempotent */

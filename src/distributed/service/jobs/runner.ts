@@ -15,7 +15,7 @@ import type { Launch, Leash, TaskRunner } from './node-context.ts'
 import type { Outputs } from './outputs.ts'
 import { MissingFile } from './peers.ts'
 
-export interface JobPlace {
+export interface JobRunnerContext {
   /** @returns the path of a file that a job has */
   readonly need: (file: File) => Promise<string>
   readonly outputs: Outputs
@@ -45,11 +45,11 @@ const POLL_MS = 20
 const STOPPED: TaskEnd = { exitCode: -1, trouble: 'it was stopped before its program started' }
 
 export class JobRunner implements TaskRunner {
-  private readonly place: JobPlace
+  private readonly place: JobRunnerContext
   private readonly programs: GuardedPrograms
   private readonly closedTasks = new ClosedTasks()
 
-  constructor(place: JobPlace) {
+  constructor(place: JobRunnerContext) {
     this.place = place
     this.programs = new GuardedPrograms(place.earlyMs)
     place.outputs.onFollowed = (...asked) => this.programs.asked(...asked)

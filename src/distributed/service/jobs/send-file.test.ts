@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { seededBytes } from '../../../../test/support/seed.ts'
 import { JobFiles } from './files.ts'
-import { type FilePiece, type FilePlace, type JobsV1Client, PIECE_BYTES } from './jobs-types.ts'
+import { type FilePiece, type JobsV1Client, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
 import { PIECES_UNDER_WAY } from './limits.ts'
 import { refusalFor } from './refusals.ts'
 import { type Sending, sendFile } from './send-file.ts'
@@ -25,7 +25,7 @@ describe('service/jobs/send-file', () => {
       sent += piece.bytes.length
       return answer(files.put(piece))
     },
-    find: (place: FilePlace) => answer(files.takeFrom(place)),
+    find: (place: LocalFile) => answer(files.takeFrom(place)),
   } as unknown as JobsV1Client
 
   beforeEach(async () => {
@@ -54,7 +54,7 @@ describe('service/jobs/send-file', () => {
     async how => {
       const isHere = how !== 'is elsewhere'
       const far = {
-        find: (place: FilePlace) => api.find({ ...place, path: join(directory, 'none') }),
+        find: (place: LocalFile) => api.find({ ...place, path: join(directory, 'none') }),
         put: async (piece: FilePiece) => {
           const told = api.put(piece)
           // The first answer comes when there are so many.

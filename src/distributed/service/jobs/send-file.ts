@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
 import { checkSize, digestOf, readPiece } from './files.ts'
-import { type File, type FilePlace, type JobsV1Client, PIECE_BYTES } from './jobs-types.ts'
+import { type File, type JobsV1Client, type LocalFile, PIECE_BYTES } from './jobs-types.ts'
 import { PIECES_UNDER_WAY } from './limits.ts'
 import { accepted } from './refusals.ts'
 
@@ -58,7 +58,7 @@ export async function sendFile(
 /** @returns the bytes that the node has; fewer than all if it sees a different file system, or may not read the file */
 async function haveFound(
   api: JobsV1Client,
-  file: FilePlace,
+  file: LocalFile,
   onProgress: (bytes: number) => void,
 ): Promise<number> {
   for (let next = 0; ;) {
@@ -73,7 +73,7 @@ async function haveFound(
 /** @returns the number of bytes that the node has; returns early if that count does not match the pieces sent */
 async function sendPieces(
   api: JobsV1Client,
-  { path, hash, size }: FilePlace,
+  { path, hash, size }: LocalFile,
   from: number,
   onProgress: (bytes: number) => void,
 ): Promise<number> {

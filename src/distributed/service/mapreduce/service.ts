@@ -6,7 +6,7 @@ import { GROUP } from './job/job-keys.ts'
 import { leadJob } from './job/master.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
 import { mapreduceV1Service } from './mapreduce-types.ts'
-import { MapReduceWorker, type MasterPlace } from './worker.ts'
+import { MapReduceWorker, type MapReduceWorkerContext } from './worker.ts'
 
 export class MapReduceService {
   private readonly member: Member
@@ -21,7 +21,7 @@ export class MapReduceService {
 
   /** @throws StackError `ERR_ADDR_IN_USE` */
   static async start(
-    given: MasterPlace & { readonly from?: Callers | undefined },
+    given: MapReduceWorkerContext & { readonly from?: Callers | undefined },
   ): Promise<MapReduceService> {
     const { host, member, port = MAPREDUCE_PORT } = given
     const onError = (error: unknown): void =>

@@ -14,7 +14,7 @@ export interface FilePart {
   readonly size: number
 }
 
-interface ShufflePlace {
+interface ShuffleOptions {
   readonly host: SocketHost
   readonly place: Workplace
   readonly port?: number
@@ -26,11 +26,11 @@ interface Peer {
 }
 
 export class Shuffle {
-  private readonly given: ShufflePlace
+  private readonly given: ShuffleOptions
   /** Clients of other workers, by address. They stay connected for the next task. */
   private readonly peers = new Map<string, Peer>()
 
-  constructor(given: ShufflePlace) {
+  constructor(given: ShuffleOptions) {
     this.given = given
   }
 

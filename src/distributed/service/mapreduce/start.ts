@@ -9,7 +9,7 @@ import type { Disk, DiskLock } from '../../../stack/machine/disk.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
 import type { Callers } from '../../../stack/socket/caller-gate.ts'
 import { member as membership } from '../member/declaration.ts'
-import { HostPlace } from './host/place.ts'
+import { HostWorkplace } from './host/host-workplace.ts'
 import { MapReduceService } from './service.ts'
 
 export interface MapReduceConfig {
@@ -32,7 +32,7 @@ export async function startMapReduce(
   const { member, store } = running
   const parent = config.directory === undefined ? tmpdir() : context.path(config.directory)
   const { own, lock } = await makeOwnFolder(disk, parent)
-  const place = new HostPlace(own, config.tasks ?? undefined, context.signedCode)
+  const place = new HostWorkplace(own, config.tasks ?? undefined, context.signedCode)
   const leavePlace = async (): Promise<void> => {
     await lock?.release()
     await place.close()

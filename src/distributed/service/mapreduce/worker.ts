@@ -58,7 +58,7 @@ export interface TaskWorkerContext {
   readonly port?: number
 }
 
-export interface MasterPlace extends TaskWorkerContext {
+export interface MapReduceWorkerContext extends TaskWorkerContext {
   readonly member: Member
 }
 

@@ -32,7 +32,7 @@ export interface Registration {
   close(): Promise<void>
 }
 
-export interface RegistrationPlace {
+export interface RegistrationContext {
   readonly store: StoreClient
   readonly time: LeaseTime
   readonly ttlMs: number
@@ -54,7 +54,7 @@ const RETRY_MS = 500
 const POLL_MS = 50
 
 export class KeptRegistration implements Registration {
-  private readonly place: RegistrationPlace
+  private readonly place: RegistrationContext
   private readonly xdr = new XdrBytes()
   /** The instance's key in the store. */
   readonly key: string
@@ -71,14 +71,14 @@ export class KeptRegistration implements Registration {
   /** Serializes the writes to the store. */
   private writing: Promise<unknown> = Promise.resolve()
 
-  private constructor(place: RegistrationPlace, described: InstanceFields) {
+  private constructor(place: RegistrationContext, described: InstanceFields) {
     this.place = place
     this.described = described
     this.key = keyOfInstance(described.service, described.name)
   }
 
   /** Claims a name, even from an earlier incarnation whose lease has not expired yet. */
-  static async make(place: RegistrationPlace, described: InstanceFields): Promise<KeptRegistration> {
+  static async make(place: RegistrationContext, described: InstanceFields): Promise<KeptRegistration> {
     const made = new KeptRegistration(place, described)
     for (let attempt = 1; ; attempt++)
       try {

@@ -20,11 +20,11 @@ import {
 } from './tree.ts'
 import type { FoundFile, Volume } from './volume.ts'
 
-interface RemotePlace extends FoundFile {
+interface RemoteLocation extends FoundFile {
   readonly volume: Volume
 }
 
-export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePlace> {
+export class RemoteTree implements SourceTree<RemoteLocation>, TargetTree<RemoteLocation> {
   readonly keeps = true
   private readonly files: Files
   private readonly runtime: Runtime
@@ -35,7 +35,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 
   /** @returns null if the path does not exist */
-  async find(path: string): Promise<Item<RemotePlace> | null> {
+  async find(path: string): Promise<Item<RemoteLocation> | null> {
     try {
       const found = await this.files.find(path)
       return itemOf(found.volume, found.name, path, found)
@@ -46,7 +46,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 
   /** A link is followed anywhere within its export. */
-  async slot(parent: Item<RemotePlace>, name: string): Promise<CopySlot<RemotePlace>> {
+  async slot(parent: Item<RemoteLocation>, name: string): Promise<CopySlot<RemoteLocation>> {
     const { volume, handle } = parent.place
     const path = below(parent.path, name)
     const found = await volume.lookup(handle, name, path).catch(error => {
@@ -63,17 +63,17 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     return { parent: itemOf(volume, '', parent.path, above), name: real.name, old }
   }
 
-  async list({ place, path }: Item<RemotePlace>): Promise<readonly Item<RemotePlace>[]> {
+  async list({ place, path }: Item<RemoteLocation>): Promise<readonly Item<RemoteLocation>[]> {
     const { volume, handle } = place
     const listed = await volume.list(handle, path)
     return listed.map(one => itemOf(volume, one.name, below(path, one.name), one))
   }
 
-  readlink({ place, path }: Item<RemotePlace>): Promise<string> {
+  readlink({ place, path }: Item<RemoteLocation>): Promise<string> {
     return place.volume.readlink(place.handle, path)
   }
 
-  async *bytes(file: Item<RemotePlace>, keeps: boolean): AsyncGenerator<FileChunk> {
+  async *bytes(file: Item<RemoteLocation>, keeps: boolean): AsyncGenerator<FileChunk> {
     const { place, path } = file
     const look = (): Promise<SourceState | null> =>
       place.volume.attributes(place.handle, path).then(
@@ -86,7 +86,10 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     yield* steadyBytes(path, file, () => this.read(file, keeps), look)
   }
 
-  private async *read({ place, path, size }: Item<RemotePlace>, keeps: boolean): AsyncGenerator<Uint8Array> {
+  private async *read(
+    { place, path, size }: Item<RemoteLocation>,
+    keeps: boolean,
+  ): AsyncGenerator<Uint8Array> {
     for await (const view of readViews(place.volume, place.handle, path, size))
       try {
         if (keeps) yield view.toBytes()
@@ -97,10 +100,10 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 
   async directory(
-    { place, path }: Item<RemotePlace>,
+    { place, path }: Item<RemoteLocation>,
     name: string,
     mode: number,
-  ): Promise<Item<RemotePlace>> {
+  ): Promise<Item<RemoteLocation>> {
     const { volume, handle } = place
     const own = below(path, name)
     const made = await volume.mkdir(handle, name, mode | 0o700, own).catch(error => {
@@ -115,7 +118,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 
   async file(
-    { parent, name, old }: CopySlot<RemotePlace>,
+    { parent, name, old }: CopySlot<RemoteLocation>,
     { mode, setsMode, hasHoles }: FileLike,
     source: AsyncIterable<FileChunk>,
   ): Promise<void> {
@@ -126,7 +129,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
     await replaceFile(slot, source, mode, this.runtime, { hasHoles })
   }
 
-  async link({ place, path }: Item<RemotePlace>, name: string, target: string): Promise<void> {
+  async link({ place, path }: Item<RemoteLocation>, name: string, target: string): Promise<void> {
     const { volume, handle } = place
     const own = below(path, name)
     await replaceByDraft({ volume, dir: handle, name, path: own }, this.runtime, async draft => {
@@ -136,7 +139,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 
   async preserve(
-    { place, path }: Item<RemotePlace>,
+    { place, path }: Item<RemoteLocation>,
     name: string | null,
     { type, mode, times }: Pick<Item<unknown>, 'type' | 'mode' | 'times'>,
   ): Promise<void> {
@@ -149,7 +152,7 @@ export class RemoteTree implements SourceTree<RemotePlace>, TargetTree<RemotePla
   }
 }
 
-function itemOf(volume: Volume, name: string, path: string, found: FoundFile): Item<RemotePlace> {
+function itemOf(volume: Volume, name: string, path: string, found: FoundFile): Item<RemoteLocation> {
   const { handle, attributes } = found
   const { type, size, mode, uid, gid } = statOf(attributes)
   const id = `${volume.name} ${attributes.fsid} ${attributes.fileid}`

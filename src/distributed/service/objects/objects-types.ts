@@ -13,21 +13,21 @@ export interface Key {
 }
 export const keyXdr: XdrCodec<Key> = xdr.struct(() => ({ id: xdr.uint, secret: xdr.arrayFixed(xdr.int, 4) }))
 
-export interface ObjectPlace {
+export interface ObjectAddress {
   readonly address: string
   readonly port: number
   readonly key: Key
 }
-export const objectPlaceXdr: XdrCodec<ObjectPlace> = xdr.struct(() => ({
+export const objectAddressXdr: XdrCodec<ObjectAddress> = xdr.struct(() => ({
   address: xdr.string(64),
   port: xdr.uint,
   key: keyXdr,
 }))
 
 /** A later format has another number. */
-export type ObjectReference = { readonly format: 1; readonly place: ObjectPlace }
+export type ObjectReference = { readonly format: 1; readonly place: ObjectAddress }
 export const objectReferenceXdr: XdrCodec<ObjectReference> = xdr.union('format', xdr.uint, () => ({
-  1: { place: objectPlaceXdr },
+  1: { place: objectAddressXdr },
 }))
 
 export interface Holding {

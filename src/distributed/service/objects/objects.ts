@@ -13,7 +13,7 @@ import { invocations } from './invoke.ts'
 import {
   type Held,
   type Holding,
-  type ObjectPlace,
+  type ObjectAddress,
   objectReferenceXdr,
   objectsV1Service,
 } from './objects-types.ts'
@@ -172,7 +172,7 @@ export class Objects {
     if (this.isClosed) throw new StackError('ERR_STREAM_CLOSED', 'these objects were closed')
   }
 
-  private read(reference: Uint8Array): ObjectPlace {
+  private read(reference: Uint8Array): ObjectAddress {
     try {
       return this.xdr.decode(objectReferenceXdr, reference).place
     } catch (cause) {

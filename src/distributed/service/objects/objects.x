@@ -14,11 +14,11 @@ struct key {
   int secret[4];                              /* 128 bits that nobody can guess */
 };
 
-struct object_place { string address<64>; unsigned port; key key; };
+struct object_address { string address<64>; unsigned port; key key; };
 
 /** A later format has another number. */
 union object_reference switch (unsigned format) {
-case 1: object_place place;
+case 1: object_address place;
 };
 
 struct holding {

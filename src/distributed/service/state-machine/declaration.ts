@@ -7,7 +7,7 @@ import {
   onTcp,
 } from '../../../node/services/declaration.ts'
 import { addressHidesMember, addressNeedsKernel } from '../../../node/services/kernel-options.ts'
-import { placesOf } from '../../state-machine/places.ts'
+import { parseMemberAddresses } from '../../state-machine/addresses.ts'
 import { STATE_MACHINE_PORT } from '../../state-machine/port.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
 import {
@@ -40,7 +40,7 @@ export const isServiceName = (name: string, services: NodeOutline['services']): 
 
 function problemOf(entry: StateMachineEntry): OptionProblem | null {
   try {
-    if (entry.members !== undefined) placesOf(entry.members, entry.port)
+    if (entry.members !== undefined) parseMemberAddresses(entry.members, entry.port)
   } catch (error) {
     return { key: 'members', message: (error as Error).message.replace(/^members /, '') }
   }

@@ -5,10 +5,10 @@ import type { RunningService, ServiceContext } from '../../../node/services/decl
 import { stackAddressOf } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { suggestion } from '../../../stack/base/text/did-you-mean.ts'
+import { parseMemberAddresses } from '../../state-machine/addresses.ts'
 import { connectStateMachine, type StateMachineCallOptions } from '../../state-machine/client/connect.ts'
 import { isStateMachine, type StateMachine } from '../../state-machine/definition.ts'
 import { MachineMember } from '../../state-machine/member/member.ts'
-import { placesOf } from '../../state-machine/places.ts'
 import type { StateMachineEntries } from './options.ts'
 
 export interface RunningMachine extends RunningService {
@@ -47,7 +47,7 @@ export async function startMachine(
     addresses,
     stackAddress: stackAddressOf(one[machine.name]),
     members: isSpare(members, addresses) ? undefined : members,
-    listed: members && placesOf(members, port).map(({ address }) => address),
+    listed: members && parseMemberAddresses(members, port).map(({ address }) => address),
     from,
     port,
     electionMs,

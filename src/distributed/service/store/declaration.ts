@@ -6,7 +6,7 @@ import { declareService, onTcp, type ServiceContext } from '../../../node/servic
 import {
   addressHidesMember,
   addressNeedsKernel,
-  type KernelPlace,
+  type KernelBinding,
   kernelKeys,
   stackAddressOf,
 } from '../../../node/services/kernel-options.ts'
@@ -24,7 +24,7 @@ const STORE_NAME_MAX = 63
 const SEGMENT_BYTES_MIN = 16_384
 
 /** Where a node keeps its store, and how clients reach it. */
-export interface StoreConfig extends KernelPlace {
+export interface StoreConfig extends KernelBinding {
   readonly directory: string
   readonly port: number
   readonly from?: Callers | undefined

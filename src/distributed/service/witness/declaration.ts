@@ -3,13 +3,13 @@
 import * as v from 'valibot'
 import { from } from '../../../node/services/callers.ts'
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
-import { addressNeedsKernel, type KernelPlace, kernelKeys } from '../../../node/services/kernel-options.ts'
+import { addressNeedsKernel, type KernelBinding, kernelKeys } from '../../../node/services/kernel-options.ts'
 import { directoryOption, portOption } from '../../../node/services/options.ts'
 import type { Callers } from '../../../stack/socket/caller-gate.ts'
 import { WITNESS_PORT } from '../../store/device/port.ts'
 
 /** Configuration of a witness, which keeps state for the clusters in which it has the third vote. */
-export interface WitnessConfig extends KernelPlace {
+export interface WitnessConfig extends KernelBinding {
   readonly directory: string
   readonly port: number
   readonly from?: Callers | undefined

@@ -11,7 +11,7 @@ import {
   type Closing,
   digestOf,
   type LedgerAnswer,
-  type LedgerPlace,
+  type LedgerPosition,
   type NumberedCall,
   type ScheduledLine,
   takenRequests,
@@ -146,7 +146,7 @@ function replay(
     )
   }
   let [position, scheduledCount, nowMs, isMigrated] = [0, 0, 0, false]
-  const isHere = (place: LedgerPlace | null): boolean =>
+  const isHere = (place: LedgerPosition | null): boolean =>
     place?.position === position && place.scheduledCount === scheduledCount
   for (;;) {
     for (const query of queries) {

@@ -30,13 +30,13 @@ export interface ScheduledLine extends CommandMoment {
   readonly position: number
 }
 
-export interface LedgerPlace {
+export interface LedgerPosition {
   /** Number of the clients' commands that had run before, and of the scheduled ones. */
   readonly position: number
   readonly scheduledCount: number
 }
 
-export interface LedgerAnswer extends LedgerPlace {
+export interface LedgerAnswer extends LedgerPosition {
   readonly isMigrated: boolean
   /** Whether the alarm has rung. It changes every answer, and so ends every wait. */
   readonly hasRung: boolean
@@ -46,7 +46,7 @@ export interface LedgerAnswer extends LedgerPlace {
 export interface Closing {
   readonly ledger: readonly LedgerLine[]
   readonly scheduled: readonly ScheduledLine[]
-  readonly migratedAt: LedgerPlace | null
+  readonly migratedAt: LedgerPosition | null
   readonly digest: string
 }
 
@@ -55,7 +55,7 @@ interface Ledgered extends VersionedState {
   readonly scheduled: Table<number, ScheduledLine>
   /** The number of the last command that was scheduled. */
   lastNumber: number
-  readonly migratedAt: LedgerPlace | null
+  readonly migratedAt: LedgerPosition | null
   hasRung: boolean
   /** Whether the user's state has always been so small that a member surely undoes a change of it. */
   isSmall: boolean
@@ -81,7 +81,7 @@ const momentOf = ({ nowMs, random }: StateMachineContext): CommandMoment => ({
   seed: Math.floor(random() * 2 ** 32),
 })
 
-const placeOf = ({ ledger, scheduled }: Ledgered): LedgerPlace => ({
+const placeOf = ({ ledger, scheduled }: Ledgered): LedgerPosition => ({
   position: ledger.size,
   scheduledCount: scheduled.size,
 })

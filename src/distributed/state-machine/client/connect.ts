@@ -5,6 +5,7 @@ import { keepaliveOf, type SocketHost } from '../../../stack/socket/host.ts'
 import { lookupOf } from '../../../stack/socket/lookup.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
+import { checkNames, configuredMembers, parseMemberAddresses } from '../addresses.ts'
 import { encodeArgument, encodingError, readReply, resultReply, withOutcome } from '../calls.ts'
 import {
   isStateMachine,
@@ -12,7 +13,6 @@ import {
   type StateMachineCalls,
   type StateMachineChange,
 } from '../definition.ts'
-import { checkNames, configuredMembers, placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { CallQueue } from './call-queue.ts'
 import { AwaitedChanges } from './changes.ts'
@@ -101,7 +101,7 @@ async function membersOf(
   { members, port = STATE_MACHINE_PORT }: StateMachineConnectOptions,
 ): Promise<readonly MemberAddress[]> {
   const listed = members ?? (await addressesOf(host, name))
-  if (members !== undefined || listed.length > 0) return placesOf(listed, port)
+  if (members !== undefined || listed.length > 0) return parseMemberAddresses(listed, port)
   const why = `this node's file does not name ${name}, and no host has that name`
   throw new StackError('ERR_BAD_ARGUMENT', `connectStateMachine() needs members: ${why}`, {
     hint: "as in { members: ['n1', 'n2', 'n3'] }",

@@ -7,9 +7,9 @@
 
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { StoreRefusal } from '../../store/protocol/refusal.ts'
+import { placeText } from '../addresses.ts'
 import { withoutProcedure } from '../client/failure.ts'
 import { type DescribeReply, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
-import { placeText } from '../places.ts'
 import { describeMember, textOf } from '../refusal.ts'
 import { machineGroupWords } from '../words.ts'
 import type { Peers } from './peers.ts'

@@ -6,10 +6,10 @@ import type { SocketHost } from '../../rpc/index.ts'
 import type { MembersTold } from '../../store/protocol/store-types.ts'
 import { ELECTION_MS } from '../../store/replication/replica.ts'
 import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
+import { parseMemberAddresses } from '../addresses.ts'
 import type { RanCommand } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
 import { machineV1Service } from '../machine-types.ts'
-import { placesOf } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { textOf } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
@@ -20,7 +20,7 @@ import { machineKind } from './kind.ts'
 import { lastComparison } from './last-comparison.ts'
 import { MachineLeader } from './leader.ts'
 import type { Negotiation } from './negotiation.ts'
-import { ownPlace } from './own-place.ts'
+import { ownAddress } from './own-address.ts'
 import { Peers } from './peers.ts'
 import { QueryRunner } from './query-runner.ts'
 import { type MachineKeeper, MachineService, type ServedMember } from './service.ts'
@@ -70,8 +70,8 @@ export class MachineMember implements ServedMember {
   private constructor(host: SocketHost, machine: StateMachine, options: MachineMemberOptions) {
     const { directory, members, port = STATE_MACHINE_PORT, electionMs = ELECTION_MS } = options
     const { disk, name, snapshotBytes, segmentBytes } = options
-    const listed = members === undefined ? [] : placesOf(members, port)
-    const { address, own } = ownPlace(host, listed, { ...options, port })
+    const listed = members === undefined ? [] : parseMemberAddresses(members, port)
+    const { address, own } = ownAddress(host, listed, { ...options, port })
     const peers = new Peers(host, electionMs)
     const settings = { disk, folder: directory, name, address, port, electionMs, snapshotBytes, segmentBytes }
     const found = (): Promise<void> => this.keeper.membership.found()

@@ -3,7 +3,7 @@ import { RpcClient, type SocketHost } from '../../rpc/index.ts'
 import type { MemberAddress } from '../../store/client/identity.ts'
 import { RAFT_RULE } from '../../store/protocol/port.ts'
 import { askTimeoutMs } from '../../store/replication/ask-timeout.ts'
-import { placeText } from '../places.ts'
+import { placeText } from '../addresses.ts'
 
 /** Most connections. Only members that have come and gone make more. */
 const CONNECTIONS_MAX = 128

@@ -6,11 +6,11 @@ import { HostMachine } from '../../../stack/machine/host.ts'
 import { DEFAULT_CALLERS, isAddressOrPrefix } from '../../../stack/socket/caller-gate.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import { checkOptions, need } from '../../store/client/arguments.ts'
+import { checkNames, isAddress, parseMemberAddresses, placeText } from '../addresses.ts'
 import { isStateMachine, type StateMachine } from '../definition.ts'
-import { checkNames, isAddress, placesOf, placeText } from '../places.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
 import { MachineMember } from './member.ts'
-import { ownPlace } from './own-place.ts'
+import { ownAddress } from './own-address.ts'
 import type { StateMachineMember, StateMachineMemberOptions } from './types.ts'
 
 export type { StateMachineMember, StateMachineMemberOptions, StateMachineStatus } from './types.ts'
@@ -70,7 +70,7 @@ export async function startStateMachine(
   need(isStateMachine(machine), `${CALL} needs a state machine`, 'pass the result of defineStateMachine()')
   check(options)
   if (options.members !== undefined)
-    checkNames(host, placesOf(options.members, options.port ?? STATE_MACHINE_PORT))
+    checkNames(host, parseMemberAddresses(options.members, options.port ?? STATE_MACHINE_PORT))
   const { runtime } = host
   const { name, disk = new HostMachine().beginLife().disk, network } = host as NodeParts
   const addresses = network === undefined ? undefined : currentAddresses({ network })
@@ -92,8 +92,8 @@ function nameOf(
   host: SocketHost,
   { members, address, port = STATE_MACHINE_PORT }: StateMachineMemberOptions,
 ): string {
-  const listed = members === undefined ? [] : placesOf(members, port)
-  return placeText({ address: ownPlace(host, listed, { address, port }).address, port }).slice(-NAME_MAX)
+  const listed = members === undefined ? [] : parseMemberAddresses(members, port)
+  return placeText({ address: ownAddress(host, listed, { address, port }).address, port }).slice(-NAME_MAX)
 }
 
 function check(options: StateMachineMemberOptions): void {

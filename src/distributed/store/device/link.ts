@@ -9,7 +9,7 @@ import { RemoteWitness } from './remote.ts'
 import { type Answer, type Question, QuestionKind, Verdict } from './witness-types.ts'
 
 /** Identifies a quorum device and the group that uses it. */
-export interface DevicePlace {
+export interface QuorumDeviceAddress {
   readonly cluster: bigint
   /** A folder, as `/mnt/votes`; or the address of a witness process, as `10.0.0.3` or `[fd00::3]:7382`. */
   readonly place: string
@@ -37,7 +37,7 @@ export class DeviceLink {
     this.electionMs = electionMs
   }
 
-  async ask({ cluster, place, number }: DevicePlace, question: Question): Promise<Answer | null> {
+  async ask({ cluster, place, number }: QuorumDeviceAddress, question: Question): Promise<Answer | null> {
     try {
       const device = await this.deviceAt(place, number)
       const answer = await device.ask({ cluster, number, seen: this.seen, question })

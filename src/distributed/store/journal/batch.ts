@@ -1,7 +1,7 @@
 /** The records of one flush, ready to be written. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Vote } from './header.ts'
-import type { EntryPlace } from './log-index.ts'
+import type { EntryLocation } from './log-index.ts'
 import { FLUSH_RECORDS_MAX, RECORD_HEADER_BYTES, recordBytes, sealRecord } from './record.ts'
 import type { ChainEnd } from './scan.ts'
 
@@ -87,7 +87,7 @@ export class Batch {
   }
 
   /** Returns the location of data in the last record. Its segment is filled in once the batch is written. */
-  place(start: number, end: number): EntryPlace {
+  place(start: number, end: number): EntryLocation {
     const place = { segment: -1, start, end }
     this.places.push(place)
     return place

@@ -1,7 +1,7 @@
 /** Reads entries of a log from its files, many at once. */
 import { StackError } from '../../../stack/base/errors.ts'
 import { fileName } from './files.ts'
-import { ENTRY_HEAD_BYTES, type EntryPlace, type LogIndex } from './log-index.ts'
+import { ENTRY_HEAD_BYTES, type EntryLocation, type LogIndex } from './log-index.ts'
 import { RECORD_HEADER_BYTES, readRecord, u64 } from './record.ts'
 import { recoveryError } from './recover.ts'
 import type { Segments } from './segments.ts'
@@ -31,7 +31,7 @@ export interface EntrySource {
 
 /** Entries that are fetched in one read, from the start of the first record to the end of the last one's data. */
 interface Window {
-  readonly places: readonly EntryPlace[]
+  readonly places: readonly EntryLocation[]
   readonly from: number
   /** Index of the first entry after this window. */
   readonly end: number
@@ -63,7 +63,7 @@ export async function* readEntries(
 
 /** @returns null if entry `first` is not durable */
 function windowFrom({ index, segments, last }: EntrySource, first: number): Window | null {
-  const places: EntryPlace[] = []
+  const places: EntryLocation[] = []
   let from = 0
   for (let at = first; at <= last(); at++) {
     const place = index.placeOf(at)

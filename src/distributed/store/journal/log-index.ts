@@ -23,7 +23,7 @@ export interface LogEnd {
 }
 
 /** Where an entry's data lies. */
-export interface EntryPlace {
+export interface EntryLocation {
   readonly segment: number
   readonly start: number
   readonly end: number
@@ -37,7 +37,7 @@ export class LogIndex {
   /** The last entry of the damaged log that this one replaced. */
   lost: LogEnd | null = null
   private readonly terms: number[] = []
-  private readonly places: EntryPlace[] = []
+  private readonly places: EntryLocation[] = []
 
   /** Index of the last entry; 0 if there is none yet. */
   get lastIndex(): number {
@@ -50,11 +50,11 @@ export class LogIndex {
     return this.terms[index - this.baseIndex - 1] ?? null
   }
 
-  placeOf(index: number): EntryPlace | null {
+  placeOf(index: number): EntryLocation | null {
     return this.places[index - this.baseIndex - 1] ?? null
   }
 
-  add(term: number, place: EntryPlace): void {
+  add(term: number, place: EntryLocation): void {
     this.terms.push(term)
     this.places.push(place)
   }

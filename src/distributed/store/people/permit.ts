@@ -14,7 +14,7 @@ export interface StoreCaller {
   readonly groups?: readonly string[]
 }
 
-export interface PermitPlace {
+export interface PermitContext {
   /** Whether the store's node has `trust`. Permissions then apply from the start. */
   readonly hasTrust?: boolean
   /** Whether a centre's keys are closed to the caller. */
@@ -39,7 +39,7 @@ export class Permit {
   private readonly keysOf: LeaseKeys
 
   /** @param caller - null if it is anonymous */
-  constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys, place: PermitPlace = {}) {
+  constructor(people: People, caller: StoreCaller | null, keysOf: LeaseKeys, place: PermitContext = {}) {
     const { hasTrust = false, isBarred = false } = place
     const found =
       caller?.kind === 'person' || caller?.kind === 'host' ? people.users.get(caller.name) : undefined

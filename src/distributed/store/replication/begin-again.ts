@@ -25,7 +25,7 @@ export function idOf(name: string, { number }: Pick<Journal, 'number'>): bigint 
   return ((half + 1n) << 32n) | BigInt(number)
 }
 
-interface Place {
+interface MemberFolder {
   readonly disk: Disk
   readonly folder: string
   readonly name: string
@@ -39,7 +39,7 @@ interface Place {
  * @throws `error`, with nothing changed, if it is not damage, or if no file shows that there are other voters
  */
 export async function beginAgain(
-  { disk, folder, name }: Place,
+  { disk, folder, name }: MemberFolder,
   membersIn: MembersIn,
   error: unknown,
 ): Promise<void> {

@@ -36,7 +36,7 @@ const CALL_MS = 10_000
 /** Least time between two questions to a member, in µs. */
 const ASK_US = 500_000
 
-export interface CallBackPlace {
+export interface CallBackOptions {
   /** Null while the log is closed. */
   own(): { readonly cluster: bigint; readonly self: bigint } | null
   placeOf(member: bigint): LeaderTold | undefined
@@ -46,13 +46,13 @@ export interface CallBackPlace {
 
 export class CallBacks {
   private readonly host: SocketHost
-  private readonly place: CallBackPlace
+  private readonly place: CallBackOptions
   /** The numbers of the open questions. */
   private readonly asking = new Map<bigint, bigint>()
   private readonly askedAt = new BoundedMap<bigint, number>(2 * MEMBERS)
   private readonly answering = new Set<bigint>()
 
-  constructor(host: SocketHost, place: CallBackPlace) {
+  constructor(host: SocketHost, place: CallBackOptions) {
     this.host = host
     this.place = place
   }

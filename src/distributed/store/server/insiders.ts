@@ -28,7 +28,7 @@ const PROVEN_MS = 30_000
 /** Returns a message authentication code of at most 64 characters. */
 export type Mac = (key: Uint8Array, text: string) => string
 
-export interface InsidersPlace {
+export interface InsidersOptions {
   /** Without it, members are known only by their addresses. */
   readonly mac: Mac | undefined
   /** Null while the store is being reopened. */
@@ -44,13 +44,13 @@ const isLoopback = (address: string): boolean => address.startsWith('127.') || a
 
 export class Insiders {
   private readonly host: SocketHost
-  private readonly place: InsidersPlace
+  private readonly place: InsidersOptions
   private readonly proven = new BoundedMap<string, Instant>(4 * MEMBERS)
   private readonly strangers = new WeakMap<CallConnection, boolean>()
   private proveAt = 0 as Instant
   private wasClosed = false
 
-  constructor(host: SocketHost, place: InsidersPlace) {
+  constructor(host: SocketHost, place: InsidersOptions) {
     this.host = host
     this.place = place
   }

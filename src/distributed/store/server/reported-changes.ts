@@ -11,10 +11,10 @@ const ANSWER_BYTES = 256 * 1024
 /** Maximum revisions scanned for one reply. */
 const LOOKED_AT_MAX = 100_000
 
-export type ChangesPlace = Pick<ChangesRequest, 'key' | 'end' | 'since' | 'skip'>
+export type ChangesCursor = Pick<ChangesRequest, 'key' | 'end' | 'since' | 'skip'>
 
 /** Returns a range's changes from a position on, as many as fit in one reply. @throws StoreRefusal `compacted` */
-export function changesFrom(history: History, { skip, since, ...range }: ChangesPlace): ChangesTold {
+export function changesFrom(history: History, { skip, since, ...range }: ChangesCursor): ChangesTold {
   refuseCompacted(since > 0n && since < history.compacted, history.compacted)
   const revisions: ChangesOfRevision[] = []
   const isInRange = rangeTest(range)

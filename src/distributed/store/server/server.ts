@@ -16,7 +16,7 @@ import type { StateOptions } from '../replication/replicated-state.ts'
 import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { type CallerOf, guarded } from './guarded.ts'
-import { Insiders, type InsidersPlace, type Mac } from './insiders.ts'
+import { Insiders, type InsidersOptions, type Mac } from './insiders.ts'
 import { ServedStore } from './served.ts'
 import type { CommitParts } from './service.ts'
 import { Store } from './store.ts'
@@ -142,7 +142,7 @@ export class StoreServer {
     }
   }
 
-  private insidersPlace(mac: Mac | undefined): InsidersPlace {
+  private insidersPlace(mac: Mac | undefined): InsidersOptions {
     return {
       mac,
       people: () => this.keeper.state?.people ?? null,

@@ -70,7 +70,7 @@ import { LeaseClock } from './lease-clock.ts'
 import { LeasesById } from './leases-by-id.ts'
 import { isLocked, LockWaits } from './lock-waits.ts'
 import type { LoggedPeople } from './logged-people.ts'
-import { type ChangesPlace, changesFrom } from './reported-changes.ts'
+import { type ChangesCursor, changesFrom } from './reported-changes.ts'
 import { reportedKeys } from './reported-keys.ts'
 import { type Restored, restore } from './restored.ts'
 import { Upkeep, type UpkeepOptions } from './upkeep.ts'
@@ -487,7 +487,7 @@ export class Store implements ReplicatedState {
   }
 
   /** The changes from a revision on. @throws StoreRefusal `compacted` */
-  changesFrom(place: ChangesPlace): ChangesTold {
+  changesFrom(place: ChangesCursor): ChangesTold {
     return changesFrom(this.state.history, place)
   }
 

@@ -1,5 +1,5 @@
 /** Refuses the values of a fault that only modify another value, such as `burst`, if that one is missing. */
-import { loneImpairKeys } from '../../../node/config/impair-places.ts'
+import { loneImpairKeys } from '../../../node/config/impair-entries.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { UntimedEvent } from './differences.ts'
 

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import type { NoteDeviation } from '../../../node/flows/channel-client.ts'
-import type { FlowPlace } from '../../../node/flows/place.ts'
+import type { FlowContext } from '../../../node/flows/context.ts'
 import { EDGES, READABLE } from '../../../node/gateway/relay/host-sockets.ts'
 import type {
   BufferMax,
@@ -29,7 +29,7 @@ const ANY_FAMILY = existsSync('/proc/net/if_inet6') ? 6 : 4
 
 const familyOf = (address: string): 4 | 6 => (address.includes(':') ? 6 : 4)
 
-type FlowNetwork = FlowPlace['network']
+type FlowNetwork = FlowContext['network']
 
 export class KernelNetwork implements FlowNetwork {
   readonly blockBytes = KERNEL_BLOCK_BYTES

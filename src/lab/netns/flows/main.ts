@@ -5,7 +5,7 @@
 
 import { Socket } from 'node:net'
 import { ChannelServer } from '../../../node/flows/channel-server.ts'
-import type { FlowPlace } from '../../../node/flows/place.ts'
+import type { FlowContext } from '../../../node/flows/context.ts'
 import { openFlowSink } from '../../../node/flows/sink.ts'
 import { FlowSource } from '../../../node/flows/source.ts'
 import { stackClock } from '../../../node/flows/stack-ends.ts'
@@ -26,7 +26,7 @@ loop.runtime.timers.precise++
 shortenSlice(shim)
 const sockets = new FlowSockets(loop)
 const writeName = flowNameWriter(new LabDirectory(process.argv[2]!))
-const portsOfHosts = new Map<unknown, FlowPlace['datagramPorts']>()
+const portsOfHosts = new Map<unknown, FlowContext['datagramPorts']>()
 const carrier = new Socket({ fd: 3 })
 const stalls = new EndStalls(line => server.send(line))
 const server: ChannelServer = new ChannelServer(carrier, (nowUs, { namespace, host }) => {

@@ -11,7 +11,7 @@ import type { ProcessRecord } from '../../state/journal.ts'
 import { holderOf, type LabDirectory } from '../../state/lab-directory.ts'
 import { isAlive, MARK_VARIABLE, recordOf } from '../../state/marks.ts'
 import type { LabNode } from '../../topology/topology.ts'
-import type { LabPlace } from '../node-process.ts'
+import type { LabProcessContext } from '../node-process.ts'
 import { enterCommand, isInside } from '../privileges.ts'
 import { containerInit, hostNamespace } from './state.ts'
 
@@ -45,7 +45,7 @@ export function podman(args: readonly string[], holder?: ProcessRecord | null): 
 }
 
 /** @throws StackError `ERR_HOST`; the caller then removes the container */
-export async function startContainer(place: LabPlace, { name, host = {} }: LabNode): Promise<void> {
+export async function startContainer(place: LabProcessContext, { name, host = {} }: LabNode): Promise<void> {
   const { directory, site } = place
   const { env, workdir, image } = host
   const container = `${site.mark.replaceAll(':', '-')}-${name}`
@@ -86,7 +86,7 @@ const variables = (env: NodeJS.ProcessEnv = {}): string[] =>
 
 /** @throws StackError `ERR_NOT_FOUND` if the container does not run */
 export function spawnInContainer(
-  { directory, holder }: LabPlace,
+  { directory, holder }: LabProcessContext,
   { name }: LabNode,
   command: readonly string[],
   { env, stdio, detached, user }: SpawnOptions & { readonly user?: string | undefined },

@@ -15,7 +15,7 @@ import type { LabNode } from '../../topology/topology.ts'
 import { announceHost } from '../announce.ts'
 import { HEALTH_TIMEOUT_MS } from '../health.ts'
 import { reserveNeighbours } from '../neighbours.ts'
-import { certify, type LabPlace, nodeStart, spawnInside } from '../node-process.ts'
+import { certify, type LabProcessContext, nodeStart, spawnInside } from '../node-process.ts'
 import type { RunningLab } from '../running-lab.ts'
 import { removeContainers, startContainer } from './container.ts'
 import { makeOwnRun } from './own-run.ts'
@@ -29,7 +29,7 @@ import {
   hostState,
 } from './state.ts'
 
-function setHostSysctls(place: LabPlace, { name, host }: LabNode): void {
+function setHostSysctls(place: LabProcessContext, { name, host }: LabNode): void {
   for (const [setting, value] of Object.entries(host?.sysctls ?? {}))
     setSysctl(place.site.shim, hostNamespace(place, name), setting, value)
 }
@@ -45,7 +45,7 @@ export function updateHosts(lab: RunningLab, starting: ReadonlySet<string>): voi
   }
 }
 
-async function startPortProxy(place: LabPlace, node: LabNode): Promise<void> {
+async function startPortProxy(place: LabProcessContext, node: LabNode): Promise<void> {
   const program = compiledFile('lab/port-proxy.js')
   const { published, close } = await openHostPorts(place.directory, node)
   const words = [

@@ -18,7 +18,7 @@ import type { LabNode } from '../../topology/topology.ts'
 import { nodeFailure } from '../health.ts'
 import { listensOn } from '../listeners.ts'
 import { spawnProgram } from '../namespace-view.ts'
-import { describeEnd, type LabPlace, logTail } from '../node-process.ts'
+import { describeEnd, type LabProcessContext, logTail } from '../node-process.ts'
 import { expectListener, forgetCommands, hostProblem, hostProcesses } from './state.ts'
 
 const EXEC_TIMEOUT_MS = 30_000
@@ -45,7 +45,7 @@ const WATCHED = `{ (
 ) 9>&1 8>&4 >&3 2>&3 3>&- 4>&- & } | { read code; exit \${code:-1}; }`
 
 export interface HostStart {
-  readonly place: LabPlace
+  readonly place: LabProcessContext
   readonly node: LabNode
   /** Longest wait for `ready`, in ms. */
   readonly timeoutMs: number

@@ -8,9 +8,9 @@ import { isAlive, processesInside } from '../../state/marks.ts'
 import { spawnedProblem } from '../../state/spawned-programs.ts'
 import { namespaceName } from '../../topology/topology.ts'
 import { listensOn } from '../listeners.ts'
-import type { LabPlace } from '../node-process.ts'
+import type { LabProcessContext } from '../node-process.ts'
 
-export const hostNamespace = ({ site, topology }: LabPlace, node: string): string =>
+export const hostNamespace = ({ site, topology }: LabProcessContext, node: string): string =>
   netnsPath(namespaceName(topology.name, node), site.directory)
 
 /** `dead`: the host's start did not complete. */
@@ -27,7 +27,7 @@ export function containerInit(directory: LabDirectory, node: string): ProcessRec
 }
 
 /** From now on, the node is unhealthy while no program listens on this TCP port. */
-export function expectListener(place: LabPlace, node: string, port: number): void {
+export function expectListener(place: LabProcessContext, node: string, port: number): void {
   // A command outside the lab's user namespace cannot find the namespace by its name.
   const identity = namespaceIdentity(hostNamespace(place, node))
   writeFileSync(place.directory.hostFile(node, 'port'), JSON.stringify([identity, port]))
@@ -58,7 +58,7 @@ export function hostProblem(directory: LabDirectory, node: string): string | nul
 export const programProblem = (directory: LabDirectory, node: string): string | null =>
   hostProblem(directory, node) ?? spawnedProblem(directory, node)
 
-export function hostProcesses(place: LabPlace, node: string): ProcessRecord[] {
+export function hostProcesses(place: LabProcessContext, node: string): ProcessRecord[] {
   const identity = namespaceIdentity(hostNamespace(place, node))
   return processesInside(new Set(identity === null ? [] : [identity]))
 }

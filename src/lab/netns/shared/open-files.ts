@@ -7,7 +7,7 @@ import type { ProcessRecord } from '../../state/journal.ts'
 import { isAlive } from '../../state/marks.ts'
 import { nodesHere } from '../../topology/placement.ts'
 import { type LabNode, linksOf, type Topology } from '../../topology/topology.ts'
-import { configOf, type LabPlace } from '../node-process.ts'
+import { configOf, type LabProcessContext } from '../node-process.ts'
 import { sharedProcessesMax, sharesProcess } from './sharing.ts'
 
 /** Descriptors of a node without links: its log, its control port, the device `self`, and those for its guard. */
@@ -53,7 +53,7 @@ function filesOf(topology: Topology, nodes: readonly LabNode[]): (processes: num
  * @param staying - shared processes that go on running, each with the limit that it had at its start
  * @throws StackError `ERR_HOST`
  */
-export function checkOpenFiles(place: LabPlace, staying: readonly ProcessRecord[] = []): void {
+export function checkOpenFiles(place: LabProcessContext, staying: readonly ProcessRecord[] = []): void {
   const { topology } = place
   const processes = sharedProcessesMax(topology)
   if (processes === 0) return

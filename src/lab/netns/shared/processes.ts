@@ -20,7 +20,7 @@ import {
   beginLife,
   cannotStart,
   configOf,
-  type LabPlace,
+  type LabProcessContext,
   nodeStart,
   type StartedNode,
 } from '../node-process.ts'
@@ -30,7 +30,10 @@ import { sharedProcessesMax, sharesProcess } from './sharing.ts'
 
 const newId = (): string => randomBytes(6).toString('hex')
 
-function startProcess({ directory, site, topology }: LabPlace, journal: LabJournal): SharedProcessRecord {
+function startProcess(
+  { directory, site, topology }: LabProcessContext,
+  journal: LabJournal,
+): SharedProcessRecord {
   // A name is never used again, so the record of a dead process stays for the nodes that died with it.
   const name = `${FABRIC}.shared-${newId()}`
   const args = [directory.lab, resolve(dirname(directory.path)), name, resolve(site.directory)]
@@ -47,7 +50,7 @@ function startProcess({ directory, site, topology }: LabPlace, journal: LabJourn
 }
 
 /** Starts the processes of a new lab, so that they load their code while the namespaces are made. */
-export function startSharedEarly(place: LabPlace, journal: LabJournal): void {
+export function startSharedEarly(place: LabProcessContext, journal: LabJournal): void {
   const { topology } = place
   checkOpenFiles(place)
   let missing = sharedProcessesMax(topology)
@@ -75,12 +78,12 @@ export async function endUnused({ sharedProcesses, sharedLives }: JournalSummary
 }
 
 export class SharedProcesses {
-  private readonly place: LabPlace
+  private readonly place: LabProcessContext
   private readonly summary: JournalSummary
   /** The number of nodes in each process that runs. */
   private readonly counts: Map<SharedProcessRecord, number>
 
-  constructor(place: LabPlace, summary: JournalSummary) {
+  constructor(place: LabProcessContext, summary: JournalSummary) {
     this.place = place
     this.summary = summary
     this.counts = new Map([...summary.sharedProcesses.values()].filter(isAlive).map(one => [one, 0]))

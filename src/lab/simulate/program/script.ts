@@ -11,7 +11,7 @@ import { isInPackage } from './resolve.ts'
 import { type ModuleLink, rewrite, type TextEdit } from './rewrite.ts'
 
 /** Lines and columns count from 0. */
-export interface SourcePlace {
+export interface SourcePosition {
   readonly file: string
   readonly line: number
   readonly column: number
@@ -91,7 +91,7 @@ export class HostScript {
    * @param offset - in `text`
    * @returns undefined for code that a compiler added. `past` is the distance from the place that the map names.
    */
-  placeOf(offset: number): (SourcePlace & { readonly past: number }) | undefined {
+  placeOf(offset: number): (SourcePosition & { readonly past: number }) | undefined {
     this.known.lineStarts ??= lineStartsOf(this.text)
     const line = this.known.lineStarts.findLastIndex(start => start <= offset)
     const column = offset - this.known.lineStarts[line]!

@@ -4,7 +4,7 @@ import { StackError } from '../../../stack/base/errors.ts'
 import { readWord } from '../../../stack/base/text/json.ts'
 import { checkQueues } from '../../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../../stack/module/impair/impair-options.ts'
-import { impairPlaces, refuseLoneKeys } from '../../config/impair-places.ts'
+import { impairEntries, refuseLoneKeys } from '../../config/impair-entries.ts'
 import { impairWarnings, splitWords } from '../../config/impair-words.ts'
 import { withTrace } from '../../config/trace-file.ts'
 import { type DestinationRule, parseRule } from '../rules/rules.ts'
@@ -75,7 +75,7 @@ interface WrittenFaults {
 }
 
 const valuesOfModules = (modules: readonly unknown[] = []): object[] =>
-  modules.map(module => impairPlaces(module)[0]?.[1] ?? {})
+  modules.map(module => impairEntries(module)[0]?.[1] ?? {})
 
 /** @throws StackError `ERR_BAD_CONFIG` if an `impair` among a link's modules has a value that cannot act */
 export function refuseLoneModuleKeys(modules: WrittenFaults['modules']): void {

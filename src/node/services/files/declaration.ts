@@ -2,11 +2,11 @@
 
 import * as v from 'valibot'
 import { declareService, onTcp } from '../declaration.ts'
-import { type KernelPlace, kernel } from '../kernel-options.ts'
+import { type KernelBinding, kernel } from '../kernel-options.ts'
 import { addressOption, directoryOption, portOption } from '../options.ts'
 
 /** Where a node's HTTP file server listens, and what it serves. */
-export interface FilesConfig extends KernelPlace {
+export interface FilesConfig extends KernelBinding {
   readonly directory: string
   readonly port: number
   readonly listings: boolean

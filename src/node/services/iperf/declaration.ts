@@ -3,13 +3,13 @@
 import * as v from 'valibot'
 import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
 import { declareService, onTcp, type RunningService } from '../declaration.ts'
-import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
+import { addressNeedsKernel, type KernelBinding, kernelBindingOf, kernelKeys } from '../kernel-options.ts'
 import { portOption } from '../options.ts'
 
 export const IPERF_PORT = 5_201
 
 /** Just the port, or an object if there are more options. */
-type IperfConfig = number | (KernelPlace & { readonly port: number })
+type IperfConfig = number | (KernelBinding & { readonly port: number })
 
 export const iperfPort = (config: IperfConfig): number => (typeof config === 'number' ? config : config.port)
 
@@ -23,7 +23,7 @@ const options = v.pipe(
   ),
   v.transform((value): IperfConfig | null => {
     if (typeof value === 'boolean') return value ? IPERF_PORT : null
-    return Object.keys(kernelPlaceOf(value)).length === 0 ? value.port : value
+    return Object.keys(kernelBindingOf(value)).length === 0 ? value.port : value
   }),
   v.description(`An iperf3 server. Write true for port ${IPERF_PORT}, or {port: N}`),
 )

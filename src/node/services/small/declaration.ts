@@ -3,13 +3,13 @@
 import * as v from 'valibot'
 import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
 import { declareService } from '../declaration.ts'
-import { addressNeedsKernel, type KernelPlace, kernelKeys, kernelPlaceOf } from '../kernel-options.ts'
+import { addressNeedsKernel, type KernelBinding, kernelBindingOf, kernelKeys } from '../kernel-options.ts'
 import { portNumber, portOption } from '../options.ts'
 import { SmallServices } from './small-services.ts'
 import { StreamServices } from './stream-services.ts'
 
 /** A service's UDP and TCP ports; null disables that transport. */
-export interface ServicePorts extends KernelPlace {
+export interface ServicePorts extends KernelBinding {
   readonly udp: number | null
   readonly tcp: number | null
 }
@@ -38,10 +38,10 @@ const smallService = (standard: number) =>
     v.transform((value): ServicePorts => {
       if (value === false) return NOWHERE
       if (value === true) return { udp: standard, tcp: standard }
-      if ('port' in value) return { udp: value.port, tcp: value.port, ...kernelPlaceOf(value) }
+      if ('port' in value) return { udp: value.port, tcp: value.port, ...kernelBindingOf(value) }
       const own = (port: number | boolean): number | null =>
         port === true ? standard : port === false ? null : port
-      return { udp: own(value.udp), tcp: own(value.tcp), ...kernelPlaceOf(value) }
+      return { udp: own(value.udp), tcp: own(value.tcp), ...kernelBindingOf(value) }
     }),
     v.description(
       `Write true for UDP and TCP port ${standard}, {port: N} for another port, or {udp: N, tcp: N} for separate ports`,

@@ -19,14 +19,14 @@ const PAUSE_MS_MAX = 2_000
 /** Errors of accept(2) that concern only this client. */
 const PASSING: readonly number[] = [ERRNO.ECONNABORTED, ERRNO.EINTR, ERRNO.EPROTO, ERRNO.EPERM]
 
-interface DoorPlace {
+interface DoorContext {
   readonly runtime: Runtime
   readonly shim: Shim
   readonly arenaId: number
 }
 
 export class IpcDoor {
-  private readonly place: DoorPlace
+  private readonly place: DoorContext
   private readonly fd: number
   private readonly enter: (fd: number) => void
   private readonly refused: () => void
@@ -44,7 +44,7 @@ export class IpcDoor {
    * @param refused - called for each program that was refused for want of a descriptor
    * @throws StackError `ERR_HOST`
    */
-  constructor(place: DoorPlace, fd: number, enter: (fd: number) => void, refused: () => void) {
+  constructor(place: DoorContext, fd: number, enter: (fd: number) => void, refused: () => void) {
     const { shim, arenaId } = place
     this.place = place
     this.fd = fd
@@ -133,7 +133,7 @@ function openReserve(): number | null {
 }
 
 /** Sends a refusal without reading the greeting, and closes. @param fd - a connected socket, consumed */
-function sayNo({ shim, arenaId }: DoorPlace, fd: number, error: StackError): void {
+function sayNo({ shim, arenaId }: DoorContext, fd: number, error: StackError): void {
   const desc = new Int32Array(DESC_WORDS + 3)
   const port = shim.attach(fd, arenaId, desc, new Float64Array(1), () => {})
   if (port < 0) {

@@ -81,9 +81,9 @@ export function linePlot({ id, title, panels, x, y }: LinePlot): string {
   return drawing({ id, title, description: DESCRIPTION, width: WIDTH, height: HEAD + rows * height, marks })
 }
 
-type Place = (value: number) => number
+type ToCoordinate = (value: number) => number
 
-function seriesMarks({ id, points }: Series, across: Place, up: Place): string[] {
+function seriesMarks({ id, points }: Series, across: ToCoordinate, up: ToCoordinate): string[] {
   const style = styleOf(id)
   const path = points.map(({ x, median }) => `${units(across(x))},${units(up(median))}`).join('L')
   return [

@@ -12,8 +12,8 @@ import { nodeClient } from '../remote/node-target.ts'
 import { isScript, scriptHint, withNode } from './script-hint.ts'
 
 const INTERVAL_MS = 1_000
-type Place = keyof CopyTotals['copies']
-const PLACES: readonly (readonly [Place, string])[] = [
+type CopyKind = keyof CopyTotals['copies']
+const PLACES: readonly (readonly [CopyKind, string])[] = [
   ['stack', 'stack'],
   ['edge', 'edge'],
   ['kernel', 'kernel'],
@@ -39,7 +39,7 @@ interface CopyLine {
   readonly sentBytes: number
   readonly receivedBytes: number
   readonly forwardedPackets: number
-  readonly copiedBytes: Readonly<Record<Place, number>>
+  readonly copiedBytes: Readonly<Record<CopyKind, number>>
   /** Bytes copied per byte of payload. Null without a payload, or if the node mostly forwarded packets. */
   readonly perByte: number | null
 }
@@ -131,10 +131,10 @@ async function nodeCopies(invocation: Invocation, node: string): Promise<undefin
 }
 
 function between(before: Sample | null, now: Sample): CopyLine {
-  const total = (sample: Sample | null, place: Place): number => sample?.copies[place].bytes ?? 0
-  const copied = (place: Place): number => total(now, place) - total(before, place)
+  const total = (sample: Sample | null, place: CopyKind): number => sample?.copies[place].bytes ?? 0
+  const copied = (place: CopyKind): number => total(now, place) - total(before, place)
   const copiedBytes = Object.fromEntries(PLACES.map(([place]) => [place, copied(place)])) as Record<
-    Place,
+    CopyKind,
     number
   >
   const added = (name: Exclude<keyof CopyTotals, 'copies'>): number => now[name] - (before?.[name] ?? 0)

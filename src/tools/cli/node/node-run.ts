@@ -11,7 +11,7 @@ import {
   stateDirectory,
 } from '../../../node/base/state-dir.ts'
 import type { LocalFile, NodeConfig } from '../../../node/config/config.ts'
-import { loneImpairKeys } from '../../../node/config/impair-places.ts'
+import { loneImpairKeys } from '../../../node/config/impair-entries.ts'
 import type { Contradiction } from '../../../node/config/meaning.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
 import { configured } from '../../../node/config/services.ts'

@@ -12,7 +12,7 @@ import { withContext } from '../../../node/links/links.ts'
 import { prepareFile, trialCode } from '../../../node/modules/module-loader.ts'
 import { Node } from '../../../node/node.ts'
 import { checkNodeFiles } from '../../../node/process/dry-run.ts'
-import { kernelPlaceOf } from '../../../node/services/kernel-options.ts'
+import { kernelBindingOf } from '../../../node/services/kernel-options.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { makeCaptureModule } from '../../../stack/module/capture/capture.ts'
 import { type DryRun, toolPlugins } from '../plugin.ts'
@@ -33,7 +33,7 @@ function onItsOwn({ ipc, ...config }: NodeConfig): NodeConfig {
   const learns = config.links.some(isGiven)
   const services: Record<string, unknown> = { ...config.services }
   for (const { name, hosted, entry } of placedServices(config.services)) {
-    const { kernel, address } = kernelPlaceOf(entry)
+    const { kernel, address } = kernelBindingOf(entry)
     if (!kernel && !(learns && address)) continue
     const onNode = { ...(entry as object), kernel: undefined, address: undefined }
     services[name] = hosted === null ? onNode : { ...(services[name] as object), [hosted]: onNode }

@@ -18,7 +18,7 @@ interface Source {
   readonly lines: readonly string[]
 }
 
-interface Place extends Source {
+interface SourceLine extends Source {
   readonly line: number
 }
 
@@ -32,7 +32,7 @@ const sourcesOf = (files: readonly string[]): Source[] =>
   })
 
 /** The first position in one of the sources that a message or a stack trace names. */
-function firstPlace(text: string, sources: readonly Source[]): Place | undefined {
+function firstPlace(text: string, sources: readonly Source[]): SourceLine | undefined {
   for (const row of text.split('\n'))
     for (const source of sources)
       for (const name of [source.real, pathToFileURL(source.real).href]) {
@@ -43,13 +43,13 @@ function firstPlace(text: string, sources: readonly Source[]): Place | undefined
 }
 
 /** For a wrong definition, whose message names only the file: the line at which the definition begins. */
-function exportPlace(text: string, sources: readonly Source[]): Place | undefined {
+function exportPlace(text: string, sources: readonly Source[]): SourceLine | undefined {
   const source = sources.find(({ real }) => text.includes(`${real}: `))
   const line = (source?.lines.findIndex(one => one.startsWith('export ')) ?? -1) + 1
   return source && line > 0 ? { ...source, line } : undefined
 }
 
-function describe(text: string, hint: string | undefined, place: Place | undefined): CodeMistake {
+function describe(text: string, hint: string | undefined, place: SourceLine | undefined): CodeMistake {
   const short = text.replace(`${place?.real}: `, '').replaceAll(`${process.cwd()}/`, '')
   if (place === undefined) return { text: short, hint, excerpt: [] }
   const { real, lines, line } = place

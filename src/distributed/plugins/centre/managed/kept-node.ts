@@ -3,7 +3,7 @@
  * An endless loop in it stops the whole lab. In a `World`, `kill` and `losePower` end the keeper too, but `crash` does
  * not.
  */
-import type { LifeListener, Supervisor, SupervisorPlace } from '../../../../lab/plugin.ts'
+import type { LifeListener, Supervisor, SupervisorContext } from '../../../../lab/plugin.ts'
 import type { CloseReport, Node } from '../../../../node/node.ts'
 import { anyAborted } from '../../../../stack/base/abort.ts'
 import type { DiskImages } from './disk-images.ts'
@@ -16,14 +16,14 @@ export class KeptNode implements Supervisor {
   readonly first: Promise<Node>
   /** Resolves when no life is in the middle of its start. */
   private starting: Promise<unknown> = Promise.resolve()
-  private readonly place: SupervisorPlace
+  private readonly place: SupervisorContext
   private readonly ending = new AbortController()
   private readonly done: Promise<void>
   private onFirst: (node: Node) => void = () => {}
   /** Ends the current life at once. */
   private endAbruptly: (reason: Error) => Promise<void> = async () => {}
 
-  constructor(place: SupervisorPlace) {
+  constructor(place: SupervisorContext) {
     this.place = place
     const live: KeeperPlace['live'] = (images, control) => this.live(images, control)
     this.done = new Keeper({ ...place, live }, this.ending.signal).run()

@@ -5,14 +5,14 @@ import { machineSockets } from '../../../../node/network/machine-sockets.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { authorityUrl } from '../../../service/authority/client/remote-authority.ts'
-import type { TicketPlace } from './ticket-place.ts'
+import type { TicketPaths } from './ticket-paths.ts'
 
 /** Longest wait for the authority in commands that also work without it, in ms. */
 const ASK_MS = 5_000
 
 const LAST_LOGIN = v.object({ version: v.literal(1), authority: v.string(), user: v.string() })
 
-export function lastLogin(place: TicketPlace): v.InferOutput<typeof LAST_LOGIN> | null {
+export function lastLogin(place: TicketPaths): v.InferOutput<typeof LAST_LOGIN> | null {
   try {
     return v.parse(LAST_LOGIN, JSON.parse(readFileSync(place.login, 'utf8')))
   } catch {
@@ -32,7 +32,7 @@ export async function onSockets<T>(act: (sockets: SocketHost) => Promise<T>): Pr
 
 /** @returns the reason if that fails */
 export async function askAuthority(
-  place: TicketPlace,
+  place: TicketPaths,
   signal: AbortSignal,
   act: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
   waitMs = ASK_MS,

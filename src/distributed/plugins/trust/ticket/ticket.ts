@@ -18,7 +18,7 @@ import { certifiedKeyOf } from '../../../trust/certificates/issue.ts'
 import { isSamePair } from '../../../trust/certificates/keys.ts'
 import { enableTrust } from '../../../trust/tls/enable.ts'
 import { knownCall } from '../../audit/calls.ts'
-import type { TicketPlace } from './ticket-place.ts'
+import type { TicketPaths } from './ticket-paths.ts'
 
 export interface CheckedTicket {
   readonly identity: PeerIdentity
@@ -33,7 +33,7 @@ const FOREIGN: readonly CertificateFault[] = [
 ]
 
 /** @throws StackError `ERR_ACCESS`, with a message for each fault */
-export function readTicket(place: TicketPlace): CheckedTicket {
+export function readTicket(place: TicketPaths): CheckedTicket {
   const refusal = (fault: string, hint = AGAIN): StackError =>
     new StackError('ERR_ACCESS', `the ticket in ${place.ticket} ${fault}`, { hint })
   const unusable = (error: unknown): unknown =>
@@ -81,7 +81,7 @@ interface FetchedList {
  * While the authority cannot be reached, the last list stays in force: an outage must not lock operators out.
  */
 export class KeptRevocations {
-  private readonly place: TicketPlace
+  private readonly place: TicketPaths
   private readonly credentials: HeldCredentials
   private triedMs = 0
   private refreshMs = REFRESH_MS
@@ -89,13 +89,13 @@ export class KeptRevocations {
   /** Why the kept list cannot be used, until a fetched one replaces it. */
   private fault: string | null = null
 
-  private constructor(place: TicketPlace, credentials: HeldCredentials) {
+  private constructor(place: TicketPaths, credentials: HeldCredentials) {
     this.place = place
     this.credentials = credentials
   }
 
   /** Applies the kept list to `credentials`. */
-  static load(place: TicketPlace, credentials: HeldCredentials): KeptRevocations {
+  static load(place: TicketPaths, credentials: HeldCredentials): KeptRevocations {
     const kept = new KeptRevocations(place, credentials)
     try {
       if (existsSync(place.revoked)) applyRevocationFile(credentials, place.revoked)
@@ -208,7 +208,7 @@ interface AppliedTicket {
 const applied = new WeakMap<Runtime, AppliedTicket>()
 
 /** Call this before each connection, so that a long-running command picks up the ticket of a later login. */
-export function applyTicket(runtime: Runtime, place: TicketPlace): Promise<void> {
+export function applyTicket(runtime: Runtime, place: TicketPaths): Promise<void> {
   const { ino, ctimeMs } = statSync(place.ticket)
   const version = `${ino} ${ctimeMs}`
   const last = applied.get(runtime)

@@ -2,8 +2,8 @@
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { RpcCaller } from '../../../rpc/stub-types.ts'
 import {
+  type ActiveCentre,
   CentreOutcome,
-  type CentrePlace,
   commandsV1Procedures,
   REQUEST_BYTES,
 } from '../protocol/centre-types.ts'
@@ -12,9 +12,9 @@ import { bodyOfReply } from '../protocol/replies.ts'
 
 /** The centre is not the active one, and has done nothing. */
 export class CentreOnStandby extends StackError {
-  readonly active: CentrePlace | null
+  readonly active: ActiveCentre | null
 
-  constructor(active: CentrePlace | null) {
+  constructor(active: ActiveCentre | null) {
     super('ERR_BUSY', active === null ? 'no centre is active' : `the active centre is ${active.node}`, {
       hint:
         active === null

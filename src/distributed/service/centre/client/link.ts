@@ -18,18 +18,18 @@ const PIECE_MS = 60_000
 /** Most centres that one call tries, with those that standby centres name. */
 const ATTEMPTS_MAX = 32
 
-interface Place {
+interface Endpoint {
   readonly address: string
   readonly port: number
 }
 
 /** An IPv6 address needs brackets to carry a port. */
-function placeOf(text: string): Place {
+function placeOf(text: string): Endpoint {
   const [address = text, port = CENTRE_PORT] = splitHostPort(text)
   return { address, port: Number(port) }
 }
 
-const isSame = (a: Place, b: Place): boolean => a.address === b.address && a.port === b.port
+const isSame = (a: Endpoint, b: Endpoint): boolean => a.address === b.address && a.port === b.port
 
 /** Secrets must not leave the node. The centre checks the file, so the text in their place must be valid for each. */
 const withheld = (secret: string): string =>
@@ -50,14 +50,14 @@ class RemoteCentre implements CentreLink {
   private readonly host: SocketHost
   private readonly stores: UsedStores
   /** A centre that fails goes to the end. */
-  private places: readonly Place[]
-  private current: { readonly place: Place; readonly client: Promise<RpcClient> } | null = null
+  private places: readonly Endpoint[]
+  private current: { readonly place: Endpoint; readonly client: Promise<RpcClient> } | null = null
   private own: NodeFile = {}
   /** The own file that the current centre has accepted. */
   private sentOwn: NodeFile | null = null
   private isClosed = false
 
-  constructor(host: SocketHost, places: readonly Place[], stores: UsedStores) {
+  constructor(host: SocketHost, places: readonly Endpoint[], stores: UsedStores) {
     this.stores = stores
     this.host = host
     this.places = places
@@ -115,7 +115,7 @@ class RemoteCentre implements CentreLink {
     timeoutMs: number,
     mayMove = true,
   ): Promise<CentreReply> {
-    const tried: Place[] = []
+    const tried: Endpoint[] = []
     const failures: StackError[] = []
     let named = this.current?.place ?? null
     let successor: bigint | null = null
@@ -159,7 +159,7 @@ class RemoteCentre implements CentreLink {
     return this.call(procedure, argument, signal, timeoutMs, false)
   }
 
-  private connect(place: Place): Promise<RpcClient> {
+  private connect(place: Endpoint): Promise<RpcClient> {
     if (this.current !== null && isSame(this.current.place, place)) return this.current.client
     this.disconnect()
     const client = RpcClient.connect(this.host, {

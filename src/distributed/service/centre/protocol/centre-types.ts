@@ -38,12 +38,12 @@ export const centreRefusalXdr: XdrCodec<CentreRefusal> = xdr.struct(() => ({
 /**
  * Where nodes reach a centre. The address is empty if that centre listens on all addresses of its machine.
  */
-export interface CentrePlace {
+export interface ActiveCentre {
   readonly node: string
   readonly address: string
   readonly port: number
 }
-export const centrePlaceXdr: XdrCodec<CentrePlace> = xdr.struct(() => ({
+export const activeCentreXdr: XdrCodec<ActiveCentre> = xdr.struct(() => ({
   node: xdr.string(63),
   address: xdr.string(255),
   port: xdr.uint,
@@ -64,7 +64,7 @@ export const centreStoreXdr: XdrCodec<CentreStore> = xdr.struct(() => ({
 export type CentreReply =
   | { readonly outcome: typeof CentreOutcome.DONE; readonly body: Uint8Array }
   | { readonly outcome: typeof CentreOutcome.REFUSED; readonly refusal: CentreRefusal }
-  | { readonly outcome: typeof CentreOutcome.STANDBY; readonly active: CentrePlace | null }
+  | { readonly outcome: typeof CentreOutcome.STANDBY; readonly active: ActiveCentre | null }
   | { readonly outcome: typeof CentreOutcome.NEEDS_OWN }
   | { readonly outcome: typeof CentreOutcome.NEEDS_CHANGE }
   | { readonly outcome: typeof CentreOutcome.QUEUED }
@@ -72,7 +72,7 @@ export type CentreReply =
 export const centreReplyXdr: XdrCodec<CentreReply> = xdr.union('outcome', centreOutcomeXdr, () => ({
   [CentreOutcome.DONE]: { body: xdr.opaque(4000000) },
   [CentreOutcome.REFUSED]: { refusal: centreRefusalXdr },
-  [CentreOutcome.STANDBY]: { active: xdr.optional(centrePlaceXdr) },
+  [CentreOutcome.STANDBY]: { active: xdr.optional(activeCentreXdr) },
   [CentreOutcome.NEEDS_OWN]: {},
   [CentreOutcome.NEEDS_CHANGE]: {},
   [CentreOutcome.QUEUED]: {},

@@ -17,7 +17,7 @@ enum centre_outcome {
 struct centre_refusal { string code<64>; string message<>; string hint<>; };
 
 /** Where nodes reach a centre. The address is empty if that centre listens on all addresses of its machine. */
-struct centre_place { string node<63>; string address<255>; unsigned port; };
+struct active_centre { string node<63>; string address<255>; unsigned port; };
 
 struct centre_store {
   hyper id;
@@ -28,7 +28,7 @@ struct centre_store {
 union centre_reply switch (centre_outcome outcome) {
 case DONE: opaque body<ANSWER_BYTES>;
 case REFUSED: centre_refusal refusal;
-case STANDBY: centre_place *active;
+case STANDBY: active_centre *active;
 case NEEDS_OWN: void;
 case NEEDS_CHANGE: void;
 case QUEUED: void;

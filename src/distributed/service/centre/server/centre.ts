@@ -2,7 +2,7 @@
 
 import type { RunningService, ServiceContext } from '../../../../node/services/declaration.ts'
 import {
-  type KernelPlace,
+  type KernelBinding,
   kernelAddressOf,
   stackAddressOf,
 } from '../../../../node/services/kernel-options.ts'
@@ -42,7 +42,7 @@ const CALLS_PER_CONNECTION = 1_024
 /** Time for the last replies of a centre that closes, in ms. */
 const CLOSE_MS = 1_000
 
-export interface CentreOptions extends TermLimits, KernelPlace {
+export interface CentreOptions extends TermLimits, KernelBinding {
   readonly port: number
   readonly leaseMs: number
   readonly from?: Callers | undefined

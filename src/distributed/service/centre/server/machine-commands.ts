@@ -4,7 +4,7 @@ import type { ServiceContext } from '../../../../node/services/declaration.ts'
 import { kernelAddressOf } from '../../../../node/services/kernel-options.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { HostDisk } from '../../../../stack/machine/host-disk.ts'
-import { type ConsolePlace, consoleOptions, shellAdvice } from '../../console/options.ts'
+import { type ConsoleAddress, consoleOptions, shellAdvice } from '../../console/options.ts'
 import { POWER_REQUESTS, type PowerAction, type PowerRequest } from '../../power/options.ts'
 import { nodeFileOf } from '../config/node-file.ts'
 import { checked, knownNode } from './own-commands.ts'
@@ -79,7 +79,7 @@ export class NodeMachines {
     ] as const
   }
 
-  private consoleOf(name: string): ConsolePlace {
+  private consoleOf(name: string): ConsoleAddress {
     const node = knownNode(this.centre.nodes, name)
     const { services = {} } = nodeFileOf(node.own, this.config().valuesOf(node))
     const given = Array.isArray(services) ? services.includes('console') : Object(services).console

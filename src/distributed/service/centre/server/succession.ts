@@ -11,7 +11,7 @@ import { Leases } from '../../../store/lease/leases.ts'
 import { leaseMarkName } from '../../../store/lease/marks.ts'
 import { takeTurns } from '../../../store/lease/turns.ts'
 import { CENTRE_MARK } from '../../../store/people/centre-keys.ts'
-import type { CentrePlace } from '../protocol/centre-types.ts'
+import type { ActiveCentre } from '../protocol/centre-types.ts'
 import { ACTIVE_KEY, LEASE_NAME, LOADING_KEY, STORE_IS_LOADING } from './keys.ts'
 import type { CentreTerm } from './term.ts'
 
@@ -31,14 +31,14 @@ const FRESH_MS = 3_000
 export interface SuccessionOptions {
   readonly runtime: Runtime
   readonly store: StoreClient
-  readonly place: () => CentrePlace
+  readonly place: () => ActiveCentre
   readonly leaseMs: number
   readonly makeTerm: (store: StoreClient) => CentreTerm
 }
 
 export class Succession {
   /** The other centre that was active at the last read. */
-  private other: CentrePlace | null = null
+  private other: ActiveCentre | null = null
   /** The reason why this centre could not become active. */
   failure: Error | null = null
   private readonly options: SuccessionOptions
@@ -67,7 +67,7 @@ export class Succession {
   }
 
   /** The other centre that is active; null if there is none, or the store has not confirmed it lately. */
-  get active(): CentrePlace | null {
+  get active(): ActiveCentre | null {
     const { readAt } = this
     const isFresh =
       readAt !== null && this.options.runtime.clock.now() < after(readAt, milliseconds(FRESH_MS))
@@ -113,7 +113,7 @@ export class Succession {
       this.readAt = runtime.clock.now()
       this.unread = this.other = null
       if (found !== null && this.held === null) {
-        const { node, address, port } = JSON.parse(Buffer.from(found.value).toString()) as CentrePlace
+        const { node, address, port } = JSON.parse(Buffer.from(found.value).toString()) as ActiveCentre
         if (node !== place().node) this.other = { node, address, port }
       }
       if (this.other !== null) this.waiting?.end()

@@ -56,7 +56,7 @@ function sumOf(descriptor: number, start: number, size: number): number {
 export const changedError = (path: string, how = 'has changed'): StackError =>
   new StackError('ERR_CONFLICT', `${path} ${how} since the job was submitted`)
 
-interface SubmittedPlace {
+interface SubmittedFileOptions {
   readonly path: string
   readonly size: number
   readonly recorded?: FileVersion | null
@@ -72,7 +72,7 @@ export class SubmittedFile implements BytesSource {
   private readonly blocks = new Set<number>()
 
   /** @throws StackError `ERR_CONFLICT` if the file is gone */
-  constructor({ path, size, recorded = null }: SubmittedPlace) {
+  constructor({ path, size, recorded = null }: SubmittedFileOptions) {
     this.path = path
     this.size = size
     this.recorded = recorded

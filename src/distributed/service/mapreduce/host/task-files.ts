@@ -7,7 +7,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import type { PinnedInput } from '../job/pinned-spec.ts'
 import { isPacked } from '../job/splits.ts'
 import type { BytesSource, Sink } from '../task/bytes-source.ts'
-import type { RunPlace } from '../task/task.ts'
+import type { RunLocation } from '../task/task.ts'
 import { asUtf8, utf16Of } from '../task/wide-input.ts'
 import { WorkerTrouble } from '../worker-trouble.ts'
 import { SubmittedFile } from './file-version.ts'
@@ -84,7 +84,7 @@ export class TaskFiles {
   }
 
   /** Opens sorted lines that a map task has written. */
-  openRun(name: string, offset: number, size: number): RunPlace {
+  openRun(name: string, offset: number, size: number): RunLocation {
     const file = this.sources.get(name) ?? this.watched(true, () => new HostFileSource(name))
     this.sources.set(name, file)
     const readWhole = (into: Uint8Array, position: number): number => {

@@ -22,7 +22,7 @@ import {
   WORKER_TROUBLE,
 } from '../mapreduce-types.ts'
 import { attemptMark, attemptOf } from '../marks.ts'
-import type { MasterPlace } from '../worker.ts'
+import type { MapReduceWorkerContext } from '../worker.ts'
 import { draftOf, draftPart, partName, sizesKey, sourcesKey, specKey, stateKey } from './job-keys.ts'
 import { removeLeftovers } from './known-jobs.ts'
 import { JobPlan, NOT_MADE, type Task, type TaskAttempt } from './plan.ts'
@@ -36,7 +36,7 @@ const REPORT_MS = 300
 /** How long the store keeps a finished job for its submitter, in ms. */
 const KEPT_MS = 600_000
 
-export async function leadJob(piece: Piece, given: MasterPlace): Promise<void> {
+export async function leadJob(piece: Piece, given: MapReduceWorkerContext): Promise<void> {
   const { cluster } = given
   const xdr = new XdrBytes()
   const [spec, state, sizes] = await Promise.all(
@@ -59,7 +59,7 @@ export async function leadJob(piece: Piece, given: MasterPlace): Promise<void> {
 
 class JobMaster {
   private readonly piece: Piece
-  private readonly given: MasterPlace
+  private readonly given: MapReduceWorkerContext
   private readonly spec: JobSpec
   private readonly xdr = new XdrBytes()
   private readonly plan: JobPlan
@@ -76,7 +76,7 @@ class JobMaster {
 
   constructor(
     piece: Piece,
-    given: MasterPlace,
+    given: MapReduceWorkerContext,
     stored: KeyValue,
     known: JobState | null,
     sizes: readonly OutputSize[],

@@ -4,7 +4,7 @@ import { RpcClient } from '../../../rpc/index.ts'
 import { MAPREDUCE_PORT } from '../limits.ts'
 import { type Farewell, MapreduceV1Client, type Order, type Report } from '../mapreduce-types.ts'
 import { ReplyTimeout, WORKER_CLIENT } from '../reply-timeout.ts'
-import type { MasterPlace } from '../worker.ts'
+import type { MapReduceWorkerContext } from '../worker.ts'
 import type { WorkerSeat } from './plan.ts'
 
 /** Time for which a worker that does not answer gets no tasks, in ms. */
@@ -23,10 +23,10 @@ interface Known {
 }
 
 export class Workers {
-  private readonly given: MasterPlace
+  private readonly given: MapReduceWorkerContext
   private readonly known = new Map<string, Known>()
 
-  constructor(given: MasterPlace) {
+  constructor(given: MapReduceWorkerContext) {
     this.given = given
   }
 

@@ -137,7 +137,7 @@ async function fails(
 }
 
 /** Sorted lines that a map task has made for one output. */
-export interface RunPlace {
+export interface RunLocation {
   readonly source: BytesSource
   readonly offset: number
   readonly size: number
@@ -156,7 +156,7 @@ export interface ReduceResult {
  */
 export async function runReduce(
   { reducer, isProgramReducer }: JobSteps,
-  runs: readonly RunPlace[],
+  runs: readonly RunLocation[],
   skip: readonly string[],
   sink: Sink,
   isLast = true,

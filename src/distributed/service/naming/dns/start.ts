@@ -2,14 +2,14 @@
 
 import { DNS_PORT, DNS_TLS_PORT } from '../../../../node/dns/constants.ts'
 import type { RunningService, ServiceContext } from '../../../../node/services/declaration.ts'
-import type { KernelPlace } from '../../../../node/services/kernel-options.ts'
+import type { KernelBinding } from '../../../../node/services/kernel-options.ts'
 import { admitsPlainText } from '../../../../stack/socket/plain-text.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import { names as naming } from '../declaration.ts'
 import { DnsServer } from './server.ts'
 import { Zone } from './zone.ts'
 
-export interface DnsConfig extends KernelPlace {
+export interface DnsConfig extends KernelBinding {
   readonly domain: string
   readonly port: number
   readonly tlsPort?: number | undefined

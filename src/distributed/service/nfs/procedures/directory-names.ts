@@ -35,7 +35,7 @@ interface KeptNames {
   readonly names: Promise<readonly Named[]>
 }
 
-interface ListingPlace {
+interface ListingCursor {
   readonly names: readonly Named[]
   /** Index of the first name that is not listed yet. */
   readonly from: number
@@ -49,7 +49,7 @@ export class DirectoryNames {
   private lastOffset = 0
 
   /** Finds where a listing goes on. @param cookie - 0 begins a listing */
-  async behind(directory: CallTarget, cookie: bigint): Promise<ListingPlace> {
+  async behind(directory: CallTarget, cookie: bigint): Promise<ListingCursor> {
     const { id } = directory
     const { mtimeNs, ctimeNs } = directory.stats()
     const stamp = `${mtimeNs} ${ctimeNs}`
@@ -79,7 +79,7 @@ export function cookieAt(names: readonly Named[], index: number, offset: number)
   return BigInt(hash + offset < next ? hash + offset : hash)
 }
 
-function placeBehind(names: readonly Named[], cookie: bigint): ListingPlace {
+function placeBehind(names: readonly Named[], cookie: bigint): ListingCursor {
   let [from, high] = [0, names.length]
   while (from < high) {
     const middle = (from + high) >> 1

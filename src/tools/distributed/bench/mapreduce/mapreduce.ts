@@ -48,14 +48,14 @@ function writeText(path: string): void {
   writeFileSync(path, text)
 }
 
-interface Place {
+interface BenchSetup {
   readonly folder: string
   readonly text: string
   readonly environment: NodeJS.ProcessEnv
 }
 
 async function command(
-  place: Place,
+  place: BenchSetup,
   file: string,
   args: readonly string[],
   signal?: AbortSignal,
@@ -83,7 +83,7 @@ const digestOf = (lines: string[]): string =>
 function shellArm(
   name: string,
   title: string,
-  place: Place,
+  place: BenchSetup,
   program: string,
   check: (lines: string[]) => void,
 ): Arm {
@@ -103,7 +103,7 @@ function shellArm(
 }
 
 /** The nodes, the command and the module of docs/distributed/cluster-services.md#mapreduce. */
-function nodesArm(name: string, title: string, place: Place, check: (lines: string[]) => void): Arm {
+function nodesArm(name: string, title: string, place: BenchSetup, check: (lines: string[]) => void): Arm {
   const cli = (args: readonly string[], signal?: AbortSignal): Promise<string> =>
     command(place, process.execPath, [`${PACKAGE_ROOT}dist/cli/main.js`, ...args], signal)
   const lab = `${PACKAGE_ROOT}docs/examples/labs/wordcount.yaml`

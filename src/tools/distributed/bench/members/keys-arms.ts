@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Arm, ArmProcess } from '../../../bench/harness/harness.ts'
 import { residentBytes } from '../../../bench/harness/heap.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
-import type { MembersPlace, StoreQuestion } from '../store/store-end.ts'
+import type { MemberEndpoints, StoreQuestion } from '../store/store-end.ts'
 import { StoreProcess } from '../store/store-process.ts'
 import { ETCD_PORT, EtcdProcess, memberSite, stackOf } from './members-arms.ts'
 
@@ -35,7 +35,7 @@ export function etcdKeysArm(site: BenchSite, keys: number): Arm {
 interface Candidate {
   readonly store: Kept
   readonly caller: StoreProcess
-  readonly place: MembersPlace
+  readonly place: MemberEndpoints
   readonly keys: number
 }
 

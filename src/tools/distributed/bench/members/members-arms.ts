@@ -13,7 +13,7 @@ import type { FlightResult } from '../../../bench/harness/loads.ts'
 import { type PeerSite, spawnIn } from '../../../bench/harness/peers.ts'
 import { endChild } from '../../../bench/harness/processes.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
-import type { MembersPlace, StoreEndOptions, StoreQuestion } from '../store/store-end.ts'
+import type { MemberEndpoints, StoreEndOptions, StoreQuestion } from '../store/store-end.ts'
 import { StoreProcess } from '../store/store-process.ts'
 import { type SuspendedProcess, takingTurns } from './taking-turns.ts'
 
@@ -89,7 +89,7 @@ function commitsArm(
 export interface Members {
   readonly members: readonly SuspendedProcess[]
   readonly caller: StoreProcess
-  readonly place: MembersPlace
+  readonly place: MemberEndpoints
 }
 
 /** Our members, each on its own stack, and their clients on a separate stack. */

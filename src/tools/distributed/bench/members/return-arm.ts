@@ -4,7 +4,7 @@ import type { Arm } from '../../../bench/harness/harness.ts'
 import type { FlightResult } from '../../../bench/harness/loads.ts'
 import type { BenchSite } from '../../../bench/harness/site.ts'
 import { median } from '../../../bench/harness/statistics.ts'
-import type { MembersPlace } from '../store/store-end.ts'
+import type { MemberEndpoints } from '../store/store-end.ts'
 import { storesOf } from './members-arms.ts'
 
 export const SHARE = 'commits/s until it has all, of those before'
@@ -21,7 +21,7 @@ const BEFORE_SECONDS = 8
 
 export function returnArm(site: BenchSite): Arm {
   const { members, caller, place: found } = storesOf(site, 'return')
-  const place = found as Extract<MembersPlace, { readonly addresses: unknown }>
+  const place = found as Extract<MemberEndpoints, { readonly addresses: unknown }>
   let isFilled = false
   const rate = async (seconds = 1): Promise<number> => {
     const question = { ask: 'members', clients: CLIENTS, seconds, warmupSeconds: 0, ...place } as const

@@ -85,23 +85,24 @@ export type StoreQuestion =
    * `settled` waits until all members are in sync, `leader` finds the leader, `pause` measures the longest time without
    * a reply, until shortly after the process `pid` has ended.
    */
-  | ({ readonly ask: 'settled' | 'leader' } & MembersPlace)
-  | ({ readonly ask: 'pause'; readonly pid: number } & MembersPlace)
+  | ({ readonly ask: 'settled' | 'leader' } & MemberEndpoints)
+  | ({ readonly ask: 'pause'; readonly pid: number } & MemberEndpoints)
   /** Runs client commits through our members' etcd API. */
   | ({
       readonly ask: 'grpc'
       readonly addresses: readonly string[]
       readonly clients: number
     } & LoadSeconds)
-  | ({ readonly ask: 'fill-members'; readonly keys: number; readonly valueBytes: number } & MembersPlace)
-  | ({ readonly ask: 'has-all'; readonly member: number } & MembersPlace)
+  | ({ readonly ask: 'fill-members'; readonly keys: number; readonly valueBytes: number } & MemberEndpoints)
+  | ({ readonly ask: 'has-all'; readonly member: number } & MemberEndpoints)
   /** These requests fill and read a store through the etcd API. */
-  | ({ readonly ask: 'grpc-fill'; readonly keys: number } & MembersPlace)
-  | ({ readonly ask: 'grpc-get'; readonly key: number } & MembersPlace)
+  | ({ readonly ask: 'grpc-fill'; readonly keys: number } & MemberEndpoints)
+  | ({ readonly ask: 'grpc-get'; readonly key: number } & MemberEndpoints)
   | ({ readonly ask: 'etcd'; readonly ports: readonly number[]; readonly clients: number } & LoadSeconds)
 
 /** Location of three members: addresses for our store, ports for etcd. */
-export type MembersPlace = { readonly addresses: readonly string[] } | { readonly ports: readonly number[] }
+export type MemberEndpoints =
+  { readonly addresses: readonly string[] } | { readonly ports: readonly number[] }
 
 /** How long a store takes to open, and the memory that it keeps. */
 export interface OpenCost {
@@ -188,11 +189,11 @@ async function open(): Promise<OpenCost> {
   return { ms, bytes }
 }
 
-const addressesOf = (members: MembersPlace): readonly string[] =>
+const addressesOf = (members: MemberEndpoints): readonly string[] =>
   'addresses' in members ? members.addresses : []
 
 /** Returns the socket host to call from, and the members' etcd API addresses. */
-async function grpcPlaces(members: MembersPlace): Promise<[host: SocketHost, members: MemberAddress[]]> {
+async function grpcPlaces(members: MemberEndpoints): Promise<[host: SocketHost, members: MemberAddress[]]> {
   if ('ports' in members) return [kernelHost(), localPlaces(members.ports)]
   await foundMembers(host!, members.addresses)
   return [host!, members.addresses.map(address => ({ address, port: ETCD_PORT }))]

@@ -1,10 +1,10 @@
 /** The way of every command to the active centre: through a node of this machine, or by address with a ticket. */
 import { userInfo } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import { placeWithTicket } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+import { existingTicketPaths } from '../../../../distributed/plugins/trust/ticket/ticket-paths.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
 import { CentreOnStandby, sendCommand } from '../../../../distributed/service/centre/client/command.ts'
-import type { CentrePlace } from '../../../../distributed/service/centre/protocol/centre-types.ts'
+import type { ActiveCentre } from '../../../../distributed/service/centre/protocol/centre-types.ts'
 import { CENTRE_PORT } from '../../../../distributed/service/centre/protocol/settings.ts'
 import { isAway } from '../../../../distributed/store/client/away.ts'
 import { knownNodes, resolveNode } from '../../../../node/base/find-node.ts'
@@ -42,7 +42,7 @@ interface Route {
   /** Control socket of the node that carries the calls, if one does. */
   readonly control?: string
   /** Returns the way to the centre that this one names as active. */
-  to(place: CentrePlace): Route | null
+  to(place: ActiveCentre): Route | null
 }
 
 /** A container may run under a number that has no account. */
@@ -62,7 +62,7 @@ export async function openCentre(invocation: Invocation): Promise<CentreCall> {
     32,
   )
   const given = await findRoutes(invocation)
-  const place = placeWithTicket(host.env)
+  const place = existingTicketPaths(host.env)
   let last: Route[] = []
   return async <Answer>(name: string, request?: unknown): Promise<Answer> => {
     const sign = async (text: string): Promise<string> =>
@@ -144,7 +144,7 @@ async function findRoutes(invocation: Invocation): Promise<Route[]> {
   throw new StackError('ERR_NOT_FOUND', `the node ${given} has no centre`, { hint: CENTRE.hint })
 }
 
-function byAddress(invocation: Invocation, { address, port }: Omit<CentrePlace, 'node'>): Route {
+function byAddress(invocation: Invocation, { address, port }: Omit<ActiveCentre, 'node'>): Route {
   return {
     key: `${address} ${port}`,
     caller: throughKernel({ ...CENTRE, address, port }, invocation.signal, invocation.host.env),

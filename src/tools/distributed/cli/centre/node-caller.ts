@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { placeWithTicket } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+import { existingTicketPaths } from '../../../../distributed/plugins/trust/ticket/ticket-paths.ts'
 import { ServerWithoutTls } from '../../../../distributed/rpc/channel/tls-refusals.ts'
 import { RpcError } from '../../../../distributed/rpc/outcome.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
@@ -22,7 +22,7 @@ const LOOPBACK = '127.0.0.1'
 
 export function nodeCaller(invocation: Invocation, control: ControlClient, service: NodeService): RpcCaller {
   const asNode = throughNode(control, service, invocation.signal)
-  if (placeWithTicket(invocation.host.env) === null) return asNode
+  if (existingTicketPaths(invocation.host.env) === null) return asNode
   let caller = asPerson(invocation, control, service)
   return {
     call: (procedure, value) =>

@@ -10,7 +10,7 @@ import { StackError } from '../../../../stack/base/errors.ts'
 import type { CommandRun, Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import type { CalledGroup, StorePlace } from '../remote/node-store-caller.ts'
+import type { CalledGroup, StoreTarget } from '../remote/node-store-caller.ts'
 import { storeAddresses } from '../remote/store-address.ts'
 
 interface ChosenGroup {
@@ -69,7 +69,7 @@ export interface GroupInvocation extends Invocation {
   /** Null for the store. */
   readonly machine: string | null
   readonly words: GroupWords
-  readonly called: Pick<StorePlace, 'port' | 'group'>
+  readonly called: Pick<StoreTarget, 'port' | 'group'>
 }
 
 /** Runs a command on the chosen group. */

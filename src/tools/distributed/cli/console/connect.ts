@@ -1,9 +1,9 @@
 /** Connects to the console that a command line names. */
 import type { Duplex } from 'node:stream'
-import { placeWithTicket } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+import { existingTicketPaths } from '../../../../distributed/plugins/trust/ticket/ticket-paths.ts'
 import {
   CONSOLE_PORT,
-  type ConsolePlace,
+  type ConsoleAddress,
   shellAdvice,
 } from '../../../../distributed/service/console/options.ts'
 import { isFarNode } from '../../../../node/base/far-node.ts'
@@ -54,7 +54,7 @@ async function routeOf(invocation: Invocation): Promise<ConsoleRoute> {
 async function managedRoute(invocation: Invocation, chosen: ControlClient | null): Promise<ConsoleRoute> {
   const node = invocation.args.required('NODE')
   const { askCentreAbout } = await import('./ask-centre.ts')
-  const { answer, control } = await askCentreAbout<ConsolePlace>(invocation, node, 'centre.console')
+  const { answer, control } = await askCentreAbout<ConsoleAddress>(invocation, node, 'centre.console')
   const through = chosen ?? (control === null || answer.isKernels ? null : nodeClient(invocation, control))
   return { address: answer.address, port: invocation.args.number('port') ?? answer.port, node, through }
 }
@@ -88,7 +88,7 @@ async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
 export async function connectConsole(invocation: Invocation): Promise<Duplex> {
   const route = await routeOf(invocation)
   const { address, port, through } = route
-  const ticket = route.isPlain === true ? null : placeWithTicket(invocation.host.env)
+  const ticket = route.isPlain === true ? null : existingTicketPaths(invocation.host.env)
   const found = await findHost(through, address)
   const late = new AbortController()
   const timer = setTimeout(() => late.abort(), CONNECT_MS)

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
 import { KeptRevocations, readTicket } from '../../../../distributed/plugins/trust/ticket/ticket.ts'
-import type { TicketPlace } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+import type { TicketPaths } from '../../../../distributed/plugins/trust/ticket/ticket-paths.ts'
 import { peerChainOf } from '../../../../distributed/trust/tls/peer-chain.ts'
 import { isLoopback, parseAddress } from '../../../../stack/base/address/address.ts'
 import { isLocalhost } from '../../../../stack/base/address/hosts.ts'
@@ -21,7 +21,7 @@ interface ExpectedServer {
 /** @throws StackError `ERR_ACCESS` */
 export async function sealWithTicket(
   socket: Duplex,
-  place: TicketPlace,
+  place: TicketPaths,
   { address, node, serverName = address }: ExpectedServer,
   signal: AbortSignal,
 ): Promise<TLSSocket> {

@@ -13,10 +13,10 @@ import {
   readTicket,
 } from '../../../../distributed/plugins/trust/ticket/ticket.ts'
 import {
-  placeWithTicket,
-  type TicketPlace,
-  ticketPlace,
-} from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+  existingTicketPaths,
+  type TicketPaths,
+  ticketPaths,
+} from '../../../../distributed/plugins/trust/ticket/ticket-paths.ts'
 import { fetchRoot } from '../../../../distributed/service/authority/client/join.ts'
 import { logIn, loginServer } from '../../../../distributed/service/authority/client/login.ts'
 import {
@@ -85,8 +85,8 @@ export const login: CommandRun = async invocation => {
   )
 }
 
-function writablePlace({ host }: Invocation): TicketPlace {
-  const place = ticketPlace(host.env)
+function writablePlace({ host }: Invocation): TicketPaths {
+  const place = ticketPaths(host.env)
   if (place === null)
     throw new UsageError('there is no folder for the ticket', 'set PUTNEXT_TICKET_DIR to one')
   try {
@@ -99,7 +99,7 @@ function writablePlace({ host }: Invocation): TicketPlace {
 
 async function rootsOf(
   { args, signal }: Invocation,
-  place: TicketPlace,
+  place: TicketPaths,
   sockets: SocketHost,
   url: URL,
 ): Promise<Certificate[]> {
@@ -114,7 +114,7 @@ async function rootsOf(
 
 export const whoami: CommandRun = async invocation => {
   const { host, out, signal } = invocation
-  const place = placeWithTicket(host.env)
+  const place = existingTicketPaths(host.env)
   if (place === null)
     throw new StackError('ERR_NOT_FOUND', 'you are not logged in', {
       hint: '"putnext login ADDRESS --root FINGERPRINT" gets a ticket',
@@ -145,7 +145,7 @@ export const whoami: CommandRun = async invocation => {
   if (unchecked !== null) out.warn(`the ticket may have been revoked: ${unchecked}`)
 }
 
-function explained({ identity, chain }: CheckedTicket, place: TicketPlace): string {
+function explained({ identity, chain }: CheckedTicket, place: TicketPaths): string {
   const { name, groups, serial, untilMs } = identity
   const minutes = Math.floor((untilMs - Date.now()) / 60_000)
   const [root, ticket] = [forShell(place.root), forShell(place.ticket)]
@@ -167,7 +167,7 @@ function explained({ identity, chain }: CheckedTicket, place: TicketPlace): stri
 
 export const logout: CommandRun = async invocation => {
   const { host, out, signal } = invocation
-  const place = placeWithTicket(host.env)
+  const place = existingTicketPaths(host.env)
   if (place === null) return out.report({ revoked: false }, 'you were not logged in')
   const failure = await askAuthority(place, signal, (sockets, url, signal) => {
     const { credentials } = readTicket(place)

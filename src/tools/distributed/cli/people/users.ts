@@ -1,7 +1,7 @@
 /** `putnext user` and `putnext group`: the users of a store, their groups, and the keys that groups may use. */
 
 import type { NodeAccess } from '../../../../distributed/plugins/trust/access.ts'
-import { placeWithTicket } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+import { existingTicketPaths } from '../../../../distributed/plugins/trust/ticket/ticket-paths.ts'
 import { hashPassword, scryptOnThread } from '../../../../distributed/service/people/passwords.ts'
 import { changePeople, peopleOf } from '../../../../distributed/store/client/people.ts'
 import { checkName, ROOT } from '../../../../distributed/store/people/records.ts'
@@ -186,7 +186,7 @@ async function usesTrust(invocation: Invocation): Promise<boolean> {
   const { args, host } = invocation
   const named = args.required('NODE')
   const node = storeAddresses(named, STORE_PORT, host.env) === null ? named : args.string('node')
-  if (node === undefined) return placeWithTicket(host.env) !== null
+  if (node === undefined) return existingTicketPaths(host.env) !== null
   return (await nodeClient(invocation, node).json<NodeAccess>('GET', '/access')).trust
 }
 

@@ -55,7 +55,7 @@ const STORE: CalledGroup = {
 }
 
 /** Where to reach the store: through a named node, or at member addresses, some of which may be down. */
-export type StorePlace = { readonly port: number; readonly group?: CalledGroup | undefined } & (
+export type StoreTarget = { readonly port: number; readonly group?: CalledGroup | undefined } & (
   | { readonly node: string; readonly hint?: string }
   | { readonly addresses: readonly (string | StoreAddress)[]; readonly hint: string }
 )
@@ -82,7 +82,7 @@ export class NodeStoreCaller implements RpcCaller {
    */
   constructor(
     control: ControlClient | null,
-    place: StorePlace,
+    place: StoreTarget,
     signal: AbortSignal,
     env: CommandHost['env'] = {},
   ) {

@@ -11,7 +11,7 @@ import { printable } from '../../../../stack/base/text/printable.ts'
 import type { Invocation } from '../../../cli/command.ts'
 import { UsageError } from '../../../cli/exit-codes.ts'
 import { nodeClient } from '../../../cli/remote/node-target.ts'
-import { NodeStoreCaller, type StorePlace } from './node-store-caller.ts'
+import { NodeStoreCaller, type StoreTarget } from './node-store-caller.ts'
 import { patiently } from './patient-store.ts'
 import { storeAddresses } from './store-address.ts'
 
@@ -31,7 +31,7 @@ export function storeCallerOf(
   invocation: Invocation,
   signal = invocation.signal,
   node = invocation.args.required('NODE'),
-  called: Pick<StorePlace, 'port' | 'group'> = { port: invocation.args.number('port') ?? STORE_PORT },
+  called: Pick<StoreTarget, 'port' | 'group'> = { port: invocation.args.number('port') ?? STORE_PORT },
 ): NodeStoreCaller {
   const addresses = storeAddresses(node, called.port, invocation.host.env)
   const through = invocation.args.string('node')

@@ -1,6 +1,6 @@
 /** Calls a store by address over this machine's sockets, so no local node is needed. */
 
-import { placeWithTicket } from '../../../../distributed/plugins/trust/ticket/ticket-place.ts'
+import { existingTicketPaths } from '../../../../distributed/plugins/trust/ticket/ticket-paths.ts'
 import { useTicket } from '../../../../distributed/plugins/trust/ticket/use-ticket.ts'
 import { ServerIsNoNode, ServerWithoutTls } from '../../../../distributed/rpc/channel/tls-refusals.ts'
 import type { RpcCaller } from '../../../../distributed/rpc/stub-types.ts'
@@ -45,7 +45,7 @@ const ticketHosts = new Map<string, SocketHost>()
 
 async function callingHost(env: CommandHost['env']): Promise<SocketHost> {
   const { kernelHost } = await import('../../../../stack/kernel/host.ts')
-  const file = placeWithTicket(env)?.ticket
+  const file = existingTicketPaths(env)?.ticket
   if (file === undefined) return kernelHost()
   const host = ticketHosts.get(file) ?? kernelHost({})
   ticketHosts.set(file, host)
@@ -104,7 +104,7 @@ export function throughKernel(service: NodeService, signal: AbortSignal, env: Co
 function accessHint({ cause, hint }: StackError, env: CommandHost['env']): string {
   // A gate has refused this host or user, and names the line to add.
   if (hint?.includes('"from')) return hint
-  if (placeWithTicket(env) === null) return 'get a ticket: "putnext login ADDRESS --root FINGERPRINT"'
+  if (existingTicketPaths(env) === null) return 'get a ticket: "putnext login ADDRESS --root FINGERPRINT"'
   if (cause instanceof ServerWithoutTls)
     return 'you are logged in, so commands use only TLS; PUTNEXT_TICKET_DIR=none calls in plain text'
   if (cause instanceof ServerIsNoNode) return "check the address, or give the store a node's certificate"

@@ -25,7 +25,7 @@ export class MemorySink implements Sink {
   }
 }
 
-export class MemoryPlace implements Workplace {
+export class MemoryWorkplace implements Workplace {
   readonly slots = 2
   protected readonly files = new Map<string, Buffer>()
   protected readonly shared: SharedFolder

@@ -24,7 +24,7 @@ export interface SharedSinkPort {
   readonly sinks: { readonly order: SinkOrder; take(head: Uint8Array, size: number): void }[]
 }
 
-export interface FlowPlace {
+export interface FlowContext {
   readonly network: Pick<
     BulkNetwork,
     'blockBytes' | 'connect' | 'listen' | 'apply' | 'openDatagrams' | 'listenDatagrams'
@@ -36,7 +36,12 @@ export interface FlowPlace {
   nameConnection?(end: NamedEnd, name: string, hasSize: boolean): void
 }
 
-export function nameFlow(place: FlowPlace, order: SourceOrder | SinkOrder, id: number, end: NamedEnd): void {
+export function nameFlow(
+  place: FlowContext,
+  order: SourceOrder | SinkOrder,
+  id: number,
+  end: NamedEnd,
+): void {
   const { naming, settings } = order
   if (naming === undefined || settings.transport !== 'tcp' || end.includes(0)) return
   const hasSize = 'schedule' in order ? order.schedule.sizes !== null : order.forUs === null

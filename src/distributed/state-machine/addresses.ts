@@ -19,7 +19,7 @@ export const placeText = ({ address, port }: MemberAddress): string =>
  * @param port - of the members that have none
  * @throws StackError `ERR_BAD_ARGUMENT`
  */
-export function placesOf(members: readonly string[], port: number): MemberAddress[] {
+export function parseMemberAddresses(members: readonly string[], port: number): MemberAddress[] {
   if (!Array.isArray(members) || members.length === 0) throw badMembers('must list at least one member')
   if (!isPort(port)) throw new StackError('ERR_BAD_ARGUMENT', `port must be from 1 to 65535, not ${port}`)
   const places = members.map(member => placeOf(member, port))

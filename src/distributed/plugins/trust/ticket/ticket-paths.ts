@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { UserEnvironment } from '../../../../node/control/client.ts'
 
-export interface TicketPlace {
+export interface TicketPaths {
   /** The private key, the ticket and the authority's certificate: one file, so that a login replaces all at once. */
   readonly ticket: string
   readonly root: string
@@ -15,7 +15,7 @@ export interface TicketPlace {
 }
 
 /** @returns null if tickets are switched off, or the user has no folder */
-export function ticketPlace(env: UserEnvironment): TicketPlace | null {
+export function ticketPaths(env: UserEnvironment): TicketPaths | null {
   const home = env['HOME'] || env['USERPROFILE']
   const config = env['XDG_CONFIG_HOME'] || (home ? join(home, '.config') : '')
   const given = env['PUTNEXT_TICKET_DIR'] || (config && join(config, 'putnext'))
@@ -31,7 +31,7 @@ export function ticketPlace(env: UserEnvironment): TicketPlace | null {
 }
 
 /** @returns null if the user is not logged in */
-export function placeWithTicket(env: UserEnvironment): TicketPlace | null {
-  const place = ticketPlace(env)
+export function existingTicketPaths(env: UserEnvironment): TicketPaths | null {
+  const place = ticketPaths(env)
   return place !== null && existsSync(place.ticket) ? place : null
 }

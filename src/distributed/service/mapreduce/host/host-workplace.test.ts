@@ -15,13 +15,13 @@ import { type GivenJob, jobSpec, stepWith } from '../job/given-job.ts'
 import type { PinnedSpec } from '../job/pinned-spec.ts'
 import type { JobSpec } from '../mapreduce-types.ts'
 import type { MapWork } from '../workplace.ts'
-import { HostPlace } from './place.ts'
+import { HostWorkplace } from './host-workplace.ts'
 import { LARGE_JOB_BYTES } from './threads.ts'
 
 const isBuilt = fs.existsSync(new URL('../../../../../dist/service/mapreduce/thread.js', import.meta.url))
 
 let folder = ''
-let place: HostPlace
+let place: HostWorkplace
 let count = 0
 const at = (name: string): string => join(folder, name)
 function write(name: string, content: string | Buffer): string {
@@ -32,7 +32,7 @@ function write(name: string, content: string | Buffer): string {
 beforeEach(() => {
   folder = fs.mkdtempSync(join(tmpdir(), 'putnext-place-'))
   fs.mkdirSync(at('scratch'))
-  place = new HostPlace(at('scratch'), 1)
+  place = new HostWorkplace(at('scratch'), 1)
   write('in', 'a\nb\n')
 })
 afterEach(async () => {

@@ -12,7 +12,7 @@ import type { DraftPart, MapMade, MapWork, ReduceWork, Workplace } from '../work
 import { makeFolder, publishFolder } from './output.ts'
 import { Threads } from './threads.ts'
 
-export class HostPlace implements Workplace {
+export class HostWorkplace implements Workplace {
   readonly slots: number
   private readonly threads: Threads
   private readonly directory: string

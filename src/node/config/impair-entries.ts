@@ -8,15 +8,15 @@ export interface ImpairRemark {
   readonly message: string
 }
 
-export type ImpairPlace = readonly [path: ConfigPath, values: Record<string, unknown>]
+export type ImpairEntry = readonly [path: ConfigPath, values: Record<string, unknown>]
 
-export function impairPlaces(value: unknown, path: ConfigPath = []): ImpairPlace[] {
+export function impairEntries(value: unknown, path: ConfigPath = []): ImpairEntry[] {
   if (typeof value !== 'object' || value === null || /^x-/.test(String(path[0]))) return []
   const record = value as Record<string, unknown>
   // A node's schema turns `{impair: OPTIONS}` into this form.
-  if (record['module'] === 'impair') return impairPlaces(record['options'], [...path, 'impair'])
+  if (record['module'] === 'impair') return impairEntries(record['options'], [...path, 'impair'])
   const entries = Array.isArray(value) ? [...value.entries()] : Object.entries(value)
-  const inner = entries.flatMap(([key, one]) => impairPlaces(one, [...path, key]))
+  const inner = entries.flatMap(([key, one]) => impairEntries(one, [...path, key]))
   const isSide = path.at(-1) === 'in' || path.at(-1) === 'out'
   return path.at(isSide ? -2 : -1) === 'impair' ? [[path, record], ...inner] : inner
 }
@@ -39,9 +39,9 @@ const ownerOf = (path: ConfigPath): string => path.join(' ').replace(/ (from \S+
  */
 export function loneImpairKeys(
   content: unknown,
-  lenders: (path: ConfigPath) => readonly ImpairPlace[] = () => [],
+  lenders: (path: ConfigPath) => readonly ImpairEntry[] = () => [],
 ): ImpairRemark[] {
-  const places = impairPlaces(content)
+  const places = impairEntries(content)
   const has = (at: ConfigPath, key: string): boolean =>
     [...places.filter(([path]) => ownerOf(path) === ownerOf(at)), ...lenders(at)].some(
       ([, values]) => (values[key] ?? (key === 'rate' ? values['preset'] : undefined)) !== undefined,
@@ -55,7 +55,7 @@ export function loneImpairKeys(
 }
 
 /** The values of both directions. @param settings - as the module `impair` describes them */
-export function valuesInForce(settings: unknown): ImpairPlace[1] {
+export function valuesInForce(settings: unknown): ImpairEntry[1] {
   const sides = settings as { out?: object; in?: object } | undefined
   return { ...sides?.out, ...sides?.in }
 }
@@ -65,7 +65,7 @@ export function valuesInForce(settings: unknown): ImpairPlace[1] {
  * @param kept - values that stay in force beside them
  * @throws StackError `ERR_BAD_CONFIG`
  */
-export function refuseLoneKeys(values: unknown, kept: ImpairPlace[1] = {}, hint = 'give both'): void {
+export function refuseLoneKeys(values: unknown, kept: ImpairEntry[1] = {}, hint = 'give both'): void {
   const [lone] = loneImpairKeys({ impair: values }, () => [[[], kept]])
   if (lone !== undefined) throw new StackError('ERR_BAD_CONFIG', `impair: ${lone.message}`, { hint })
 }
@@ -82,7 +82,7 @@ export const loneKeyLines = (content: unknown): string[] =>
 
 /** Finds the values of `burst` that were probably meant as packets. */
 export const tinyBursts = (content: unknown): ImpairRemark[] =>
-  impairPlaces(content)
+  impairEntries(content)
     .filter(([, { burst }]) => isBelowPacket(parseBytes(String(burst))))
     .map(([path, { burst }]) => ({
       path: [...path, 'burst'],

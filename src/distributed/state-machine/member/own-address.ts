@@ -17,7 +17,7 @@ export interface Whereabouts {
  * @returns also the entry of `listed` that is this member, if that is certain
  * @throws StackError `ERR_BAD_ARGUMENT` if the address is not given, and cannot be known
  */
-export function ownPlace(
+export function ownAddress(
   { hosts = {} }: SocketHost,
   listed: readonly MemberAddress[],
   { port, address, addresses }: Whereabouts,
