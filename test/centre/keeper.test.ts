@@ -2,7 +2,7 @@
 /** The keeper's decisions, in virtual time. Its lives are scripts, so each failure comes at a known moment. */
 import { describe, expect, it } from 'vitest'
 import type { DiskImages } from '../../src/distributed/plugins/centre/managed/disk-images.ts'
-import { Keeper, type LifeControl } from '../../src/distributed/plugins/centre/managed/keeper.ts'
+import { type LifeControl, NodeSupervisor } from '../../src/distributed/plugins/centre/managed/keeper.ts'
 import { makePackage } from '../../src/distributed/service/centre/package/release.ts'
 import type { Assignment } from '../../src/distributed/service/centre/protocol/messages.ts'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
@@ -56,7 +56,7 @@ async function lives(...scripts: Script[]): Promise<string[]> {
     await scripts[seen.length - 1]?.(images, control)
   }
   const place = { machine, disk: machine.disk.share(), events: new EventLog(), config, directory: '/', live }
-  await world.until(new Keeper(place, new AbortController().signal).run())
+  await world.until(new NodeSupervisor(place, new AbortController().signal).run())
   return seen
 }
 

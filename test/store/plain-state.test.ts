@@ -11,7 +11,7 @@ import { groupService } from '../../src/distributed/store/replication/group-serv
 import { plainKind } from '../../src/distributed/store/replication/plain-kind.ts'
 import type { PlainReplica } from '../../src/distributed/store/replication/plain-replica.ts'
 import { COMMAND_BYTES_MAX } from '../../src/distributed/store/replication/proposals.ts'
-import { ReplicaKeeper } from '../../src/distributed/store/replication/replica-keeper.ts'
+import { ReplicaSupervisor } from '../../src/distributed/store/replication/replica-supervisor.ts'
 import type { PlainKindOptions } from '../../src/distributed/store/replication/replicated-state.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
@@ -46,7 +46,7 @@ const LIST: PlainKindOptions<List> = {
 let world: World
 let router: Node
 let group: Group
-let keepers: Map<number, ReplicaKeeper<PlainReplica<List>>>
+let keepers: Map<number, ReplicaSupervisor<PlainReplica<List>>>
 let events: string[]
 let added: number[]
 
@@ -60,15 +60,15 @@ async function start(member: number, kind: Partial<PlainKindOptions<List>> = {})
     snapshotBytes: 2_000,
     segmentBytes: 16_384,
   }
-  const keeper = new ReplicaKeeper(node, plainKind({ ...LIST, ...kind }), {
+  const supervisor = new ReplicaSupervisor(node, plainKind({ ...LIST, ...kind }), {
     ...files,
     ...place(member),
     electionMs: 1_000,
   })
-  keepers.set(member, keeper)
-  await world.until(keeper.open())
-  keeper.rpc.add(storeV1Service(groupService(keeper.membership) as unknown as StoreV1Service))
-  await world.until(keeper.listen(STORE_PORT))
+  keepers.set(member, supervisor)
+  await world.until(supervisor.open())
+  supervisor.rpc.add(storeV1Service(groupService(supervisor.membership) as unknown as StoreV1Service))
+  await world.until(supervisor.listen(STORE_PORT))
 }
 
 async function stop(member: number): Promise<void> {
@@ -120,9 +120,9 @@ it('the state, the id and the members reach a new member, and outlast a restart 
   for (const member of [1, 2, 3, 4]) await start(member)
   await world.run(3_000)
   await add(1)
-  for (const [member, keeper] of keepers) {
-    expect([stateOf(member).plain.items, keeper.id, keeper.health()]).toEqual([added, cluster, null])
-    expect(keeper.membership.members().members).toHaveLength(4)
+  for (const [member, supervisor] of keepers) {
+    expect([stateOf(member).plain.items, supervisor.id, supervisor.health()]).toEqual([added, cluster, null])
+    expect(supervisor.membership.members().members).toHaveLength(4)
   }
   expect(events.filter(event => event.includes('store'))).toEqual([])
 })

@@ -32,11 +32,11 @@ export interface KeeperCallOptions {
   readonly stop?: AbortSignal | undefined
   /** Receives the values of the call's `notify`. */
   readonly onNews?: (news: never) => void
-  /** True if this process may exit during the call. {@link LabKeeper.waitFor} prevents that for a while. */
+  /** True if this process may exit during the call. {@link KeeperClient.waitFor} prevents that for a while. */
   readonly isBackground?: boolean
 }
 
-export class LabKeeper {
+export class KeeperClient {
   readonly directory: LabDirectory
   /** Reasons why a part of the lab does not work as usual. */
   readonly warnings: string[] = []
@@ -54,9 +54,9 @@ export class LabKeeper {
   private streamCount = 0
 
   /** If it rejects, the lab and the keeper are gone. */
-  static async start(request: HoldRequest, signal?: AbortSignal): Promise<LabKeeper> {
+  static async start(request: HoldRequest, signal?: AbortSignal): Promise<KeeperClient> {
     signal?.throwIfAborted()
-    const keeper = new LabKeeper(request)
+    const keeper = new KeeperClient(request)
     try {
       await keeper.waitFor(Promise.race([keeper.isUp, keeper.gone]), signal)
       if (keeper.isOver) throw keeper.hasEnded()

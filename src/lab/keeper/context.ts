@@ -11,7 +11,7 @@ export interface KeeperContext {
   readonly caller: LabCaller
   /** Aborted if the caller aborts or stops the call, if it dies, and before the lab ends. */
   readonly signal: AbortSignal
-  /** Claims the other end of a stream from `LabKeeper.openStream`. The call has to end or destroy it. */
+  /** Claims the other end of a stream from `KeeperClient.openStream`. The call has to end or destroy it. */
   stream(id: number): Duplex
   /** Sends a JSON value to the caller's `onNews`. */
   notify(news: unknown): void

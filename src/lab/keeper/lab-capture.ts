@@ -13,7 +13,7 @@ import { linkOfPacket } from '../../stack/module/capture/link-comment.ts'
 import { FLAG_OUTBOUND, LINKTYPE_ETHERNET } from '../../stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../stack/module/capture/pcapng-reader.ts'
 import type { CaptureNews } from './capture-call.ts'
-import type { LabKeeper } from './client.ts'
+import type { KeeperClient } from './client.ts'
 import { type PacketTexts, packetTexts } from './packet-text.ts'
 
 /** Most bytes of a capture, which lies in the caller's memory. */
@@ -93,7 +93,7 @@ function packetsOf(pcapng: Uint8Array, { frameLine, packetLine }: PacketTexts): 
 
 /** Resolves once packets are recorded. */
 export async function startCapture(
-  keeper: LabKeeper,
+  keeper: KeeperClient,
   node: string,
   given: LabCaptureOptions = {},
 ): Promise<LabCapture> {

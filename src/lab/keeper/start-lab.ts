@@ -16,7 +16,7 @@ import { LabDirectory } from '../state/lab-directory.ts'
 import { refuseIgnored } from '../topology/ignored.ts'
 import { isName, type LabFileInput } from '../topology/schema.ts'
 import type { LabMode } from '../topology/topology.ts'
-import { LabKeeper } from './client.ts'
+import { KeeperClient } from './client.ts'
 import type { NamesOfKeys } from './node-names.ts'
 import { StartedLab } from './started-lab.ts'
 
@@ -97,7 +97,10 @@ export async function startLab<Keys extends string = string>(
     ...(seed !== undefined && { seed }),
   })
   refuseIgnored(topology, false)
-  const keeper = await LabKeeper.start({ source, topology, isTemporary: options.name === undefined }, signal)
+  const keeper = await KeeperClient.start(
+    { source, topology, isTemporary: options.name === undefined },
+    signal,
+  )
   keeper.warnings.unshift(...warnings)
   for (const text of keeper.warnings) process.emitWarning(text, 'PutnextWarning')
   // The start may adapt the lab to this machine, which may lack IPv6.
@@ -130,7 +133,7 @@ export async function attachToLab<Names extends string = string>(
       hint: 'use commands such as "putnext lab fault" for it',
     })
   checkHolder(name, lab.summary().holder)
-  const keeper = await LabKeeper.start({ source: null, topology, isTemporary: false })
+  const keeper = await KeeperClient.start({ source: null, topology, isTemporary: false })
   return new StartedLab(topology, keeper, options.until)
 }
 

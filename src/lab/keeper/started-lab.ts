@@ -17,7 +17,7 @@ import type { LabExecOptions, LabSpawnOptions } from '../kinds/programs/program-
 import type { PlayedReports } from '../play/play.ts'
 import { hostPortOf } from '../state/published-ports.ts'
 import type { Topology } from '../topology/topology.ts'
-import type { LabKeeper } from './client.ts'
+import type { KeeperClient } from './client.ts'
 import { readGivenEvents, withTraces } from './given-events.ts'
 import type { LabCapture, LabCaptureOptions } from './lab-capture.ts'
 import type { LabNodeName } from './node-names.ts'
@@ -40,7 +40,7 @@ export interface LabCallOptions {
 export class StartedLab<Names extends string = string> implements AsyncDisposable {
   /** The lab's nodes and links, with their addresses. */
   readonly topology: Topology
-  private readonly keeper: LabKeeper
+  private readonly keeper: KeeperClient
   private readonly use: LabUse
   /** The places of the deviations that the caller has received. */
   private readonly reported = new Set<string>()
@@ -48,7 +48,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
   private readonly stopWatching: () => void
 
   /** @internal */
-  constructor(topology: Topology, keeper: LabKeeper, until?: AbortSignal) {
+  constructor(topology: Topology, keeper: KeeperClient, until?: AbortSignal) {
     this.topology = topology
     this.keeper = keeper
     this.use = new LabUse(keeper.directory, () => keeper.checkOpen())

@@ -59,7 +59,7 @@ probe('an assignment to Timeout._idleStart', () => {
 export const ON_IMMEDIATE = probeMember('an Immediate', '_onImmediate', () => setImmediate(() => {}))
 
 /** Runs a timer in Node's place. */
-export interface TimerKeeper {
+export interface TimerBackend {
   arm(): void
   cancel(): void
 }
@@ -88,7 +88,10 @@ const keptPrototype: Untyped = {
 }
 
 /** Offers each new timer to `keep`. A kept one gets another prototype, which outlasts the patch. */
-export function takeTimers(patches: Patches, keep: (timer: NodeJS.Timeout) => TimerKeeper | undefined): void {
+export function takeTimers(
+  patches: Patches,
+  keep: (timer: NodeJS.Timeout) => TimerBackend | undefined,
+): void {
   patches.define(timeoutPrototype, '_idleStart', {
     set(value) {
       const keeper = keep(this)

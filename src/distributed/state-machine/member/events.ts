@@ -2,7 +2,7 @@
 import type { Applier } from '../applier.ts'
 import { failureText } from '../calls.ts'
 import { textOf } from '../refusal.ts'
-import type { MachineKeeper } from './service.ts'
+import type { MachineSupervisor } from './service.ts'
 
 const heldText = (names: readonly string[]): string | null =>
   names.length === 0
@@ -10,18 +10,18 @@ const heldText = (names: readonly string[]): string | null =>
     : `the scheduled runs of ${names.join(', ')} wait until all members have the command; to discard them, give it an empty body`
 
 export class MemberEvents {
-  private readonly keeper: MachineKeeper
+  private readonly supervisor: MachineSupervisor
   /** The last text of each event. */
   private readonly logged = new Map<string, string | null>()
 
-  constructor(keeper: MachineKeeper) {
-    this.keeper = keeper
+  constructor(supervisor: MachineSupervisor) {
+    this.supervisor = supervisor
   }
 
   noteChanges(applier: Applier): void {
     const { fault, unsaveable, failedUpgrade } = applier
     if (fault === null && this.logged.get('fault'))
-      this.keeper.report('info', 'agrees', 'this member serves again')
+      this.supervisor.report('info', 'agrees', 'this member serves again')
     this.logOnce('error', 'fault', fault && textOf(fault.error))
     this.logOnce('error', 'upgrade-failed', failedUpgrade && textOf(failedUpgrade))
     this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
@@ -35,12 +35,12 @@ export class MemberEvents {
     const more = count > 1 ? `; ${count - 1} more failed after it` : ''
     const text = `the scheduled command ${first.name} failed at entry ${first.index}: ${failureText(first.reply)}${more}`
     applier.failures = null
-    this.keeper.report('error', 'scheduled-failed', text)
+    this.supervisor.report('error', 'scheduled-failed', text)
   }
 
   logOnce(level: 'warn' | 'error', event: string, text: string | null): void {
     if (text === this.logged.get(event)) return
     this.logged.set(event, text)
-    if (text !== null) this.keeper.report(level, event, text)
+    if (text !== null) this.supervisor.report(level, event, text)
   }
 }

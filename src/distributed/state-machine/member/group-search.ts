@@ -1,7 +1,7 @@
 /** Paces a listed member's attempts to found or join its group. */
 import type { MemberEvents } from './events.ts'
 import type { Founding } from './founding.ts'
-import type { MachineKeeper } from './service.ts'
+import type { MachineSupervisor } from './service.ts'
 
 /** Ticks for which a member asks the listed members at each one. Then it logs why it waits, and asks less often. */
 const EAGER_TICKS = 50
@@ -9,26 +9,26 @@ const PATIENT_TICKS = 10
 
 export class GroupSearch {
   private readonly founding: Founding | null
-  private readonly keeper: MachineKeeper
+  private readonly supervisor: MachineSupervisor
   private readonly log: MemberEvents
   private isAsking = false
   /** Ticks for which this member has been in no group. */
   private waited = 0
 
-  constructor(founding: Founding | null, keeper: MachineKeeper, log: MemberEvents) {
+  constructor(founding: Founding | null, supervisor: MachineSupervisor, log: MemberEvents) {
     this.founding = founding
-    this.keeper = keeper
+    this.supervisor = supervisor
     this.log = log
   }
 
   /** Call it while the member is in no group. */
   tick(): void {
-    const { founding, keeper } = this
+    const { founding, supervisor } = this
     const isEager = this.waited++ < EAGER_TICKS
     if (founding === null || this.isAsking || !(isEager || this.waited % PATIENT_TICKS === 0)) return
     if (!isEager) this.log.logOnce('warn', 'waiting', founding.obstacle)
     this.isAsking = true
-    void founding.attempt(keeper.replica!.id).then(() => {
+    void founding.attempt(supervisor.replica!.id).then(() => {
       this.isAsking = false
     })
   }

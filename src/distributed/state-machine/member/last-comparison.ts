@@ -8,7 +8,7 @@ import type { Runtime } from '../../../stack/streams/runtime.ts'
 import { MachineV1Client } from '../machine-types.ts'
 import type { MachineLeader } from './leader.ts'
 import type { Peers } from './peers.ts'
-import type { MachineKeeper } from './service.ts'
+import type { MachineSupervisor } from './service.ts'
 
 /** Longest wait for the comparison, in election timeouts. It leaves time to elect a leader. */
 const PATIENCE_TIMEOUTS = 4
@@ -18,7 +18,7 @@ const ASK_AGAIN_MS = 20
 
 export interface StoppingMember {
   readonly runtime: Runtime
-  readonly keeper: MachineKeeper
+  readonly supervisor: MachineSupervisor
   readonly peers: Peers
   readonly electionMs: number
   /** Null unless this member leads. */
@@ -27,9 +27,9 @@ export interface StoppingMember {
 
 /** @returns null if there is nothing to wait for. The promise also resolves if no majority has agreed in time */
 export function lastComparison(member: StoppingMember): Promise<void> | null {
-  const { runtime, keeper, electionMs } = member
-  const { state } = keeper
-  if (state === null || isSettled(keeper)) return null
+  const { runtime, supervisor, electionMs } = member
+  const { state } = supervisor
+  if (state === null || isSettled(supervisor)) return null
   // The others may go on with commands, so that no later state is agreed before this member is gone.
   if (!state.isLeading) void state.saveChanges()
   const over = new AbortController()
@@ -40,7 +40,7 @@ export function lastComparison(member: StoppingMember): Promise<void> | null {
 }
 
 /** Whether a comparison would change nothing. */
-function isSettled({ state, replica }: MachineKeeper): boolean {
+function isSettled({ state, replica }: MachineSupervisor): boolean {
   if (state === null || replica === null || state.distrust !== null) return true
   const { applier } = state.plain
   if (applier.fault !== null || applier.unsaveable !== null) return true
@@ -49,23 +49,23 @@ function isSettled({ state, replica }: MachineKeeper): boolean {
 }
 
 async function compare(member: StoppingMember, over: AbortSignal): Promise<void> {
-  const { runtime, keeper, electionMs } = member
-  const isOver = (): boolean => over.aborted || isSettled(keeper)
+  const { runtime, supervisor, electionMs } = member
+  const isOver = (): boolean => over.aborted || isSettled(supervisor)
   while (!isOver()) {
     const index = await askLeader(member)
     // A leader takes no more calls, so it goes on until its present state is agreed.
-    const isAnswered = index > 0 && keeper.state?.isLeading === false
+    const isAnswered = index > 0 && supervisor.state?.isLeading === false
     const until = after(runtime.clock.now(), milliseconds(isAnswered ? electionMs : ASK_AGAIN_MS))
     while (!isOver() && runtime.clock.now() < until) {
-      if (isAnswered && keeper.state!.applied.index >= index) return
+      if (isAnswered && supervisor.state!.applied.index >= index) return
       await delay(runtime, LOOK_MS)
     }
   }
 }
 
 /** @returns the entry that ends the comparison; 0 if there was none */
-async function askLeader({ keeper, peers, leader }: StoppingMember): Promise<number> {
-  const { id, leader: place, state } = keeper.replica!
+async function askLeader({ supervisor, peers, leader }: StoppingMember): Promise<number> {
+  const { id, leader: place, state } = supervisor.replica!
   if (place === null || place.id === id) return (await leader()?.compareForStop(id)) ?? 0
   return peers
     .ask(place, rpc => new MachineV1Client(rpc).stopping({ cluster: state.cluster, member: id }))

@@ -5,7 +5,7 @@ import type { Disk } from '../../../stack/machine/disk.ts'
 import type { SocketHost } from '../../rpc/index.ts'
 import type { MembersTold } from '../../store/protocol/store-types.ts'
 import { ELECTION_MS } from '../../store/replication/replica.ts'
-import { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
+import { ReplicaSupervisor } from '../../store/replication/replica-supervisor.ts'
 import { parseMemberAddresses } from '../addresses.ts'
 import type { RanCommand } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
@@ -23,7 +23,7 @@ import type { Negotiation } from './negotiation.ts'
 import { ownAddress } from './own-address.ts'
 import { Peers } from './peers.ts'
 import { QueryRunner } from './query-runner.ts'
-import { type MachineKeeper, MachineService, type ServedMember } from './service.ts'
+import { MachineService, type MachineSupervisor, type ServedMember } from './service.ts'
 import { Timekeeper } from './timekeeper.ts'
 import type { StateMachineMemberOptions, StateMachineStatus } from './types.ts'
 
@@ -55,7 +55,7 @@ export class MachineMember implements ServedMember {
   readonly queryRunner: QueryRunner
   private readonly host: SocketHost
   private readonly machine: StateMachine
-  private readonly keeper: MachineKeeper
+  private readonly supervisor: MachineSupervisor
   private readonly peers: Peers
   private readonly founding: Founding | null
   private readonly search: GroupSearch
@@ -74,12 +74,12 @@ export class MachineMember implements ServedMember {
     const { address, own } = ownAddress(host, listed, { ...options, port })
     const peers = new Peers(host, electionMs)
     const settings = { disk, folder: directory, name, address, port, electionMs, snapshotBytes, segmentBytes }
-    const found = (): Promise<void> => this.keeper.membership.found()
+    const found = (): Promise<void> => this.supervisor.membership.found()
     this.host = host
     this.machine = machine
     this.peers = peers
     this.queryRunner = new QueryRunner(host.runtime, machine, electionMs, error =>
-      this.keeper.report('error', 'endless-query', textOf(error)),
+      this.supervisor.report('error', 'endless-query', textOf(error)),
     )
     this.time = new Timekeeper(host.runtime, {
       onTime: () => this.leader?.tend(),
@@ -89,19 +89,19 @@ export class MachineMember implements ServedMember {
     this.founders = listed.length
     this.founding =
       members === undefined ? null : new Founding({ machine: machine.name, listed, own, peers, found })
-    const kind = machineKind(machine, host.runtime.clock, () => this.keeper.state, {
+    const kind = machineKind(machine, host.runtime.clock, () => this.supervisor.state, {
       onCommand: options.onCommand,
       onApplied: () => this.tend(),
       onLeads: (applied, leads) => this.leads(applied, leads),
     })
-    this.keeper = new ReplicaKeeper(host, kind, {
+    this.supervisor = new ReplicaSupervisor(host, kind, {
       ...settings,
       from: options.from,
       placeOfFrom: options.placeOfFrom,
       listed: options.listed ?? listed.map(one => one.address),
     })
-    this.log = new MemberEvents(this.keeper)
-    this.search = new GroupSearch(this.founding, this.keeper, this.log)
+    this.log = new MemberEvents(this.supervisor)
+    this.search = new GroupSearch(this.founding, this.supervisor, this.log)
   }
 
   /** Resolves when the member listens. It founds or joins its group later. */
@@ -111,15 +111,15 @@ export class MachineMember implements ServedMember {
     options: MachineMemberOptions,
   ): Promise<MachineMember> {
     const member = new MachineMember(host, machine, options)
-    const { keeper } = member
+    const { supervisor } = member
     try {
-      await keeper.open()
-      member.service = new MachineService(host.runtime, machine, keeper, member)
-      keeper.rpc.add(machineV1Service(member.service), {
+      await supervisor.open()
+      member.service = new MachineService(host.runtime, machine, supervisor, member)
+      supervisor.rpc.add(machineV1Service(member.service), {
         concurrency: REQUESTS_MAX,
         concurrencyPerConnection: REQUESTS_MAX,
       })
-      await keeper.listen(options.port ?? STATE_MACHINE_PORT, options.stackAddress)
+      await supervisor.listen(options.port ?? STATE_MACHINE_PORT, options.stackAddress)
     } catch (error) {
       await member.close()
       throw error
@@ -129,8 +129,8 @@ export class MachineMember implements ServedMember {
   }
 
   private leads(applied: AppliedMachine, leads: boolean): void {
-    const { host, machine, keeper, peers, time, founders, electionMs } = this
-    const raft = keeper.replica?.log
+    const { host, machine, supervisor, peers, time, founders, electionMs } = this
+    const raft = supervisor.replica?.log
     this.leader?.end()
     this.leader = null
     time.follow()
@@ -156,11 +156,11 @@ export class MachineMember implements ServedMember {
   private tick(): void {
     if (this.closing !== null) return
     const { clock, timers } = this.host.runtime
-    const { state, membership, isWaiting } = this.keeper
+    const { state, membership, isWaiting } = this.supervisor
     timers.arm(this.ticking, after(clock.now(), milliseconds(TICK_MS)))
     if (isWaiting) this.search.tick()
     else if (state !== null && this.search.end()) this.peers.disconnect()
-    // The founders get their votes sooner than the keeper's own tick would give them.
+    // The founders get their votes sooner than the supervisor's own tick would give them.
     if (state?.isLeading && state.plain.applier.version === 0) membership.tend()
     this.time.readWallClock()
     if (state !== null) this.log.noteFailures(state.plain.applier)
@@ -168,7 +168,7 @@ export class MachineMember implements ServedMember {
   }
 
   private tend(): void {
-    const applier = this.keeper.state?.plain.applier
+    const applier = this.supervisor.state?.plain.applier
     if (applier === undefined) return
     this.log.noteChanges(applier)
     this.time.tend(applier.nowMs)
@@ -177,12 +177,12 @@ export class MachineMember implements ServedMember {
 
   /** Accepts calls on one more port, as for `kernel: true`. */
   listen(port: number): Promise<void> {
-    return this.keeper.listen(port)
+    return this.supervisor.listen(port)
   }
 
   status(): StateMachineStatus {
     const { name, version, upgrade } = this.machine
-    const { state, isWaiting } = this.keeper
+    const { state, isWaiting } = this.supervisor
     const { hasLeader, isLeader } = this.leadership
     const applier = state?.plain.applier
     const isClosed = state === null || this.closing !== null
@@ -201,15 +201,15 @@ export class MachineMember implements ServedMember {
 
   health(): string | null {
     if (this.closing !== null) return 'it is closed'
-    const applier = this.keeper.state?.plain.applier
+    const applier = this.supervisor.state?.plain.applier
     const error = applier?.fault?.error ?? applier?.unsaveable
     if (error) return textOf(error)
     const failed = applier?.failedUpgrade
-    return this.foundingObstacle ?? this.keeper.health() ?? (failed ? textOf(failed) : null)
+    return this.foundingObstacle ?? this.supervisor.health() ?? (failed ? textOf(failed) : null)
   }
 
   get foundingObstacle(): string | null {
-    const { state, replica, isWaiting } = this.keeper
+    const { state, replica, isWaiting } = this.supervisor
     if (isWaiting) return this.founding && `it is in no group yet: ${this.founding.obstacle}`
     const applier = state?.plain.applier
     if (!state?.isLeading || applier?.version !== 0 || applier.fault !== null) return null
@@ -237,28 +237,28 @@ export class MachineMember implements ServedMember {
 
   /** Null while the files are reopened. */
   members(): MembersTold | null {
-    return this.keeper.state === null ? null : this.keeper.membership.members()
+    return this.supervisor.state === null ? null : this.supervisor.membership.members()
   }
 
   get leadership(): { readonly hasLeader: boolean; readonly isLeader: boolean } {
-    return this.keeper.leadership
+    return this.supervisor.leadership
   }
 
   get hasNoLeader(): boolean {
-    return this.keeper.trouble === 'no-leader'
+    return this.supervisor.trouble === 'no-leader'
   }
 
   get isWaiting(): boolean {
-    return this.keeper.isWaiting
+    return this.supervisor.isWaiting
   }
 
   get isDiskFull(): boolean {
-    return this.keeper.isDiskFull
+    return this.supervisor.isDiskFull
   }
 
   /** This member's copy of the user's state, for checks; undefined while it has none. */
   get state(): unknown {
-    return this.keeper.state?.plain.applier.state
+    return this.supervisor.state?.plain.applier.state
   }
 
   get isDraining(): boolean {
@@ -275,25 +275,25 @@ export class MachineMember implements ServedMember {
   }
 
   private async compareAndClose(): Promise<void> {
-    const { host, keeper, peers, electionMs } = this
+    const { host, supervisor, peers, electionMs } = this
     const compared = lastComparison({
       runtime: host.runtime,
-      keeper,
+      supervisor,
       peers,
       electionMs,
       leader: () => this.leader,
     })
     if (compared !== null) await compared
     this.stop()
-    if (keeper.state !== null) keeper.state.savesAtClose = true
-    await keeper.close()
+    if (supervisor.state !== null) supervisor.state.savesAtClose = true
+    await supervisor.close()
   }
 
   /** Stops as if the process had died. */
   abandon(): Promise<void> {
     this.stop()
     this.closing ??= Promise.resolve()
-    return this.keeper.abandon()
+    return this.supervisor.abandon()
   }
 
   private stop(): void {

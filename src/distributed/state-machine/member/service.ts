@@ -9,7 +9,7 @@ import { type RefusalReason, StoreRefusal } from '../../store/protocol/refusal.t
 import { type GroupService, groupService } from '../../store/replication/group-service.ts'
 import type { PlainReplica } from '../../store/replication/plain-replica.ts'
 import { randomId } from '../../store/replication/random-id.ts'
-import type { ReplicaKeeper } from '../../store/replication/replica-keeper.ts'
+import type { ReplicaSupervisor } from '../../store/replication/replica-supervisor.ts'
 import { CLIENT_LIMITS } from '../../store/server/client-limits.ts'
 import { ClientQuotas } from '../../store/server/client-quotas.ts'
 import { loadEntry } from '../backup/loading.ts'
@@ -48,7 +48,7 @@ import { tellCapabilities } from './survey.ts'
 import type { Timekeeper } from './timekeeper.ts'
 import type { WaitingQueries } from './waiting-queries.ts'
 
-export type MachineKeeper = ReplicaKeeper<PlainReplica<AppliedMachine>>
+export type MachineSupervisor = ReplicaSupervisor<PlainReplica<AppliedMachine>>
 
 /** Bytes counted for a call, in addition to its argument. */
 const CALL_BYTES = 100
@@ -108,31 +108,31 @@ export class MachineService implements MachineV1Service {
   readonly backups: BackupSaving
   private readonly runtime: Runtime
   private readonly machine: StateMachine
-  private readonly keeper: MachineKeeper
+  private readonly supervisor: MachineSupervisor
   private readonly member: ServedMember
   private readonly group: GroupService
   private readonly quotas = new ClientQuotas(CLIENT_LIMITS)
 
-  constructor(runtime: Runtime, machine: StateMachine, keeper: MachineKeeper, member: ServedMember) {
+  constructor(runtime: Runtime, machine: StateMachine, supervisor: MachineSupervisor, member: ServedMember) {
     this.backups = new BackupSaving(runtime)
     this.runtime = runtime
     this.machine = machine
-    this.keeper = keeper
+    this.supervisor = supervisor
     this.member = member
-    this.group = groupService(keeper.membership)
+    this.group = groupService(supervisor.membership)
     this.leader = this.group.leader
     this.members = this.group.members
   }
 
   async describe(): Promise<DescribeReply> {
     const group = await this.group.members()
-    const { machine, member, keeper } = this
-    const fault = keeper.state?.plain.fault
+    const { machine, member, supervisor } = this
+    const fault = supervisor.state?.plain.fault
     return {
       machine: machine.name,
       machineVersion: machine.version,
       mayFound: member.mayFound,
-      fault: fitted(fault ? textOf(fault) : (keeper.state?.distrust ?? '')),
+      fault: fitted(fault ? textOf(fault) : (supervisor.state?.distrust ?? '')),
       founding: fitted(member.foundingObstacle ?? ''),
       group,
     }
@@ -236,25 +236,25 @@ export class MachineService implements MachineV1Service {
   }
 
   report({ cluster, member, index }: ReportRequest, context: RpcContext): Uint8Array {
-    const { state, replica } = this.keeper
+    const { state, replica } = this.supervisor
     const isAsked = state?.cluster === cluster && replica?.id === member && this.isNode(context)
     return (isAsked ? state.plain.applier.report(index) : null) ?? NO_REPORT
   }
 
   capabilities(version: number): CapabilitiesReply {
-    const { state, replica } = this.keeper
+    const { state, replica } = this.supervisor
     if (state === null || replica === null) throw RpcStatusError.accepted(SYSTEM_ERR)
     return tellCapabilities(replica.id, state.plain.applier, version)
   }
 
   stopping({ cluster, member }: StoppingRequest, context: RpcContext): Promise<number> | number {
-    const isAsked = this.keeper.state?.cluster === cluster && this.isNode(context)
+    const isAsked = this.supervisor.state?.cluster === cluster && this.isNode(context)
     return isAsked ? this.member.compareForStop(member) : 0
   }
 
   found(context: RpcContext): Promise<string> | string {
     if (!this.mayManage(context)) return NOT_ADMINISTRATOR
-    return this.member.isListed && this.keeper.isWaiting ? FOUNDS_ITSELF : this.group.found()
+    return this.member.isListed && this.supervisor.isWaiting ? FOUNDS_ITSELF : this.group.found()
   }
 
   changeMembers(request: MemberRequest, context: RpcContext): Promise<string> | string {
@@ -266,7 +266,7 @@ export class MachineService implements MachineV1Service {
       if (!this.mayManage(context)) throw new Refusal(NOT_ADMINISTRATOR)
       const { unsaveable } = this.serving(request.label).applier
       if (unsaveable !== null) throw new Refusal('state-differs', textOf(unsaveable))
-      const part = await this.backups.part(request, () => currentSnapshot(this.keeper.member()))
+      const part = await this.backups.part(request, () => currentSnapshot(this.supervisor.member()))
       if (typeof part === 'string') throw new Refusal(part)
       return { isDone: true, part }
     })
@@ -294,17 +294,17 @@ export class MachineService implements MachineV1Service {
 
   /** @throws unless this member answers the calls of that machine now */
   private serving(label: MachineLabel): AppliedMachine {
-    const { machine, keeper, member } = this
+    const { machine, supervisor, member } = this
     if (label.machine !== machine.name)
       throw new Refusal(
         'other-machine',
         `the state machine ${machine.name} answers at the address of its leader`,
       )
     // A member that reopens its files has not seen this call.
-    if (keeper.state === null) throw new Refusal(keeper.isDiskFull ? 'disk-full' : 'reopening')
-    if (!keeper.state.isLeading && keeper.state.distrust !== null)
-      throw new Refusal('handing-over', keeper.state.distrust)
-    const { plain } = keeper.current()
+    if (supervisor.state === null) throw new Refusal(supervisor.isDiskFull ? 'disk-full' : 'reopening')
+    if (!supervisor.state.isLeading && supervisor.state.distrust !== null)
+      throw new Refusal('handing-over', supervisor.state.distrust)
+    const { plain } = supervisor.current()
     this.refuseOnFault(plain, false)
     if (member.isDraining) throw new Refusal('handing-over')
     if (plain.applier.version === 0) throw new Refusal('waiting', member.foundingObstacle ?? '')

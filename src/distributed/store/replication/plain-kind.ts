@@ -1,4 +1,4 @@
-/** Makes a `PlainState` fit for a `ReplicaKeeper`, and restores it from its files. */
+/** Makes a `PlainState` fit for a `ReplicaSupervisor`, and restores it from its files. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Journal } from '../journal/journal.ts'
 import { isCommand } from '../raft/members.ts'

@@ -5,11 +5,11 @@
  *
  * ```ts
  * const kind = plainKind({ words, level, describe, apiOf, identity, restore: async (parts, log) => new Counter() })
- * const keeper = new ReplicaKeeper(host, kind, { disk, folder, name, address, port })
- * await keeper.open()
- * keeper.rpc.add(counterV1Service({ ...groupService(keeper.membership), add: n => keeper.current().propose(n) }))
- * await keeper.listen(port)
- * await keeper.close()
+ * const supervisor = new ReplicaSupervisor(host, kind, { disk, folder, name, address, port })
+ * await supervisor.open()
+ * supervisor.rpc.add(counterV1Service({ ...groupService(supervisor.membership), add: n =>
+ * supervisor.current().propose(n) })) await supervisor.listen(port)
+ * await supervisor.close()
  * ```
  *
  * The store has formats of its own for a group's id and members, so it implements {@link ReplicatedState} itself.

@@ -81,7 +81,7 @@ export class LeasesById {
 }
 
 /** The part of a store that is needed here. */
-interface LeaseKeeper {
+interface LeaseStore {
   readonly revision: bigint
   readonly isCertain: boolean
   readonly leasesById: LeasesById
@@ -90,7 +90,7 @@ interface LeaseKeeper {
 
 /** Returns a lease's remaining time for another member; 0 ms if it has ended. @throws StoreRefusal `leader-lost` */
 export async function leaseTime(
-  store: LeaseKeeper,
+  store: LeaseStore,
   lease: bigint,
   renews: boolean,
 ): Promise<Omit<LeaseSeen, 'refusal'>> {

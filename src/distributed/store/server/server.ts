@@ -9,10 +9,10 @@ import { StoreSites, type StoreSitesOptions } from '../commit/store-sites.ts'
 import { STORE_PORT } from '../protocol/port.ts'
 import { type MembersTold, storeV1Service } from '../protocol/store-types.ts'
 import { groupService } from '../replication/group-service.ts'
-import { type KeeperOptions, MemberKeeper } from '../replication/keeper.ts'
 import type { ReplicaSettings } from '../replication/replica.ts'
-import { ReplicaKeeper } from '../replication/replica-keeper.ts'
+import { ReplicaSupervisor } from '../replication/replica-supervisor.ts'
 import type { StateOptions } from '../replication/replicated-state.ts'
+import { MemberSupervisor, type MemberSupervisorOptions } from '../replication/supervisor.ts'
 import { CLIENT_LIMITS, type ClientLimits } from './client-limits.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { type CallerOf, guarded } from './guarded.ts'
@@ -34,7 +34,7 @@ const INSIDER = { kind: 'node', name: '' } as const
 
 export interface StoreServerOptions
   extends Pick<StoreSitesOptions, 'threePhase'>,
-    Pick<KeeperOptions, 'from' | 'listed'> {
+    Pick<MemberSupervisorOptions, 'from' | 'listed'> {
   readonly disk: Disk
   readonly directory: string
   /** Name of the store's owner. */
@@ -67,10 +67,10 @@ interface ReplicatedStoreSettings extends Omit<ReplicaSettings, 'port'> {
 }
 
 /** Keeps a store that is not replicated. */
-class LoneKeeper extends MemberKeeper<Store> {
+class StandaloneSupervisor extends MemberSupervisor<Store> {
   private readonly storeOptions: OwnStoreOptions
 
-  constructor(host: SocketHost, storeOptions: OwnStoreOptions, options: KeeperOptions) {
+  constructor(host: SocketHost, storeOptions: OwnStoreOptions, options: MemberSupervisorOptions) {
     super(host, STORE_WORDS, options)
     this.storeOptions = storeOptions
   }
@@ -82,9 +82,9 @@ class LoneKeeper extends MemberKeeper<Store> {
 
 export class StoreServer {
   private readonly host: SocketHost
-  private readonly keeper: MemberKeeper<Store>
-  /** The same object as `keeper` if the store is replicated. */
-  private readonly group: ReplicaKeeper<Store> | null
+  private readonly supervisor: MemberSupervisor<Store>
+  /** The same object as `supervisor` if the store is replicated. */
+  private readonly group: ReplicaSupervisor<Store> | null
   private readonly parts: CommitParts
   private readonly peers: CommitPeers
   private readonly quotas: ClientQuotas
@@ -117,10 +117,10 @@ export class StoreServer {
     this.group =
       replicated === undefined
         ? null
-        : new ReplicaKeeper(host, storeKind(own, replicated.level), { ...kept, ...replicated, port })
+        : new ReplicaSupervisor(host, storeKind(own, replicated.level), { ...kept, ...replicated, port })
     if (this.group !== null && this.insiders !== null)
       this.group.admits = this.insiders.admits.bind(this.insiders)
-    this.keeper = this.group ?? new LoneKeeper(host, own, kept)
+    this.supervisor = this.group ?? new StandaloneSupervisor(host, own, kept)
     this.peers = new CommitPeers(host, {
       store: () => this.current(),
       members: replicated === undefined ? null : () => this.members()!.members,
@@ -145,7 +145,7 @@ export class StoreServer {
   private insidersPlace(mac: Mac | undefined): InsidersOptions {
     return {
       mac,
-      people: () => this.keeper.state?.people ?? null,
+      people: () => this.supervisor.state?.people ?? null,
       group: () => {
         const replica = this.group?.replica ?? null
         return replica && { self: replica.id, all: replica.log.core.members.all }
@@ -157,8 +157,8 @@ export class StoreServer {
   static async start(host: SocketHost, options: StoreServerOptions): Promise<StoreServer> {
     const server = new StoreServer(host, options)
     try {
-      const { keeper, group, quotas, parts } = server
-      await keeper.open()
+      const { supervisor, group, quotas, parts } = server
+      await supervisor.open()
       const service = new ServedStore(
         quotas,
         () => server.current(),
@@ -167,14 +167,15 @@ export class StoreServer {
         parts,
         group === null
           ? undefined
-          : { ...groupService(group.membership), predecessors: () => keeper.own().predecessors },
+          : { ...groupService(group.membership), predecessors: () => supervisor.own().predecessors },
       )
       const { requests, transactions } = quotas.limits
       const { callerOf, isBarred } = options
       const { isReplicated } = server
       // A store that is being reopened refuses each call anyway.
       const bars = (context: RpcContext): boolean =>
-        keeper.state !== null && isBarred?.({ history: keeper.state.history, isReplicated }, context) === true
+        supervisor.state !== null &&
+        isBarred?.({ history: supervisor.state.history, isReplicated }, context) === true
       const { insiders } = server
       const offered = guarded(service, {
         current: () => server.current(),
@@ -182,13 +183,13 @@ export class StoreServer {
         callerOf: callerOf ?? (context => (insiders!.admits(context) ? INSIDER : null)),
         isBarred: bars,
       })
-      if (insiders !== null && group !== null) keeper.rpc.add(insiders.service)
-      keeper.rpc.add(storeV1Service(offered), {
+      if (insiders !== null && group !== null) supervisor.rpc.add(insiders.service)
+      supervisor.rpc.add(storeV1Service(offered), {
         concurrency: CALLS_MAX,
         // Set above the client quotas, so that a client hits its quota first and gets a refusal that names it.
         concurrencyPerConnection: Math.min(CALLS_MAX, requests + transactions + OTHER_CALLS),
       })
-      await keeper.listen(options.port ?? STORE_PORT, options.stackAddress)
+      await supervisor.listen(options.port ?? STORE_PORT, options.stackAddress)
       return server
     } catch (error) {
       await server.close()
@@ -198,22 +199,22 @@ export class StoreServer {
 
   /** Accepts calls on one more port. @throws StackError `ERR_ADDR_IN_USE` */
   listen(port: number): Promise<void> {
-    return this.keeper.listen(port)
+    return this.supervisor.listen(port)
   }
 
   /** The addresses of the members, for a gate. */
   memberAddresses(): readonly string[] {
-    return this.keeper.memberAddresses()
+    return this.supervisor.memberAddresses()
   }
 
-  /** See {@link Keeper.isDiskFull}. */
+  /** See {@link MemberSupervisor.isDiskFull}. */
   get isDiskFull(): boolean {
-    return this.keeper.isDiskFull
+    return this.supervisor.isDiskFull
   }
 
   /** The reason why this store does not do its job; null if it does. */
   health(): string | null {
-    return this.keeper.health()
+    return this.supervisor.health()
   }
 
   /** Whether this node is a member of a replicated store, and is unhealthy because it knows no leader. */
@@ -223,12 +224,12 @@ export class StoreServer {
 
   /** Whether this node waits to be added to a replicated store. */
   get isWaiting(): boolean {
-    return this.keeper.isWaiting
+    return this.supervisor.isWaiting
   }
 
   /** The time to live of a key's lease in this node's copy, in ms; null if it has no such key with a lease. */
   leaseMsOf(key: string): number | null {
-    const store = this.keeper.state
+    const store = this.supervisor.state
     const found = store?.history.get(key) ?? null
     return found && (store?.leasesById.logged(found.lease)?.ttlMs ?? null)
   }
@@ -245,7 +246,7 @@ export class StoreServer {
 
   /** Periodically asks about undecided transactions, and announces decided ones. */
   private resolve(): void {
-    if (this.keeper.state?.isLeading !== true) return
+    if (this.supervisor.state?.isLeading !== true) return
     this.parts.participant.askAgain()
     this.parts.coordinator.resendOutcomes()
     this.parts.sites.lookAgain()
@@ -254,15 +255,15 @@ export class StoreServer {
 
   /** The store's id; 0 until this node has learned it. */
   get id(): bigint {
-    return this.keeper.id
+    return this.supervisor.id
   }
 
   get isReplicated(): boolean {
     return this.group !== null
   }
 
-  get leadership(): MemberKeeper<Store>['leadership'] {
-    return this.keeper.leadership
+  get leadership(): MemberSupervisor<Store>['leadership'] {
+    return this.supervisor.leadership
   }
 
   /** For a replicated store only: this node's ID in it. @throws StoreRefusal `disk-full`, `reopening` */
@@ -280,20 +281,20 @@ export class StoreServer {
 
   /** @throws StoreRefusal `disk-full`, `reopening`, `not-leader`, `waiting` */
   current(): Store {
-    return this.keeper.current()
+    return this.supervisor.current()
   }
 
   /** This node's copy of the store, whether it leads or not. @throws StoreRefusal `disk-full`, `reopening` */
   own(): Store {
-    return this.keeper.own()
+    return this.supervisor.own()
   }
 
   close(): Promise<void> {
-    return this.keeper.close()
+    return this.supervisor.close()
   }
 
   /** Stops as if the process had died. */
   abandon(): Promise<void> {
-    return this.keeper.abandon()
+    return this.supervisor.abandon()
   }
 }

@@ -3,7 +3,7 @@ import { AsyncResource } from 'node:async_hooks'
 import timers, { clearTimeout } from 'node:timers'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
-import { nodeTimer, ON_IMMEDIATE, type TimerKeeper, takeTimers } from '../internals.ts'
+import { nodeTimer, ON_IMMEDIATE, type TimerBackend, takeTimers } from '../internals.ts'
 import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
@@ -26,7 +26,7 @@ function unlinkAll(): void {
   }
 }
 
-class VirtualTimer implements TimerKeeper {
+class VirtualTimer implements TimerBackend {
   readonly life: Life
   readonly timer: NodeJS.Timeout
   private readonly scope = new AsyncResource('Timeout')

@@ -23,7 +23,7 @@ import type { Queue } from '../../streams/queue.ts'
 import { ERROR_HOST_UNREACHABLE } from '../../transport/path-errors.ts'
 import { sendIcmpError } from '../icmp/send-error.ts'
 import { sourcesOf } from '../ip/addresses/groups.ts'
-import type { AddressKeeper, IpInterface } from '../ip/addresses/interfaces.ts'
+import type { AddressAnnouncer, IpInterface } from '../ip/addresses/interfaces.ts'
 import { addAddress, clearPathMtu, removeAddress } from '../ip/control.ts'
 import type { Ip } from '../ip/ip.ts'
 import { selectSource } from '../ip/routing/source-selection.ts'
@@ -47,7 +47,7 @@ type Reroute = (ether: Ether, mp: Mblk) => boolean
 /** Shortest time between two reactions to a returning carrier, in µs. */
 const LINK_UP_INTERVAL = 1_000_000
 
-export class Ether extends FrameLink implements NeighbourHost, ClaimHost, AddressKeeper {
+export class Ether extends FrameLink implements NeighbourHost, ClaimHost, AddressAnnouncer {
   readonly ip: Ip
   readonly neighbours: Neighbours
   readonly claims: Claims

@@ -29,7 +29,7 @@ import { PACKAGE_ROOT } from '../../../../stack/host/package-path.ts'
 import { withholdDescriptors } from '../../../../stack/host/process/inherited-descriptors.ts'
 import { HostMachine } from '../../../../stack/machine/host.ts'
 import type { DiskImages } from '../managed/disk-images.ts'
-import { imagesFolder, Keeper, type LifeControl, lifeOf } from '../managed/keeper.ts'
+import { imagesFolder, type LifeControl, lifeOf, NodeSupervisor } from '../managed/keeper.ts'
 import { BEAT_MS, hasCaughtUp, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
 import { unpackPutnext } from './unpack-putnext.ts'
 
@@ -39,9 +39,9 @@ const START_MS = 60_000
 type Forward = (socket: Socket, port: number, stranger: string | undefined) => void
 
 /** @throws StackError if the node cannot start at all */
-export const keepNode: RunNode = (plan, own) => new ProcessKeeper(plan, own).run()
+export const keepNode: RunNode = (plan, own) => new NodeProcessSupervisor(plan, own).run()
 
-class ProcessKeeper {
+class NodeProcessSupervisor {
   private readonly own: LifeProcess
   private readonly plan: NodePlan
   private readonly folder: string
@@ -80,7 +80,10 @@ class ProcessKeeper {
     const live = (images: DiskImages, control: LifeControl): Promise<void> => this.live(images, control)
     const signal = AbortSignal.any([this.own.signal, this.fatal.signal])
     try {
-      await new Keeper({ machine, disk, events, config, directory: dirname(file), live }, signal).run()
+      await new NodeSupervisor(
+        { machine, disk, events, config, directory: dirname(file), live },
+        signal,
+      ).run()
     } finally {
       for (const server of servers) server.close()
       await lock.release()

@@ -44,7 +44,7 @@ export interface LifeControl {
   restart(reason: string): void
 }
 
-export interface KeeperPlace {
+export interface NodeSupervisorOptions {
   readonly machine: Machine
   readonly disk: Disk
   readonly events: EventLog
@@ -96,8 +96,8 @@ export async function lifeOf(
 
 export const trialOf = (images: DiskImages): string | null => (images.isOnTrial ? images.current!.id : null)
 
-export class Keeper {
-  private readonly place: KeeperPlace
+export class NodeSupervisor {
+  private readonly place: NodeSupervisorOptions
   private readonly signal: AbortSignal
   private hasEverStarted = false
   private failures = 0
@@ -107,7 +107,7 @@ export class Keeper {
   private failure: Error | null = null
 
   /** @param signal - ends the node in order, and then the keeper */
-  constructor(place: KeeperPlace, signal: AbortSignal) {
+  constructor(place: NodeSupervisorOptions, signal: AbortSignal) {
     this.place = place
     this.signal = signal
   }

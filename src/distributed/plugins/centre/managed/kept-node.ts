@@ -7,7 +7,7 @@ import type { LifeListener, Supervisor, SupervisorContext } from '../../../../la
 import type { CloseReport, Node } from '../../../../node/node.ts'
 import { anyAborted } from '../../../../stack/base/abort.ts'
 import type { DiskImages } from './disk-images.ts'
-import { Keeper, type KeeperPlace, type LifeControl, lifeOf } from './keeper.ts'
+import { type LifeControl, lifeOf, NodeSupervisor, type NodeSupervisorOptions } from './keeper.ts'
 
 export class KeptNode implements Supervisor {
   /** Null between two lives. */
@@ -25,8 +25,8 @@ export class KeptNode implements Supervisor {
 
   constructor(place: SupervisorContext) {
     this.place = place
-    const live: KeeperPlace['live'] = (images, control) => this.live(images, control)
-    this.done = new Keeper({ ...place, live }, this.ending.signal).run()
+    const live: NodeSupervisorOptions['live'] = (images, control) => this.live(images, control)
+    this.done = new NodeSupervisor({ ...place, live }, this.ending.signal).run()
     this.first = new Promise((resolve, reject) => {
       this.onFirst = resolve
       this.done.then(() => reject(this.ending.signal.reason), reject)

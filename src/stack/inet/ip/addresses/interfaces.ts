@@ -40,7 +40,7 @@ export interface SourceOptions {
 }
 
 /** A module that announces a link's addresses to the neighbours on that link. */
-export interface AddressKeeper {
+export interface AddressAnnouncer {
   /** The link's own hardware address. */
   readonly mac: MacAddress
   /** @param isTaken - the address was taken over from another node, so announce it at once */
@@ -95,7 +95,7 @@ export class IpInterface {
   /** Whether it leads to a kernel above the stack, and so to no other host. @internal */
   leadsUp = false
   /** Null on a link without neighbours. */
-  keeper: AddressKeeper | null = null
+  keeper: AddressAnnouncer | null = null
   /** Prefix length for broadcasts, if this link stands for a LAN. Its addresses have no route to their subnet. */
   lanLength: number | null = null
   packetsIn = 0

@@ -27,7 +27,7 @@ const TICK_MS = 1_000
 /** Election timeouts for which a disk may be silent, if they are long. */
 const HUNG_TIMEOUTS = 6
 
-export interface KeeperOptions
+export interface MemberSupervisorOptions
   extends Pick<StateOptions, 'disk' | 'folder' | 'name' | 'snapshotBytes' | 'segmentBytes'> {
   readonly from?: Callers | undefined
   readonly electionMs?: number | undefined
@@ -41,7 +41,7 @@ export interface KeeperOptions
   readonly onStopped?: () => void
 }
 
-export abstract class MemberKeeper<State extends ReplicatedState> {
+export abstract class MemberSupervisor<State extends ReplicatedState> {
   /** The owner adds its program, and then calls {@link listen}. */
   readonly rpc: RpcServer
   /** Null while it is being reopened. Each reopening makes a new one. */
@@ -51,7 +51,7 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
   protected readonly host: SocketHost
   protected readonly words: StateWords
   protected readonly disk: WatchedDisk
-  private readonly options: KeeperOptions
+  private readonly options: MemberSupervisorOptions
   private readonly retry = new Timer(() => this.inTurn(() => this.reopen()))
   private readonly ticking = new Timer(() => this.tick())
   private readonly scrubber: Scrubber
@@ -67,7 +67,7 @@ export abstract class MemberKeeper<State extends ReplicatedState> {
   private endReason: string | null = null
   private loggedId = 0n
 
-  constructor(host: SocketHost, words: StateWords, options: KeeperOptions) {
+  constructor(host: SocketHost, words: StateWords, options: MemberSupervisorOptions) {
     this.host = host
     this.words = words
     this.options = options

@@ -9,17 +9,17 @@ import { batchReply } from '../raft/held-calls.ts'
 import { type Member, ReceiveStatus, raftV1Service } from '../raft/raft-types.ts'
 import { CallBacks } from './call-back.ts'
 import { diskService } from './disk-report.ts'
-import { type KeeperOptions, MemberKeeper } from './keeper.ts'
 import { KnownMembers } from './known-members.ts'
 import { MEMBER_TROUBLES, MemberHealth, type MemberTrouble } from './member-health.ts'
 import { ReplicaMembership } from './membership.ts'
 import { ELECTION_MS, Replica, type ReplicaSettings } from './replica.ts'
 import type { ReplicatedKind, ReplicatedState, StateOptions } from './replicated-state.ts'
+import { MemberSupervisor, type MemberSupervisorOptions } from './supervisor.ts'
 
 /** Maximum concurrent calls from other members. */
 const MEMBER_CALLS = 4_096
 
-export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<State> {
+export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupervisor<State> {
   readonly membership: ReplicaMembership
   /** Null while it is being reopened. */
   replica: Replica<State> | null = null
@@ -31,7 +31,11 @@ export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<S
   private readonly known: KnownMembers
   private readonly callBacks: CallBacks
 
-  constructor(host: SocketHost, kind: ReplicatedKind<State>, options: KeeperOptions & ReplicaSettings) {
+  constructor(
+    host: SocketHost,
+    kind: ReplicatedKind<State>,
+    options: MemberSupervisorOptions & ReplicaSettings,
+  ) {
     super(host, kind.words, options)
     this.kind = kind
     this.settings = options
@@ -135,7 +139,7 @@ export class ReplicaKeeper<State extends ReplicatedState> extends MemberKeeper<S
     return this.replica?.isWaiting === true
   }
 
-  override get leadership(): MemberKeeper<State>['leadership'] {
+  override get leadership(): MemberSupervisor<State>['leadership'] {
     const isLeader = this.state?.isLeading === true
     return { isLeader, hasLeader: isLeader || this.replica?.log.core.missesLeader === false }
   }
