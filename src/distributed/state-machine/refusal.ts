@@ -48,7 +48,7 @@ export function errorOf({ reason, detail, mayHaveRun }: MachineRefusal): StackEr
 }
 
 /** An error's message and hint, as one text for a log or a peer. */
-export const textOf = ({ message, hint }: { message: string; hint?: string | undefined }): string =>
+export const messageWithHint = ({ message, hint }: { message: string; hint?: string | undefined }): string =>
   hint === undefined ? message : `${message}; ${hint}`
 
 /**

@@ -77,7 +77,7 @@ class Replacer {
     // The schema refuses what is skipped here.
     for (const { key, value } of items) {
       const written = aliased?.get(value) ?? value
-      if (isScalar(key) && isScalar(written)) this.pending.set(textOf(key), written)
+      if (isScalar(key) && isScalar(written)) this.pending.set(scalarSource(key), written)
     }
     try {
       for (const name of this.pending.keys()) this.settle(name, budget, 0)
@@ -104,7 +104,7 @@ class Replacer {
         `more than ${CHAIN_MAX} variables wait for each other here: declare each above those that use it`,
       )
     this.pending.delete(name)
-    const usual = this.replaceIn(textOf(written), written, budget, depth + 1)
+    const usual = this.replaceIn(scalarSource(written), written, budget, depth + 1)
     this.values.set(name, Object.hasOwn(this.given, name) ? this.given[name]! : usual)
     if (this.values.get(name) !== usual) this.changed.add(name)
   }
@@ -122,7 +122,7 @@ class Replacer {
   }
 }
 
-const textOf = (scalar: Scalar): string => scalar.source ?? String(scalar.value)
+const scalarSource = (scalar: Scalar): string => scalar.source ?? String(scalar.value)
 
 /** Gives a scalar another text. Without quotes it may now be a number or a boolean, as if it had been written so. */
 function retype(scalar: Scalar, text: string, { schema, options }: Document): void {

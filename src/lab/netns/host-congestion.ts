@@ -14,13 +14,16 @@ const CHECK_MS = 50
 /** The state ESTABLISHED in /proc/net/tcp. */
 const ESTABLISHED = '01'
 
-const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
+const readIfExists = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '')
 
 /** @returns a message unless the kernel has this control, or a module of that name to load on first use */
 export function missingInKernel(congestion: string): string | null {
   const name = kernelName(congestion)
-  const known = textOf('/proc/sys/net/ipv4/tcp_available_congestion_control').trim().split(' ')
-  if (known.includes(name) || textOf(`/lib/modules/${release()}/modules.dep`).includes(`/tcp_${name}.ko`))
+  const known = readIfExists('/proc/sys/net/ipv4/tcp_available_congestion_control').trim().split(' ')
+  if (
+    known.includes(name) ||
+    readIfExists(`/lib/modules/${release()}/modules.dep`).includes(`/tcp_${name}.ko`)
+  )
     return null
   return `this kernel has no congestion control named "${name}"; known: ${known.join(', ')}`
 }
@@ -41,7 +44,7 @@ interface HostClient<T> {
 /** True once iperf3 has both its connections to the server, for control and for data. */
 function isConnected(pid: number | undefined, address: string, port: number): boolean {
   try {
-    const table = textOf(`/proc/${pid}/net/${address.includes(':') ? 'tcp6' : 'tcp'}`)
+    const table = readIfExists(`/proc/${pid}/net/${address.includes(':') ? 'tcp6' : 'tcp'}`)
     const wanted = ` ${procEnd({ address, port })} ${ESTABLISHED} `
     return table.split('\n').filter(line => line.includes(wanted)).length >= 2
   } catch {

@@ -216,7 +216,9 @@ export class ControlClient {
       }
     }
     try {
-      return JSON.parse(await Promise.race([this.send('GET', path, undefined, signal).then(textOf), watch()]))
+      return JSON.parse(
+        await Promise.race([this.send('GET', path, undefined, signal).then(readResponseText), watch()]),
+      )
     } finally {
       ended.abort()
     }
@@ -250,7 +252,7 @@ export class ControlClient {
 
   /** Returns the node's metrics in the text format of Prometheus. */
   async metrics(): Promise<string> {
-    return textOf(await this.send('GET', '/metrics'))
+    return readResponseText(await this.send('GET', '/metrics'))
   }
 
   /**
@@ -330,7 +332,7 @@ export class ControlClient {
     const late = AbortSignal.timeout(this.answerMs + addresses.length * timeoutMs)
     const ends = signal === undefined ? late : AbortSignal.any([late, signal])
     const answer = await this.send('POST', '/reach', { addresses, timeoutMs }, ends)
-    return JSON.parse(await textOf(answer)) as (number | null)[]
+    return JSON.parse(await readResponseText(answer)) as (number | null)[]
   }
 
   /**
@@ -345,7 +347,7 @@ export class ControlClient {
   ): Promise<LateReply[]> {
     const body = { addresses: address === null ? [] : [address], timeoutMs, series }
     const answer = await this.send('POST', '/reach', body, AbortSignal.timeout(this.answerMs + timeoutMs))
-    return (JSON.parse(await textOf(answer)) as (number | null | LateReply)[]).flatMap(one =>
+    return (JSON.parse(await readResponseText(answer)) as (number | null | LateReply)[]).flatMap(one =>
       typeof one === 'number' ? { sequence: series.sequence, milliseconds: one } : (one ?? []),
     )
   }
@@ -491,7 +493,7 @@ export class ControlClient {
         resolve({ socket, headers: response.headers })
       })
       asked.on('response', response => {
-        textOf(response).then(text => reject(remoteError(response.statusCode ?? 500, text)), reject)
+        readResponseText(response).then(text => reject(remoteError(response.statusCode ?? 500, text)), reject)
       })
       asked.on('error', error => void connectError(this.path, error).then(reject))
       asked.end()
@@ -507,7 +509,7 @@ export class ControlClient {
     this.interrupt?.addEventListener('abort', giveUp)
     try {
       const ends = AbortSignal.any([late, givenUp.signal])
-      const answer = JSON.parse(await textOf(await this.send(method, path, body, ends))) as T
+      const answer = JSON.parse(await readResponseText(await this.send(method, path, body, ends))) as T
       this.answeredMs = performance.now()
       return answer
     } catch (error) {
@@ -533,7 +535,7 @@ export class ControlClient {
   ): Promise<IncomingMessage> {
     if (this.mustCheckRelease && path !== '/status' && path !== RELEASE_PATH) {
       const answer = await this.send('GET', RELEASE_PATH, undefined, signal)
-      this.checkRelease((JSON.parse(await textOf(answer)) as NodeStatus).version)
+      this.checkRelease((JSON.parse(await readResponseText(answer)) as NodeStatus).version)
     }
     const text = body === undefined ? '' : JSON.stringify(body)
     const added =
@@ -549,7 +551,7 @@ export class ControlClient {
       asked.on('response', response => {
         const status = response.statusCode ?? 500
         if (status < 400) resolve(response)
-        else textOf(response).then(reported => reject(remoteError(status, reported)), reject)
+        else readResponseText(response).then(reported => reject(remoteError(status, reported)), reject)
       })
       asked.end(text)
     })
@@ -611,7 +613,7 @@ function remoteError(status: number, text: string): StackError {
   }
 }
 
-async function textOf(response: IncomingMessage): Promise<string> {
+async function readResponseText(response: IncomingMessage): Promise<string> {
   response.setEncoding('utf8')
   let text = ''
   for await (const chunk of response) text += chunk as string

@@ -5,7 +5,7 @@
 
 import { formatMac, macOfName } from '../../stack/base/address/mac.ts'
 import { StackError } from '../../stack/base/errors.ts'
-import { textOf } from '../../stack/base/user-code.ts'
+import { thrownMessage } from '../../stack/base/user-code.ts'
 import { recordFailure, reportCloseFault, traceOf } from '../../stack/checks/code-failure.ts'
 import { framedStreams, type HostedDriver, hostedDrivers } from '../../stack/checks/hosted-driver.ts'
 import { errorLocators, placeOfError } from '../../stack/checks/open-error.ts'
@@ -84,7 +84,7 @@ class OwnLink implements HostedDriver {
       this.start(info)
     } catch (error) {
       if (!hasFailed) this.resume()
-      else this.stop(textOf(error))
+      else this.stop(thrownMessage(error))
       throw error
     }
     if (!this.hasFailed) this.stream.runtime.failures.end(source => source === this)
@@ -113,7 +113,7 @@ class OwnLink implements HostedDriver {
     } catch (cause) {
       this.info = former
       const place = errorLocators.get(info)?.(cause)
-      const text = `${textOf(cause)} (opening the driver ${info.name}${place ? `, at ${place}` : ''})`
+      const text = `${thrownMessage(cause)} (opening the driver ${info.name}${place ? `, at ${place}` : ''})`
       const known = cause instanceof StackError ? cause : undefined
       throw new StackError(known?.code ?? 'ERR_MODULE_FAULT', text, {
         cause,
@@ -168,7 +168,7 @@ class OwnLink implements HostedDriver {
   private fail(error: unknown): void {
     const { runtime, name } = this.stream
     const module = this.info.name
-    const [reason, place] = [textOf(error), placeOfError(this.info, error)]
+    const [reason, place] = [thrownMessage(error), placeOfError(this.info, error)]
     recordFailure(
       runtime,
       { kind: 'driver', module, stream: name, reason, place, source: this },

@@ -3,7 +3,7 @@
 import { StackError } from '../../stack/base/errors.ts'
 import { withoutOptions } from '../../stack/base/named-options.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { textOf } from '../../stack/base/user-code.ts'
+import { thrownMessage } from '../../stack/base/user-code.ts'
 import type { AnyDiscipline } from '../../stack/module/impair/discipline.ts'
 import { checkQueues } from '../../stack/module/impair/disciplines.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
@@ -78,7 +78,7 @@ export async function checkModules(
     } catch (error) {
       const known = error instanceof StackError ? error : undefined
       const more = { cause: error, ...(known?.hint && { hint: known.hint }) }
-      throw new StackError(known?.code ?? 'ERR_BAD_CONFIG', `${place}: ${textOf(error)}`, more)
+      throw new StackError(known?.code ?? 'ERR_BAD_CONFIG', `${place}: ${thrownMessage(error)}`, more)
     }
   }
   const toName = Object.entries(pushes).map(

@@ -12,7 +12,7 @@ const PROLOGUE_PART = /\s+|(?:\/\/|#!).*|\/\*[\s\S]*?\*\/|(['"])(.*?)\1[ \t]*(?:
 const LOOK_ALIKE = /^[ \t]*(['"`]) *use[ _-]*sh[\w -]*\1[ \t]*(?=;|$|\/[/*])/im
 
 /** @returns null if the file cannot be found or read; its import reports that */
-function textOf(name: string): string | null {
+function readModuleSource(name: string): string | null {
   try {
     const path = findModuleFile(name, '.')
     return path === null ? null : readFileSync(path, 'utf8')
@@ -27,11 +27,11 @@ function hasDirective(text: string): boolean {
 }
 
 /** @param name - a file or a package */
-export const saysShared = (name: string): boolean => hasDirective(textOf(name) ?? '')
+export const saysShared = (name: string): boolean => hasDirective(readModuleSource(name) ?? '')
 
 /** @returns a message if the file seems to mean the directive, but does not have it */
 export function directiveMistake(name: string): string | null {
-  const text = textOf(name) ?? ''
+  const text = readModuleSource(name) ?? ''
   const found = hasDirective(text) ? null : LOOK_ALIKE.exec(text)
   if (found === null) return null
   const place = `${name}:${text.slice(0, found.index).split('\n').length}`

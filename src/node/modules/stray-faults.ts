@@ -10,7 +10,7 @@
 
 import { StackError } from '../../stack/base/errors.ts'
 import type { Instant } from '../../stack/base/time.ts'
-import { textOf } from '../../stack/base/user-code.ts'
+import { thrownMessage } from '../../stack/base/user-code.ts'
 import { listFailure, recordFailure, traceOf } from '../../stack/checks/code-failure.ts'
 import { kindOf } from '../../stack/checks/declaration.ts'
 import { isOutdated } from '../../stack/checks/fallen.ts'
@@ -67,7 +67,7 @@ export function answersFor(runtime: Runtime, code: Code & { readonly run?: FileR
   const { version, modules, controls, queues, run } = code
   if (run?.failure) {
     const { error } = run.failure
-    const text = `the module file ${version.real} does not load: ${textOf(error)}`
+    const text = `the module file ${version.real} does not load: ${thrownMessage(error)}`
     throw new StackError('ERR_BAD_CONFIG', text, { cause: error })
   }
   for (const one of loaded) if (one.runtime === runtime && one.version.url === version.url) return
@@ -212,7 +212,7 @@ function listFailures(files: readonly Loaded[], error: unknown): void {
       // Further errors usually follow from the fault that has removed the module.
       const isListed = failures.list().some(one => one.module === info.name && one.stream !== NO_STREAM)
       if (isListed || isOutdated(runtime, info as AnyModule)) continue
-      const cause = { reason: textOf(error), place: placeOfError(info, error) }
+      const cause = { reason: thrownMessage(error), place: placeOfError(info, error) }
       listFailure(runtime, { kind: 'plain', module: info.name, stream: NO_STREAM, ...cause, source: info })
     }
 }
@@ -234,7 +234,7 @@ function reportFault(runtime: Runtime, files: readonly Loaded[], error: unknown)
   const names = [...new Set(files.flatMap(codeOf).map(({ name }) => name))]
   const who = names.length === 1 ? names[0] : `one of the modules ${names.join(', ')}`
   const place = placeOfError(files[0]?.modules[0] ?? {}, error)
-  const failure = { module: names.join(' or '), stream: NO_STREAM, reason: textOf(error), place }
+  const failure = { module: names.join(' or '), stream: NO_STREAM, reason: thrownMessage(error), place }
   recordFailure(
     runtime,
     { ...failure, kind: 'plain', source: null },

@@ -1,6 +1,6 @@
 /** The one form in which an error goes to another thread or process. Cloning or JSON would lose its code and hint. */
 import { ERROR_CODES, type ErrorCode, StackError } from './errors.ts'
-import { textOf } from './user-code.ts'
+import { thrownMessage } from './user-code.ts'
 
 /** Largest number of causes that are sent. A chain of causes may be a circle. */
 const CAUSES_MAX = 4
@@ -21,7 +21,7 @@ export interface SentError extends ErrorSummary {
 }
 
 export function errorSummary(error: unknown): ErrorSummary {
-  if (!(error instanceof StackError)) return { code: 'ERR_HOST', message: textOf(error) }
+  if (!(error instanceof StackError)) return { code: 'ERR_HOST', message: thrownMessage(error) }
   const { code, message, hint, mayHaveRun } = error
   return { code, message, ...(hint !== undefined && { hint }), ...(mayHaveRun && { mayHaveRun }) }
 }

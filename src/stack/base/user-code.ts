@@ -70,7 +70,7 @@ export const isBytes = (value: unknown): value is Uint8Array =>
     : Array.isArray(value) && value.every(isByte)
 
 /** The message of an error, or the text of any other value. It never throws. */
-export function textOf(value: unknown): string {
+export function thrownMessage(value: unknown): string {
   try {
     return String(value instanceof Error ? value.message : value)
   } catch {

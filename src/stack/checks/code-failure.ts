@@ -1,7 +1,7 @@
 /** Records a failure of users' code of any kind: in the counter, the verdict, the log and the status. */
 
 import { printable, printableEntry } from '../base/text/printable.ts'
-import { textOf } from '../base/user-code.ts'
+import { thrownMessage } from '../base/user-code.ts'
 import type { Deviations } from '../streams/health/deviations.ts'
 import type { ModuleFailure, ModuleFailures } from '../streams/health/failures.ts'
 import type { AnyQueue } from '../streams/module.ts'
@@ -29,7 +29,7 @@ export const listedName = (stream: AnyQueue['stream']): string =>
 export const failureOf = ({ stream, info }: AnyQueue, error: unknown): CodeFailure => ({
   module: info.name,
   stream: listedName(stream),
-  reason: textOf(error),
+  reason: thrownMessage(error),
   place: placeOfError(info, error),
 })
 
@@ -45,7 +45,8 @@ export interface CodeFault extends Pick<ModuleFailure, 'module' | 'stream' | 're
 }
 
 /** The text of an error for the log. */
-export const traceOf = (error: unknown): string => (error instanceof Error && error.stack) || textOf(error)
+export const traceOf = (error: unknown): string =>
+  (error instanceof Error && error.stack) || thrownMessage(error)
 
 /** @param text - for the log; null if the caller logs it, to limit the rate */
 export function recordFailure(runtime: Recorder, fault: CodeFault, text: string | null): void {
@@ -73,7 +74,12 @@ export function checkResult(
   stream = info.name,
 ): void {
   new HookRunner('plain', info, runtime, error => {
-    const failure = { module: info.name, stream, reason: textOf(error), place: placeOfError(info, error) }
+    const failure = {
+      module: info.name,
+      stream,
+      reason: thrownMessage(error),
+      place: placeOfError(info, error),
+    }
     recordFailure(runtime, { ...failure, kind: 'plain', source: null }, `${info.name}: ${traceOf(error)}`)
   }).check(hook, result)
 }

@@ -1,7 +1,7 @@
 /** Runs the hooks of users' code of every kind. The table of kinds says what a Promise from each of them means. */
 
 import { isPromise } from '../base/is-promise.ts'
-import { resultError, textOf } from '../base/user-code.ts'
+import { resultError, thrownMessage } from '../base/user-code.ts'
 import type { Deviations } from '../streams/health/deviations.ts'
 import { isFirstWarning } from './first-warning.ts'
 import { KINDS, type KindName, promiseRule } from './kinds.ts'
@@ -103,7 +103,7 @@ export class HookRunner<Definition extends Named = Named> {
     const rule = promiseRule(KINDS[kind], hook)
     if (rule === 'fails')
       refusePromise(kind, definition, hook, promise, error =>
-        this.warn(hook, `the Promise of "${hook}" was rejected: ${textOf(error)}`),
+        this.warn(hook, `the Promise of "${hook}" was rejected: ${thrownMessage(error)}`),
       )
     // The process would hear of a rejection too, but could not tell the instance.
     promise.then(undefined, this.fail)

@@ -126,11 +126,11 @@ export class KernelEndpoint implements DatagramEnd {
   /** The socket name for an address and port. An endpoint of family 6 shows an IPv4 address as v4-mapped. */
   private nameOf(address: IpAddress | null, port: number): SocketName | null {
     if (address === null) return null
-    return { address: this.textOf(address), family: this.family, port }
+    return { address: this.formatForFamily(address), family: this.family, port }
   }
 
   /** Formats an address as the kernel requires for this socket's family. */
-  textOf(address: IpAddress): string {
+  formatForFamily(address: IpAddress): string {
     const text = formatAddress(address)
     return this.family === 6 && address.family === 4 ? `::ffff:${text}` : text
   }
@@ -239,7 +239,7 @@ export class KernelEndpoint implements DatagramEnd {
   bind(address: IpAddress | null, port: number, isCalled = false): void {
     if (this.local !== null) throw new StackError('ERR_BAD_ARGUMENT', 'bind: the endpoint is bound already')
     if (address !== null) this.checkFamily('bind', address)
-    const text = address === null ? (this.family === 4 ? '0.0.0.0' : '::') : this.textOf(address)
+    const text = address === null ? (this.family === 4 ? '0.0.0.0' : '::') : this.formatForFamily(address)
     for (let left = PORT_TRIES; ; left--) {
       try {
         this.bindLine(this.main, text, port)
@@ -280,7 +280,7 @@ export class KernelEndpoint implements DatagramEnd {
     if (address === null) return null
     const line = this.makeLine(true, address)
     try {
-      this.bindLine(line, this.textOf(address), port)
+      this.bindLine(line, this.formatForFamily(address), port)
       this.apply(readUdpSettings({}, null), line)
       return line
     } catch {
@@ -301,12 +301,12 @@ export class KernelEndpoint implements DatagramEnd {
     if (this.remote !== null) this.disconnect()
     // The peer's datagrams must arrive at the main socket.
     this.locals?.close()
-    this.call(() => this.main.socket.connect(port, this.textOf(address), ignore))
+    this.call(() => this.main.socket.connect(port, this.formatForFamily(address), ignore))
     if (!this.isConnected())
       // Throw a generic error: Node reports the real reason a tick later, too late for the caller.
       throw new StackError(
         'ERR_NETWORK_UNREACHABLE',
-        `connect: no way to ${this.textOf(address)} port ${port}`,
+        `connect: no way to ${this.formatForFamily(address)} port ${port}`,
       )
     // Read the peer back from the kernel, which resolves 0.0.0.0 and link-local addresses without a zone.
     const peer = this.main.socket.remoteAddress()

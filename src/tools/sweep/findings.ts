@@ -49,7 +49,7 @@ export class SweepFindings {
 
   /** The runs must come in the order of the plan. */
   add({ rows, warnings, unexpected }: JudgedRun, verdict: Verdict | undefined): void {
-    const textOf = (names: readonly string[]): string =>
+    const formatVariables = (names: readonly string[]): string =>
       combinationText(Object.fromEntries(names.map(name => [name, String(rows[0]![name])])))
     const variables = Object.keys(this.plan.values)
     // As parts of one measurement, the runs give the longest stall of all.
@@ -66,18 +66,18 @@ export class SweepFindings {
       const unfinished = Number(fieldOf(row, 'unfinished'))
       this.flows += Number(fieldOf(row, 'flows'))
       this.unfinished += unfinished
-      if (unfinished > 0) this.withUnfinished.add(textOf(variables))
+      if (unfinished > 0) this.withUnfinished.add(formatVariables(variables))
     }
     const bad = rows.find(row => 'failed' in row)
     if (bad !== undefined && ++this.failed <= FAILURES_SHOWN)
       this.failures.push(
-        [textOf([...variables, 'seed']), bad['flow'], bad['failed']].filter(Boolean).join(': '),
+        [formatVariables([...variables, 'seed']), bad['flow'], bad['failed']].filter(Boolean).join(': '),
       )
     if (rows.every(row => 'failed' in row)) return
     const figures = figuresText(rows)
     const runs = figures === this.streak.figures ? this.streak.runs + 1 : 1
     this.streak = { figures, runs }
-    if (runs > 1 && runs === this.plan.seeds.length) this.identical.push(textOf(variables))
+    if (runs > 1 && runs === this.plan.seeds.length) this.identical.push(formatVariables(variables))
   }
 
   /** The warnings that every plot repeats. */

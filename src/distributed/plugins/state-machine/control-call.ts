@@ -5,7 +5,7 @@ import { text } from '../../../node/base/check-request.ts'
 import type { ControlContext } from '../../../node/control/context.ts'
 import type { RouteHandler } from '../../../node/control/control-plugin.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { textOf } from '../../../stack/base/user-code.ts'
+import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { stateMachines } from '../../service/state-machine/declaration.ts'
 
 const callRequest = v.strictObject({ machine: text, call: text, argument: v.optional(v.unknown()) })
@@ -39,7 +39,7 @@ async function postCall({ node, body, signal }: ControlContext): Promise<Machine
     return isJson(result) ? { text: shown, result } : { text: shown }
   } catch (error) {
     if (error instanceof StackError) throw error
-    return { thrown: textOf(error) }
+    return { thrown: thrownMessage(error) }
   }
 }
 

@@ -69,7 +69,7 @@ export function wordsOption(code: number, ...words: readonly number[]): ReplyOpt
 
 export const textOption = (code: number, text: string): ReplyOption => [code, Buffer.from(text, 'latin1')]
 
-const textOf = (option: Uint8Array = new Uint8Array()): string =>
+const decodeTextOption = (option: Uint8Array = new Uint8Array()): string =>
   Buffer.from(option).toString('latin1').split('\0', 1)[0]!
 
 /** @returns null unless it is a DHCP request of an Ethernet card */
@@ -81,7 +81,7 @@ export function readClientMessage(bytes: Uint8Array): ClientMessage | null {
   const type = options?.get(OPTION.type)?.[0]
   if (options === null || type === undefined || !isHostMac({ high, low })) return null
   const word = (code: number): number => (options.get(code)?.length === 4 ? i32(options.get(code)!, 0) : 0)
-  const hostName = textOf(options.get(OPTION.hostName))
+  const hostName = decodeTextOption(options.get(OPTION.hostName))
   return {
     type,
     mac: formatMac(high, low),
@@ -97,12 +97,12 @@ export function readClientMessage(bytes: Uint8Array): ClientMessage | null {
 }
 
 function loaderOf(options: DhcpOptions): BootLoader | null {
-  if (!textOf(options.get(OPTION.vendorClass)).startsWith('PXEClient')) return null
+  if (!decodeTextOption(options.get(OPTION.vendorClass)).startsWith('PXEClient')) return null
   // An iPXE without HTTP, as in some ROMs, counts as plain firmware, and so loads a complete one.
   const own = options.get(OPTION.ipxe) ?? new Uint8Array()
   const features: DhcpOptions = new Map()
   readOptionField(features, own, 0, own.length)
-  const isIpxe = textOf(options.get(OPTION.userClass)) === 'iPXE'
+  const isIpxe = decodeTextOption(options.get(OPTION.userClass)) === 'iPXE'
   if (features.has(IPXE_HAS_HTTP) || (isIpxe && features.size === 0)) return 'ipxe'
   const architecture = options.get(OPTION.architecture) ?? new Uint8Array()
   return FIRMWARE[architecture.length < 2 ? 0 : u16(architecture, 0)] ?? null

@@ -101,7 +101,7 @@ export class FileWriter {
         this.written.push({
           offset: offset + at,
           bytes: rest.subarray(0, count),
-          verifier: textOf(resok.verf),
+          verifier: verifierKey(resok.verf),
         })
       at += count
     }
@@ -123,7 +123,7 @@ export class FileWriter {
       this.bytes = 0
       if (written.length === 0) return
       const { resok } = await volume.ask(path, () => volume.nfs.commit({ file, offset: 0, count: 0 }))
-      const verifier = textOf(resok.verf)
+      const verifier = verifierKey(resok.verf)
       for (const piece of written) {
         if (piece.verifier === verifier) continue
         await this.room()
@@ -137,4 +137,4 @@ export class FileWriter {
   }
 }
 
-const textOf = (verifier: Uint8Array): string => Buffer.from(verifier).toString('latin1')
+const verifierKey = (verifier: Uint8Array): string => Buffer.from(verifier).toString('latin1')

@@ -8,7 +8,7 @@ import type { Applier } from '../applier.ts'
 import { leadEntry } from '../entries.ts'
 import { isHalt } from '../faults.ts'
 import { type LoadRequest, LoadStep, loadRequestXdr } from '../machine-types.ts'
-import { type MachineReason, textOf } from '../refusal.ts'
+import { type MachineReason, messageWithHint } from '../refusal.ts'
 import { BackupRecordReader } from './records.ts'
 
 /** First byte of the entries of a load. The request follows, in XDR. */
@@ -153,7 +153,7 @@ export class BackupLoading {
       if (step !== LoadStep.LOAD_CHECK) return null
       endSnapshot()
     } catch (error) {
-      return unfit(`the members cannot read the backup: ${textOf(error as Error)}`)
+      return unfit(`the members cannot read the backup: ${messageWithHint(error as Error)}`)
     }
     const { applier } = target
     if (!reader.isAtEnd) return unfit('the backup is cut off')
@@ -164,7 +164,7 @@ export class BackupLoading {
     if (applier.fault === null)
       applier.apply(index, leadEntry(own.nowMs, label.machine, own.version, own.cluster))
     if (applier.fault !== null)
-      return unfit(`the members cannot run the backup: ${textOf(applier.fault.error)}`)
+      return unfit(`the members cannot run the backup: ${messageWithHint(applier.fault.error)}`)
     return applier.version === own.version
       ? null
       : unfit(`the backup cannot be migrated to version ${own.version}`)

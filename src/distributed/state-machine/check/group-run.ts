@@ -9,7 +9,7 @@ import { World } from '../../../lab/sim/world.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topology.ts'
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
-import { textOf } from '../../../stack/base/user-code.ts'
+import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { faultCheckRules } from '../../../stack/base/verdict-rules.ts'
 import { CheckCallers } from './callers.ts'
 import { type GroupHistory, groupMistake } from './judge.ts'
@@ -116,12 +116,12 @@ export async function runGroup(
   }
   const ending = await recover(world, callers, members).then(
     closing => ({ closing }),
-    (error: unknown) => ({ problem: textOf(error) }),
+    (error: unknown) => ({ problem: thrownMessage(error) }),
   )
   const end = await world
     .until(members.close())
     .then(() => simulation.end())
-    .catch(textOf)
+    .catch(thrownMessage)
   if (ledgered.mistake !== null) throw ledgered.mistake
   if ('problem' in ending) throw groupMistake('recovery', `after the faults, ${ending.problem}`)
   if (typeof end === 'string') throw groupMistake('recovery', `the nodes do not stop cleanly: ${end}`)

@@ -27,7 +27,7 @@ const withArticle = (noun: string): string => `${/^[aeio]/i.test(noun) ? 'an' : 
 /** @param made - the pictures of the objects met so far, so that a cycle stays a cycle */
 export function pictureOf(value: unknown, made = new Map<object, Picture>()): Picture {
   if (value === null || value === undefined) return { type: `${value}`, text: `${value}` }
-  if (typeof value !== 'object') return { type: withArticle(typeof value), text: textOf(value) }
+  if (typeof value !== 'object') return { type: withArticle(typeof value), text: formatPrimitive(value) }
   if (made.has(value)) return made.get(value)!
   const type = withArticle(Object.getPrototypeOf(value)?.constructor?.name || 'Object')
   if (types.isDate(value)) return { type, text: inspect(value) }
@@ -41,7 +41,7 @@ export function pictureOf(value: unknown, made = new Map<object, Picture>()): Pi
   return picture
 }
 
-function textOf(value: unknown): string {
+function formatPrimitive(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value)
   if (typeof value === 'function') return 'a function'
   return Object.is(value, -0) ? '-0' : String(value)
@@ -57,7 +57,7 @@ function partsOf(value: object): (readonly [step: string, part: unknown])[] {
             [`.keys()[${at}]`, key],
             [`.values()[${at}]`, part],
           ]
-        : [[`.get(${textOf(key)})`, part]],
+        : [[`.get(${formatPrimitive(key)})`, part]],
     )
   return Object.entries(value).map(([key, part]) => [
     /^[a-z_$][\w$]*$/i.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`,

@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Random } from '../../../stack/base/prng.ts'
-import { placeIn, textOf } from '../../../stack/base/user-code.ts'
+import { placeIn, thrownMessage } from '../../../stack/base/user-code.ts'
 import { decodeArgument, encodingError, resultReply } from '../calls.ts'
 import type { StateMachine } from '../definition.ts'
 import { commandContext } from '../run.ts'
@@ -145,7 +145,7 @@ export class Subject {
     } catch (error) {
       if (error instanceof Mistake) throw error
       const thrown = error instanceof StackError ? error.cause : error
-      throw this.mistake(rule, hook, textOf(explain(error)), hint, thrown)
+      throw this.mistake(rule, hook, thrownMessage(explain(error)), hint, thrown)
     }
   }
 
@@ -170,7 +170,7 @@ export class Subject {
       'migrate',
       'it must return a new state for every state of the former version',
       () => migrated(this.machine, former),
-      error => `migrate fails: ${textOf(error)}`,
+      error => `migrate fails: ${thrownMessage(error)}`,
     )
   }
 
@@ -193,7 +193,7 @@ export class Subject {
       'restore',
       'let restore read what save writes',
       () => restoreState(this.machine, copies),
-      error => `${textOf(error)}; it has the state ${after}`,
+      error => `${thrownMessage(error)}; it has the state ${after}`,
     )
   }
 
@@ -205,7 +205,7 @@ export class Subject {
     } catch (error) {
       if (error instanceof Mistake) throw error
       const hint = 'it must return an argument in every state, also in the first'
-      throw new Mistake('calls', `${who} throws: ${textOf(error)}`, {
+      throw new Mistake('calls', `${who} throws: ${thrownMessage(error)}`, {
         hint,
         place: placeIn(this.machine, error),
       })
@@ -250,7 +250,7 @@ export class Subject {
         throw this.mistake(
           'values',
           name,
-          `the command ${name} cannot schedule: ${textOf(error)}`,
+          `the command ${name} cannot schedule: ${thrownMessage(error)}`,
           hint,
           error,
         )
@@ -306,7 +306,7 @@ export class Subject {
       'decode',
       'let decode read what encode writes',
       () => decodeArgument(this.machine, bytes),
-      error => `${what} cannot be decoded: ${textOf(error)}`,
+      error => `${what} cannot be decoded: ${thrownMessage(error)}`,
     )
   }
 }

@@ -1,7 +1,7 @@
 /** Logs what happens to a member's state machine, each thing once. */
 import type { Applier } from '../applier.ts'
 import { failureText } from '../calls.ts'
-import { textOf } from '../refusal.ts'
+import { messageWithHint } from '../refusal.ts'
 import type { MachineSupervisor } from './service.ts'
 
 const heldText = (names: readonly string[]): string | null =>
@@ -22,9 +22,9 @@ export class MemberEvents {
     const { fault, unsaveable, failedUpgrade } = applier
     if (fault === null && this.logged.get('fault'))
       this.supervisor.report('info', 'agrees', 'this member serves again')
-    this.logOnce('error', 'fault', fault && textOf(fault.error))
-    this.logOnce('error', 'upgrade-failed', failedUpgrade && textOf(failedUpgrade))
-    this.logOnce('error', 'unsaveable', unsaveable && textOf(unsaveable))
+    this.logOnce('error', 'fault', fault && messageWithHint(fault.error))
+    this.logOnce('error', 'upgrade-failed', failedUpgrade && messageWithHint(failedUpgrade))
+    this.logOnce('error', 'unsaveable', unsaveable && messageWithHint(unsaveable))
     this.logOnce('warn', 'scheduled-held', heldText(applier.schedule.heldNames))
   }
 

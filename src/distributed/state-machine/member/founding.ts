@@ -10,7 +10,7 @@ import { StoreRefusal } from '../../store/protocol/refusal.ts'
 import { placeText } from '../addresses.ts'
 import { withoutProcedure } from '../client/failure.ts'
 import { type DescribeReply, MachineV1Client, MemberStage, MemberWish } from '../machine-types.ts'
-import { describeMember, textOf } from '../refusal.ts'
+import { describeMember, messageWithHint } from '../refusal.ts'
 import { machineGroupWords } from '../words.ts'
 import type { Peers } from './peers.ts'
 
@@ -56,7 +56,9 @@ export function nextStep(isFirst: boolean, others: readonly Heard[]): FoundingSt
 }
 
 const whyNot = (error: Error & { readonly code?: string }): string =>
-  error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS' ? textOf(error) : withoutProcedure(error)
+  error.code === 'ERR_BAD_CONFIG' || error.code === 'ERR_ACCESS'
+    ? messageWithHint(error)
+    : withoutProcedure(error)
 
 export interface FoundingOptions {
   readonly machine: string
@@ -120,6 +122,6 @@ export class Founding {
     this.obstacle =
       refusal === ''
         ? 'it was added, and waits for the log'
-        : `${placeText(leader)} does not add it: ${textOf(new StoreRefusal(refusal, undefined, machineGroupWords(this.options.machine)))}`
+        : `${placeText(leader)} does not add it: ${messageWithHint(new StoreRefusal(refusal, undefined, machineGroupWords(this.options.machine)))}`
   }
 }

@@ -11,7 +11,7 @@ import type { RanCommand } from '../applier.ts'
 import type { StateMachine } from '../definition.ts'
 import { machineV1Service } from '../machine-types.ts'
 import { STATE_MACHINE_PORT } from '../port.ts'
-import { textOf } from '../refusal.ts'
+import { messageWithHint } from '../refusal.ts'
 import type { AppliedMachine } from './applied.ts'
 import { MemberEvents } from './events.ts'
 import { Founding } from './founding.ts'
@@ -79,7 +79,7 @@ export class MachineMember implements ServedMember {
     this.machine = machine
     this.peers = peers
     this.queryRunner = new QueryRunner(host.runtime, machine, electionMs, error =>
-      this.supervisor.report('error', 'endless-query', textOf(error)),
+      this.supervisor.report('error', 'endless-query', messageWithHint(error)),
     )
     this.time = new Timekeeper(host.runtime, {
       onTime: () => this.leader?.tend(),
@@ -203,9 +203,9 @@ export class MachineMember implements ServedMember {
     if (this.closing !== null) return 'it is closed'
     const applier = this.supervisor.state?.plain.applier
     const error = applier?.fault?.error ?? applier?.unsaveable
-    if (error) return textOf(error)
+    if (error) return messageWithHint(error)
     const failed = applier?.failedUpgrade
-    return this.foundingObstacle ?? this.supervisor.health() ?? (failed ? textOf(failed) : null)
+    return this.foundingObstacle ?? this.supervisor.health() ?? (failed ? messageWithHint(failed) : null)
   }
 
   get foundingObstacle(): string | null {

@@ -39,7 +39,7 @@ import {
   type TimedQueriesRequest,
   type WaitRequest,
 } from '../machine-types.ts'
-import { type MachineReason, textOf } from '../refusal.ts'
+import { type MachineReason, messageWithHint } from '../refusal.ts'
 import type { Absence } from './absence.ts'
 import type { AppliedMachine } from './applied.ts'
 import type { Negotiation } from './negotiation.ts'
@@ -132,7 +132,7 @@ export class MachineService implements MachineV1Service {
       machine: machine.name,
       machineVersion: machine.version,
       mayFound: member.mayFound,
-      fault: fitted(fault ? textOf(fault) : (supervisor.state?.distrust ?? '')),
+      fault: fitted(fault ? messageWithHint(fault) : (supervisor.state?.distrust ?? '')),
       founding: fitted(member.foundingObstacle ?? ''),
       group,
     }
@@ -265,7 +265,7 @@ export class MachineService implements MachineV1Service {
     return this.within(context, [], async () => {
       if (!this.mayManage(context)) throw new Refusal(NOT_ADMINISTRATOR)
       const { unsaveable } = this.serving(request.label).applier
-      if (unsaveable !== null) throw new Refusal('state-differs', textOf(unsaveable))
+      if (unsaveable !== null) throw new Refusal('state-differs', messageWithHint(unsaveable))
       const part = await this.backups.part(request, () => currentSnapshot(this.supervisor.member()))
       if (typeof part === 'string') throw new Refusal(part)
       return { isDone: true, part }
@@ -314,7 +314,11 @@ export class MachineService implements MachineV1Service {
   private refuseOnFault({ applier: { fault } }: AppliedMachine, mayHaveRun: boolean): void {
     if (fault === null) return
     const lasting = fault.kind === 'version' ? 'other-version' : 'state-differs'
-    throw new Refusal(this.member.hasNoHeir ? lasting : 'handing-over', textOf(fault.error), mayHaveRun)
+    throw new Refusal(
+      this.member.hasNoHeir ? lasting : 'handing-over',
+      messageWithHint(fault.error),
+      mayHaveRun,
+    )
   }
 
   /** Counts a request against the limits of its caller's address. */

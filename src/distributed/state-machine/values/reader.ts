@@ -113,7 +113,7 @@ export class CborReader {
 
   private text(): string {
     const start = this.skip(this.head(cbor.TEXT))
-    return textOf(this.bytes, start, this.at)
+    return decodeUtf8(this.bytes, start, this.at)
   }
 
   /** Reads a text that is likely to recur, such as a key. V8 would have to look up a new string at each use. */
@@ -121,14 +121,14 @@ export class CborReader {
     const { bytes } = this
     const start = this.skip(this.head(cbor.TEXT))
     const length = this.at - start
-    if (length > cbor.SHORT_TEXT) return textOf(bytes, start, this.at)
+    if (length > cbor.SHORT_TEXT) return decodeUtf8(bytes, start, this.at)
     let slot = 0
     for (let at = start; at < this.at; at++) slot = (slot * 31 + bytes[at]!) & (NAME_SLOTS - 1)
     const known = NAMES[slot]!
     let same = 0
     while (same < length && known.charCodeAt(same) === bytes[start + same]) same++
     if (same === length && known.length === length) return known
-    const text = textOf(bytes, start, this.at)
+    const text = decodeUtf8(bytes, start, this.at)
     if (text.length === length) NAMES[slot] = text
     return text
   }
@@ -233,7 +233,7 @@ function halfFloat(bits: number): number {
   return sign * (exponent === 0 ? fraction * 2 ** -24 : (fraction + 1_024) * 2 ** (exponent - 25))
 }
 
-const textOf = (bytes: Uint8Array, start: number, end: number): string =>
+const decodeUtf8 = (bytes: Uint8Array, start: number, end: number): string =>
   readUtf8(bytes, start, end) ?? raise(malformed('a text is not UTF-8'))
 
 function wtf8Text(bytes: Uint8Array): string {
@@ -242,8 +242,8 @@ function wtf8Text(bytes: Uint8Array): string {
   for (let at = 0; at + 2 < bytes.length; at++) {
     if (bytes[at] !== 0xed || bytes[at + 1]! < 0xa0) continue
     const surrogate = 0xd000 | ((bytes[at + 1]! & 0x3f) << 6) | (bytes[at + 2]! & 0x3f)
-    text += textOf(bytes, start, at) + String.fromCharCode(surrogate)
+    text += decodeUtf8(bytes, start, at) + String.fromCharCode(surrogate)
     start = at + 3
   }
-  return text + textOf(bytes, start, bytes.length)
+  return text + decodeUtf8(bytes, start, bytes.length)
 }

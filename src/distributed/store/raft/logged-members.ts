@@ -86,8 +86,8 @@ function membersIn(data: Uint8Array, index: number): Members | null {
 const has = (changes: readonly MembersAt[], { index, members }: MembersAt): boolean =>
   changes.some(one => one.index === index && isSame(one.members, members))
 
-const isSame = (one: Members, other: Members): boolean => textOf(one) === textOf(other)
+const isSame = (one: Members, other: Members): boolean => membershipKey(one) === membershipKey(other)
 
 /** The parts of a membership that decide which members get the log, and which form a majority. */
-const textOf = ({ all, voters, leaving, witness }: Members): string =>
+const membershipKey = ({ all, voters, leaving, witness }: Members): string =>
   `${all.map(({ id }) => id)};${voters};${leaving};${witness?.holders}`

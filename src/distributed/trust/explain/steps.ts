@@ -70,12 +70,12 @@ const ALERTS: Readonly<Record<number, string>> = {
 
 const groupName = (id: number): string => GROUPS[id] ?? `group ${id}`
 const brief = (bytes: Buffer): string => `${bytes.toString('hex', 0, 6)}…`
-const textOf = (bytes: Buffer): string => printable(bytes.toString('latin1'))
+const printableText = (bytes: Buffer): string => printable(bytes.toString('latin1'))
 
 function protocolsIn(extensions: Map<number, TlsFields>): string {
   const list = new TlsFields(extensions.get(PROTOCOLS)?.vector(2) ?? Buffer.alloc(0))
   const names: string[] = []
-  while (!list.isAtEnd) names.push(textOf(list.vector(1)))
+  while (!list.isAtEnd) names.push(printableText(list.vector(1)))
   return names.join(', ')
 }
 
@@ -95,7 +95,7 @@ class Narrator {
   alert: string | null = null
   private isModern = false
 
-  textOf({ from, name, body }: TlsMessage): string {
+  describeMessage({ from, name, body }: TlsMessage): string {
     const fields = new TlsFields(body)
     const holder = this.chains[from][0]
     const key = holder === undefined ? 'its private key' : `the private key of ${holderOf(holder)}`
@@ -154,7 +154,7 @@ class Narrator {
     const protocols = protocolsIn(extensions)
     return [
       `Offers ${suites} cipher suites${protocols === '' ? '' : ` and the protocols ${protocols}`}.`,
-      ...(name === undefined ? [] : [`Asks for the server ${textOf(name)}.`]),
+      ...(name === undefined ? [] : [`Asks for the server ${printableText(name)}.`]),
       ...keySharesIn(extensions),
     ].join(' ')
   }
@@ -208,7 +208,7 @@ export function handshakeStory(messages: readonly TlsMessage[]): HandshakeStory 
   const narrator = new Narrator()
   const steps = messages.map(message => {
     const { from, name, isEncrypted, body } = message
-    return { from, message: name, isEncrypted, bytes: body.length, text: narrator.textOf(message) }
+    return { from, message: name, isEncrypted, bytes: body.length, text: narrator.describeMessage(message) }
   })
   const { chains, group, isClientAsked, alert } = narrator
   return { steps, chains, group, isClientAsked, alert }

@@ -52,7 +52,7 @@ export class MemoryModules {
     if (url.startsWith(GUARDED_SCHEME))
       return this.reexport(url.slice(GUARDED_SCHEME.length, url.indexOf('?')))
     const path = fileURLToPath(url)
-    const text = this.textOf(path)
+    const text = this.readSource(path)
     if (!/\.m?ts$/.test(path))
       return this.isModule(path, text) ? { format: 'module', source: text } : this.reexport(path)
     return { format: 'module-typescript', source: text }
@@ -72,7 +72,7 @@ export class MemoryModules {
     return { format: 'module', source: lines.join('\n') }
   }
 
-  private textOf(path: string): string {
+  private readSource(path: string): string {
     if (/\.(?:node|wasm|cts)$/.test(path))
       throw new Error(`${path} cannot be verified: signed code loads no native add-on, .wasm or .cts file`)
     const bytes = this.source.bytesOf(path)
@@ -103,9 +103,9 @@ export class MemoryModules {
     this.required.set(id, module)
     try {
       if (id.startsWith('node:')) module.exports = this.builtin(id)
-      else if (id.endsWith('.json')) module.exports = JSON.parse(this.textOf(id))
+      else if (id.endsWith('.json')) module.exports = JSON.parse(this.readSource(id))
       else {
-        const text = this.textOf(id)
+        const text = this.readSource(id)
         if (this.isModule(id, text))
           throw new Error(`${id} is an ES module: signed code loads it with import, not require`)
         // The marked URL as the file's name passes the mark on to its import() calls.

@@ -1,5 +1,5 @@
 /** The rules about packets for drivers: a translator turns them back, and a multiplexor carries them to its peer. */
-import { textOf } from '../../../stack/base/user-code.ts'
+import { thrownMessage } from '../../../stack/base/user-code.ts'
 import type { Bench, ComplianceOptions } from '../../../stack/checks/testing/compliance-bench.ts'
 import { distinctFlows, packetRules } from '../../../stack/checks/testing/compliance-packets.ts'
 import { ModuleMistake } from '../../../stack/checks/testing/mistake.ts'
@@ -48,7 +48,7 @@ const asForModules =
       const file = moduleFiles.get(info)
       if (file === undefined || (error instanceof ModuleMistake && error.clue.place)) throw error
       const line = lineOfFunction(options.source ?? '', 'send')
-      const [text, ...details] = textOf(error).split('\n')
+      const [text, ...details] = thrownMessage(error).split('\n')
       const place = line === null ? file : `${file}:${line}`
       throw new ModuleMistake(text!, { place, details: details.join('\n') || undefined }, { cause: error })
     }

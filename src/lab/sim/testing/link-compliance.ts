@@ -6,7 +6,7 @@ import { claimOf } from '../../../node/modules/own-driver.ts'
 import { assert } from '../../../stack/base/assert.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { milliseconds, seconds } from '../../../stack/base/time.ts'
-import { textOf } from '../../../stack/base/user-code.ts'
+import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { ETHERNET_HEADER_SIZE, IPV4_HEADER_SIZE, UDP_HEADER_SIZE } from '../../../stack/base/wire.ts'
 import { placeOfError } from '../../../stack/checks/open-error.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
@@ -96,12 +96,12 @@ class LinkBench {
   }
 
   private note(Mistake: typeof ModuleMistake, error: unknown): void {
-    this.mistake ??= new Mistake(textOf(error), { place: placeOfError(this.info, error) })
+    this.mistake ??= new Mistake(thrownMessage(error), { place: placeOfError(this.info, error) })
   }
 
   /** @returns the leak that explains a rule's failure, or null */
   leakBehind(error: unknown): ModuleMistake | null {
-    const [mp] = textOf(error).includes('arena not whole') ? (this.arena?.keptMessages() ?? []) : []
+    const [mp] = thrownMessage(error).includes('arena not whole') ? (this.arena?.keptMessages() ?? []) : []
     if (mp === undefined) return null
     const isSent = this.uppers.has(mp.keeper as object)
     const [receiver, calls] = this.isDefined

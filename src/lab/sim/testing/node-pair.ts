@@ -1,7 +1,7 @@
 /** The fixture of the rules for tunnels and protocols: two stacks in virtual time, on an Ethernet that judges each packet. */
 import { addressesOfEnd, optionsOfEnds, type TrialEnds } from '../../../node/links/trial-link.ts'
 import { type Duration, milliseconds, seconds } from '../../../stack/base/time.ts'
-import { textOf } from '../../../stack/base/user-code.ts'
+import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { Lockstep } from '../../../stack/checks/lockstep.ts'
 import { placeInStack } from '../../../stack/checks/stack-frames.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
@@ -164,11 +164,11 @@ export class NodePair {
     try {
       return open()
     } catch (error) {
-      throw new OpenMistake(textOf(error), {}, { cause: error })
+      throw new OpenMistake(thrownMessage(error), {}, { cause: error })
     } finally {
       for (const stream of runtime.streams)
         if (!before.has(stream))
-          stream.onUncaught = error => this.blame(textOf(error), placeInStack((error as Error)?.stack))
+          stream.onUncaught = error => this.blame(thrownMessage(error), placeInStack((error as Error)?.stack))
     }
   }
 

@@ -2,7 +2,7 @@
 import { assert } from '../../../stack/base/assert.ts'
 import { Prng } from '../../../stack/base/prng.ts'
 import { milliseconds, seconds } from '../../../stack/base/time.ts'
-import { textOf } from '../../../stack/base/user-code.ts'
+import { thrownMessage } from '../../../stack/base/user-code.ts'
 import * as wire from '../../../stack/base/wire.ts'
 import { hostedDrivers } from '../../../stack/checks/hosted-driver.ts'
 import type { ComplianceCase } from '../../../stack/checks/testing/compliance.ts'
@@ -352,7 +352,7 @@ const RULES: PairRules<TunnelBench> = {
         UdpEndpoint.open(pair.nodes[1].runtime, { bind: { port } }).close()
     } catch (error) {
       throw new ModuleMistake(
-        `UDP port ${port} is still taken after the close (${textOf(error)}): close the endpoint in "close"`,
+        `UDP port ${port} is still taken after the close (${thrownMessage(error)}): close the endpoint in "close"`,
       )
     }
     bench.open(sides[1], pair.options[1])

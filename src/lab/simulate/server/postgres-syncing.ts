@@ -13,18 +13,18 @@ type Settings = Readonly<Record<string, unknown>>
 export const stopsSyncing = (settings: Settings): boolean =>
   SYNC_SETTINGS.some(name => OFF.test(`${settings[name] ?? 'on'}`))
 
-const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'latin1') : '')
+const readIfExists = (path: string): string => (existsSync(path) ? readFileSync(path, 'latin1') : '')
 
 /** @param settings - those of the command line, which override the files, but not a database or role */
 export function stopsSyncingIn(data: string, settings: Settings): boolean {
   const lines = ['postgresql.conf', 'postgresql.auto.conf'].flatMap(name => [
-    ...textOf(join(data, name)).matchAll(LINE),
+    ...readIfExists(join(data, name)).matchAll(LINE),
   ])
   const saved = Object.fromEntries(lines.map(([, name, value]) => [name!.toLowerCase(), value]))
   if (stopsSyncing({ ...saved, ...settings })) return true
   const catalogs = join(data, 'global')
   return (
     existsSync(catalogs) &&
-    readdirSync(catalogs).some(name => OFF_IN_CATALOG.test(textOf(join(catalogs, name))))
+    readdirSync(catalogs).some(name => OFF_IN_CATALOG.test(readIfExists(join(catalogs, name))))
   )
 }

@@ -33,7 +33,8 @@ export const unlessEnded = <T>(work: () => T): T | undefined => unless(['ENOENT'
 export const unlessHidden = <T>(work: () => T): T | undefined =>
   unless(['ENOENT', 'ESRCH', 'EACCES', 'EPERM'], work)
 
-const textOf = (fd: number): string => buffer.toString('latin1', 0, readSync(fd, buffer, 0, buffer.length, 0))
+const readFromStart = (fd: number): string =>
+  buffer.toString('latin1', 0, readSync(fd, buffer, 0, buffer.length, 0))
 
 function warnOnce(): void {
   if (hasWarned) return
@@ -94,7 +95,7 @@ export class ServerThreads {
     if (thread === undefined) return undefined
     return unlessEnded(() => ({
       title: readFileSync(`/proc/${this.awake}/cmdline`, 'utf8').replaceAll('\0', ' ').trim().slice(0, 120),
-      isStopped: /^State:\s+t/im.test(textOf(thread.status)),
+      isStopped: /^State:\s+t/im.test(readFromStart(thread.status)),
     }))
   }
 
@@ -130,7 +131,7 @@ export class ServerThreads {
   private callOf({ syscall }: Thread): string | undefined {
     if (syscall === undefined) return undefined
     return unlessHidden(() => {
-      const call = this.readsAsUser ? undefined : unless(['EPERM'], () => textOf(syscall))
+      const call = this.readsAsUser ? undefined : unless(['EPERM'], () => readFromStart(syscall))
       this.readsAsUser = call === undefined
       return call ?? fileCalls.read(this.user, syscall).now()
     })
@@ -144,7 +145,7 @@ export class ServerThreads {
     thread.isOpaque = call === undefined
     this.awake = tid
     if (call?.startsWith('running')) return true
-    const status = unlessEnded(() => textOf(thread.status))
+    const status = unlessEnded(() => readFromStart(thread.status))
     const state = status && /^State:\s+(.)/m.exec(status)![1]
     if (status && state !== 'S' && state !== 'Z') return true
     this.awake = undefined

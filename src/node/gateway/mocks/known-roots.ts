@@ -16,7 +16,7 @@ const CERTIFICATE = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]*-----E
 const GIT_MS = 10_000
 
 /** The text of a regular file; empty for others, and if it cannot be read. */
-function textOf(file: string): string {
+function readRegularFile(file: string): string {
   try {
     return statSync(file).isFile() ? readFileSync(file, 'utf8') : ''
   } catch {
@@ -25,7 +25,7 @@ function textOf(file: string): string {
 }
 
 /** The certificates in a file, as PEM. A key beside them is left out. */
-export const certificatesIn = (file: string): string[] => textOf(file).match(CERTIFICATE) ?? []
+export const certificatesIn = (file: string): string[] => readRegularFile(file).match(CERTIFICATE) ?? []
 
 /** The roots in a file, or in a folder of `openssl rehash`, which pip and `requests` accept in its place. */
 export function rootsAt(path: string): string[] {
@@ -48,7 +48,7 @@ function filesOfGit(): string[] {
 export function filesToCover(): string[] {
   const paths = [...SYSTEM_FILES, ...filesOfGit()].filter(existsSync).map(path => realpathSync(path))
   return [...new Set(paths)].filter(
-    path => certificatesIn(path).length > 0 && !/PRIVATE KEY/.test(textOf(path)),
+    path => certificatesIn(path).length > 0 && !/PRIVATE KEY/.test(readRegularFile(path)),
   )
 }
 
@@ -64,6 +64,6 @@ export function filesOfPip(env: NodeJS.ProcessEnv, cwd: string): string[] {
   ]
   return [folders.flat().map(folder => join(folder, 'pip.conf')), PIP_CONFIG_FILE]
     .flat()
-    .flatMap(file => [...textOf(resolve(cwd, file)).matchAll(/^cert[ \t]*[=:][ \t]*(.*\S)/gm)])
+    .flatMap(file => [...readRegularFile(resolve(cwd, file)).matchAll(/^cert[ \t]*[=:][ \t]*(.*\S)/gm)])
     .map(([, path]) => path!.replace(/^~(?=\/)/, HOME))
 }

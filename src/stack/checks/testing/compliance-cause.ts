@@ -2,7 +2,7 @@
 import { splitTrace } from '../../base/stack-trace.ts'
 import { seconds } from '../../base/time.ts'
 import type { Timer, Timers } from '../../base/timers.ts'
-import { textOf } from '../../base/user-code.ts'
+import { thrownMessage } from '../../base/user-code.ts'
 import type { Mblk } from '../../streams/mblk/mblk.ts'
 import { M_DATA, typeName } from '../../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../../streams/module.ts'
@@ -107,7 +107,7 @@ function leakedMessage({ test }: Bench): ModuleMistake | null {
 
 /** @returns the mistake behind an error that reports a write to a free block; null for any other error */
 export function strayWrite(writer: 'module' | 'driver', error: unknown): ModuleMistake | null {
-  if (!/a freed \w+ block was written/.test(textOf(error))) return null
+  if (!/a freed \w+ block was written/.test(thrownMessage(error))) return null
   return new ModuleMistake(
     `the ${writer} writes to freed memory. In bytes(mp), the data starts at mp.rptr, not at 0. ${KEPT_VIEW}`,
   )

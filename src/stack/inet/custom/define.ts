@@ -3,7 +3,7 @@
 import { StackError } from '../../base/errors.ts'
 import { readOptions } from '../../base/module-options.ts'
 import { sharedTable } from '../../base/shared-table.ts'
-import { isInSiteFile, noteSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
+import { isInSiteFile, noteSite, placeIn, thrownMessage, withPlace } from '../../base/user-code.ts'
 import { IPPROTO_UDP, NH_DESTINATION, NH_FRAGMENT, NH_NONE, NH_ROUTING } from '../../base/wire.ts'
 import { endReplaced } from '../../checks/code-failure.ts'
 import { madeFrom } from '../../checks/declaration.ts'
@@ -190,7 +190,7 @@ function optionsOf(definition: Definition, given: unknown): ProtocolOptions {
     }))
   } catch (cause) {
     const isRefusal = (cause as StackError | null)?.code === 'ERR_BAD_CONFIG'
-    const text = `${isRefusal ? '' : `protocols.${definition.name}: `}${textOf(cause)}`
+    const text = `${isRefusal ? '' : `protocols.${definition.name}: `}${thrownMessage(cause)}`
     const place = placeIn(definition, isInSiteFile(definition, cause) ? cause : null)
     throw new StackError('ERR_BAD_CONFIG', withPlace(text, place), { cause })
   }

@@ -3,7 +3,7 @@
 import { StackError } from '../../base/errors.ts'
 import type { Instant } from '../../base/time.ts'
 import { Timer } from '../../base/timers.ts'
-import { placeIn, resultError, textOf, withPlace } from '../../base/user-code.ts'
+import { placeIn, resultError, thrownMessage, withPlace } from '../../base/user-code.ts'
 import { misuse, shown } from '../../checks/calls/misuse.ts'
 import { recordFailure, traceOf } from '../../checks/code-failure.ts'
 import { HookRunner } from '../../checks/runner.ts'
@@ -26,7 +26,7 @@ export function protocolFault(
   isRunning = true,
 ): StackError {
   const { name: module, over } = definition
-  const [reason, place] = [textOf(cause), placeIn(definition, cause)]
+  const [reason, place] = [thrownMessage(cause), placeIn(definition, cause)]
   const fault = { kind, module, stream: 'ip' in over ? 'ip' : 'udp', reason, place }
   recordFailure(
     runtime,

@@ -1,7 +1,7 @@
 /** Finds the discipline and the options that a link's `queue` names, as in `red:min=5:max=15`. */
 import { StackError } from '../../base/errors.ts'
 import { defaultsProblem, readNamedOptions, withoutOptions } from '../../base/named-options.ts'
-import { hasSite, placeIn, textOf, withPlace } from '../../base/user-code.ts'
+import { hasSite, placeIn, thrownMessage, withPlace } from '../../base/user-code.ts'
 import { frozenCopy, refusal } from '../../checks/definition.ts'
 import { KINDS } from '../../checks/kinds.ts'
 import { errorLocators } from '../../checks/open-error.ts'
@@ -76,7 +76,7 @@ export function checkQueues(options: ImpairOptions, own: OwnQueues = new Map()):
     try {
       refusePromise('queue', chosen.discipline, 'init', chosen.discipline.init(chosen.options))
     } catch (cause) {
-      const text = `impair: the queue ${settings.queue} does not start: ${textOf(cause)}`
+      const text = `impair: the queue ${settings.queue} does not start: ${thrownMessage(cause)}`
       throw new StackError('ERR_BAD_CONFIG', withPlace(text, placeInQueue(chosen.discipline, cause)), {
         cause,
       })

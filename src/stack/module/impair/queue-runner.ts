@@ -5,7 +5,7 @@
  */
 import type { Counters } from '../../base/counters.ts'
 import type { Random } from '../../base/prng.ts'
-import { resultError, textOf, withPlace } from '../../base/user-code.ts'
+import { resultError, thrownMessage, withPlace } from '../../base/user-code.ts'
 import { type CodeFault, listFailure, recordFailure } from '../../checks/code-failure.ts'
 import { endLoan } from '../../checks/lend.ts'
 import { HookRunner } from '../../checks/runner.ts'
@@ -44,7 +44,7 @@ export interface QueueLink {
 }
 
 function problemOf(packet: unknown): string {
-  if (!(packet instanceof PacketHandle)) return `it gave ${textOf(packet)} in place of a packet`
+  if (!(packet instanceof PacketHandle)) return `it gave ${thrownMessage(packet)} in place of a packet`
   return packet.owner === null ? GONE : "it used another link's packet: keep packets in queue.state"
 }
 
@@ -252,7 +252,7 @@ export class QueueRunner implements LinkQueue, Holder {
   private fail(error: unknown): void {
     if (this.fault !== null || this.hasEnded) return
     const { name } = this.discipline
-    const reason = `failed ${this.hook === null ? 'outside its functions' : `in ${this.hook}`}: ${textOf(error)}`
+    const reason = `failed ${this.hook === null ? 'outside its functions' : `in ${this.hook}`}: ${thrownMessage(error)}`
     const { stream } = this.link
     const place = placeInQueue(this.discipline, error)
     this.failure = { kind: 'queue', module: name, stream: stream.name, reason, place, source: this }

@@ -93,7 +93,7 @@ export class DgramReceiver {
     if (size > 0) readMessage(mp.cont!, 0, data, 0, size, 'edge')
     this.stream.runtime.watcher?.copied(this.stream, size)
     const remote: RemoteInfo = {
-      address: this.textOf(mp),
+      address: this.formatSender(mp),
       family: this.family === 4 ? 'IPv4' : 'IPv6',
       port: mp.dblk.arena.words[(mp.rptr >> 2) + REMOTE_PORT]!,
       size,
@@ -103,7 +103,7 @@ export class DgramReceiver {
     this.hasLostListener = hadListener && this.to.lacksListener?.() === true && !this.stream.isClosed
   }
 
-  private textOf(mp: Mblk): string {
+  private formatSender(mp: Mblk): string {
     const { words } = mp.dblk.arena
     const at = (mp.rptr >> 2) + REMOTE
     const last = this.lastWords

@@ -37,7 +37,7 @@ function placedAs(encoding: BufferEncoding): 'latin1' | 'utf8' | null {
 /** A Buffer over the most recently used arena, for encoding strings into it. */
 let text: Buffer = Buffer.alloc(0)
 let textBytes: Uint8Array | null = null
-function textOf({ bytes }: Arena): Buffer {
+function arenaBuffer({ bytes }: Arena): Buffer {
   if (textBytes !== bytes) text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   textBytes = bytes
   return text
@@ -102,7 +102,7 @@ export class Outbox {
       if (length === 0) continue
       if (typeof chunk === 'string') {
         const room = UTF8_BYTES_MAX * length
-        mp.wptr += writeText(arena, 'edge', textOf(arena), mp.wptr, chunk, placedAs(encoding)!, room)
+        mp.wptr += writeText(arena, 'edge', arenaBuffer(arena), mp.wptr, chunk, placedAs(encoding)!, room)
       } else {
         copyBytes(arena, 'edge', bytes, mp.wptr, chunk, 0, length)
         mp.wptr += length

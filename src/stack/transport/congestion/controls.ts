@@ -1,7 +1,7 @@
 /** Congestion controls by the names that settings use, such as `cubic:beta=0.8`: those built in, and those of one stack. */
 import { type ErrorCode, StackError } from '../../base/errors.ts'
 import { readNamedOptions, withoutOptions } from '../../base/named-options.ts'
-import { textOf } from '../../base/user-code.ts'
+import { thrownMessage } from '../../base/user-code.ts'
 import { refusePromise } from '../../checks/runner.ts'
 import type { Runtime } from '../../streams/runtime.ts'
 import { bbr } from './bbr.ts'
@@ -57,7 +57,7 @@ export function optionsOf(
     if (refusePromise('congestion', control, 'checkOptions', control.checkOptions?.(options)) !== undefined)
       throw new Error('checkOptions has to throw or return nothing')
   } catch (cause) {
-    throw new StackError(code, `${owner} refuses its options: ${textOf(cause)}`, { cause })
+    throw new StackError(code, `${owner} refuses its options: ${thrownMessage(cause)}`, { cause })
   }
   return options
 }
@@ -85,7 +85,7 @@ export function optionsProblem(text: string, controls: KnownControls): string | 
     readCongestion(text, controls)
     return null
   } catch (error) {
-    return textOf(error)
+    return thrownMessage(error)
   }
 }
 

@@ -115,8 +115,8 @@ async function runIn(
   signal?.addEventListener('abort', kill, { once: true })
   try {
     const [stdout, stderr, [code, killedBy]] = await Promise.all([
-      textOf(child.stdout!),
-      textOf(child.stderr!),
+      readAllText(child.stdout!),
+      readAllText(child.stderr!),
       once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>,
     ])
     signal?.throwIfAborted()
@@ -128,7 +128,7 @@ async function runIn(
   }
 }
 
-async function textOf(stream: NodeJS.ReadableStream): Promise<string> {
+async function readAllText(stream: NodeJS.ReadableStream): Promise<string> {
   let text = ''
   for await (const chunk of stream) text += String(chunk)
   return text

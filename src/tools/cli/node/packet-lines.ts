@@ -84,7 +84,7 @@ export class PacketLines extends Writable {
   override _write(chunk: Uint8Array, _encoding: string, done: (error?: Error | null) => void): void {
     let text = ''
     try {
-      for (const packet of this.reader.read(chunk)) text += this.textOf(packet, text.length)
+      for (const packet of this.reader.read(chunk)) text += this.formatPacket(packet, text.length)
     } catch (error) {
       done(error as Error)
       return
@@ -102,7 +102,7 @@ export class PacketLines extends Writable {
   }
 
   /** @param unwritten - characters of the lines before it that are not yet counted as waiting */
-  private textOf(packet: PcapngPacket, unwritten: number): string {
+  private formatPacket(packet: PcapngPacket, unwritten: number): string {
     // Once lines are skipped, let the terminal catch up, so that the gaps are few.
     if (!this.isTerminal || (this.skipped === 0 && this.waiting + unwritten < WAITING_MAX))
       return `${lineOf(packet, this.reader.interfaces[packet.interfaceId])}\n`

@@ -47,7 +47,9 @@ export async function connections(invocation: Invocation): Promise<number | unde
   listed.sort((one, other) => (other.rate ?? 0) - (one.rate ?? 0))
   const isPartial = ends.some(({ own }) => own.some(one => one.isPartial))
   invocation.out.report({ node, connections: listed, isPartial, verdict }, () =>
-    listed.length === 0 ? `${node} has no TCP connections` : textOf(listed, invocation.out.columns),
+    listed.length === 0
+      ? `${node} has no TCP connections`
+      : formatConnections(listed, invocation.out.columns),
   )
   if (isPartial) invocation.out.note(`${node} has many connections, so some may be missing here`)
   return showVerdict(invocation.out, verdict, rules) ? undefined : EXIT_CHECK_FAILED
@@ -115,7 +117,7 @@ async function collect(
   })
 }
 
-function textOf(listed: readonly ListedConnection[], width: number): string {
+function formatConnections(listed: readonly ListedConnection[], width: number): string {
   const rows = listed.map(one => [
     ...[
       one.state,

@@ -25,7 +25,7 @@ const counting: Functions = {
 }
 
 /** Returns sample text with short and long words, each repeated several times. */
-function textOf(): Buffer {
+function sampleText(): Buffer {
   const words = Array.from({ length: WORDS }, (_, at) =>
     ((at * at) % DIFFERENT).toString(36).repeat(1 + (at % 5)),
   )
@@ -34,7 +34,7 @@ function textOf(): Buffer {
 
 export async function warmUp(): Promise<void> {
   const steps = stepsOf(counting)
-  const text = textOf()
+  const text = sampleText()
   const order = { start: 0, end: text.length, origin: { file: '', input: 0 }, reduces: 2, skip: [] }
   for (let round = 0; round < ROUNDS; round++) {
     const written: Buffer[] = []

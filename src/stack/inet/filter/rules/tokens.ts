@@ -181,13 +181,13 @@ export class RuleTokens {
 
   /** Replaces each `$NAME` in a text by its value. */
   expand(text: string): string {
-    const textOf = (all: string, name: string): string =>
+    const expandVariable = (all: string, name: string): string =>
       this.variables
         .get(name)
         ?.map(one => one.text)
         .join('')
         .replace(/["\n]/g, '') ?? all
-    return text.replace(/\$(\w+)/g, textOf).slice(0, 128)
+    return text.replace(/\$(\w+)/g, expandVariable).slice(0, 128)
   }
 
   unexpected(wanted: string): never {

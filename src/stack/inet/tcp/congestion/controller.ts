@@ -2,7 +2,7 @@
 
 import { isPromise } from '../../../base/is-promise.ts'
 import { withoutOptions } from '../../../base/named-options.ts'
-import { placeIn, resultError, textOf, withPlace } from '../../../base/user-code.ts'
+import { placeIn, resultError, thrownMessage, withPlace } from '../../../base/user-code.ts'
 import { HookRunner } from '../../../checks/runner.ts'
 import type {
   AckSample,
@@ -110,7 +110,7 @@ class Controller implements FlightController {
   }
 
   private fail(hook: CongestionHook, error: unknown): void {
-    const reason = `failed in ${hook}: ${textOf(error).slice(0, FAULT_TEXT_MAX)}`
+    const reason = `failed in ${hook}: ${thrownMessage(error).slice(0, FAULT_TEXT_MAX)}`
     fallBack(this.tcp, this.tcb, reason, placeIn(this.control, error))
   }
 
@@ -230,7 +230,7 @@ class UserController extends Controller {
 }
 
 function refuse(control: CongestionControl, name: string, value: unknown, range: string): never {
-  const shown = typeof value === 'string' ? `"${value}"` : textOf(value)
+  const shown = typeof value === 'string' ? `"${value}"` : thrownMessage(value)
   const remedy = name === 'ssthresh' && value === undefined ? ': return the new window' : ''
   throw resultError(control, `${name} is ${shown}, and has to be a finite number ${range}${remedy}`)
 }
@@ -261,7 +261,7 @@ export function attachControl(tcp: Tcp, tcb: Tcb, flight: Flight, isNeeded: bool
     options = optionsOf(control, tcb.settings.congestion)
   } catch (error) {
     // The setting was checked against an earlier version of the control.
-    return fallBack(tcp, tcb, `was reloaded, and ${textOf(error)}`, placeIn(control, null))
+    return fallBack(tcp, tcb, `was reloaded, and ${thrownMessage(error)}`, placeIn(control, null))
   }
   const controller = new (isCongestionControl(control) ? UserController : Controller)(
     tcp,

@@ -38,7 +38,9 @@ export interface FoundCluster {
 export const clusterStatus: CommandRun = async invocation => {
   const { name, cluster } = await findCluster(invocation)
   const reported = describeCluster(cluster)
-  invocation.out.report({ cluster: name, ...reported }, () => textOf(name, reported, invocation.out.columns))
+  invocation.out.report({ cluster: name, ...reported }, () =>
+    formatClusterReport(name, reported, invocation.out.columns),
+  )
 }
 
 export const clusterWatch: CommandRun = async invocation => {
@@ -47,7 +49,7 @@ export const clusterWatch: CommandRun = async invocation => {
   let last = ''
   const report = (): void => {
     const reported = describeCluster(cluster)
-    const text = textOf(name, reported, invocation.out.columns)
+    const text = formatClusterReport(name, reported, invocation.out.columns)
     if (text !== last) out.record({ cluster: name, ...reported }, last === '' ? text : `\n${text}`)
     last = text
   }
@@ -118,7 +120,7 @@ async function onlyOne(store: StoreClient): Promise<string> {
   return name
 }
 
-function textOf(
+function formatClusterReport(
   name: string,
   { view, master, members, delegates, waiting }: ClusterReport,
   width: number,

@@ -76,12 +76,12 @@ export const journalInspect: CommandRun = async ({ args, out, signal }) => {
   const xdr = new XdrBytes()
   for await (const { at, data } of recoveredEntries(DISK, folder, found, first)) {
     if (at >= first + count || signal.aborted) break
-    const text = textOf(xdr, data)
+    const text = formatEntry(xdr, data)
     out.record({ index: at, term: index.termAt(at), text }, `${at} ${text}`)
   }
 }
 
-function textOf(xdr: XdrBytes, data: Uint8Array): string {
+function formatEntry(xdr: XdrBytes, data: Uint8Array): string {
   try {
     return describe(xdr.decode(commandXdr, data))
   } catch {

@@ -38,7 +38,9 @@ export const txnList: CommandRun = async invocation => {
     `If it is gone for good: putnext txn resolve ${node} ID DECISION`,
   ].slice(0, shown.some(({ stage }) => stage === OpenStage.IN_DOUBT) ? 2 : 1)
   out.report({ transactions }, () =>
-    transactions.length === 0 ? 'none' : [...transactions.map(txn => textOf(txn)), ...remedy].join('\n'),
+    transactions.length === 0
+      ? 'none'
+      : [...transactions.map(txn => formatTransaction(txn)), ...remedy].join('\n'),
   )
 }
 
@@ -57,7 +59,16 @@ interface Shown {
   readonly evidence: string
 }
 
-function textOf({ id, state, decision, ageSeconds, coordinator, keys, keyCount, evidence }: Shown): string {
+function formatTransaction({
+  id,
+  state,
+  decision,
+  ageSeconds,
+  coordinator,
+  keys,
+  keyCount,
+  evidence,
+}: Shown): string {
   const more = keyCount > keys.length ? ` and ${keyCount - keys.length} more` : ''
   return [
     `${id} ${state}${decision === undefined ? '' : ` (${decision})`}, ${Math.round(ageSeconds)} s old`,
