@@ -44,7 +44,7 @@ export interface StandbyOptions {
   /** Whether {@link serve} has begun to answer clients. */
   isServing(): boolean
   /** Called after each check that the active server passes. @returns a reason to end the turn, or null */
-  tend(): string | null
+  afterCheck(): string | null
   /** Asks the store whether another server waits. */
   hasSuccessor(): Promise<boolean>
   /** Reads anything from the store. */
@@ -120,16 +120,16 @@ export class Standby {
     }
     this.heardAt = this.time.clock.now()
     if (turn.signal.aborted) return
-    if (watch.problem === null) this.tend()
+    if (watch.problem === null) this.afterCheck()
     else if (watch.lastingProblem !== null)
       void this.ask(async () => {
         if ((await options.hasSuccessor()) && watch.problem !== null) turn.abort(watch.problem)
       })
   }
 
-  private tend(): void {
+  private afterCheck(): void {
     try {
-      const why = this.options.tend()
+      const why = this.options.afterCheck()
       if (why !== null) this.turn.abort(why)
     } catch (error) {
       this.turn.abort((error as Error).message)

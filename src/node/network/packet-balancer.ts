@@ -76,7 +76,7 @@ export interface PacketBalancer {
   /** Resets the connections of removed backends in quick succession. Resolves when the last reset has been sent. */
   finishResets?(): Promise<void>
   /** Does periodic housekeeping; call it regularly. */
-  tend(): void
+  tick(): void
   /** Returns the pages of connections that changed since the last call. */
   takeChangedPages(): number[]
   /** Returns a page's flows whose backend another balancer with the same farm could not work out by itself. */

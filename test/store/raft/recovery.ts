@@ -41,7 +41,7 @@ export class Recovery {
     const settled = history.committed.length
     for (let looks = 0; looks < LOOKS_IN_A_ROW;) {
       const before = history.committed.length
-      this.tend()
+      this.tick()
       // A write takes a round trip and two flushes, which may be longer than one look.
       this.runUntil(events.now + LOOK_US)
       if (history.committed.length === before) this.runUntil(events.now + LOOK_US)
@@ -52,7 +52,7 @@ export class Recovery {
   }
 
   /** Does what a runner does: it writes, and asks for a vote for each member that runs. */
-  private tend(): void {
+  private tick(): void {
     const { leader } = this
     if (leader === undefined) return
     leader.write(1)

@@ -86,7 +86,7 @@ export class HandOver {
       acquire: signal => leases.acquire(name, { ttlMs, signal }),
       serve: (lease, signal) => this.serve(lease, signal),
       isServing: () => this.holds,
-      tend: () => {
+      afterCheck: () => {
         options.holdAgain()
         return null
       },

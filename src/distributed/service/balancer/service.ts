@@ -38,7 +38,7 @@ export interface BalancerConfig {
   } | null
 }
 
-const TEND_MS = 250
+const TICK_MS = 250
 /** Routes are examined once in this many rounds, since backends and links may come later. */
 const ROUTE_ROUNDS = 20
 
@@ -110,7 +110,7 @@ export class BalancerService {
   /** The client of the store, if this service made it. */
   private readonly ownStore: StoreClient | null = null
   private readonly turn: HandOver | null = null
-  private readonly tending = new Timer(() => this.tend())
+  private readonly ticker = new Timer(() => this.tick())
   private rounds = 0
   /** The warnings about routes that have been logged, and still apply. */
   private warned: readonly string[] = []
@@ -164,7 +164,7 @@ export class BalancerService {
       for (const address of addresses) this.release(address)
       throw error
     }
-    this.tend()
+    this.tick()
   }
 
   private serviceOf(farm: FarmConfig): PacketService {
@@ -209,12 +209,12 @@ export class BalancerService {
     return this.turn === null ? this.problem() : this.turn.health()
   }
 
-  private tend(): void {
+  private tick(): void {
     const { clock, timers } = this.host.runtime
-    this.packets.tend()
+    this.packets.tick()
     if (this.turn === null && this.problem() === null) this.holdAgain()
     if (this.rounds++ % ROUTE_ROUNDS === 0) this.warnOfRoutes()
-    timers.arm(this.tending, after(clock.now(), milliseconds(TEND_MS)))
+    timers.arm(this.ticker, after(clock.now(), milliseconds(TICK_MS)))
   }
 
   private get routeWarnings(): string[] {
@@ -285,7 +285,7 @@ export class BalancerService {
 
   private async end(): Promise<void> {
     const { turn } = this
-    this.host.runtime.timers.cancel(this.tending)
+    this.host.runtime.timers.cancel(this.ticker)
     const orphans = turn?.orphans ?? this.addresses
     if (turn === null) for (const { front } of this.fronts) front.stop(true)
     const cut = this.farms.filter(

@@ -69,7 +69,7 @@ export class SharedNfsServer {
       },
       serve: (lease, signal) => this.serve(lease, signal),
       isServing: () => this.server !== null,
-      tend: () => this.tend(),
+      afterCheck: () => this.afterCheck(),
       hasSuccessor: async () => (await waiters()) > 1,
       probe: waiters,
       onHealth: options.onHealth,
@@ -99,7 +99,7 @@ export class SharedNfsServer {
     }
   }
 
-  private tend(): string | null {
+  private afterCheck(): string | null {
     const { needs, options } = this
     if (this.isUnannounced || needs.virtualAddress?.isMisplaced)
       for (const isMine of [false, true]) options.onTurn(isMine)

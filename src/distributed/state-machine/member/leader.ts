@@ -65,18 +65,18 @@ export class MachineLeader {
   }
 
   /** Call it after entries were applied, and a few times a second. */
-  tend(): void {
+  advance(): void {
     const { runtime, applied, raft, founders, time } = this.options
     const { applier, log } = applied
     if (this.isOver || !log.isLeading || log.cluster === 0n) return
     const abort = applied.loading.abortEntry(runtime.clock.now() / 1_000)
     if (abort !== null) void this.propose(abort)
-    this.waiting.tend()
+    this.waiting.advance()
     if (applied.fault === null) this.hasNoHeir = false
     else if (runtime.clock.now() >= this.handOverAt) void this.handOver()
     if (isHalt(applier.fault)) return
     if (applier.version === 0 && raft.core.members.voters.length < founders) return
-    this.negotiation.tend()
+    this.negotiation.advance()
     if (applier.version === 0 && !this.negotiation.isSettled) return
     if (!time.hasTime) return
     if (log.level > this.announced) {

@@ -82,7 +82,7 @@ export class MachineMember implements ServedMember {
       this.supervisor.report('error', 'endless-query', messageWithHint(error)),
     )
     this.time = new Timekeeper(host.runtime, {
-      onTime: () => this.leader?.tend(),
+      onTime: () => this.leader?.advance(),
       holdsCommands: () => this.isDraining || this.negotiation?.holdsCommands === true,
     })
     this.electionMs = electionMs
@@ -91,7 +91,7 @@ export class MachineMember implements ServedMember {
       members === undefined ? null : new Founding({ machine: machine.name, listed, own, peers, found })
     const kind = machineKind(machine, host.runtime.clock, () => this.supervisor.state, {
       onCommand: options.onCommand,
-      onApplied: () => this.tend(),
+      onApplied: () => this.advance(),
       onLeads: (applied, leads) => this.leads(applied, leads),
     })
     this.supervisor = new ReplicaSupervisor(host, kind, {
@@ -149,8 +149,8 @@ export class MachineMember implements ServedMember {
     }
     this.leader = new MachineLeader(options)
     time.lead(options)
-    time.tend(applied.applier.nowMs)
-    this.leader.tend()
+    time.advance(applied.applier.nowMs)
+    this.leader.advance()
   }
 
   private tick(): void {
@@ -161,18 +161,18 @@ export class MachineMember implements ServedMember {
     if (isWaiting) this.search.tick()
     else if (state !== null && this.search.end()) this.peers.disconnect()
     // The founders get their votes sooner than the supervisor's own tick would give them.
-    if (state?.isLeading && state.plain.applier.version === 0) membership.tend()
+    if (state?.isLeading && state.plain.applier.version === 0) membership.tick()
     this.time.readWallClock()
     if (state !== null) this.log.noteFailures(state.plain.applier)
-    this.tend()
+    this.advance()
   }
 
-  private tend(): void {
+  private advance(): void {
     const applier = this.supervisor.state?.plain.applier
     if (applier === undefined) return
     this.log.noteChanges(applier)
-    this.time.tend(applier.nowMs)
-    this.leader?.tend()
+    this.time.advance(applier.nowMs)
+    this.leader?.advance()
   }
 
   /** Accepts calls on one more port, as for `kernel: true`. */

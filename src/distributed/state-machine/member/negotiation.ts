@@ -53,7 +53,7 @@ export class Negotiation {
     return this.members.flatMap(({ name, answer }) => (answer === 'silent' ? name : []))
   }
 
-  tend(): void {
+  advance(): void {
     if (this.options.runtime.clock.now() >= this.roundAt) void this.refresh()
   }
 

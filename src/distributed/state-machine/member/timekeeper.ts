@@ -12,7 +12,7 @@ import type { LeaderOptions } from './leader.ts'
 
 /** Pause between two rounds of questions, in ms. */
 const ROUND_MS = 5_000
-/** A command that is due later needs no alarm yet, since `tend` is called again before. */
+/** A command that is due later needs no alarm yet, since `advance` is called again before. */
 const ALARM_MS_MAX = 1_000
 
 interface Leadership extends Pick<LeaderOptions, 'applied' | 'raft' | 'peers' | 'founders' | 'electionMs'> {
@@ -33,7 +33,7 @@ export class Timekeeper {
   private readonly owner: TimekeeperOwner
   private readonly wall = new SteadyClock()
   private readonly group = new GroupClock()
-  private readonly alarm = new Timer(() => this.tend(this.logMs))
+  private readonly alarm = new Timer(() => this.advance(this.logMs))
   private leadership: Leadership | null = null
   private logMs = 0
 
@@ -82,7 +82,7 @@ export class Timekeeper {
   }
 
   /** Call it after entries were applied, and a few times a second. @param logMs - the latest time in the log */
-  tend(logMs: number): void {
+  advance(logMs: number): void {
     const { leadership, runtime } = this
     this.logMs = logMs
     const { nowMs } = this

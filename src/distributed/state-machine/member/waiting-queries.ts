@@ -66,7 +66,7 @@ export class WaitingQueries {
   /** The state at the last pass. */
   private seen: { readonly applier: Applier; readonly changeCount: number } | null = null
   private passAt = 0 as Instant
-  private readonly paced = new Timer(() => this.tend())
+  private readonly paced = new Timer(() => this.advance())
   private isOver = false
 
   constructor(runtime: Runtime, applied: { readonly applier: Applier }, runner: QueryRunner) {
@@ -163,7 +163,7 @@ export class WaitingQueries {
   }
 
   /** Call it after entries were applied. */
-  tend(): void {
+  advance(): void {
     const { queries } = this
     const { applier } = this.applied
     const { clock, timers } = this.runtime

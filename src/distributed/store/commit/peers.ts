@@ -27,7 +27,7 @@ export interface CommitPeersOptions {
 }
 
 /**
- * First and longest pause between announcements to a store that does not answer, in calls of {@link CommitPeers.tend}.
+ * First and longest pause between announcements to a store that does not answer, in calls of {@link CommitPeers.tick}.
  * They never stop: that store may be in doubt about a transaction of which this one has no record.
  */
 const PAUSE_TURNS = 2
@@ -175,7 +175,7 @@ export class CommitPeers {
   }
 
   /** Saves the members that links have found, and announces this store's own. Called periodically while leading. */
-  tend(): void {
+  tick(): void {
     const store = this.options.store()
     for (const cluster of this.peers.keys())
       this.withPeer(cluster, peer => {

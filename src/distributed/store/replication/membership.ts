@@ -43,8 +43,8 @@ export class ReplicaMembership {
   private raising: Promise<void> | null = null
   /** Learners that are being asked whether they can take a vote. */
   private readonly promoting = new Set<bigint>()
-  /** The commit index at the last call of {@link tend}. A learner that has this entry has caught up. */
-  private tended = { term: 0, commitIndex: 0 }
+  /** The commit index at the last call of {@link tick}. A learner that has this entry has caught up. */
+  private lastTick = { term: 0, commitIndex: 0 }
 
   /**
    * @param replica - throws StoreRefusal while it is being reopened
@@ -262,13 +262,13 @@ export class ReplicaMembership {
    * Gives a vote to members that have caught up. A node that came back with a new disk replaces its former identity.
    * Called periodically.
    */
-  tend(): void {
+  tick(): void {
     const replica = this.replica()
     const { state, log, self } = replica
     const { members, term, commitIndex } = log.core
     const { all, leaving } = members
-    const needed = this.tended.term === term ? this.tended.commitIndex : commitIndex
-    this.tended = { term, commitIndex }
+    const needed = this.lastTick.term === term ? this.lastTick.commitIndex : commitIndex
+    this.lastTick = { term, commitIndex }
     if (!state.isLeading || leaving.length > 0) return
     // Raising is refused during a membership change, and retried later.
     this.raising ??= this.raise(replica)

@@ -155,9 +155,9 @@ export class ReplicaSupervisor<State extends ReplicatedState> extends MemberSupe
     return this.memberHealth.troubleAt(this.replica?.facts ?? null, this.host.runtime.clock.now())
   }
 
-  protected override tend(): void {
+  protected override periodicWork(): void {
     this.memberHealth.sample(this.replica?.facts ?? null, this.host.runtime.clock.now())
-    if (this.state?.isLeading === true) this.membership.tend()
+    if (this.state?.isLeading === true) this.membership.tick()
     else this.replica?.passLead()
   }
 

@@ -240,13 +240,13 @@ export abstract class MemberSupervisor<State extends ReplicatedState> {
 
   private tick(): void {
     this.logId()
-    this.tend()
+    this.periodicWork()
     this.options.onTick?.()
     this.arm(this.ticking, TICK_MS)
   }
 
   /** The periodic work of a subclass. */
-  protected tend(): void {}
+  protected periodicWork(): void {}
 
   /** An operator needs the id after the group is lost, to let its clients continue with a restored one. */
   private logId(): void {

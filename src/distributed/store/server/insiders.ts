@@ -106,7 +106,7 @@ export class Insiders {
   }
 
   /** Sends this member's proofs when they are due. */
-  tend(): void {
+  tick(): void {
     const [people, group, now] = [this.place.people(), this.place.group(), this.host.runtime.clock.now()]
     if (!people?.isEnforced || group === null || now < this.proveAt) return
     this.proveAt = after(now, milliseconds(PROVE_MS))

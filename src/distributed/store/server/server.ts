@@ -100,7 +100,7 @@ export class StoreServer {
     const own: OwnStoreOptions = { onLeaseEnded: lease => this.quotas.ended(lease) }
     this.insiders = given.callerOf === undefined ? new Insiders(host, this.insidersPlace(given.mac)) : null
     const onTick = (): void => {
-      this.insiders?.tend()
+      this.insiders?.tick()
       this.resolve()
     }
     const hooks = { onTick, onStopped: () => this.peers.close() }
@@ -250,7 +250,7 @@ export class StoreServer {
     this.parts.participant.askAgain()
     this.parts.coordinator.resendOutcomes()
     this.parts.sites.lookAgain()
-    this.peers.tend()
+    this.peers.tick()
   }
 
   /** The store's id; 0 until this node has learned it. */

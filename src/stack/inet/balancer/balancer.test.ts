@@ -419,7 +419,7 @@ describe('inet/balancer: idle connections', () => {
   const HOUR_MS = 3_600_000
   const flowsAfter = (ms: number): number => {
     for (let left = ms; left > 0; left -= 600_000) fixture.test.advance(milliseconds(Math.min(left, 600_000)))
-    balancer.tend()
+    balancer.tick()
     return balancer.flows.count
   }
 
@@ -455,7 +455,7 @@ describe('inet/balancer: a full table', () => {
     expect(balancer.flows.count).toBe(1_024)
     expect(balancer.counters.evicted).toBe(76)
     fixture.test.advance(milliseconds(61_000))
-    balancer.tend()
+    balancer.tick()
     expect(balancer.flows.count).toBe(0)
     expect(service.describe()[0]!.connections).toBe(0)
   })
@@ -484,7 +484,7 @@ describe.each([2 ** 31, 2 ** 32 - 600_000])('inet/balancer: after %i ms', ms => 
       fixture.test.advance(milliseconds(pauseMs))
       return count
     })
-    balancer.tend()
+    balancer.tick()
     expect([...counts, balancer.flows.count]).toEqual([2, 2, 0])
   })
 })

@@ -45,7 +45,7 @@ import { VirtualService, type VirtualServiceOptions } from './virtual-service.ts
 export const FLOWS_DEFAULT = 131_072
 export const SERVICES_MAX = 256
 /** Flows scanned per expiry pass. */
-const TEND_FLOWS = 8_192
+const FLOWS_PER_TICK = 8_192
 /** Time in ms that a backend gets to answer a new connection. After that, a retry goes to another backend. */
 const ANSWER_MS = 200
 /** Lowest source port used towards backends. Lower ports belong to services. */
@@ -99,8 +99,8 @@ export class Balancer implements FrontEnd {
   }
 
   /** Expires a batch of finished connections. Call it periodically. */
-  tend(): void {
-    this.flows.expire(this.now, TEND_FLOWS, this.resets.expired)
+  tick(): void {
+    this.flows.expire(this.now, FLOWS_PER_TICK, this.resets.expired)
   }
 
   /** Resets the connections of removed backends in quick succession. Resolves when the last reset has been sent. */

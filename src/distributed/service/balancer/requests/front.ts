@@ -13,12 +13,12 @@ import type { BackendTargets } from './places.ts'
 
 /** Maximum client connections per farm. */
 export const SESSIONS_MAX = 16_384
-const TEND_MS = 50
+const TICK_MS = 50
 
 /** A client's connection. */
 export interface FrontSession {
   /** Does periodic housekeeping; call it regularly. @param now - milliseconds */
-  tend(now: number): void
+  tick(now: number): void
   /** Ends the session. It resets the connection, unless the client has been sent all that it waits for. */
   close(): void
   /** Ends the session with a reset. */
@@ -39,7 +39,7 @@ export class Front<S extends FrontSession> {
   private readonly options: FrontOptions
   private readonly begin: (client: TcpConnection) => S
   private readonly limit: ServiceLimit
-  private readonly tending = new Timer(() => this.tend())
+  private readonly ticker = new Timer(() => this.tick())
   private listeners: readonly TcpListener[] = []
 
   /** @param begin - creates the session that owns a new connection */
@@ -94,19 +94,19 @@ export class Front<S extends FrontSession> {
         continue
       }
       this.sessions.add(this.begin(client))
-      if (!this.tending.armed) this.armTending()
+      if (!this.ticker.armed) this.armTicker()
     }
   }
 
-  private armTending(): void {
+  private armTicker(): void {
     const { clock, timers } = this.host.runtime
-    timers.arm(this.tending, after(clock.now(), milliseconds(TEND_MS)))
+    timers.arm(this.ticker, after(clock.now(), milliseconds(TICK_MS)))
   }
 
-  private tend(): void {
+  private tick(): void {
     const { now } = this
-    for (const session of [...this.sessions]) session.tend(now)
-    if (this.sessions.size > 0) this.armTending()
+    for (const session of [...this.sessions]) session.tick(now)
+    if (this.sessions.size > 0) this.armTicker()
   }
 
   /**
@@ -119,6 +119,6 @@ export class Front<S extends FrontSession> {
     for (const session of [...this.sessions])
       if (keepsAddress) session.close()
       else session.cut()
-    this.host.runtime.timers.cancel(this.tending)
+    this.host.runtime.timers.cancel(this.ticker)
   }
 }

@@ -406,18 +406,18 @@ export class HttpSession implements UpstreamUser {
   }
 
   /** Enforces the timeouts. */
-  tend(now: number): void {
+  tick(now: number): void {
     const waited = now - this.movedAt
     switch (this.phase) {
       case 'request':
         if (this.inlet.hasBegun && waited > HEAD_MS)
           this.refuse({ status: '408 Request Timeout', why: 'the head of the request did not come in time' })
-        else if (waited > KEEP_ALIVE_MS) this.tendDelivery(waited, KEEP_ALIVE_MS)
+        else if (waited > KEEP_ALIVE_MS) this.checkDeliveryTimeout(waited, KEEP_ALIVE_MS)
         return
       case 'exchange':
-        return this.tendExchange(waited)
+        return this.checkExchangeTimeouts(waited)
       case 'leaving':
-        if (waited > LEAVING_MS) this.tendDelivery(waited, LEAVING_MS)
+        if (waited > LEAVING_MS) this.checkDeliveryTimeout(waited, LEAVING_MS)
         return
       default:
         if (waited > this.farm.idleMs) this.close()
@@ -435,7 +435,7 @@ export class HttpSession implements UpstreamUser {
    * Keeps the connection open while TCP still has undelivered data of a paused download. After a close, TCP would give
    * up much sooner than `idleMs`.
    */
-  private tendDelivery(waited: number, limitMs: number): void {
+  private checkDeliveryTimeout(waited: number, limitMs: number): void {
     const { undelivered } = this
     if (undelivered !== this.lastUndelivered) this.movedAt = this.farm.now
     else if (undelivered === 0 && waited > limitMs) this.close()
@@ -443,7 +443,7 @@ export class HttpSession implements UpstreamUser {
     this.lastUndelivered = undelivered
   }
 
-  private tendExchange(waited: number): void {
+  private checkExchangeTimeouts(waited: number): void {
     const { answer, request, upstream } = this
     if (request === null || upstream === null) return
     if (answer !== null) {

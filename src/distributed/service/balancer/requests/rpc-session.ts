@@ -336,7 +336,7 @@ export class RpcFrontSession implements FrontSession {
     }
   }
 
-  tend(now: number): void {
+  tick(now: number): void {
     if (this.leavingSince >= 0 && now - this.leavingSince > LEAVING_MS) return this.close()
     for (const upstream of this.upstreams.values()) {
       if (upstream.calls.size === 0 || upstream.wasReported || now - upstream.askedAt <= SILENT_MS) continue
