@@ -1,4 +1,4 @@
-/** Distinguishes the test's own code from a program's. Both run in the same life, since `run` mixes them. */
+/** Distinguishes the test's own code from a program's. Both run in the same incarnation, since `run` mixes them. */
 import { dirname } from 'node:path'
 import type { Untyped } from './patches.ts'
 import { scriptsByName } from './program/script.ts'

@@ -17,7 +17,7 @@ import { findProgram } from '../../stack/host/privilege.ts'
 import { missing, titled } from '../../stack/host/testing/requirements.ts'
 import { World } from '../sim/world.ts'
 import { Driver } from './driver.ts'
-import { Life } from './life.ts'
+import { ProgramIncarnation } from './incarnation.ts'
 import { patchWork } from './node/work.ts'
 import { Patches, type Untyped } from './patches.ts'
 
@@ -223,17 +223,17 @@ describe('guards', () => {
   test('a host that spins for good is named', async () => {
     const world = new World()
     const driver = new Driver(world, { limitTurns: 500 })
-    const life = new Life({
+    const incarnation = new ProgramIncarnation({
       name: 'shop',
       machine: world.machine('shop'),
       node: null,
       random: new Prng(1),
       owner: driver,
     })
-    const spin = (): unknown => life.isDead || setImmediate(spin)
+    const spin = (): unknown => incarnation.isDead || setImmediate(spin)
     const patches = Patches.apply([patchWork])
-    const error = await driver.run(() => life.run(() => spin() && never())).catch(String)
-    life.end('crash')
+    const error = await driver.run(() => incarnation.run(() => spin() && never())).catch(String)
+    incarnation.end('crash')
     patches.undo()
     expect(error).toContain('shop spins')
   })

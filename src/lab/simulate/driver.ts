@@ -1,12 +1,12 @@
 /**
  * Takes one step of a world in each turn of Node's event loop, so that ticks, promises and immediates stay Node's own.
- * The clock jumps once none of them is left, and no other thread works for a life.
+ * The clock jumps once none of them is left, and no other thread works for an incarnation.
  */
 import { instant } from '../../stack/base/time.ts'
 import type { VirtualTime } from '../sim/machine.ts'
 import type { World, WorldDriver } from '../sim/world.ts'
+import { currentIncarnation, outsideIncarnations, type ProgramIncarnation } from './incarnation.ts'
 import { isRunnerImporting } from './internals.ts'
-import { currentLife, type Life, outsideLives } from './life.ts'
 
 /** Saved, since the body of a test may switch fake timers on. */
 const { setImmediate, setTimeout, clearTimeout, performance } = globalThis
@@ -14,7 +14,7 @@ const { setImmediate, setTimeout, clearTimeout, performance } = globalThis
 /** Immediates and jobs take no time, up to this many turns in a row. Then polling must see the clock move. */
 const FREE_TURNS = 10_000
 const TURNS_PER_MS = 100
-/** Longest run of turns for immediates outside lives: those of sockets end soon, the test runner's need not. */
+/** Longest run of turns for immediates outside incarnations: those of sockets end soon, the test runner's need not. */
 const FOREIGN_TURNS = 16
 
 /** The default of `UV_THREADPOOL_SIZE`. */
@@ -29,7 +29,7 @@ const LIMITS = { limitMs: 86_400_000, realLimitMs: 30_000, limitTurns: 1_000_000
 /** Work that takes real time. Jobs run one at a time, so their effects and results have one order. */
 interface RealJob {
   readonly what: string
-  readonly life: Life | undefined
+  readonly incarnation: ProgramIncarnation | undefined
   /** Starts the work, which passes the delivery of its result to `finish`. */
   begin: ((finish: (deliver: () => void) => void) => void) | null
   deliver?: () => void
@@ -44,16 +44,16 @@ export class Driver implements WorldDriver {
   /** Work whose result cannot be kept back, with its description. The world takes no step meanwhile. */
   readonly freezes = new Map<unknown, string>()
   /**
-   * Called before the clock moves, for a life that has no job. The world is not idle if another life spins.
-   * A check returns true if it has run some code.
+   * Called before the clock moves, for an incarnation that has no job. The world is not idle if another incarnation
+   * spins. A check returns true if it has run some code.
    */
-  readonly idleChecks = new Map<Life, (isWorldIdle: boolean) => boolean>()
+  readonly idleChecks = new Map<ProgramIncarnation, (isWorldIdle: boolean) => boolean>()
   private readonly world: World
   private readonly limits: typeof LIMITS
-  private readonly lives = new Set<Life>()
+  private readonly incarnations = new Set<ProgramIncarnation>()
   private readonly jobs: RealJob[] = []
   private readonly calls = { still: 0, until: 0 }
-  private busy: Life | undefined
+  private busy: ProgramIncarnation | undefined
   private isForeignBusy = false
   private quiet = 0
   /** Counts since the world was last idle. */
@@ -70,9 +70,9 @@ export class Driver implements WorldDriver {
     this.limits = { ...LIMITS, ...limits }
   }
 
-  add(life: Life): void {
-    this.lives.add(life)
-    life.onEnd(() => this.lives.delete(life))
+  add(incarnation: ProgramIncarnation): void {
+    this.incarnations.add(incarnation)
+    incarnation.onEnd(() => this.incarnations.delete(incarnation))
   }
 
   /** Drives the world until the promise of `body` settles, or the run fails. */
@@ -100,7 +100,7 @@ export class Driver implements WorldDriver {
           error => this.fail(error),
         )
       })
-      outsideLives(() => setImmediate(turn))
+      outsideIncarnations(() => setImmediate(turn))
     })
     activeDriver = undefined
     this.world.driveBy(null)
@@ -114,52 +114,59 @@ export class Driver implements WorldDriver {
   }
 
   /** Notes that the next turn of the event loop has work. */
-  noteBusy(life: Life | undefined): void {
-    if (life === undefined) return void (this.isForeignBusy = true)
-    this.busy = life
-    life.activity++
+  noteBusy(incarnation: ProgramIncarnation | undefined): void {
+    if (incarnation === undefined) return void (this.isForeignBusy = true)
+    this.busy = incarnation
+    incarnation.activity++
   }
 
-  queue(life: Life, what: string, begin: RealJob['begin']): void {
-    life.afterWorkTime(() => this.jobs.splice(this.placeFor(life, what), 0, { life, what, begin }))
+  queue(incarnation: ProgramIncarnation, what: string, begin: RealJob['begin']): void {
+    incarnation.afterWorkTime(() =>
+      this.jobs.splice(this.placeFor(incarnation, what), 0, { incarnation, what, begin }),
+    )
   }
 
   /** Chooses the index of a new job. It can overtake those of its host that would be in Node's thread pool with it. */
-  private placeFor(life: Life, what: string): number {
+  private placeFor(incarnation: ProgramIncarnation, what: string): number {
     const { jobs } = this
-    if (life.node === null || life.hasWorkTime) return jobs.length
+    if (incarnation.node === null || incarnation.hasWorkTime) return jobs.length
     const places = [jobs.length]
     for (let i = jobs.length - 1; i >= 0 && places.length < POOL_THREADS; i--) {
       const job = jobs[i]!
       if (job.begin === null || job.what === OUTSIDE) break
-      if (job.life === life) places.push(i)
+      if (job.incarnation === incarnation) places.push(i)
     }
     // So the first seed already finds a sync that follows a write which is not awaited.
     if (SYNC.test(what) && this.world.seed % 2 === 1) return places.at(-1)!
-    return places[places.length > 1 ? life.random.below(places.length) : 0]!
+    return places[places.length > 1 ? incarnation.random.below(places.length) : 0]!
   }
 
-  /** Moves the matching jobs of a life behind all others, unless they have begun. */
-  postpone(life: Life, what: RegExp): void {
-    const isLate = (job: RealJob): boolean => job.life === life && job.begin !== null && what.test(job.what)
+  /** Moves the matching jobs of an incarnation behind all others, unless they have begun. */
+  postpone(incarnation: ProgramIncarnation, what: RegExp): void {
+    const isLate = (job: RealJob): boolean =>
+      job.incarnation === incarnation && job.begin !== null && what.test(job.what)
     this.jobs.sort((a, b) => Number(isLate(a)) - Number(isLate(b)))
   }
 
-  queuePromise<T>(life: Life | undefined, what: string, work: () => T | Promise<T>): Promise<T> {
+  queuePromise<T>(
+    incarnation: ProgramIncarnation | undefined,
+    what: string,
+    work: () => T | Promise<T>,
+  ): Promise<T> {
     return new Promise(resolve => {
       const begin: RealJob['begin'] = finish => {
         const result = (async () => work())()
         const settle = (): void => finish(() => resolve(result))
         result.then(settle, settle)
       }
-      if (life === undefined || what === OUTSIDE) this.jobs.push({ life, what, begin })
-      else this.queue(life, what, begin)
+      if (incarnation === undefined || what === OUTSIDE) this.jobs.push({ incarnation, what, begin })
+      else this.queue(incarnation, what, begin)
     })
   }
 
-  /** Runs `work` outside lives, once the world is at rest. The clock stands until it is done. */
-  exclusive<T>(work: () => T | Promise<T>, life = currentLife()): Promise<T> {
-    return this.queuePromise(life, OUTSIDE, work)
+  /** Runs `work` outside incarnations, once the world is at rest. The clock stands until it is done. */
+  exclusive<T>(work: () => T | Promise<T>, incarnation = currentIncarnation()): Promise<T> {
+    return this.queuePromise(incarnation, OUTSIDE, work)
   }
 
   /** Exempts a part of the running job from the limit of real time. It must end by itself if it makes no progress. */
@@ -203,8 +210,8 @@ export class Driver implements WorldDriver {
   }
 
   private checkIdle(isWorldIdle: boolean): boolean {
-    for (const [life, check] of this.idleChecks)
-      if (!this.jobs.some(job => job.life === life) && check(isWorldIdle)) return true
+    for (const [incarnation, check] of this.idleChecks)
+      if (!this.jobs.some(job => job.incarnation === incarnation) && check(isWorldIdle)) return true
     return false
   }
 
@@ -220,30 +227,30 @@ export class Driver implements WorldDriver {
 
   /** Begins a job, or delivers its result. @returns its description while it runs */
   private advance(job: RealJob, time: VirtualTime): string | null {
-    const { begin, life } = job
+    const { begin, incarnation } = job
     job.begin = null
-    if (begin !== null && life?.isDead) job.deliver = () => {}
+    if (begin !== null && incarnation?.isDead) job.deliver = () => {}
     else
       begin?.(deliver => {
         job.deliver = deliver
         this.wake?.()
       })
-    if (job.deliver === undefined) return life ? `${job.what} of ${life.name}` : job.what
+    if (job.deliver === undefined) return incarnation ? `${job.what} of ${incarnation.name}` : job.what
     this.jobs.splice(this.jobs.indexOf(job), 1)
     this.quiet = 0
-    if (life === undefined) job.deliver()
+    if (incarnation === undefined) job.deliver()
     else {
-      this.spin(life, time)
-      life.guard(job.deliver)
+      this.spin(incarnation, time)
+      incarnation.guard(job.deliver)
     }
     return null
   }
 
-  /** Charges a life for a turn. @returns whether other work is due, although the life is still busy */
-  private spin(life: Life, time: VirtualTime): boolean {
+  /** Charges an incarnation for a turn. @returns whether other work is due, although the incarnation is still busy */
+  private spin(incarnation: ProgramIncarnation, time: VirtualTime): boolean {
     if (++this.spins > this.limits.limitTurns)
       throw new Error(
-        `${life.name} spins: it kept the event loop busy for ${this.limits.limitTurns} turns. Let it wait for a timer or an event.`,
+        `${incarnation.name} spins: it kept the event loop busy for ${this.limits.limitTurns} turns. Let it wait for a timer or an event.`,
       )
     if (this.spins % TURNS_PER_MS !== 0) return false
     const isHeld = this.calls.still > 0 || time.isHeld || isRunnerImporting()
@@ -275,14 +282,14 @@ export class Driver implements WorldDriver {
     this.wake = () => {
       this.wake = null
       clearTimeout(timer)
-      outsideLives(() => setImmediate(turn))
+      outsideIncarnations(() => setImmediate(turn))
     }
     const timer = setTimeout(this.wake, 1)
   }
 
-  /** @returns an error that lists the things for which each life waits */
+  /** @returns an error that lists the things for which each incarnation waits */
   stuck(problem: string): Error {
-    const lines = [...this.lives].map(({ name, machine, waits }) => {
+    const lines = [...this.incarnations].map(({ name, machine, waits }) => {
       const all = [...new Set(waits.flatMap(list => list()))].join('; ') || 'no timer and no socket'
       return `\n  ${name} ${machine.isPaused ? 'is paused, and ' : ''}waits for ${all}`
     })

@@ -1,6 +1,8 @@
-/** The end of one life's process: the signals that the test sent to it, its status, and whether that is a fault. */
+/**
+ * The end of one incarnation's process: the signals that the test sent to it, its status, and whether that is a fault.
+ */
 import { constants } from 'node:os'
-import { type Life, outsideLives, perLife } from './life.ts'
+import { outsideIncarnations, type ProgramIncarnation, perIncarnation } from './incarnation.ts'
 
 /**
  * The way in which a host's process has ended. As for a child process of Node, either `code` or `signal` is null.
@@ -30,7 +32,7 @@ export const hostEnd = (status: ExitStatus, timedOut = false): HostEnd =>
 export const shellCode = (status: ExitStatus): number =>
   typeof status === 'number' ? status : 128 + constants.signals[status]
 
-export class LifeEnding {
+export class IncarnationEnding {
   /** The status of a process that has exited, or was ended by a signal that it got. */
   status: ExitStatus | undefined
   /** The error for a status that `stop` did not ask for. */
@@ -39,7 +41,7 @@ export class LifeEnding {
   /** False while the program's top-level `await` is pending. */
   isLoaded = false
   /** Lists the things that keep the process from ending. */
-  listWaits = (): string[] => this.life.waits.flatMap(list => list())
+  listWaits = (): string[] => this.incarnation.waits.flatMap(list => list())
   /** A supervisor cannot see who has sent a signal, so it restarts the program after any end but that of `stop`. */
   isSupervised = false
   /** True if a call of the test's own code, in `run`, has ended the process. */
@@ -47,10 +49,10 @@ export class LifeEnding {
   /** Delivers a signal of `stop`. A process that is not loaded yet has no handlers. */
   onSignal = (signal: NodeJS.Signals): void => this.exit(signal, () => new Error(`ended by ${signal}`))
   private readonly askedCodes = new Set([0])
-  private readonly life: Life
+  private readonly incarnation: ProgramIncarnation
 
-  constructor(life: Life) {
-    this.life = life
+  constructor(incarnation: ProgramIncarnation) {
+    this.incarnation = incarnation
   }
 
   /** Notes that the test has asked for an end with this status. */
@@ -62,16 +64,16 @@ export class LifeEnding {
     return this.askedCodes.has(shellCode(status))
   }
 
-  /** Ends the life, as its process has ended. @param describe - returns the error, if the status is a fault */
+  /** Ends the incarnation, as its process has ended. @param describe - returns the error, if the status is a fault */
   exit(status: ExitStatus, describe: () => Error): void {
-    const { life } = this
-    if (life.isDead) return
+    const { incarnation } = this
+    if (incarnation.isDead) return
     this.status = status
     if (this.isStopping) this.stopError = this.isAsked(status) ? undefined : describe()
     else if (this.isSupervised ? status !== 0 : !this.isAsked(status))
-      outsideLives(() => life.onFatal(describe()))
-    life.end('exit')
+      outsideIncarnations(() => incarnation.onFatal(describe()))
+    incarnation.end('exit')
   }
 }
 
-export const endingOf = perLife(life => new LifeEnding(life))
+export const endingOf = perIncarnation(incarnation => new IncarnationEnding(incarnation))

@@ -1,7 +1,7 @@
 /** The program of a host, through all its starts. */
 import { StackError } from '../../stack/base/errors.ts'
 import { endingOf, type HostEnd, hostEnd } from './ending.ts'
-import type { Life } from './life.ts'
+import type { ProgramIncarnation } from './incarnation.ts'
 import type { LoaderHooks, RestartPolicy } from './options.ts'
 import type { Untyped } from './patches.ts'
 import { exitCodeOf, loadProgram } from './program/program.ts'
@@ -11,11 +11,11 @@ const LOG_LINES_MAX = 10_000
 const WAITS_SHOWN = 5
 
 /** Starts a program that is no file of Node, and resolves when it is ready. */
-type ProgramStarter = (life: Life, log: (line: string) => void) => Promise<unknown>
+type ProgramStarter = (incarnation: ProgramIncarnation, log: (line: string) => void) => Promise<unknown>
 
 export class HostProgram {
   readonly log: string[] = []
-  life: Life | null = null
+  incarnation: ProgramIncarnation | null = null
   /** Settles when the latest start has loaded its file, or has ended. */
   loaded: Promise<unknown> = Promise.resolve()
   supervisor: ProgramSupervisor | undefined
@@ -35,94 +35,101 @@ export class HostProgram {
 
   print(text: string): void {
     if (this.log.push(text) > LOG_LINES_MAX) this.log.shift()
-    this.life?.node?.runtime.watcher?.mark({ kind: 'log', text: text.slice(0, 2_000) })
+    this.incarnation?.node?.runtime.watcher?.mark({ kind: 'log', text: text.slice(0, 2_000) })
   }
 
-  start(life: Life): void {
+  start(incarnation: ProgramIncarnation): void {
     const log = (_stream: string, text: string): void => this.print(text)
     const { command } = this
     const load = (): unknown =>
       typeof command === 'function'
-        ? command(life, line => log('stderr', line))
-        : loadProgram(life, command.file, { ...command, log })
-    this.life = life
+        ? command(incarnation, line => log('stderr', line))
+        : loadProgram(incarnation, command.file, { ...command, log })
+    this.incarnation = incarnation
     this.timedOut = false
-    endingOf(life).isSupervised = this.supervisor !== undefined
-    this.exports = new Promise(resolve => life.machine.soon(() => life.guard(() => resolve(load())), null))
+    endingOf(incarnation).isSupervised = this.supervisor !== undefined
+    this.exports = new Promise(resolve =>
+      incarnation.machine.soon(() => incarnation.guard(() => resolve(load())), null),
+    )
     this.loaded = new Promise(resolve => {
-      life.onEnd(resolve)
+      incarnation.onEnd(resolve)
       const onLoad = (exports: unknown): void => {
-        endingOf(life).isLoaded = true
+        endingOf(incarnation).isLoaded = true
         resolve(exports)
       }
-      this.exports.then(onLoad, error => life.onFatal(error))
+      this.exports.then(onLoad, error => incarnation.onFatal(error))
     })
-    this.supervisor?.watch(life, this.exports)
+    this.supervisor?.watch(incarnation, this.exports)
   }
 
   /** The exit code that the program has set without exiting, unless it is 0 or the test has asked for it. */
   get pendingExitCode(): number | undefined {
-    const { life, supervisor } = this
-    if (!life || supervisor?.failure) return undefined
-    const [ending, code] = [endingOf(life), exitCodeOf(life)]
+    const { incarnation, supervisor } = this
+    if (!incarnation || supervisor?.failure) return undefined
+    const [ending, code] = [endingOf(incarnation), exitCodeOf(incarnation)]
     return !code || typeof ending.status === 'number' || ending.isAsked(code) ? undefined : code
   }
 
   /** Sends a signal that asks the program to end. Settles when it has ended, at once if it is down. */
   stop(signal: NodeJS.Signals): Promise<HostEnd> {
-    const life = this.life!
-    const ending = endingOf(life)
+    const incarnation = this.incarnation!
+    const ending = endingOf(incarnation)
     const end = (): HostEnd =>
       hostEnd(ending.status ?? (this.supervisor?.failure ? 1 : 'SIGKILL'), this.timedOut)
     this.supervisor?.cancel()
-    if (life.isDead) return Promise.resolve(end())
+    if (incarnation.isDead) return Promise.resolve(end())
     ending.isStopping = true
     ending.ask(signal)
     // No restart follows, so a supervisor would only hide the error.
-    life.onFatal = error => life.fail(error)
-    life.machine.isPaused = false
-    life.machine.soon(() => life.guard(() => ending.onSignal(signal)), null)
+    incarnation.onFatal = error => incarnation.fail(error)
+    incarnation.machine.isPaused = false
+    incarnation.machine.soon(() => incarnation.guard(() => ending.onSignal(signal)), null)
     return new Promise((resolve, reject) => {
-      life.onEnd(() => {
+      incarnation.onEnd(() => {
         const error = ending.stopError
         if (!error) return resolve(end())
-        reject(new StackError('ERR_HANGUP', `host ${life.name}, after ${signal}: ${error.message}`))
+        reject(new StackError('ERR_HANGUP', `host ${incarnation.name}, after ${signal}: ${error.message}`))
       })
     })
   }
 
-  /** Kills a life whose grace period has run out, unless it has ended. */
-  timeOut(life: Life, reason: string): void {
-    if (life.isDead) return
-    const waits = [...new Set(endingOf(life).listWaits())].slice(0, WAITS_SHOWN).join('; ')
+  /** Kills an incarnation whose grace period has run out, unless it has ended. */
+  timeOut(incarnation: ProgramIncarnation, reason: string): void {
+    if (incarnation.isDead) return
+    const waits = [...new Set(endingOf(incarnation).listWaits())].slice(0, WAITS_SHOWN).join('; ')
     this.print(`putnext: killed, since ${reason}${waits && `. It was waiting for ${waits}`}`)
     this.timedOut = true
-    life.end('crash')
-    life.machine.isPaused = false
+    incarnation.end('crash')
+    incarnation.machine.isPaused = false
   }
 
   run<T>(work: (exports: Untyped) => T | Promise<T>, isOver: () => boolean): Promise<T> {
-    const life = this.life!
+    const incarnation = this.incarnation!
     const failure = this.supervisor?.failure
     if (failure)
-      return Promise.reject(new StackError('ERR_HANGUP', `${life.name} is down after: ${failure.message}`))
-    if (life.isDead)
+      return Promise.reject(
+        new StackError('ERR_HANGUP', `${incarnation.name} is down after: ${failure.message}`),
+      )
+    if (incarnation.isDead)
       return Promise.reject(
         new StackError(
           'ERR_HANGUP',
-          `${life.name} is down: restart() it. Random faults take hosts down too, unless "hosts" or "kinds" exclude that`,
+          `${incarnation.name} is down: restart() it. Random faults take hosts down too, unless "hosts" or "kinds" exclude that`,
         ),
       )
     return new Promise<T>((resolve, reject) => {
-      const forget = life.onEnd(how => {
+      const forget = incarnation.onEnd(how => {
         if (isOver()) return
-        const error = new StackError('ERR_HANGUP', `${life.name} ended during run(): ${how}`)
+        const error = new StackError('ERR_HANGUP', `${incarnation.name} ended during run(): ${how}`)
         // The function that has ended the program may be about to return.
-        if (endingOf(life).isEndedByCall) life.machine.soon(reject, error)
+        if (endingOf(incarnation).isEndedByCall) incarnation.machine.soon(reject, error)
         else reject(error)
       })
       const call = async (exports: unknown): Promise<T> => work(exports)
-      this.exports.then(all => life.guard(() => call(all).then(resolve, reject).finally(forget)), reject)
+      this.exports.then(
+        all => incarnation.guard(() => call(all).then(resolve, reject).finally(forget)),
+        reject,
+      )
     })
   }
 }

@@ -12,7 +12,12 @@ import { compileFunction } from 'node:vm'
 import { deflateSync } from 'node:zlib'
 import { StackError } from '../../stack/base/errors.ts'
 import { requireNode } from '../../stack/base/other-runtime.ts'
-import { currentLife, type Life, outsideLives, reenterLife } from './life.ts'
+import {
+  currentIncarnation,
+  outsideIncarnations,
+  type ProgramIncarnation,
+  reenterIncarnation,
+} from './incarnation.ts'
 import { refuseFakeTimers } from './node/fake-timers.ts'
 import type { Patches, Untyped } from './patches.ts'
 import { refuseOtherContexts, testGlobal } from './runner/context.ts'
@@ -131,9 +136,9 @@ function headerNamesOf(headers: Untyped): unknown[] {
   return Array.isArray(headers[0]) ? headers.map(([name]) => name) : headers.filter((_, i) => i % 2 === 0)
 }
 
-/** Node caches the real date for the whole process, and a life must not own the timer that clears it. */
-export function takeDateHeader(patches: Patches, date: (life: Life) => string): void {
-  patches.swap(http.ServerResponse.prototype, '_storeHeader', function (life, args, original) {
+/** Node caches the real date for the whole process, and an incarnation must not own the timer that clears it. */
+export function takeDateHeader(patches: Patches, date: (incarnation: ProgramIncarnation) => string): void {
+  patches.swap(http.ServerResponse.prototype, '_storeHeader', function (incarnation, args, original) {
     const { sendDate } = this
     this.sendDate = false
     try {
@@ -147,7 +152,7 @@ export function takeDateHeader(patches: Patches, date: (life: Life) => string): 
     const given = headerNamesOf(args[1] ?? {}).map(name => String(name).toLowerCase())
     const added = ADDED_HEADERS.filter(name => !given.includes(name)).map(name => `${name}:`)
     const at = head.search(new RegExp(`\\r\\n(?:${[...added, '\\r\\n'].join('|')})`, 'i'))
-    this._header = `${head.slice(0, at)}\r\nDate: ${date(life)}${head.slice(at)}`
+    this._header = `${head.slice(0, at)}\r\nDate: ${date(incarnation)}${head.slice(at)}`
   })
 }
 
@@ -164,11 +169,14 @@ const [RequestParser, ConnectionsList] = probe('HTTPParser and the ConnectionsLi
 })
 
 /** Node compares `headersTimeout` and `requestTimeout` with the real clock in C++, and sorts connections by address. */
-export function takeRequestDeadlines(patches: Patches, nowMs: (life: Life) => number): void {
+export function takeRequestDeadlines(
+  patches: Patches,
+  nowMs: (incarnation: ProgramIncarnation) => number,
+): void {
   const requests = new WeakMap<object, { order: number; startMs: number }>()
   let count = 0
-  patches.swap(RequestParser.prototype, 'initialize', function (life, args, original) {
-    const begin = (): void => void requests.set(this, { order: count++, startMs: nowMs(life) })
+  patches.swap(RequestParser.prototype, 'initialize', function (incarnation, args, original) {
+    const begin = (): void => void requests.set(this, { order: count++, startMs: nowMs(incarnation) })
     if (args.some(arg => arg instanceof ConnectionsList)) this[RequestParser.kOnMessageBegin] = begin
     begin()
     return original.apply(this, args)
@@ -178,12 +186,14 @@ export function takeRequestDeadlines(patches: Patches, nowMs: (life: Life) => nu
       const orderOf = (parser: object): number => requests.get(parser)?.order ?? 0
       return original.apply(this, args).sort((a: object, b: object) => orderOf(a) - orderOf(b))
     })
-  patches.swap(ConnectionsList.prototype, 'expired', function (life, limits) {
+  patches.swap(ConnectionsList.prototype, 'expired', function (incarnation, limits) {
     const [headersMs, requestMs] = limits[1] > 0 ? limits.sort((a, b) => a - b) : limits
     return this.active().filter((parser: Untyped) => {
       const limitMs = parser.incoming?.complete === false ? requestMs : headersMs || requestMs
       const request = requests.get(parser)
-      return request && limitMs > 0 && nowMs(life) - request.startMs > limitMs && requests.delete(parser)
+      return (
+        request && limitMs > 0 && nowMs(incarnation) - request.startMs > limitMs && requests.delete(parser)
+      )
     })
   })
 }
@@ -317,14 +327,14 @@ export const ADD_REQUEST = probe('Agent.addRequest', () => 'addRequest' in http.
 
 const freeParser = probe('freeParser', () => (process as Untyped).getBuiltinModule('_http_common').freeParser)
 
-/** A parser in use is never collected, and a dead life's sockets never emit the `close` that frees it. */
+/** A parser in use is never collected, and a dead incarnation's sockets never emit the `close` that frees it. */
 export function freeParsersAtEnd(patches: Patches): void {
   const cancels = new WeakMap<object, () => void>()
-  patches.swap(RequestParser.prototype, 'initialize', function (life, args, original) {
+  patches.swap(RequestParser.prototype, 'initialize', function (incarnation, args, original) {
     const free = (socket: object): void => socket && this.socket === socket && freeParser(this, null, socket)
     // Later, since a program may exit while its parser runs.
-    const ending = () => outsideLives(() => setImmediate(free, this.socket))
-    cancels.set(this, life.onEnd(ending))
+    const ending = () => outsideIncarnations(() => setImmediate(free, this.socket))
+    cancels.set(this, incarnation.onEnd(ending))
     return original.apply(this, args)
   })
   // Node calls this whenever it frees a parser.
@@ -338,10 +348,10 @@ export function freeParsersAtEnd(patches: Patches): void {
  * Before `upgrade` and `connect` a server frees its parser, within the parser's callback. Under
  * `--no-async-context-frame` that drops the async context, and the listeners would run outside the simulation.
  */
-export function keepLifeAfterUpgrade(patches: Patches): void {
-  patches.swap(RequestParser.prototype, 'free', function (life, args, original) {
+export function keepIncarnationAfterUpgrade(patches: Patches): void {
+  patches.swap(RequestParser.prototype, 'free', function (incarnation, args, original) {
     original.apply(this, args)
-    if (currentLife() !== life) reenterLife(life)
+    if (currentIncarnation() !== incarnation) reenterIncarnation(incarnation)
   })
 }
 

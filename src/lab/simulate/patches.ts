@@ -1,11 +1,16 @@
 /** Changes to Node's globals and built-in modules, which can be undone. */
 import { syncBuiltinESMExports } from 'node:module'
-import { currentLife, type Life } from './life.ts'
+import { currentIncarnation, type ProgramIncarnation } from './incarnation.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: Node's overloaded functions and inner objects have no usable types
 export type Untyped = any
 
-export type Replacement = (this: Untyped, life: Life, args: Untyped[], original: Untyped) => unknown
+export type Replacement = (
+  this: Untyped,
+  incarnation: ProgramIncarnation,
+  args: Untyped[],
+  original: Untyped,
+) => unknown
 
 export class Patches {
   /** Learns of each property before it is defined. */
@@ -25,7 +30,7 @@ export class Patches {
     return patches
   }
 
-  /** Defines a property for all code, also outside lives. */
+  /** Defines a property for all code, also outside incarnations. */
   define(object: object, key: PropertyKey, descriptor: PropertyDescriptor & ThisType<Untyped>): void {
     this.beforeDefine?.(object, key)
     const before = Object.getOwnPropertyDescriptor(object, key)
@@ -39,29 +44,32 @@ export class Patches {
     this.define(object, key, { value, writable: true })
   }
 
-  /** Replaces a function for code of lives, if this release of Node has it. Other callers get the original. */
+  /** Replaces a function for code of incarnations, if this release of Node has it. Other callers get the original. */
   swap(object: object, key: PropertyKey, replacement: Replacement): void {
     const original: unknown = Reflect.get(object, key)
     if (typeof original !== 'function') return
     function swapped(this: unknown, ...args: unknown[]): unknown {
-      const life = currentLife()
-      return life
-        ? replacement.call(this, life, args, original)
+      const incarnation = currentIncarnation()
+      return incarnation
+        ? replacement.call(this, incarnation, args, original)
         : Reflect.apply(original as Untyped, this, args)
     }
     this.set(object, key, Object.defineProperties(swapped, Object.getOwnPropertyDescriptors(original)))
   }
 
-  /** Replaces `new` of a class for code of lives, under each of its names in each place. Instances keep their class. */
+  /**
+   * Replaces `new` of a class for code of incarnations, under each of its names in each place. Instances keep their
+   * class.
+   */
   swapClass(places: readonly Untyped[], names: readonly string[], replacement: Replacement): void {
     const real = places[0][names[0]!]
     if (typeof real !== 'function') return
     const swapped: Untyped = new Proxy(real, {
       construct(_, args, target): Untyped {
-        const life = currentLife()
+        const incarnation = currentIncarnation()
         const construct = (given: unknown[]) =>
           Reflect.construct(real, given, target === swapped ? real : target)
-        return life ? replacement(life, args, construct) : construct(args)
+        return incarnation ? replacement(incarnation, args, construct) : construct(args)
       },
     })
     this.set(real.prototype, 'constructor', swapped)

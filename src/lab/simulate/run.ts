@@ -1,4 +1,4 @@
-/** One run of one seed: its lab, its programs and their lives. */
+/** One run of one seed: its lab, its programs and their incarnations. */
 
 import { createHook } from 'node:async_hooks'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
@@ -22,8 +22,8 @@ import { Driver } from './driver.ts'
 import { type HostEnd, hostEnd } from './ending.ts'
 import { FaultEffects, type FaultOrigin, type SimFaultEffect } from './fault-effects.ts'
 import type { HostProgram } from './host.ts'
+import { currentIncarnation, ProgramIncarnation } from './incarnation.ts'
 import { WORK } from './internals.ts'
-import { currentLife, Life } from './life.ts'
 import { joinLan, meshOf } from './mesh.ts'
 import {
   checked,
@@ -59,14 +59,14 @@ export class SeedRun {
   /** The drawn faults, also those that were left out. */
   readonly drawn: LabEvent[] = []
   readonly folder: string
-  readonly body: Life
+  readonly body: ProgramIncarnation
   readonly calls = new TestCalls()
   readonly effects: FaultEffects
   readonly workUs: number
   readonly disks: HostDisks = new HostDisks()
   readonly crashPoints: CrashPoints = new CrashPoints()
   readonly site: Site
-  /** Work that frees real resources, once all lives have ended. */
+  /** Work that frees real resources, once all incarnations have ended. */
   readonly closings: (() => Promise<void>)[] = []
   isOver = false
   private workCount = 0
@@ -75,10 +75,11 @@ export class SeedRun {
   /** The latest end of each node with services. */
   private readonly nodeEnds = new Map<string, HostEnd>()
   private readonly seeds: Prng
-  /** Some services use real files, outside any life. The clock must wait for those too. */
+  /** Some services use real files, outside any incarnation. The clock must wait for those too. */
   private readonly fileRequests = createHook({
     init: (id, type) => {
-      if (WORK.fileCalls.test(type) && !currentLife()) this.driver.freezes.set(id, 'the files of a service')
+      if (WORK.fileCalls.test(type) && !currentIncarnation())
+        this.driver.freezes.set(id, 'the files of a service')
     },
     after: id => this.driver.freezes.delete(id),
   })
@@ -119,18 +120,24 @@ export class SeedRun {
     this.workUs = Math.round((settings.workTime ?? 0) * 1_000)
     this.site = new Site(stage)
     this.effects = new FaultEffects(this, settings.link, settings.place)
-    this.body = this.newLife('the test', null)
+    this.body = this.newIncarnation('the test', null)
     this.body.waits.push(() => [...this.calls.running.values()])
   }
 
-  private newLife(name: string, node: Node | null): Life {
+  private newIncarnation(name: string, node: Node | null): ProgramIncarnation {
     const random = new Prng(this.seeds.below(2 ** 31))
-    const life = new Life({ name, node, random, machine: this.stage.world.machine(name), owner: this })
-    this.driver.add(life)
-    return life
+    const incarnation = new ProgramIncarnation({
+      name,
+      node,
+      random,
+      machine: this.stage.world.machine(name),
+      owner: this,
+    })
+    this.driver.add(incarnation)
+    return incarnation
   }
 
-  fail(thrown: unknown, { name, node }: Life): void {
+  fail(thrown: unknown, { name, node }: ProgramIncarnation): void {
     const error = asError(thrown)
     const isNamed = node === null || error.message.startsWith(`${name} `)
     this.driver.fail(isNamed ? error : withMessage(error, `host ${name}: ${messageOf(error)}`))
@@ -204,12 +211,12 @@ export class SeedRun {
   }
 
   isRunning(name: string): boolean {
-    return this.stage.lab.names.includes(name) && this.programs.get(name)?.life?.isDead !== true
+    return this.stage.lab.names.includes(name) && this.programs.get(name)?.incarnation?.isDead !== true
   }
 
   canCrash(name: string): boolean {
-    const life = this.programs.get(name)?.life
-    return this.isRunning(name) || Boolean(life && this.crashPoints.struck.has(life))
+    const incarnation = this.programs.get(name)?.incarnation
+    return this.isRunning(name) || Boolean(incarnation && this.crashPoints.struck.has(incarnation))
   }
 
   async happen(text: string): Promise<void> {
@@ -217,10 +224,14 @@ export class SeedRun {
     if (event.action === 'stop') await this.stopHost(event.targets[0]!)
     else {
       const played = this.play(event, { by: 'call', place: callerPlace() })
-      const life = this.programs.get(event.targets[0]!)?.life
+      const incarnation = this.programs.get(event.targets[0]!)?.incarnation
       // In every second seed, the end of a program comes before the writes that it has only begun.
-      if (life && ['kill', 'power-off', 'restart'].includes(event.action) && this.stage.world.seed % 2 === 1)
-        this.driver.postpone(life, /^fs\.write/)
+      if (
+        incarnation &&
+        ['kill', 'power-off', 'restart'].includes(event.action) &&
+        this.stage.world.seed % 2 === 1
+      )
+        this.driver.postpone(incarnation, /^fs\.write/)
       await played
     }
     if (event.forMs !== undefined) this.undoLater(event).catch(error => this.body.fail(error))
@@ -241,13 +252,14 @@ export class SeedRun {
           refuse(`${name}.stop: "signal" and "grace" are for programs and servers, and ${name} has services`)
         return void (await this.playPlain(event))
       }
-      const life = program.life!
+      const incarnation = program.incarnation!
       const reason = `the grace period of ${grace / 1_000} s after ${signal} ran out`
-      const kill = (): void => void this.driver.exclusive(() => program.timeOut(life, reason), this.body)
+      const kill = (): void =>
+        void this.driver.exclusive(() => program.timeOut(incarnation, reason), this.body)
       ended = program.stop(signal)
       // The caller gets the promise only when this turn has ended.
       ended.catch(() => {})
-      if (!life.isDead) this.stage.world.at(this.stage.world.nowMs + grace, kill)
+      if (!incarnation.isDead) this.stage.world.at(this.stage.world.nowMs + grace, kill)
     }
     await this.playInTurn(() => [event], undefined, begin)
     const end = (await ended) ?? this.nodeEnds.get(name) ?? hostEnd('SIGKILL')
@@ -302,25 +314,25 @@ export class SeedRun {
     const name = event.targets[0]!
     if (action === 'cut') return this.addCut(event)
     if (action === 'kill' || action === 'power-off') this.programs.get(name)?.supervisor?.cancel()
-    const life = this.programs.get(name)?.life
-    if (life && (action === 'kill' || action === 'restart')) {
-      life.end('crash')
+    const incarnation = this.programs.get(name)?.incarnation
+    if (incarnation && (action === 'kill' || action === 'restart')) {
+      incarnation.end('crash')
       world.machine(name).isPaused = false
       return action === 'restart' && this.start(name)
     }
     if (action === 'start') return this.isRunning(name) || this.start(name)
-    if (life && action === 'power-off') {
-      life.end(action)
+    if (incarnation && action === 'power-off') {
+      incarnation.end(action)
       const refusal = this.disks.refusalFor(name)
       if (refusal && !this.settings.expect?.includes('untracked')) this.driver.fail(refusal)
-      // The files that are written back get virtual dates only from a life.
-      const loss = this.body.run(() => this.disks.losePower(life, world.seed))
+      // The files that are written back get virtual dates only from an incarnation.
+      const loss = this.body.run(() => this.disks.losePower(incarnation, world.seed))
       if (loss) this.programs.get(name)!.print(loss)
     }
     if (['kill', 'power-off', 'pause', 'stop'].includes(action) && !lab.names.includes(name)) return
-    if (!life && ['kill', 'power-off', 'stop'].includes(action))
+    if (!incarnation && ['kill', 'power-off', 'stop'].includes(action))
       this.nodeEnds.set(name, hostEnd(action === 'stop' ? 0 : 'SIGKILL'))
-    if (life && ['disk', 'backup', 'restore', 'rot'].includes(action))
+    if (incarnation && ['disk', 'backup', 'restore', 'rot'].includes(action))
       refuse(`${action} is for nodes with services, and ${name} runs a program`)
     return this.stage.playPlain(event)
   }
@@ -335,7 +347,7 @@ export class SeedRun {
   private async start(name: string): Promise<void> {
     const { lab } = this.stage
     if (!lab.names.includes(name)) await lab.startNode(name)
-    this.programs.get(name)?.start(this.newLife(name, lab.node(name)))
+    this.programs.get(name)?.start(this.newIncarnation(name, lab.node(name)))
   }
 
   /** Throws for the failures that show only when the test's function has returned. */
@@ -355,7 +367,7 @@ export class SeedRun {
     this.fileRequests.disable()
     this.stage.watch.close()
     this.body.end('power-off')
-    for (const { life } of this.programs.values()) life?.end('power-off')
+    for (const { incarnation } of this.programs.values()) incarnation?.end('power-off')
   }
 
   async close(): Promise<void> {

@@ -168,7 +168,7 @@ async function addServer(
 ): Promise<SimServer> {
   const { node = {}, names } = checked(`server ${name}`, serverSchema, options ?? {})
   const server = new RealServer(run, name, description)
-  await run.add(name, node, new HostProgram((life, log) => server.start(life, log)), { names })
+  await run.add(name, node, new HostProgram((incarnation, log) => server.start(incarnation, log)), { names })
   const host = Object.assign(hostOf(run, name), { url: description.url(name), folder: server.folder })
   realServers.set(host, server)
   return host

@@ -13,7 +13,7 @@ import type { LabEvent, Topology } from '../topology/topology.ts'
 import { differenceOf, followCourse, type RunCourse } from './determinism-check.ts'
 import type { SimFaultEffect } from './fault-effects.ts'
 import { summaryText, unmatchedTexts } from './fault-summary.ts'
-import { currentLife, outsideLives } from './life.ts'
+import { currentIncarnation, outsideIncarnations } from './incarnation.ts'
 import { meshOf } from './mesh.ts'
 import { patchClocks } from './node/clocks.ts'
 import { patchContexts } from './node/contexts.ts'
@@ -163,9 +163,9 @@ async function runOnce(test: SimulatedTest, seed: number): Promise<RunOutcome> {
   else if (record === undefined) warning.addEventListener('abort', recorder.start)
   const patches = Patches.apply(PATCHES)
   const abort = (): void => {
-    outsideLives(() => giveUp(test, run, recorder))
+    outsideIncarnations(() => giveUp(test, run, recorder))
     // The runner starts its next test before this run has closed.
-    if (currentLife() === undefined) patches.undo()
+    if (currentIncarnation() === undefined) patches.undo()
   }
   let value: unknown
   let error: Error | undefined
@@ -323,7 +323,7 @@ export function simulator(encode: SimulatedTest['encode'], runTest = runSeeds): 
   return async <T>(first: SimulateOptions | TestBody<T>, second?: TestBody<T>) => {
     const [options, body] = typeof first === 'function' && !second ? [{}, first] : [first, second]
     if (typeof body !== 'function') refuse('write simulate(options, async sim => { … })')
-    if (currentLife() !== undefined) refuse('simulate() cannot be called inside a simulation')
+    if (currentIncarnation() !== undefined) refuse('simulate() cannot be called inside a simulation')
     const caller = callingTest(body)
     const { signal, transform, resolve, ...plain } = options as SimulateOptions
     if (signal && typeof signal.throwIfAborted !== 'function')

@@ -1,5 +1,5 @@
 /** Starts a failed program again, as Docker's policy `on-failure` does. */
-import { type Life, outsideLives } from './life.ts'
+import { outsideIncarnations, type ProgramIncarnation } from './incarnation.ts'
 import type { RestartPolicy } from './options.ts'
 import { asError, withMessage } from './report.ts'
 
@@ -20,8 +20,8 @@ export class ProgramSupervisor {
   failure: Error | undefined
   private hasLoaded = false
   private failuresInRow = 0
-  /** The failed life, while its restart is pending. */
-  private pending: Life | undefined
+  /** The failed incarnation, while its restart is pending. */
+  private pending: ProgramIncarnation | undefined
   private readonly policy: RestartPolicy
   private readonly host: SupervisedHost
 
@@ -31,10 +31,11 @@ export class ProgramSupervisor {
   }
 
   /** @param loading - resolves when the program has loaded */
-  watch(life: Life, loading: Promise<unknown>): void {
+  watch(incarnation: ProgramIncarnation, loading: Promise<unknown>): void {
     this.cancel()
     this.failure = undefined
-    life.onFatal = thrown => void (life.isDead || outsideLives(() => this.failed(life, asError(thrown))))
+    incarnation.onFatal = thrown =>
+      void (incarnation.isDead || outsideIncarnations(() => this.failed(incarnation, asError(thrown))))
     loading.then(
       () => (this.hasLoaded = true),
       () => {},
@@ -51,20 +52,20 @@ export class ProgramSupervisor {
     return this.hasLoaded ? undefined : this.failure
   }
 
-  private failed(life: Life, error: Error): void {
+  private failed(incarnation: ProgramIncarnation, error: Error): void {
     const { after, limit } = this.policy
     // The simulator's own refusals are no faults of the program.
-    if ((error as NodeJS.ErrnoException).code === 'ERR_NOT_SUPPORTED') return life.fail(error)
-    if (life.machine.clock.now() - life.startUs >= STABLE_MS * 1_000) this.failuresInRow = 0
+    if ((error as NodeJS.ErrnoException).code === 'ERR_NOT_SUPPORTED') return incarnation.fail(error)
+    if (incarnation.machine.clock.now() - incarnation.startUs >= STABLE_MS * 1_000) this.failuresInRow = 0
     if (this.failuresInRow === limit) {
       const loop = `it failed again after ${limit} restarts in a row. If that is expected, raise "restart.limit"`
-      return life.fail(withMessage(error, `${error.message} (${loop})`))
+      return incarnation.fail(withMessage(error, `${error.message} (${loop})`))
     }
     const ms = Math.min(after * 2 ** this.failuresInRow++, Math.max(after, DELAY_MAX_MS))
     this.failure = error
-    this.pending = life
-    life.end('crash')
+    this.pending = incarnation
+    incarnation.end('crash')
     this.host.log(`putnext: restart in ${ms / 1_000} s, after ${error.name}: ${error.message}`)
-    this.host.startAfter(ms, () => this.pending === life)
+    this.host.startAfter(ms, () => this.pending === incarnation)
   }
 }

@@ -59,10 +59,10 @@ export type JournalEntry =
       readonly to: string
       readonly node: string
       readonly life: string
-      readonly action: LifeOrder
+      readonly action: LifecycleCommand
     }
   /** A shared process has carried out an order, or one of its nodes has ended. */
-  | { readonly kind: 'life'; readonly node: string; readonly life: string; readonly state: LifeState }
+  | { readonly kind: 'life'; readonly node: string; readonly life: string; readonly state: LifecycleState }
   /** A node's process has started, or a kernel host's commands have run, with the configuration in `as`. */
   | { readonly kind: 'started'; readonly node: string; readonly as: NodeStart }
   /** A running node has applied the links, routes and names of the changed file. */
@@ -96,8 +96,8 @@ export type JournalEntry =
   /** A link was cut or joined on purpose, or an impairment changed. Shown by `lab status`. */
   | { readonly kind: 'fault'; readonly what: string; readonly value: unknown; readonly us?: number }
 
-export type LifeOrder = 'start' | 'pause' | 'continue' | 'stop' | 'kill' | 'power-off'
-export type LifeState = 'running' | 'paused' | 'ended'
+export type LifecycleCommand = 'start' | 'pause' | 'continue' | 'stop' | 'kill' | 'power-off'
+export type LifecycleState = 'running' | 'paused' | 'ended'
 
 /** The settings that take effect only when a node starts. Other changes are applied to the running node. @sealed */
 export type NodeStart = Omit<LabNode, 'dependsOn'>
@@ -179,7 +179,7 @@ export interface SharedLifeRecord {
   readonly node: string
   readonly process: SharedProcessRecord
   /** The last state that the process has reported. The process may have died since. */
-  readonly state: LifeState
+  readonly state: LifecycleState
 }
 
 interface CableRecord extends ProcessRecord {

@@ -1,5 +1,5 @@
 /** A node's life lasts from a start to the next end. It passes in a process of its own, or in a shared one. */
-import type { JournalSummary, LifeState, ProcessRecord, SharedLifeRecord } from './journal.ts'
+import type { JournalSummary, LifecycleState, ProcessRecord, SharedLifeRecord } from './journal.ts'
 import { isAlive, isPaused } from './marks.ts'
 
 export interface NodeLife {
@@ -24,10 +24,10 @@ export const lifeOfProcess = (process: ProcessRecord): NodeLife => ({
   shared: null,
 })
 
-export function stateOfLife(life: NodeLife | null): LifeState {
+export function stateOfLife(life: NodeLife | null): LifecycleState {
   if (life === null || life.shared?.state === 'ended' || !isAlive(life.process)) return 'ended'
   return life.shared?.state === 'paused' || isPaused(life.process) ? 'paused' : 'running'
 }
 
-export const lifeState = (summary: JournalSummary, node: string): LifeState =>
+export const lifeState = (summary: JournalSummary, node: string): LifecycleState =>
   stateOfLife(lifeOf(summary, node))

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { PathWatch } from './path-watch.ts'
 
-/** Plays a sign of life each half second. @returns the frames that are reported as delayed, and the last text */
+/** Plays a heartbeat each half second. @returns the frames that are reported as delayed, and the last text */
 function play(trips: readonly number[], askedMs: number, frames = 10): [number, string | undefined] {
   const tunnel = { link: { name: 'a--b' }, sent: 0 }
   const watch = new PathWatch('m2', () => askedMs)

@@ -1,4 +1,4 @@
-/** Judges the real network to one other machine by the round trips of the signs of life. */
+/** Judges the real network to one other machine by the round trips of the heartbeats. */
 import { type CounterLimit, limit } from '../../stack/base/counter-classes.ts'
 import type { Deviation } from '../../stack/base/verdict.ts'
 
@@ -8,7 +8,7 @@ const SLOW_TRIPS = 4
 const [ERROR_MS, ERROR_SHARE] = [2, 0.1]
 /** Growth of the round trip that a link without a delay tolerates, in ms. */
 const QUEUE_MS = 5
-/** Most signs of life that wait for a reply. */
+/** Most heartbeats that wait for a reply. */
 const PENDING_MAX = 256
 
 export interface WatchedTunnel {
@@ -17,7 +17,7 @@ export interface WatchedTunnel {
 }
 
 export class PathWatch<Tunnel extends WatchedTunnel> {
-  /** The times at which the signs of life without a reply were due, by token. */
+  /** The times at which the heartbeats without a reply were due, by token. */
   private readonly pending = new Map<number, number>()
   private readonly trips: number[] = []
   /** Each tunnel's count of frames before each of {@link trips}, and up to which they have been reported. */

@@ -92,13 +92,13 @@ export class TunnelRelay {
   private readonly prober = new TunnelProber(({ machine, id }, token, length) =>
     this.sendProbe(machine, PROBE, id, token, length),
   )
-  private readonly sendsSignsOfLife: boolean
+  private readonly sendsHeartbeats: boolean
   private readonly deviations = new Deviations(Date.now)
   private readonly drops = new UnaskedDrops(Date.now)
   private reports = 0
   /** Since when a report has been due, by `performance.now()`; null if none is. */
   private reportDueMs: number | null = null
-  /** Token of the latest signs of life. It is negative, unlike those of {@link prober}. */
+  /** Token of the latest heartbeats. It is negative, unlike those of {@link prober}. */
   private lifeToken = 0
   private sendError: string | null = null
 
@@ -109,7 +109,7 @@ export class TunnelRelay {
     const cipher = hasNativeWay(shim) ? nativeCipher(shim) : portableCipher
     const machines = [...new Set(plannedTunnels(lab.topology, null).map(({ machine }) => machine))]
     this.lab = lab
-    this.sendsSignsOfLife = silenceMs !== undefined
+    this.sendsHeartbeats = silenceMs !== undefined
     this.fabric = new RelayFabric(lab)
     this.outbox = new RelayOutbox(cipher, key, here)
     this.inbox = new RelayInbox(cipher, key, here, machines, this.deliver)
@@ -147,8 +147,8 @@ export class TunnelRelay {
     const token = --this.lifeToken
     for (const [machine, { tunnels, watch }] of this.peers) {
       const all = [...tunnels.values()]
-      // A path may drop only large datagrams, so the sign of life has the full size.
-      if (this.sendsSignsOfLife) {
+      // A path may drop only large datagrams, so the heartbeat has the full size.
+      if (this.sendsHeartbeats) {
         watch.sent(token, dueMs)
         this.sendProbe(machine, PROBE, all[0]!.id, token, PIECE_BYTES)
       }

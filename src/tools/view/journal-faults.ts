@@ -4,7 +4,7 @@ import { optionTexts } from '../../lab/file/events/events.ts'
 import { IMPAIR_FAULT, impairedNow } from '../../lab/file/impairments.ts'
 import { LINK_FAULT, PARTITION_FAULT, senderOf } from '../../lab/netns/link-faults.ts'
 import { TRAFFIC_FAULT, type TrafficRecord, trafficFaults } from '../../lab/netns/traffic-journal.ts'
-import { type JournalEntry, type LifeState, readSummary } from '../../lab/state/journal.ts'
+import { type JournalEntry, type LifecycleState, readSummary } from '../../lab/state/journal.ts'
 import { JournalTail } from '../../lab/state/journal-tail.ts'
 import { lifeOf, type NodeLife, stateOfLife } from '../../lab/state/node-life.ts'
 import { findLink, type Topology } from '../../lab/topology/topology.ts'
@@ -15,7 +15,7 @@ type Happening = Pick<FaultEntry, 'action' | 'targets' | 'options'>
 /** A hangup within this time before a node is found dead is taken as its death, in µs. */
 const DYING_US = 1_000_000
 
-const LIFE_AFTER: Readonly<Record<string, LifeState>> = {
+const LIFE_AFTER: Readonly<Record<string, LifecycleState>> = {
   start: 'running',
   continue: 'running',
   pause: 'paused',
@@ -47,8 +47,8 @@ export class JournalFaults {
   private position: number | null = null
   private readonly lives = new Map<string, NodeLife>()
   /** The state of each node as the timeline has it, and as its process had it at the last look. */
-  private readonly shown = new Map<string, LifeState>()
-  private readonly seen = new Map<string, LifeState>()
+  private readonly shown = new Map<string, LifecycleState>()
+  private readonly seen = new Map<string, LifecycleState>()
   /** Faults that were shown when they began. */
   private readonly applying = new Set<string>()
   private readonly hangups = new Map<string, { readonly action: string; readonly us: number }>()

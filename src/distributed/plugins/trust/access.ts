@@ -15,7 +15,7 @@ import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
 
 export type { PortAccess }
 
-export interface CertificateLife {
+export interface CertificateValidity {
   readonly role: 'own' | 'authority' | 'root'
   readonly name: string
   readonly untilMs: number
@@ -29,7 +29,7 @@ export interface NodeAccess {
   readonly ports: readonly PortAccess[]
   /** The servers that the node calls without TLS: `trust.plain`. */
   readonly plain: readonly string[]
-  readonly certificates: readonly CertificateLife[]
+  readonly certificates: readonly CertificateValidity[]
   readonly certificateProblem: CertificateProblem | null
 }
 
@@ -153,7 +153,7 @@ const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
       })),
     )
 
-async function certificatesOf({ runtime }: Node): Promise<CertificateLife[]> {
+async function certificatesOf({ runtime }: Node): Promise<CertificateValidity[]> {
   const credentials = (trustOf(runtime) as TlsTrust | null)?.credentials
   if (credentials === undefined) return []
   const { holderOf, parseCertificates } = await import('../../trust/certificates/certificate.ts')

@@ -2,7 +2,7 @@
 import { type SharedLife, SharedNodes } from '../../../node/process/shared-nodes.ts'
 import { netnsPath } from '../../../stack/host/namespace.ts'
 import { recordEnd } from '../../../stack/host/process/process-end.ts'
-import { type JournalEntry, LabJournal, type LifeState } from '../../state/journal.ts'
+import { type JournalEntry, LabJournal, type LifecycleState } from '../../state/journal.ts'
 import { JournalTail } from '../../state/journal-tail.ts'
 import type { LabDirectory } from '../../state/lab-directory.ts'
 import { namespaceName } from '../../topology/topology.ts'
@@ -99,7 +99,7 @@ export class SharedProcess {
     })
   }
 
-  private answer({ node, life }: OrderEntry, state: LifeState): void {
+  private answer({ node, life }: OrderEntry, state: LifecycleState): void {
     this.answers.write({ kind: 'life', node, life, state })
   }
 }

@@ -4,7 +4,12 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../../stack/base/errors.ts'
-import { LabJournal, type LifeOrder, type LifeState, type SharedLifeRecord } from '../../state/journal.ts'
+import {
+  LabJournal,
+  type LifecycleCommand,
+  type LifecycleState,
+  type SharedLifeRecord,
+} from '../../state/journal.ts'
 import { JournalTail } from '../../state/journal-tail.ts'
 import type { LabDirectory } from '../../state/lab-directory.ts'
 import { loggedStall } from '../../state/logged-failures.ts'
@@ -24,7 +29,11 @@ const STALL_POLL_MS = 500
 
 type OrderedLife = Omit<SharedLifeRecord, 'state'>
 
-export function sendOrder(journal: LabJournal, { id, node, process }: OrderedLife, action: LifeOrder): void {
+export function sendOrder(
+  journal: LabJournal,
+  { id, node, process }: OrderedLife,
+  action: LifecycleCommand,
+): void {
   journal.write({ kind: 'order', to: process.name, node, life: id, action })
   signalProcess(process, ORDER_SIGNAL)
 }
@@ -49,12 +58,12 @@ export function refuseStuck(directory: LabDirectory, { node, process }: OrderedL
 export class PendingOrder {
   private readonly directory: LabDirectory
   private readonly life: OrderedLife
-  private readonly action: LifeOrder
+  private readonly action: LifecycleCommand
   private readonly answers: JournalTail
   private readonly deadline = performance.now() + ORDER_MS
   private stallCheckAt = performance.now() + STALL_POLL_MS
 
-  constructor(directory: LabDirectory, life: OrderedLife, action: Exclude<LifeOrder, 'start'>) {
+  constructor(directory: LabDirectory, life: OrderedLife, action: Exclude<LifecycleCommand, 'start'>) {
     this.directory = directory
     this.life = life
     this.action = action
@@ -94,7 +103,7 @@ export class PendingOrder {
 
   private isDone(): boolean {
     const { id, node, process } = this.life
-    const wanted: LifeState[] = ['ended']
+    const wanted: LifecycleState[] = ['ended']
     if (this.action === 'pause') wanted.push('paused')
     if (this.action === 'continue') wanted.push('running')
     const entries = this.answers.read()

@@ -1,6 +1,6 @@
 /** The databases of `node:sqlite` at the end of their host. SQLite writes in C, where no mirror sees it. */
 import type { DatabaseSync } from 'node:sqlite'
-import { type Life, outsideLives } from '../life.ts'
+import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 
 /** Values of `PRAGMA synchronous`. */
 const OFF = 0
@@ -8,25 +8,32 @@ const NORMAL = 1
 
 const owned = new WeakSet<DatabaseSync>()
 
-/** The first life that uses a database owns it. The locks and the open transaction of a host end with it. */
-export function closeWithHost(life: Life, database: DatabaseSync): void {
+/** The first incarnation that uses a database owns it. The locks and the open transaction of a host end with it. */
+export function closeWithHost(incarnation: ProgramIncarnation, database: DatabaseSync): void {
   if (owned.has(database)) return
   owned.add(database)
-  if (life.node === null) return
-  life.onEnd(() => {
-    noteUnsyncedCommits(life, database, 'kill')
-    if (database.isOpen) outsideLives(() => database.close())
+  if (incarnation.node === null) return
+  incarnation.onEnd(() => {
+    noteUnsyncedCommits(incarnation, database, 'kill')
+    if (database.isOpen) outsideIncarnations(() => database.close())
   })
 }
 
 /** Reports settings under which SQLite does not sync its commits. With `NORMAL`, a close syncs the write-ahead log. */
-export function noteUnsyncedCommits(life: Life, database: DatabaseSync, end: 'close' | 'kill'): void {
+export function noteUnsyncedCommits(
+  incarnation: ProgramIncarnation,
+  database: DatabaseSync,
+  end: 'close' | 'kill',
+): void {
   const path = database.isOpen ? database.location() : null
   if (!path) return
   const pragma = (name: string): unknown =>
-    outsideLives(() => Object.values(database.prepare(`pragma ${name}`).get()!)[0])
+    outsideIncarnations(() => Object.values(database.prepare(`pragma ${name}`).get()!)[0])
   const note = (problem: string): void =>
-    life.owner.disks?.noteUntracked(life.name, `SQLite ${problem}. Use PRAGMA synchronous = FULL`)
+    incarnation.owner.disks?.noteUntracked(
+      incarnation.name,
+      `SQLite ${problem}. Use PRAGMA synchronous = FULL`,
+    )
   try {
     const level = Number(pragma('synchronous'))
     if (level === OFF || (level === NORMAL && end === 'kill' && pragma('journal_mode') === 'wal'))

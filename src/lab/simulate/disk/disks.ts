@@ -2,7 +2,7 @@
 import fs from 'node:fs'
 import { basename, dirname, join, sep } from 'node:path'
 import { StackError } from '../../../stack/base/errors.ts'
-import { type CallEnd, type Life, outsideLives } from '../life.ts'
+import { type CallEnd, outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import type { Untyped } from '../patches.ts'
 import { type BindingCall, type PathChange, readFileCall } from './file-calls.ts'
 import { type CompareDepth, FolderMirror, isSameFile, statOf } from './mirror.ts'
@@ -57,7 +57,7 @@ export class HostDisks {
   }
 
   /** @returns a line for the host's log, if something was lost */
-  losePower({ name, random }: Life, seed: number): string | undefined {
+  losePower({ name, random }: ProgramIncarnation, seed: number): string | undefined {
     const mirror = this.mirrors.get(name)
     if (mirror === undefined) return undefined
     // The mirror must not follow the calls that write it back.
@@ -76,17 +76,17 @@ export class HostDisks {
   }
 
   /** Prepares for a call of the binding that starts now. */
-  begin(life: Life, name: string, args: Untyped[]): CallEnd | undefined {
+  begin(incarnation: ProgramIncarnation, name: string, args: Untyped[]): CallEnd | undefined {
     const guarded = <T>(work: () => T): T | undefined => {
       try {
-        return outsideLives(work)
+        return outsideIncarnations(work)
       } catch (cause) {
-        this.abandon(life.name, (cause as Error).message)
+        this.abandon(incarnation.name, (cause as Error).message)
         return undefined
       }
     }
     const call = readFileCall(name, args)
-    const end = call && guarded(() => this.follow(this.mirrors.get(life.name), call))
+    const end = call && guarded(() => this.follow(this.mirrors.get(incarnation.name), call))
     return end && (outcome => guarded(() => end(outcome)))
   }
 

@@ -1,7 +1,7 @@
 /** Splits the calls that write a whole file or tree at once, so that a fault can fall between their steps. */
 import fs from 'node:fs'
+import type { ProgramIncarnation } from '../incarnation.ts'
 import { fsBinding } from '../internals.ts'
-import type { Life } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 const { copyFileSync, statSync, truncateSync } = fs
@@ -48,12 +48,16 @@ export function patchFileSteps(patches: Patches): void {
 }
 
 /** Does the work of the job with which Node opens, writes and closes a file. @returns false for other jobs */
-export function writeInSteps(life: Life, job: object, done: (error: unknown) => void): boolean {
+export function writeInSteps(
+  incarnation: ProgramIncarnation,
+  job: object,
+  done: (error: unknown) => void,
+): boolean {
   if (job.constructor.name !== 'WriteFileJob') return false
   if (writing === undefined) {
     const problem = "it calls a writeFile from before simulate(). Import it in the host's files"
-    if (life.hasWorkTime) life.fail(new Error(problem))
-    else life.owner.disks?.noteUntracked(life.name, problem)
+    if (incarnation.hasWorkTime) incarnation.fail(new Error(problem))
+    else incarnation.owner.disks?.noteUntracked(incarnation.name, problem)
     return false
   }
   const { path, data, options } = writing
@@ -68,14 +72,17 @@ export function writeInSteps(life: Life, job: object, done: (error: unknown) => 
   return true
 }
 
-/** Leaves a part of the copy if the life ends while `copyFile` takes its time. @returns a function that cancels this */
-export function copyPartAtEnd(life: Life, [from, to, mode]: Untyped[]): () => void {
-  return life.onEnd(() => {
+/**
+ * Leaves a part of the copy if the incarnation ends while `copyFile` takes its time.
+ * @returns a function that cancels this
+ */
+export function copyPartAtEnd(incarnation: ProgramIncarnation, [from, to, mode]: Untyped[]): () => void {
+  return incarnation.onEnd(() => {
     try {
       const source = statSync(from)
       if (source.ino === statSync(to, { throwIfNoEntry: false })?.ino) return
       copyFileSync(from, to, mode)
-      truncateSync(to, life.random.below(source.size + 1))
+      truncateSync(to, incarnation.random.below(source.size + 1))
     } catch {
       // The program's call would have failed too.
     }

@@ -2,7 +2,7 @@
  * A host that patches a built-in class while it loads a file, as a polyfill does, changes it only for itself.
  * Each patched member becomes an accessor. During a load it is an ordinary property, so that feature tests work.
  */
-import { currentLife, type Life } from '../life.ts'
+import { currentIncarnation, type ProgramIncarnation } from '../incarnation.ts'
 
 export type Properties = Map<PropertyKey, PropertyDescriptor>
 type Version = PropertyDescriptor | undefined
@@ -28,7 +28,7 @@ let isChoosing = false
 class DividedMember {
   private readonly object: object
   private readonly key: PropertyKey
-  private readonly own = new WeakMap<Life, Version>()
+  private readonly own = new WeakMap<ProgramIncarnation, Version>()
   private readonly accessor: PropertyDescriptor
   /** The version of the test, and of hosts that have not changed the member. */
   private shared: Version
@@ -62,10 +62,10 @@ class DividedMember {
   }
 
   /** Takes the real property as the host's version. */
-  close(life: Life): void {
+  close(incarnation: ProgramIncarnation): void {
     const now = getOwnPropertyDescriptor(this.object, this.key)
-    if (isSame(now, this.shared)) this.own.delete(life)
-    else this.own.set(life, now)
+    if (isSame(now, this.shared)) this.own.delete(incarnation)
+    else this.own.set(incarnation, now)
     place(this.object, this.key, this.accessor)
   }
 
@@ -73,8 +73,8 @@ class DividedMember {
     if (isChoosing) return this.shared
     isChoosing = true
     try {
-      const life = currentLife()
-      return life && this.own.has(life) ? this.own.get(life) : this.shared
+      const incarnation = currentIncarnation()
+      return incarnation && this.own.has(incarnation) ? this.own.get(incarnation) : this.shared
     } finally {
       isChoosing = false
     }
@@ -90,10 +90,10 @@ class DividedMember {
   private write(receiver: object, value: unknown): void {
     const version = this.version()
     const plain = { value, writable: true, enumerable: true, configurable: true }
-    const life = currentLife()
+    const incarnation = currentIncarnation()
     if (version && !version.writable) version.set?.call(receiver, value)
     else if (receiver !== this.object) defineProperty(Object(receiver), this.key, plain)
-    else if (life?.node) this.own.set(life, { ...plain, ...version, value })
+    else if (incarnation?.node) this.own.set(incarnation, { ...plain, ...version, value })
     else this.shared = { ...plain, ...version, value }
   }
 }
@@ -103,7 +103,7 @@ export class DividedClasses {
   private readonly known = new Map<object, Properties>()
   private members: DividedMember[] = []
   private readonly isExempt: (object: object, key: PropertyKey) => boolean
-  private loading: Life | undefined
+  private loading: ProgramIncarnation | undefined
 
   constructor(isExempt: (object: object, key: PropertyKey) => boolean) {
     this.isExempt = isExempt
@@ -115,44 +115,44 @@ export class DividedClasses {
 
   /** Runs the code of a file. Its changes belong to the running host. */
   load<T>(work: () => T): T {
-    const life = currentLife()
-    if (this.loading || !life?.node) return work()
-    this.open(life)
+    const incarnation = currentIncarnation()
+    if (this.loading || !incarnation?.node) return work()
+    this.open(incarnation)
     try {
       return work()
     } finally {
-      this.close(life)
+      this.close(incarnation)
     }
   }
 
   /** Runs code whose changes are for all hosts, also in the middle of a load. */
   share(work: () => void): void {
-    const life = this.loading
-    if (life) this.close(life)
+    const incarnation = this.loading
+    if (incarnation) this.close(incarnation)
     try {
       work()
     } finally {
-      if (life) this.open(life)
+      if (incarnation) this.open(incarnation)
     }
   }
 
-  private open(life: Life): void {
-    this.loading = life
+  private open(incarnation: ProgramIncarnation): void {
+    this.loading = incarnation
     // Changes since the last load may be the test's, so they stay shared.
     this.findChanges(() => {})
     this.members = this.members.filter(member => member.isInPlace)
     for (const member of this.members) member.open()
   }
 
-  private close(life: Life): void {
+  private close(incarnation: ProgramIncarnation): void {
     this.loading = undefined
-    for (const member of this.members) member.close(life)
+    for (const member of this.members) member.close(incarnation)
     this.findChanges((object, key, before) => {
       const now = getOwnPropertyDescriptor(object, key)
       if (now?.configurable === false || getters.has(now?.get as object) || this.isExempt(object, key)) return
       const member = new DividedMember(object, key, before)
       this.members.push(member)
-      member.close(life)
+      member.close(incarnation)
     })
   }
 

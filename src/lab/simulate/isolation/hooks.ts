@@ -1,12 +1,13 @@
 /** Subscribers and hooks of a host see only that host's work, and end with it. */
 import asyncHooks from 'node:async_hooks'
 import v8 from 'node:v8'
+import { currentIncarnation, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import { activeChannel } from '../internals.ts'
-import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { atEnd, swapForHosts } from './for-hosts.ts'
 
-const isRunning = (life: Life): boolean => currentLife() === life && !life.isDead
+const isRunning = (incarnation: ProgramIncarnation): boolean =>
+  currentIncarnation() === incarnation && !incarnation.isDead
 
 /** A host's subscriber or store, and the stand-in that the channel has for it. */
 interface Subscription {
@@ -17,9 +18,9 @@ interface Subscription {
 
 const standIns = new WeakSet<object>()
 
-const subscriptionsOf = perLife((life): Subscription[] => {
+const subscriptionsOf = perIncarnation((incarnation): Subscription[] => {
   const all: Subscription[] = []
-  life.onEnd(() => {
+  incarnation.onEnd(() => {
     for (const { channel, given } of [...all]) channel.unsubscribe(given) || channel.unbindStore(given)
   })
   return all
@@ -27,94 +28,101 @@ const subscriptionsOf = perLife((life): Subscription[] => {
 
 function patchChannels(patches: Patches): void {
   const { prototype, listenersOf } = activeChannel
-  const note = (life: Life, channel: object, given: unknown, standIn: object): void => {
+  const note = (incarnation: ProgramIncarnation, channel: object, given: unknown, standIn: object): void => {
     standIns.add(standIn)
-    subscriptionsOf(life).push({ channel, given, standIn })
+    subscriptionsOf(incarnation).push({ channel, given, standIn })
   }
-  const find = (life: Life, channel: object, given: unknown): Subscription | undefined =>
-    subscriptionsOf(life).find(one => one.channel === channel && one.given === given)
+  const find = (incarnation: ProgramIncarnation, channel: object, given: unknown): Subscription | undefined =>
+    subscriptionsOf(incarnation).find(one => one.channel === channel && one.given === given)
 
-  swapForHosts(patches, prototype, 'subscribe', function (life, [given], original) {
+  swapForHosts(patches, prototype, 'subscribe', function (incarnation, [given], original) {
     if (typeof given !== 'function') return original.call(this, given)
-    if (life.isDead) return
-    const standIn = (...args: unknown[]): unknown => isRunning(life) && given(...args)
-    note(life, this, given, standIn)
+    if (incarnation.isDead) return
+    const standIn = (...args: unknown[]): unknown => isRunning(incarnation) && given(...args)
+    note(incarnation, this, given, standIn)
     return original.call(this, standIn)
   })
-  swapForHosts(patches, prototype, 'bindStore', function (life, [store, transform], original) {
-    if (life.isDead) return
-    const known = find(life, this, store)
+  swapForHosts(patches, prototype, 'bindStore', function (incarnation, [store, transform], original) {
+    if (incarnation.isDead) return
+    const known = find(incarnation, this, store)
     const standIn = known?.standIn ?? {
-      run: (context: unknown, next: () => unknown) => (isRunning(life) ? store.run(context, next) : next()),
+      run: (context: unknown, next: () => unknown) =>
+        isRunning(incarnation) ? store.run(context, next) : next(),
       withScope: (context: unknown) =>
-        isRunning(life) ? store.withScope(context) : { [Symbol.dispose]() {} },
+        isRunning(incarnation) ? store.withScope(context) : { [Symbol.dispose]() {} },
     }
-    if (!known) note(life, this, store, standIn)
-    return original.call(this, standIn, transform && ((data: unknown) => isRunning(life) && transform(data)))
+    if (!known) note(incarnation, this, store, standIn)
+    return original.call(
+      this,
+      standIn,
+      transform && ((data: unknown) => isRunning(incarnation) && transform(data)),
+    )
   })
   for (const name of ['unsubscribe', 'unbindStore'])
-    swapForHosts(patches, prototype, name, function (life, [given], original) {
-      const found = find(life, this, given)
+    swapForHosts(patches, prototype, name, function (incarnation, [given], original) {
+      const found = find(incarnation, this, given)
       if (!found || !original.call(this, found.standIn)) return false
-      subscriptionsOf(life).splice(subscriptionsOf(life).indexOf(found), 1)
+      subscriptionsOf(incarnation).splice(subscriptionsOf(incarnation).indexOf(found), 1)
       return true
     })
   patches.define(prototype, 'hasSubscribers', {
     get() {
-      const life = currentLife()
-      const hasOwn = life !== undefined && subscriptionsOf(life).some(({ channel }) => channel === this)
+      const incarnation = currentIncarnation()
+      const hasOwn =
+        incarnation !== undefined && subscriptionsOf(incarnation).some(({ channel }) => channel === this)
       return hasOwn || listenersOf(this).some((listener: object) => !standIns.has(listener))
     },
   })
 }
 
 /** Node may call `before`, `after` and `destroy` outside the context of their resource. */
-function callbacksFor(life: Life, given: Untyped): object {
+function callbacksFor(incarnation: ProgramIncarnation, given: Untyped): object {
   const resources = new WeakSet<object>()
   const entered = new Set<number>()
   const undestroyed = new Set<number>()
   const call = (name: string, id: number): unknown =>
-    isRunning(life) ? given[name]?.(id) : life.run(() => given[name]?.(id))
+    isRunning(incarnation) ? given[name]?.(id) : incarnation.run(() => given[name]?.(id))
   return {
     ...given,
     init(id: number, type: string, trigger: number, resource: object): void {
-      if (!isRunning(life)) return
+      if (!isRunning(incarnation)) return
       resources.add(resource)
       if (given.destroy) undestroyed.add(id)
       given.init?.(id, type, trigger, resource)
     },
     before(id: number): void {
-      if (!isRunning(life) && !resources.has(asyncHooks.executionAsyncResource())) return
+      if (!isRunning(incarnation) && !resources.has(asyncHooks.executionAsyncResource())) return
       entered.add(id)
       call('before', id)
     },
     after: (id: number) => entered.delete(id) && call('after', id),
     destroy: given.destroy && ((id: number) => undestroyed.delete(id) && call('destroy', id)),
-    promiseResolve: given.promiseResolve && ((id: number) => isRunning(life) && given.promiseResolve(id)),
+    promiseResolve:
+      given.promiseResolve && ((id: number) => isRunning(incarnation) && given.promiseResolve(id)),
   }
 }
 
 function patchAsyncHooks(patches: Patches): void {
-  swapForHosts(patches, asyncHooks, 'createHook', (life, [given], original) => {
+  swapForHosts(patches, asyncHooks, 'createHook', (incarnation, [given], original) => {
     // Node checks the callbacks.
     original(given)
-    const hook = original(callbacksFor(life, given))
-    atEnd(life, () => hook.disable())
+    const hook = original(callbacksFor(incarnation, given))
+    atEnd(incarnation, () => hook.disable())
     return hook
   })
 }
 
-function hookPromises(life: Life, given: Untyped, createHook: Untyped): () => void {
+function hookPromises(incarnation: ProgramIncarnation, given: Untyped, createHook: Untyped): () => void {
   createHook(given)()
   const own = new WeakSet<object>()
   const hooks: Untyped = {
     init: (promise: object, parent: unknown) =>
-      isRunning(life) && own.add(promise) && given.init?.(promise, parent),
+      isRunning(incarnation) && own.add(promise) && given.init?.(promise, parent),
   }
   for (const name of ['before', 'after', 'settled'])
     if (given[name]) hooks[name] = (promise: object) => own.has(promise) && given[name](promise)
   const stop = createHook(hooks)
-  atEnd(life, stop)
+  atEnd(incarnation, stop)
   return stop
 }
 
@@ -123,10 +131,12 @@ function patchPromiseHooks(patches: Patches): void {
   // A copy, since Node's own hooks are made through the original.
   const copy = { ...v8.promiseHooks }
   patches.set(v8, 'promiseHooks', copy)
-  swapForHosts(patches, copy, 'createHook', (life, [given = {}]) => hookPromises(life, given, createHook))
+  swapForHosts(patches, copy, 'createHook', (incarnation, [given = {}]) =>
+    hookPromises(incarnation, given, createHook),
+  )
   for (const name of ['Init', 'Before', 'After', 'Settled'])
-    swapForHosts(patches, copy, `on${name}`, (life, [hook]) =>
-      hookPromises(life, { [name.toLowerCase()]: hook }, createHook),
+    swapForHosts(patches, copy, `on${name}`, (incarnation, [hook]) =>
+      hookPromises(incarnation, { [name.toLowerCase()]: hook }, createHook),
     )
 }
 

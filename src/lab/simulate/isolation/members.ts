@@ -1,5 +1,5 @@
 /** A host that replaces or adds a member of a built-in module, as in `http.get = …`, changes it only for itself. */
-import { currentLife, perLife } from '../life.ts'
+import { currentIncarnation, perIncarnation } from '../incarnation.ts'
 import type { Untyped } from '../patches.ts'
 
 /** The objects that hosts get in place of the modules. They are valid for one run. */
@@ -14,8 +14,9 @@ function makeView(module: object): object {
   const divided = new Set<PropertyKey>()
   /** The divided members as they are for the test, and for hosts that have not changed them. */
   const shared = Object.create(null)
-  const ownOf = perLife(() => Object.create(null))
-  const writable = (life = currentLife()): object => (life?.node ? ownOf(life) : shared)
+  const ownOf = perIncarnation(() => Object.create(null))
+  const writable = (incarnation = currentIncarnation()): object =>
+    incarnation?.node ? ownOf(incarnation) : shared
   const holderOf = (key: PropertyKey): object => {
     if (!divided.has(key)) return module
     return key in writable() ? writable() : shared

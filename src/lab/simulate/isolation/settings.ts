@@ -8,7 +8,7 @@ import net from 'node:net'
 import stream from 'node:stream'
 import tls from 'node:tls'
 import zlib from 'node:zlib'
-import { type Life, perLife } from '../life.ts'
+import { type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { atEnd, divideForHosts, swapForHosts } from './for-hosts.ts'
 
@@ -22,12 +22,12 @@ const settingOf = (owner: Untyped, name: string): Setting => ({
   set: owner[`set${name}`],
 })
 
-const valuesOf = perLife(() => new Map<Setting, unknown>())
+const valuesOf = perIncarnation(() => new Map<Setting, unknown>())
 
-/** Gives Node a life's values while `work` runs. */
-function withValues<T>(life: Life, work: () => T): T {
-  const before = [...valuesOf(life).keys()].map(setting => [setting, setting.get()] as const)
-  for (const [setting, value] of valuesOf(life)) setting.set(value)
+/** Gives Node an incarnation's values while `work` runs. */
+function withValues<T>(incarnation: ProgramIncarnation, work: () => T): T {
+  const before = [...valuesOf(incarnation).keys()].map(setting => [setting, setting.get()] as const)
+  for (const [setting, value] of valuesOf(incarnation)) setting.set(value)
   try {
     return work()
   } finally {
@@ -38,33 +38,33 @@ function withValues<T>(life: Life, work: () => T): T {
 function ownSetting(patches: Patches, owners: object[], name: string): void {
   const setting = settingOf(owners[0], name)
   for (const owner of owners) {
-    swapForHosts(patches, owner, `get${name}`, life => withValues(life, setting.get))
-    swapForHosts(patches, owner, `set${name}`, (life, [value]) => {
+    swapForHosts(patches, owner, `get${name}`, incarnation => withValues(incarnation, setting.get))
+    swapForHosts(patches, owner, `set${name}`, (incarnation, [value]) => {
       // Node checks and rounds the value.
       const before = setting.get()
       setting.set(value)
-      valuesOf(life).set(setting, setting.get())
+      valuesOf(incarnation).set(setting, setting.get())
       setting.set(before)
     })
   }
 }
 
-const authoritiesOf = perLife((): { list?: string[] } => ({}))
+const authoritiesOf = perIncarnation((): { list?: string[] } => ({}))
 
 function patchTls(patches: Patches): void {
   const defaults = ['CIPHERS', 'ECDH_CURVE', 'MIN_VERSION', 'MAX_VERSION'].map(name => `DEFAULT_${name}`)
   divideForHosts(patches, tls, [...defaults, 'CLIENT_RENEG_LIMIT', 'CLIENT_RENEG_WINDOW'])
-  swapForHosts(patches, tls, 'setDefaultCACertificates', (life, [given], original) => {
+  swapForHosts(patches, tls, 'setDefaultCACertificates', (incarnation, [given], original) => {
     if (!Array.isArray(given)) return original(given)
     const texts = given.map(one => (ArrayBuffer.isView(one) ? new TextDecoder().decode(one as Untyped) : one))
     const each = texts.flatMap(text => text.split(/(?<=-----END CERTIFICATE-----)(?=.*-----BEGIN)/s))
-    authoritiesOf(life).list = [...new Set(each.map(text => String(new crypto.X509Certificate(text))))]
+    authoritiesOf(incarnation).list = [...new Set(each.map(text => String(new crypto.X509Certificate(text))))]
   })
-  swapForHosts(patches, tls, 'getCACertificates', (life, [type = 'default'], original) => {
-    return (type === 'default' && authoritiesOf(life).list) || original(type)
+  swapForHosts(patches, tls, 'getCACertificates', (incarnation, [type = 'default'], original) => {
+    return (type === 'default' && authoritiesOf(incarnation).list) || original(type)
   })
-  swapForHosts(patches, tls, 'createSecureContext', (life, [options], original) => {
-    const { list } = authoritiesOf(life)
+  swapForHosts(patches, tls, 'createSecureContext', (incarnation, [options], original) => {
+    const { list } = authoritiesOf(incarnation)
     return original(list && !options?.ca ? { ...options, ca: list } : options)
   })
 }
@@ -74,15 +74,16 @@ function patchTls(patches: Patches): void {
  * @param settingFor - returns the setting that a call with these arguments changes
  */
 function lend(patches: Patches, owner: object, key: string, settingFor: (args: unknown[]) => Setting): void {
-  const claims = new Map<Setting, Map<Life | null, unknown>>()
-  swapForHosts(patches, owner, key, (life, args, original) => {
+  const claims = new Map<Setting, Map<ProgramIncarnation | null, unknown>>()
+  swapForHosts(patches, owner, key, (incarnation, args, original) => {
     if (args[0] === undefined && args.length < 2) return original(...args)
     const setting = settingFor(args)
-    const values = claims.get(setting) ?? new Map<Life | null, unknown>([[null, setting.get()]])
+    const values = claims.get(setting) ?? new Map<ProgramIncarnation | null, unknown>([[null, setting.get()]])
     const result = original(...args)
-    const isFirst = !values.delete(life)
-    claims.set(setting, values.set(life, setting.get()))
-    if (isFirst) atEnd(life, () => values.delete(life) && setting.set([...values.values()].at(-1)))
+    const isFirst = !values.delete(incarnation)
+    claims.set(setting, values.set(incarnation, setting.get()))
+    if (isFirst)
+      atEnd(incarnation, () => values.delete(incarnation) && setting.set([...values.values()].at(-1)))
     return result
   })
 }
@@ -118,8 +119,8 @@ export function patchSettings(patches: Patches): void {
   ownSetting(patches, [dns, dns.promises], 'DefaultResultOrder')
   ownSetting(patches, [net], 'DefaultAutoSelectFamily')
   ownSetting(patches, [net], 'DefaultAutoSelectFamilyAttemptTimeout')
-  swapForHosts(patches, net.Socket.prototype, 'connect', function (life, args, original) {
-    return withValues(life, () => original.apply(this, args))
+  swapForHosts(patches, net.Socket.prototype, 'connect', function (incarnation, args, original) {
+    return withValues(incarnation, () => original.apply(this, args))
   })
   patchTls(patches)
   divideForHosts(patches, Error, ['prepareStackTrace'])

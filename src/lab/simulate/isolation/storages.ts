@@ -1,5 +1,5 @@
 /** A start has its own `sessionStorage`, and a host its own `localStorage`, if the runner has them. */
-import { currentLife, type Life, outsideLives } from '../life.ts'
+import { currentIncarnation, outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import type { Patches } from '../patches.ts'
 
 export const STORAGES = ['sessionStorage', 'localStorage']
@@ -30,9 +30,9 @@ function makeStorage(): object {
 
 const storages = new WeakMap<object, object>()
 
-export function storageOf(life: Life, name: string): object | undefined {
-  if (outsideLives(() => Reflect.get(globalThis, name)) === undefined) return undefined
-  const owner = name === 'localStorage' ? life.machine : life
+export function storageOf(incarnation: ProgramIncarnation, name: string): object | undefined {
+  if (outsideIncarnations(() => Reflect.get(globalThis, name)) === undefined) return undefined
+  const owner = name === 'localStorage' ? incarnation.machine : incarnation
   return storages.getOrInsertComputed(owner, makeStorage)
 }
 
@@ -40,8 +40,8 @@ export function storageOf(life: Life, name: string): object | undefined {
 export function patchStorages(patches: Patches): void {
   for (const name of STORAGES) {
     const real = Object.getOwnPropertyDescriptor(globalThis, name)
-    const get = (life = currentLife()): unknown =>
-      life?.node ? storageOf(life, name) : real!.get!.call(globalThis)
+    const get = (incarnation = currentIncarnation()): unknown =>
+      incarnation?.node ? storageOf(incarnation, name) : real!.get!.call(globalThis)
     if (real?.get && real.enumerable) patches.define(globalThis, name, { get })
   }
 }

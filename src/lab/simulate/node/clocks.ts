@@ -2,17 +2,18 @@
 import buffer from 'node:buffer'
 import os from 'node:os'
 import perfHooks, { performance, type RecordableHistogram } from 'node:perf_hooks'
-import { currentLife, type Life, perLife } from '../life.ts'
+import { currentIncarnation, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
-export const uptimeMs = (life: Life): number => (life.machine.clock.now() - life.startUs) / 1_000
+export const uptimeMs = (incarnation: ProgramIncarnation): number =>
+  (incarnation.machine.clock.now() - incarnation.startUs) / 1_000
 
-const wallMs = (life: Life): number => Math.floor(life.machine.wallMs())
+const wallMs = (incarnation: ProgramIncarnation): number => Math.floor(incarnation.machine.wallMs())
 
-/** Returns the date, or the life's present for a missing one. */
+/** Returns the date, or the incarnation's present for a missing one. */
 function orNow(date?: unknown): unknown {
-  const life = currentLife()
-  return life && date === undefined ? wallMs(life) : date
+  const incarnation = currentIncarnation()
+  return incarnation && date === undefined ? wallMs(incarnation) : date
 }
 
 function mapGetter(patches: Patches, object: object, key: string, map: (value: Untyped) => unknown): void {
@@ -50,7 +51,7 @@ export function patchFormats(patches: Patches, intl: Untyped): void {
 }
 
 export function patchTemporal(patches: Patches, { Now, Instant }: Untyped): void {
-  patches.swap(Now, 'instant', life => Instant.fromEpochMilliseconds(wallMs(life)))
+  patches.swap(Now, 'instant', incarnation => Instant.fromEpochMilliseconds(wallMs(incarnation)))
   patches.swap(Now, 'zonedDateTimeISO', (_, [zone = Now.timeZoneId()]) =>
     Now.instant().toZonedDateTimeISO(zone),
   )
@@ -58,23 +59,23 @@ export function patchTemporal(patches: Patches, { Now, Instant }: Untyped): void
     patches.swap(Now, `plain${kind}ISO`, (_, [zone]) => Now.zonedDateTimeISO(zone)[`toPlain${kind}`]())
 }
 
-/** Times of a life's marks by name, in ms. Node has one table for all hosts. */
-const marksOf = perLife(() => new Map<unknown, number>())
+/** Times of an incarnation's marks by name, in ms. Node has one table for all hosts. */
+const marksOf = perIncarnation(() => new Map<unknown, number>())
 
-/** Names of Node's own marks, which all stand at the start of a life. */
+/** Names of Node's own marks, which all stand at the start of an incarnation. */
 const MILESTONES = /^(?:nodeStart|v8Start|environment|bootstrapComplete|loopStart)$/
 
 /** The test's body may also name a mark of its runner, which Node looks up. */
-function timeOfMark(life: Life, name: string): number | string {
-  const ms = MILESTONES.test(name) ? 0 : marksOf(life).get(name)
-  if (ms === undefined && life.node)
+function timeOfMark(incarnation: ProgramIncarnation, name: string): number | string {
+  const ms = MILESTONES.test(name) ? 0 : marksOf(incarnation).get(name)
+  if (ms === undefined && incarnation.node)
     throw new DOMException(`The "${name}" performance mark has not been set`, 'SyntaxError')
   return ms ?? name
 }
 
-const withStart = (life: Life, [name, options]: Untyped[]): unknown[] => [
+const withStart = (incarnation: ProgramIncarnation, [name, options]: Untyped[]): unknown[] => [
   name,
-  { ...options, startTime: options?.startTime ?? uptimeMs(life) },
+  { ...options, startTime: options?.startTime ?? uptimeMs(incarnation) },
 ]
 
 function patchPerformance(patches: Patches): void {
@@ -87,25 +88,25 @@ function patchPerformance(patches: Patches): void {
           performance[clear](name)
   })
   patches.swap(prototype, 'now', uptimeMs)
-  mapGetter(patches, prototype, 'timeOrigin', real => currentLife()?.startWallMs ?? real)
-  patches.swapClass([perfHooks, globalThis], ['PerformanceMark'], (life, args, construct) =>
-    construct(args.length === 0 ? args : withStart(life, args)),
+  mapGetter(patches, prototype, 'timeOrigin', real => currentIncarnation()?.startWallMs ?? real)
+  patches.swapClass([perfHooks, globalThis], ['PerformanceMark'], (incarnation, args, construct) =>
+    construct(args.length === 0 ? args : withStart(incarnation, args)),
   )
-  patches.swap(prototype, 'clearMarks', function (life, [name], original) {
+  patches.swap(prototype, 'clearMarks', function (incarnation, [name], original) {
     original.call(this, name)
-    if (name === undefined) marksOf(life).clear()
-    else marksOf(life).delete(`${name}`)
+    if (name === undefined) marksOf(incarnation).clear()
+    else marksOf(incarnation).delete(`${name}`)
   })
-  patches.swap(prototype, 'mark', function (life, args, original) {
-    const mark = original.apply(this, withStart(life, args))
-    marksOf(life).set(mark.name, mark.startTime)
+  patches.swap(prototype, 'mark', function (incarnation, args, original) {
+    const mark = original.apply(this, withStart(incarnation, args))
+    marksOf(incarnation).set(mark.name, mark.startTime)
     return mark
   })
-  patches.swap(prototype, 'measure', function (life, [name, from, to], original) {
+  patches.swap(prototype, 'measure', function (incarnation, [name, from, to], original) {
     const span = { end: to, ...(typeof from === 'string' ? { start: from } : from) }
-    if (span.start === undefined || span.duration === undefined) span.end ??= uptimeMs(life)
+    if (span.start === undefined || span.duration === undefined) span.end ??= uptimeMs(incarnation)
     for (const side of ['start', 'end'])
-      if (typeof span[side] === 'string') span[side] = timeOfMark(life, span[side])
+      if (typeof span[side] === 'string') span[side] = timeOfMark(incarnation, span[side])
     return original.call(this, name, span)
   })
 }
@@ -114,41 +115,46 @@ function patchPerformance(patches: Patches): void {
 const eventTimes = new WeakMap<object, number>()
 
 function patchStamps(patches: Patches): void {
-  const stamp = (life: Life, event: object): object => {
-    if (!eventTimes.has(event)) eventTimes.set(event, uptimeMs(life))
+  const stamp = (incarnation: ProgramIncarnation, event: object): object => {
+    if (!eventTimes.has(event)) eventTimes.set(event, uptimeMs(incarnation))
     return event
   }
   const realStamp = Object.getOwnPropertyDescriptor(Event.prototype, 'timeStamp')!.get!
   patches.define(Event.prototype, 'timeStamp', {
     get() {
-      const life = currentLife()
-      return eventTimes.get(life ? stamp(life, this) : this) ?? realStamp.call(this)
+      const incarnation = currentIncarnation()
+      return eventTimes.get(incarnation ? stamp(incarnation, this) : this) ?? realStamp.call(this)
     },
   })
   for (const name of ['Event', 'CustomEvent'])
-    patches.swapClass([globalThis], [name], (life, args, construct) => stamp(life, construct(args)))
-  patches.swapClass([buffer, globalThis], ['File'], (life, args, construct) => {
+    patches.swapClass([globalThis], [name], (incarnation, args, construct) =>
+      stamp(incarnation, construct(args)),
+    )
+  patches.swapClass([buffer, globalThis], ['File'], (incarnation, args, construct) => {
     const [parts, name, options] = args
     if (args.length < 2 || options?.lastModified !== undefined) return construct(args)
     return construct([
       parts,
       name,
-      { type: options?.type, endings: options?.endings, lastModified: wallMs(life) },
+      { type: options?.type, endings: options?.endings, lastModified: wallMs(incarnation) },
     ])
   })
 }
 
 /** A histogram takes no 0, so the shortest time is 1 ns. */
-const recordSince = (life: Life, histogram: RecordableHistogram, startMs: number): void =>
-  histogram.record(Math.max(1, Math.round((uptimeMs(life) - startMs) * 1e6)))
+const recordSince = (
+  incarnation: ProgramIncarnation,
+  histogram: RecordableHistogram,
+  startMs: number,
+): void => histogram.record(Math.max(1, Math.round((uptimeMs(incarnation) - startMs) * 1e6)))
 
-function timerify(life: Life, [work, options]: Untyped[], original: Untyped): unknown {
+function timerify(incarnation: ProgramIncarnation, [work, options]: Untyped[], original: Untyped): unknown {
   // Node checks the arguments.
   const timed = original(work, options)
   if (options?.histogram === undefined) return timed
   const measured = (call: () => Untyped): Untyped => {
-    const startMs = uptimeMs(life)
-    const record = (): void => recordSince(life, options.histogram, startMs)
+    const startMs = uptimeMs(incarnation)
+    const record = (): void => recordSince(incarnation, options.histogram, startMs)
     const result = call()
     if (typeof result?.finally === 'function') return result.finally(record)
     record()
@@ -167,9 +173,9 @@ const deltaStarts = new WeakMap<object, number>()
 function patchHistograms(patches: Patches): void {
   for (const place of [Object.getPrototypeOf(performance), perfHooks])
     patches.swap(place, 'timerify', timerify)
-  patches.swap(histogramPrototype, 'recordDelta', function (life) {
-    if (deltaStarts.has(this)) recordSince(life, this, deltaStarts.get(this)!)
-    deltaStarts.set(this, uptimeMs(life))
+  patches.swap(histogramPrototype, 'recordDelta', function (incarnation) {
+    if (deltaStarts.has(this)) recordSince(incarnation, this, deltaStarts.get(this)!)
+    deltaStarts.set(this, uptimeMs(incarnation))
   })
 }
 
@@ -181,11 +187,11 @@ export function patchClocks(patches: Patches): void {
   patchStamps(patches)
   patchHistograms(patches)
   patchPerformance(patches)
-  patches.swap(os, 'uptime', life => life.machine.clock.now() / 1e6)
-  patches.swap(process, 'uptime', life => uptimeMs(life) / 1_000)
-  patches.swap(process.hrtime, 'bigint', life => BigInt(life.machine.clock.now()) * 1_000n)
-  patches.swap(process, 'hrtime', (life, [[seconds, nanoseconds] = [0, 0]]) => {
-    const us = life.machine.clock.now()
+  patches.swap(os, 'uptime', incarnation => incarnation.machine.clock.now() / 1e6)
+  patches.swap(process, 'uptime', incarnation => uptimeMs(incarnation) / 1_000)
+  patches.swap(process.hrtime, 'bigint', incarnation => BigInt(incarnation.machine.clock.now()) * 1_000n)
+  patches.swap(process, 'hrtime', (incarnation, [[seconds, nanoseconds] = [0, 0]]) => {
+    const us = incarnation.machine.clock.now()
     const rest = (us % 1e6) * 1_000 - nanoseconds
     return [Math.floor(us / 1e6) - seconds - (rest < 0 ? 1 : 0), rest < 0 ? rest + 1e9 : rest]
   })

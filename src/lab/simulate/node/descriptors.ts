@@ -1,7 +1,7 @@
 /** Closes the files of a host when it ends, as the kernel does for a process. */
 import fs from 'node:fs'
+import type { ProgramIncarnation } from '../incarnation.ts'
 import { fsBinding } from '../internals.ts'
-import type { Life } from '../life.ts'
 import type { Patches } from '../patches.ts'
 
 /** Any code may close a host's descriptor, whose number then goes to the next file. */
@@ -12,15 +12,16 @@ export function closeFilesAtEnd(patches: Patches): void {
     cancels.get(fd)?.()
     return close(fd, ...rest)
   })
-  const own = (life: Life, fd: number): number => {
+  const own = (incarnation: ProgramIncarnation, fd: number): number => {
     const ending = (): void => fs.closeSync(fd)
-    if (life.node) cancels.set(fd, life.onEnd(ending))
+    if (incarnation.node) cancels.set(fd, incarnation.onEnd(ending))
     return fd
   }
-  patches.swap(fs, 'openSync', (life, args, original) => own(life, original(...args)))
-  patches.swap(fs, 'open', (life, args, original) => {
+  patches.swap(fs, 'openSync', (incarnation, args, original) => own(incarnation, original(...args)))
+  patches.swap(fs, 'open', (incarnation, args, original) => {
     const done = args.pop()
-    const opened = (error: unknown, fd: number): void => (error ? done(error) : done(null, own(life, fd)))
+    const opened = (error: unknown, fd: number): void =>
+      error ? done(error) : done(null, own(incarnation, fd))
     original(...args, typeof done === 'function' ? opened : done)
   })
 }

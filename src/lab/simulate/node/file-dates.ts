@@ -1,13 +1,13 @@
 /**
- * A file that a life changes gets the date of that life's clock. The dates are kept by inode and laid over the results
- * of `stat`, so the real files keep theirs.
+ * A file that an incarnation changes gets the date of that incarnation's clock. The dates are kept by inode and laid
+ * over the results of `stat`, so the real files keep theirs.
  */
 import fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { START_WALL_MS } from '../../sim/machine.ts'
+import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import { fsBinding, STAT } from '../internals.ts'
-import { type Life, outsideLives } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { mapResult } from './file-results.ts'
 
@@ -60,31 +60,31 @@ function nameOf(file: unknown): FileName | undefined {
 
 class FileDates {
   private readonly byInode = new Map<string, { real: Dates; shown: Dates }>()
-  private readonly realStartMs = outsideLives(Date.now)
+  private readonly realStartMs = outsideIncarnations(Date.now)
 
   /** Replaces the dates in a result of `stat`. */
-  show(life: Life, fields: StatFields): void {
-    const shown = this.update(life, fields)
+  show(incarnation: ProgramIncarnation, fields: StatFields): void {
+    const shown = this.update(incarnation, fields)
     const convert = fields instanceof BigInt64Array ? BigInt : Number
     for (const kind of KINDS) fields.set(shown[kind].map(part => convert(part)) as Untyped, STAT[kind])
   }
 
-  note(life: Life, file: FileName, effect: Effect): void {
+  note(incarnation: ProgramIncarnation, file: FileName, effect: Effect): void {
     const { fstat, stat, lstat } = fsBinding.calls
     const call = typeof file === 'number' ? fstat : effect === 'create' ? lstat : stat
     try {
-      const fields = outsideLives(() => call(file, false, undefined, true))
-      this.update(life, fields, effect)
+      const fields = outsideIncarnations(() => call(file, false, undefined, true))
+      this.update(incarnation, fields, effect)
     } catch {
       // The file has been closed or removed meanwhile.
     }
   }
 
-  private update(life: Life, fields: StatFields, effect?: Effect): Dates {
+  private update(incarnation: ProgramIncarnation, fields: StatFields, effect?: Effect): Dates {
     const real = datesOf(kind => [Number(fields[STAT[kind]]), Number(fields[STAT[kind] + 1])])
     const inode = `${Number(fields[STAT.dev])} ${Number(fields[STAT.ino])}`
     const known = this.byInode.get(inode)
-    const now = timespecOf(life.machine.wallMs())
+    const now = timespecOf(incarnation.machine.wallMs())
     const isKnown = known !== undefined && msOf(known.real.birthtime) === msOf(real.birthtime)
     // Native code, such as SQLite, writes unseen. Its change gets the date at which it is noticed.
     const isChanged = isKnown
@@ -120,15 +120,15 @@ function changesOf(all: ReturnType<EffectsOf>): [FileName, Effect][] {
   return changes
 }
 
-/** Comes after `patchWork`, which starts the calls of a life later, and outside it. */
+/** Comes after `patchWork`, which starts the calls of an incarnation later, and outside it. */
 export function patchFileDates(patches: Patches): void {
   const dates = new FileDates()
   const follow = (object: object, name: string, effectsOf: EffectsOf): void =>
-    patches.swap(object, name, (life, args, original) => {
+    patches.swap(object, name, (incarnation, args, original) => {
       const changes = changesOf(effectsOf(args))
       if (changes.length === 0) return original(...args)
       return mapResult(original, args, result => {
-        for (const [file, effect] of changes) dates.note(life, file, effect)
+        for (const [file, effect] of changes) dates.note(incarnation, file, effect)
         return result
       })
     })
@@ -139,9 +139,9 @@ export function patchFileDates(patches: Patches): void {
     for (const name of ['writeFile', 'appendFile']) follow(fs.promises, name, writing)
   }
   for (const name of ['stat', 'lstat', 'fstat'])
-    patches.swap(fsBinding.calls, name, (life, args, original) =>
+    patches.swap(fsBinding.calls, name, (incarnation, args, original) =>
       mapResult(original, args, fields => {
-        if (fields) dates.show(life, fields)
+        if (fields) dates.show(incarnation, fields)
         return fields
       }),
     )

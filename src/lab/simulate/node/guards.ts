@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { Worker } from 'node:worker_threads'
 import { StackError } from '../../../stack/base/errors.ts'
+import { currentIncarnation, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import { spawnMethod, WORK } from '../internals.ts'
-import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches } from '../patches.ts'
 import { warn } from './warnings.ts'
 
@@ -30,54 +30,54 @@ const REAL_VALUES =
   /\0_?(gettimeofday|clock_gettime|uv_hrtime|uv_now|getrandom|getentropy|arc4random\w*|RAND_bytes|_ZNSt6chrono\w*3nowEv)\0/
 
 /** Fails the test. @returns the error, whose stack shows the program's call */
-export function refuse(life: Life, kind: string): Error {
+export function refuse(incarnation: ProgramIncarnation, kind: string): Error {
   const [, what, advice] = REFUSALS.find(([pattern]) => pattern.test(kind))!
-  const hint = life.node === null ? 'Do it before simulate(), or in sim.outside(() => ...).' : advice
+  const hint = incarnation.node === null ? 'Do it before simulate(), or in sim.outside(() => ...).' : advice
   const error = new StackError(
     'ERR_NOT_SUPPORTED',
-    `${life.name} uses ${what} (${kind}), which cannot be simulated. ${hint}`,
+    `${incarnation.name} uses ${what} (${kind}), which cannot be simulated. ${hint}`,
   )
-  life.fail(error)
+  incarnation.fail(error)
   return error
 }
 
-const stdinOf = perLife(life => new Readable({ read: () => void refuse(life, 'stdin') }))
+const stdinOf = perIncarnation(incarnation => new Readable({ read: () => void refuse(incarnation, 'stdin') }))
 
 export function patchGuards(patches: Patches): void {
-  // Node opens these at their first use, which must not count as the work of a life.
+  // Node opens these at their first use, which must not count as the work of an incarnation.
   void [process.stdout, process.stderr]
   const stdin = Object.getOwnPropertyDescriptor(process, 'stdin')!
   patches.define(process, 'stdin', {
     get: () => {
-      const life = currentLife()
-      return life ? stdinOf(life) : (stdin.get?.call(process) ?? stdin.value)
+      const incarnation = currentIncarnation()
+      return incarnation ? stdinOf(incarnation) : (stdin.get?.call(process) ?? stdin.value)
     },
   })
-  patches.swap(childProcess.ChildProcess.prototype, spawnMethod, life => {
-    throw refuse(life, 'PROCESSWRAP')
+  patches.swap(childProcess.ChildProcess.prototype, spawnMethod, incarnation => {
+    throw refuse(incarnation, 'PROCESSWRAP')
   })
   for (const name of ['spawnSync', 'execSync', 'execFileSync'])
-    patches.swap(childProcess, name, (life, args, original) => {
-      if (life.node !== null) throw refuse(life, 'PROCESSWRAP')
+    patches.swap(childProcess, name, (incarnation, args, original) => {
+      if (incarnation.node !== null) throw refuse(incarnation, 'PROCESSWRAP')
       return original(...args)
     })
-  patches.swap(Worker.prototype, 'postMessage', function (life, args, original) {
-    if (!WORK.isLoaderThread(this)) throw refuse(life, 'WORKER')
+  patches.swap(Worker.prototype, 'postMessage', function (incarnation, args, original) {
+    if (!WORK.isLoaderThread(this)) throw refuse(incarnation, 'WORKER')
     return original.apply(this, args)
   })
-  patches.swap(Atomics, 'waitAsync', (life, args, original) => {
-    if (life.node !== null) throw refuse(life, 'Atomics.waitAsync')
+  patches.swap(Atomics, 'waitAsync', (incarnation, args, original) => {
+    if (incarnation.node !== null) throw refuse(incarnation, 'Atomics.waitAsync')
     return original(...args)
   })
-  patches.swap(process, 'dlopen', (life, args, original) => {
+  patches.swap(process, 'dlopen', (incarnation, args, original) => {
     const binary = readFileSync(args[1], 'latin1')
     const call = UNSEEN_CALLS.exec(binary)
-    if (call !== null) throw refuse(life, `add-on ${args[1]} calls ${call[1]}`)
+    if (call !== null) throw refuse(incarnation, `add-on ${args[1]} calls ${call[1]}`)
     const real = REAL_VALUES.exec(binary)
     const advice = binary.includes('SQLite format 3') ? ' So does its SQL, unlike that of node:sqlite.' : ''
     if (real !== null)
       warn(
-        life,
+        incarnation,
         `the add-on ${args[1]}`,
         `It calls ${real[1]}, and so sees real time or randomness.${advice}`,
       )

@@ -1,21 +1,21 @@
 /** The places where Node's HTTP reads the real clock by itself: `Date` headers, deadlines of requests, and pings. */
 import http2 from 'node:http2'
+import type { ProgramIncarnation } from '../incarnation.ts'
 import { takeDateHeader, takeRequestDeadlines } from '../internals.ts'
-import type { Life } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { uptimeMs } from './clocks.ts'
 
 let cached = { second: Number.NaN, text: '' }
 
-function httpDate(life: Life): string {
-  const second = Math.floor(life.machine.wallMs() / 1_000)
+function httpDate(incarnation: ProgramIncarnation): string {
+  const second = Math.floor(incarnation.machine.wallMs() / 1_000)
   if (second !== cached.second) cached = { second, text: new Date().toUTCString() }
   return cached.text
 }
 
 /** @param at - position of the headers among the arguments; the options follow them */
 const withDate = (at: number): Replacement =>
-  function (life, args, original) {
+  function (incarnation, args, original) {
     const [headers = {}, options] = args.slice(at)
     const isRaw = Array.isArray(headers)
     const names = isRaw
@@ -23,20 +23,20 @@ const withDate = (at: number): Replacement =>
       : Object.keys(headers).filter(name => headers[name])
     if ((options?.sendDate ?? true) && !names.some(name => /^date$/i.test(name)))
       args[at] = isRaw
-        ? Object.assign([...headers, 'date', httpDate(life)], headers)
-        : { ...headers, date: httpDate(life) }
+        ? Object.assign([...headers, 'date', httpDate(incarnation)], headers)
+        : { ...headers, date: httpDate(incarnation) }
     args[at + 1] = { ...options, sendDate: false }
     return original.apply(this, args)
   }
 
 /** Node sends the real time as the default payload, and reports the real round trip. */
-const ping: Replacement = function (life, args, original) {
+const ping: Replacement = function (incarnation, args, original) {
   const callback = args.at(-1)
   if (typeof callback !== 'function') return original.apply(this, args)
-  const sentMs = uptimeMs(life)
+  const sentMs = uptimeMs(incarnation)
   const payload = args.at(-2) ?? BigUint64Array.of(process.hrtime.bigint())
   return original.call(this, payload, (error: Error | null, _: number, echo: Buffer) =>
-    error ? callback(error) : callback(null, uptimeMs(life) - sentMs, echo),
+    error ? callback(error) : callback(null, uptimeMs(incarnation) - sentMs, echo),
   )
 }
 

@@ -2,8 +2,8 @@
 import os from 'node:os'
 import perfHooks, { type EventLoopUtilization, performance } from 'node:perf_hooks'
 import v8 from 'node:v8'
+import { currentIncarnation, type ProgramIncarnation } from '../incarnation.ts'
 import { divideForHosts, swapForHosts } from '../isolation/for-hosts.ts'
-import { currentLife, type Life } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { uptimeMs } from './clocks.ts'
 
@@ -25,10 +25,10 @@ function swapAll(patches: Patches, object: object, replacements: Record<string, 
 }
 
 function patchOs(patches: Patches): void {
-  const cpuOf = (life: Life): os.CpuInfo => ({
+  const cpuOf = (incarnation: ProgramIncarnation): os.CpuInfo => ({
     model: 'Simulated CPU',
     speed: 3_000,
-    times: { user: 0, nice: 0, sys: 0, idle: Math.floor(life.machine.clock.now() / 1_000), irq: 0 },
+    times: { user: 0, nice: 0, sys: 0, idle: Math.floor(incarnation.machine.clock.now() / 1_000), irq: 0 },
   })
   swapAll(patches, os, {
     // Node reads these variables from the real environment.
@@ -37,7 +37,7 @@ function patchOs(patches: Patches): void {
       return (TMPDIR || TMP || TEMP || '/tmp').replace(/(.)\/$/, '$1')
     },
     homedir: (_, __, original) => process.env['HOME'] ?? original(),
-    cpus: life => Array.from({ length: CPUS }, () => cpuOf(life)),
+    cpus: incarnation => Array.from({ length: CPUS }, () => cpuOf(incarnation)),
     availableParallelism: () => CPUS,
     loadavg: () => [0, 0, 0],
     totalmem: () => TOTAL_MEMORY,
@@ -74,15 +74,15 @@ function patchUsage(patches: Patches): void {
 }
 
 function utilization(
-  life: Life,
+  incarnation: ProgramIncarnation,
   [first, second]: (EventLoopUtilization | undefined)[],
 ): EventLoopUtilization {
-  const idle = first && second ? first.idle - second.idle : uptimeMs(life) - (first?.idle ?? 0)
+  const idle = first && second ? first.idle - second.idle : uptimeMs(incarnation) - (first?.idle ?? 0)
   return { idle, active: 0, utilization: 0 }
 }
 
 /** While it is enabled, the histogram has one punctual sample. Without any, its mean would be NaN. */
-function delayMonitor(_: Life, [options]: Untyped[], original: Untyped): object {
+function delayMonitor(_: ProgramIncarnation, [options]: Untyped[], original: Untyped): object {
   // Node checks the options.
   original(options)
   const histogram = perfHooks.createHistogram()
@@ -105,8 +105,8 @@ function delayMonitor(_: Life, [options]: Untyped[], original: Untyped): object 
   return Object.assign(histogram, { enable: switchTo(true), disable, [Symbol.dispose]: disable, reset })
 }
 
-function timingOf(life: Life): object {
-  const duration = uptimeMs(life)
+function timingOf(incarnation: ProgramIncarnation): object {
+  const duration = uptimeMs(incarnation)
   const milestones = { nodeStart: 0, v8Start: 0, environment: 0, bootstrapComplete: 0, loopStart: 0 }
   const uvMetricsInfo = { loopCount: 0, events: 0, eventsWaiting: 0 }
   const entry = { name: 'node', entryType: 'node', startTime: 0, duration, idleTime: duration, loopExit: -1 }
@@ -120,8 +120,8 @@ function patchEventLoop(patches: Patches): void {
   const { nodeTiming } = performance
   patches.define(prototype, 'nodeTiming', {
     get() {
-      const life = currentLife()
-      return life?.node ? timingOf(life) : nodeTiming
+      const incarnation = currentIncarnation()
+      return incarnation?.node ? timingOf(incarnation) : nodeTiming
     },
   })
 }

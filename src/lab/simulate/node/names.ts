@@ -1,11 +1,11 @@
-/** `node:dns` for lives: names come from the host's stack. */
+/** `node:dns` for incarnations: names come from the host's stack. */
 import dns from 'node:dns'
 import { isIP } from 'node:net'
 import { promisify } from 'node:util'
 import { canonicalName, isLocalhost } from '../../../stack/base/address/hosts.ts'
 import { lookupOf, notAnswered } from '../../../stack/socket/lookup.ts'
+import { currentIncarnation, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import { beforeRealLookup, dnsChannel } from '../internals.ts'
-import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { refuseNetwork, socketHostOf, socketLookups } from './socket-host.ts'
 
@@ -14,13 +14,22 @@ const ATTEMPTS = 2
 const TIMEOUT_US = 5_000_000
 
 /** Calls back when a query of the host has reached the name server, or when all attempts have timed out. */
-function askServer(life: Life, done: (isAnswered: boolean) => void, attemptsLeft = ATTEMPTS): void {
+function askServer(
+  incarnation: ProgramIncarnation,
+  done: (isAnswered: boolean) => void,
+  attemptsLeft = ATTEMPTS,
+): void {
   if (attemptsLeft === 0) done(false)
-  else if (life.owner.site?.query(life.name) ?? true) done(true)
-  else life.afterWork(TIMEOUT_US, () => askServer(life, done, attemptsLeft - 1))
+  else if (incarnation.owner.site?.query(incarnation.name) ?? true) done(true)
+  else incarnation.afterWork(TIMEOUT_US, () => askServer(incarnation, done, attemptsLeft - 1))
 }
 
-function lookup(life: Life, args: Untyped[], original: Untyped, isInstant = false): unknown {
+function lookup(
+  incarnation: ProgramIncarnation,
+  args: Untyped[],
+  original: Untyped,
+  isInstant = false,
+): unknown {
   const [name, given, callback] = typeof args[1] === 'function' ? [args[0], {}, args[1]] : args
   // Node answers or refuses these without a query.
   if (typeof name !== 'string' || !name || isIP(name) || typeof callback !== 'function')
@@ -34,19 +43,20 @@ function lookup(life: Life, args: Untyped[], original: Untyped, isInstant = fals
     (given?.verbatim == null ? dns.getDefaultResultOrder() : given.verbatim ? 'verbatim' : 'ipv4first')
   const answer = (error: unknown, found: unknown): void => {
     if (error) return callback(error)
-    const sign = order === 'ipv6first' || (order === 'verbatim' && life.owner.site?.listsIpv6First) ? -1 : 1
+    const sign =
+      order === 'ipv6first' || (order === 'verbatim' && incarnation.owner.site?.listsIpv6First) ? -1 : 1
     const sorted = (found as dns.LookupAddress[]).toSorted((a, b) => sign * (a.family - b.family))
     const all = mapsV4 ? asV6(sorted, (hints & dns.ALL) !== 0) : sorted
     return given?.all ? callback(null, all) : callback(null, all[0]!.address, all[0]!.family)
   }
-  const find = lookupOf({ ...socketHostOf(life), lookup: undefined })
+  const find = lookupOf({ ...socketHostOf(incarnation), lookup: undefined })
   const resolve = (): void =>
     find(name, { family: mapsV4 ? 0 : family, all: true }, (error, found) =>
-      isInstant ? answer(error, found) : life.afterWorkTime(() => answer(error, found)),
+      isInstant ? answer(error, found) : incarnation.afterWorkTime(() => answer(error, found)),
     )
   // These two are in every `/etc/hosts`.
-  if (isLocalhost(name) || canonicalName(name) === life.name) return resolve()
-  return askServer(life, isAnswered => (isAnswered ? resolve() : callback(notAnswered(name))))
+  if (isLocalhost(name) || canonicalName(name) === incarnation.name) return resolve()
+  return askServer(incarnation, isAnswered => (isAnswered ? resolve() : callback(notAnswered(name))))
 }
 
 /** AI_V4MAPPED of getaddrinfo(3): adds mapped IPv4 addresses if there is no IPv6 address, or if `isAll` is set. */
@@ -59,8 +69,12 @@ function asV6(found: dns.LookupAddress[], isAll: boolean): dns.LookupAddress[] {
 }
 
 /** Returns the records, or the code of an error. */
-async function query(life: Life, type: string, name: string): Promise<unknown[] | string> {
-  const host = socketHostOf(life)
+async function query(
+  incarnation: ProgramIncarnation,
+  type: string,
+  name: string,
+): Promise<unknown[] | string> {
+  const host = socketHostOf(incarnation)
   if (type === 'reverse') {
     const table = Object.entries({ localhost: ['127.0.0.1', '::1'], ...host.hosts })
     const names = table.flatMap(([each, addresses]) => (addresses.includes(name) ? [each] : []))
@@ -75,21 +89,24 @@ async function query(life: Life, type: string, name: string): Promise<unknown[] 
 
 function patchQueries(patches: Patches): void {
   /** The resolver of each unanswered request. Hosts share the default resolver, but each cancels only its own. */
-  const pendingOf = perLife(() => new Map<object, object>())
-  const answer = (life: Life, request: object, records: unknown[] | string): void =>
-    life.guard(() => dnsChannel.complete(request, records))
+  const pendingOf = perIncarnation(() => new Map<object, object>())
+  const answer = (incarnation: ProgramIncarnation, request: object, records: unknown[] | string): void =>
+    incarnation.guard(() => dnsChannel.complete(request, records))
   for (const [method, type] of dnsChannel.queries)
-    patches.swap(dnsChannel.prototype, method, function (life, [request, name]) {
-      const pending = pendingOf(life).set(request, this)
+    patches.swap(dnsChannel.prototype, method, function (incarnation, [request, name]) {
+      const pending = pendingOf(incarnation).set(request, this)
       const finish = (records: unknown[] | string): void =>
-        life.afterWorkTime(() => pending.delete(request) && answer(life, request, records))
-      askServer(life, isAnswered => (isAnswered ? query(life, type, name).then(finish) : finish(dns.TIMEOUT)))
+        incarnation.afterWorkTime(() => pending.delete(request) && answer(incarnation, request, records))
+      askServer(incarnation, isAnswered =>
+        isAnswered ? query(incarnation, type, name).then(finish) : finish(dns.TIMEOUT),
+      )
       return 0
     })
-  patches.swap(dnsChannel.prototype, 'cancel', function (life) {
-    const pending = pendingOf(life)
+  patches.swap(dnsChannel.prototype, 'cancel', function (incarnation) {
+    const pending = pendingOf(incarnation)
     for (const [request, resolver] of pending)
-      if (resolver === this && pending.delete(request)) process.nextTick(answer, life, request, dns.CANCELLED)
+      if (resolver === this && pending.delete(request))
+        process.nextTick(answer, incarnation, request, dns.CANCELLED)
   })
 }
 
@@ -99,22 +116,26 @@ export function patchNames(patches: Patches): void {
   const simulated = dns.lookup
   socketLookups.set(
     simulated,
-    life =>
+    incarnation =>
       (...args) =>
-        void lookup(life, args, real, true),
+        void lookup(incarnation, args, real, true),
   )
-  patches.swap(dns.promises, 'lookup', (_life, [name, options], original) => {
+  patches.swap(dns.promises, 'lookup', (_incarnation, [name, options], original) => {
     // This form has other rules for its options than the one with a callback.
     if (options !== undefined) void original('127.0.0.1', options)
     return promisify(simulated)(name, options)
   })
   patchQueries(patches)
-  patches.swap(dnsChannel.prototype, 'setServers', life =>
-    refuseNetwork(life, 'dns.setServers cannot be simulated', 'Give a host the name that is asked for.'),
+  patches.swap(dnsChannel.prototype, 'setServers', incarnation =>
+    refuseNetwork(
+      incarnation,
+      'dns.setServers cannot be simulated',
+      'Give a host the name that is asked for.',
+    ),
   )
   beforeRealLookup(patches, () => {
-    const life = currentLife()
+    const incarnation = currentIncarnation()
     const hint = "Use dns.reverse for dns.lookupService, and import dns.lookup in a host's files."
-    if (life) refuseNetwork(life, 'this lookup would reach the real network', hint)
+    if (incarnation) refuseNetwork(incarnation, 'this lookup would reach the real network', hint)
   })
 }

@@ -1,4 +1,4 @@
-/** Puts the current life's stack behind Node's sockets, and refuses the ways to the kernel's. */
+/** Puts the current incarnation's stack behind Node's sockets, and refuses the ways to the kernel's. */
 import dgram from 'node:dgram'
 import net from 'node:net'
 import os from 'node:os'
@@ -8,8 +8,8 @@ import type { SocketHost } from '../../../stack/socket/host.ts'
 import { DatagramSocket, dgramOn } from '../../../stack/socket/index.ts'
 import { Stream } from '../../../stack/streams/stream.ts'
 import type { LinkAddresses } from '../../../stack/transport/link-addresses.ts'
+import { currentIncarnation } from '../incarnation.ts'
 import { isRealSocket } from '../internals.ts'
-import { currentLife } from '../life.ts'
 import { shownOnLan } from '../mesh.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { patchNames } from './names.ts'
@@ -18,16 +18,20 @@ import { refuseNetwork, socketHostOf } from './socket-host.ts'
 const UDP_CALLS = ['bind', 'bindSync', 'connectSync', 'send', 'addMembership', 'addSourceSpecificMembership']
 
 function hostOf(options: Readonly<Record<string, unknown>>): SocketHost | undefined {
-  const life = currentLife()
+  const incarnation = currentIncarnation()
   // Node opens the standard streams at their first use.
-  if (life === undefined || [0, 1, 2].includes(options['fd'] as number)) return undefined
-  if (!isForKernel(options)) return socketHostOf(life)
+  if (incarnation === undefined || [0, 1, 2].includes(options['fd'] as number)) return undefined
+  if (!isForKernel(options)) return socketHostOf(incarnation)
   const kind = options['path'] ? `the Unix socket ${options['path']}` : 'a descriptor of the kernel'
-  return refuseNetwork(life, `${kind} cannot be simulated`, 'Use a port of localhost.')
+  return refuseNetwork(incarnation, `${kind} cannot be simulated`, 'Use a port of localhost.')
 }
 
 const refuse = (ways: string): never =>
-  refuseNetwork(currentLife()!, 'this socket would reach the real network', `In a host's files, ${ways}.`)
+  refuseNetwork(
+    currentIncarnation()!,
+    'this socket would reach the real network',
+    `In a host's files, ${ways}.`,
+  )
 
 /** Makes a socket. A program's subclass of `net.Socket` becomes a subclass of the stack's socket. */
 function construct(base: typeof net.Socket, [options]: Untyped[], target: Untyped): object {
@@ -46,29 +50,33 @@ export function patchSockets(patches: Patches): void {
   patches.set(net, 'Socket', new Proxy(net.Socket, { construct }))
   patches.set(net, 'Stream', net.Socket)
   for (const call of ['_write', '_writev', '_final'])
-    patches.swap(net.Socket.prototype, call, function (life, args, original) {
-      return life.node && isRealSocket(this) ? refuse('open a new connection') : original.apply(this, args)
+    patches.swap(net.Socket.prototype, call, function (incarnation, args, original) {
+      return incarnation.node && isRealSocket(this)
+        ? refuse('open a new connection')
+        : original.apply(this, args)
     })
   // Early releases of Node 26 lack `BoundSocket`, `bindSync` and `connectSync`.
   const Bound: unknown = Reflect.get(net, 'BoundSocket')
-  if (Bound) patches.define(net, 'BoundSocket', { get: () => (currentLife() ? undefined : Bound) })
+  if (Bound) patches.define(net, 'BoundSocket', { get: () => (currentIncarnation() ? undefined : Bound) })
   const { Socket } = dgram
-  patches.define(dgram, 'Socket', { get: () => (currentLife()?.node ? dgramOn(hostOf({})!).Socket : Socket) })
+  patches.define(dgram, 'Socket', {
+    get: () => (currentIncarnation()?.node ? dgramOn(hostOf({})!).Socket : Socket),
+  })
   for (const call of UDP_CALLS)
-    patches.swap(Socket.prototype, call, function (_life, args, original) {
+    patches.swap(Socket.prototype, call, function (_incarnation, args, original) {
       return this instanceof DatagramSocket ? original.apply(this, args) : refuse('call dgram.createSocket')
     })
   for (const call of ['bindSync', 'connectSync'] as const) {
     const ours = DatagramSocket.prototype[call]
     if (!(call in Socket.prototype))
-      patches.define(DatagramSocket.prototype, call, { get: () => (currentLife() ? undefined : ours) })
+      patches.define(DatagramSocket.prototype, call, { get: () => (currentIncarnation() ? undefined : ours) })
   }
-  patches.swap(DatagramSocket.prototype, 'bind', function (_life, args, original) {
+  patches.swap(DatagramSocket.prototype, 'bind', function (_incarnation, args, original) {
     hostOf({ fd: args[0]?.fd })
     return original.apply(this, args)
   })
-  patches.swap(os, 'networkInterfaces', life => {
-    const stream = Stream.open(socketHostOf(life).runtime, 'udp')
+  patches.swap(os, 'networkInterfaces', incarnation => {
+    const stream = Stream.open(socketHostOf(incarnation).runtime, 'udp')
     const links = stream.ioctlNow('udp.links') as LinkAddresses[]
     stream.close()
     return interfacesOf(links.map(shownOnLan))

@@ -1,10 +1,10 @@
 /**
  * SQLite reads the real clock and real random numbers in C. Functions of the same names take the place of its own: they
- * put the life's time in for "now", and let a second connection compute the result.
+ * put the incarnation's time in for "now", and let a second connection compute the result.
  */
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
 import { closeWithHost, noteUnsyncedCommits } from '../disk/databases.ts'
-import { currentLife, type Life, outsideLives } from '../life.ts'
+import { currentIncarnation, outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { spareBytes } from './random.ts'
 import { warn } from './warnings.ts'
@@ -37,8 +37,8 @@ const trustOf = (database: DatabaseSync) =>
   trusts.getOrInsertComputed(database, () => ({ isOff: false, functions: new Set() }))
 
 function preparePlain(sql: string): StatementSync {
-  plain ??= outsideLives(() => new sqlite.DatabaseSync(':memory:', { readBigInts: true }))
-  return outsideLives(() => plain!.prepare(sql))
+  plain ??= outsideIncarnations(() => new sqlite.DatabaseSync(':memory:', { readBigInts: true }))
+  return outsideIncarnations(() => plain!.prepare(sql))
 }
 
 /** Calls SQLite's own function. */
@@ -48,7 +48,7 @@ function compute(name: string, args: Untyped[]): Untyped {
 }
 
 const nowFor = (value: unknown): unknown =>
-  typeof value === 'string' && NOW.test(value) && currentLife() ? new Date().toISOString() : value
+  typeof value === 'string' && NOW.test(value) && currentIncarnation() ? new Date().toISOString() : value
 
 function computeTime(name: string, at: number, args: Untyped[]): Untyped {
   if (args.length < at) return compute(name, args)
@@ -58,9 +58,9 @@ function computeTime(name: string, at: number, args: Untyped[]): Untyped {
 }
 
 function randomBlob(size: unknown): Uint8Array {
-  const life = currentLife()
+  const incarnation = currentIncarnation()
   const real = compute('randomblob', [size])
-  return life ? spareBytes(life, real.length) : real
+  return incarnation ? spareBytes(incarnation, real.length) : real
 }
 
 function adapt(database: DatabaseSync): void {
@@ -86,29 +86,29 @@ function untilClosed(text: string): string {
 }
 
 /** Covers the two ways in which SQLite treats added functions otherwise than its own. @returns the text to run */
-function checkedSql(life: Life, database: DatabaseSync, sql: string): string {
+function checkedSql(incarnation: ProgramIncarnation, database: DatabaseSync, sql: string): string {
   for (const { 0: start, index } of /\b(?:create|alter)\b/i.test(sql) ? sql.matchAll(PURE_EXPRESSION) : [])
     if (CALL_FOR_NOW.test(untilClosed(sql.slice(index + start.length))))
-      life.fail(
+      incarnation.fail(
         new Error(
           "SQLite refuses the rows of a table with 'now' in a CHECK, an index or a generated column. Pass the time as a value",
         ),
       )
   return sql.replace(DISTRUST_OF_SCHEMA, (text, start) => {
     if (start === undefined) return text
-    warn(life, "SQLite's trusted_schema", 'It stays on, since the simulated clock needs it.')
+    warn(incarnation, "SQLite's trusted_schema", 'It stays on, since the simulated clock needs it.')
     trustOf(database).isOff = true
     return `${start}on`
   })
 }
 
 /** Fails the test if the schema has a call that SQLite refuses without `trusted_schema`. */
-function checkTrust(life: Life, database: DatabaseSync): void {
+function checkTrust(incarnation: ProgramIncarnation, database: DatabaseSync): void {
   const { isOff, functions } = trustOf(database)
   if (!isOff || !database.isOpen) return
   let rows: Untyped[] = []
   try {
-    rows = outsideLives(() => database.prepare(SCHEMA).all())
+    rows = outsideIncarnations(() => database.prepare(SCHEMA).all())
   } catch {
     // Another connection holds the lock, so the program's statement fails too.
   }
@@ -119,7 +119,7 @@ function checkTrust(life: Life, database: DatabaseSync): void {
       .find(name => functions.has(name))
     if (call === undefined) continue
     const problem = `with trusted_schema off, SQLite refuses the function ${call}() in ${owner}`
-    return life.fail(new Error(`${problem}. Call it from the statement, or leave trusted_schema on`))
+    return incarnation.fail(new Error(`${problem}. Call it from the statement, or leave trusted_schema on`))
   }
 }
 
@@ -128,14 +128,14 @@ export function patchSqlite(patches: Patches): void {
   const { prototype } = sqlite.DatabaseSync
   // The program's own functions must come after ours, to replace them.
   for (const name of ['exec', 'prepare', 'createTagStore', 'function', 'aggregate'])
-    patches.swap(prototype, name, function (life, args, original) {
+    patches.swap(prototype, name, function (incarnation, args, original) {
       // Node does not update the named imports of this module, so a test file may have the real constructor.
-      closeWithHost(life, this)
-      if (!adapted.has(this) && this.isOpen) outsideLives(() => adapt(this))
-      if (typeof args[0] === 'string') args[0] = checkedSql(life, this, args[0])
+      closeWithHost(incarnation, this)
+      if (!adapted.has(this) && this.isOpen) outsideIncarnations(() => adapt(this))
+      if (typeof args[0] === 'string') args[0] = checkedSql(incarnation, this, args[0])
       if (name === 'function' || name === 'aggregate') trustOf(this).functions.add(`${args[0]}`.toLowerCase())
       const result = original.apply(this, args)
-      checkTrust(life, this)
+      checkTrust(incarnation, this)
       return result
     })
   patches.swap(prototype, 'open', function (_, args, original) {
@@ -144,13 +144,13 @@ export function patchSqlite(patches: Patches): void {
     trusts.delete(this)
   })
   for (const name of ['close', Symbol.dispose])
-    patches.swap(prototype, name, function (life, args, original) {
-      noteUnsyncedCommits(life, this, 'close')
+    patches.swap(prototype, name, function (incarnation, args, original) {
+      noteUnsyncedCommits(incarnation, this, 'close')
       return original.apply(this, args)
     })
-  patches.swapClass([sqlite], ['DatabaseSync', 'Database'], (life, args, construct) => {
+  patches.swapClass([sqlite], ['DatabaseSync', 'Database'], (incarnation, args, construct) => {
     const database = construct(args)
-    closeWithHost(life, database)
+    closeWithHost(incarnation, database)
     return database
   })
 }

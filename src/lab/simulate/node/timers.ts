@@ -1,16 +1,18 @@
-/** Timers of lives are alarms of their machines. They are taken at their class, which includes those inside Node. */
+/**
+ * Timers of incarnations are alarms of their machines. They are taken at their class, which includes those inside Node.
+ */
 import { AsyncResource } from 'node:async_hooks'
 import timers, { clearTimeout } from 'node:timers'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
+import { currentIncarnation, type ProgramIncarnation, perIncarnation } from '../incarnation.ts'
 import { nodeTimer, ON_IMMEDIATE, type TimerBackend, takeTimers } from '../internals.ts'
-import { currentLife, type Life, perLife } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
-const pendingOf = perLife(life => {
+const pendingOf = perIncarnation(incarnation => {
   const pending = new Set<NodeJS.Timeout>()
-  life.onEnd(() => pending.forEach(clearTimeout))
-  life.waits.push(() =>
+  incarnation.onEnd(() => pending.forEach(clearTimeout))
+  incarnation.waits.push(() =>
     [...pending].filter(one => one.hasRef()).map(one => `a timer of ${nodeTimer.ms(one)} ms`),
   )
   return pending
@@ -20,42 +22,43 @@ const pendingOf = perLife(life => {
 const linked: VirtualTimer[] = []
 
 function unlinkAll(): void {
-  for (const { life, timer } of linked.splice(0)) {
-    if (life.isDead) clearTimeout(timer)
+  for (const { incarnation, timer } of linked.splice(0)) {
+    if (incarnation.isDead) clearTimeout(timer)
     else nodeTimer.unlink(timer)
   }
 }
 
 class VirtualTimer implements TimerBackend {
-  readonly life: Life
+  readonly incarnation: ProgramIncarnation
   readonly timer: NodeJS.Timeout
   private readonly scope = new AsyncResource('Timeout')
   private alarm: Timer | null = null
 
-  constructor(life: Life, timer: NodeJS.Timeout) {
-    this.life = life
+  constructor(incarnation: ProgramIncarnation, timer: NodeJS.Timeout) {
+    this.incarnation = incarnation
     this.timer = timer
   }
 
   arm(): void {
-    const { life, scope } = this
-    const { machine } = life
+    const { incarnation, scope } = this
+    const { machine } = incarnation
     if (linked.push(this) === 1) void Promise.resolve().then(unlinkAll)
-    if (life.isDead) return
+    if (incarnation.isDead) return
     if (this.alarm) machine.cancelAlarm(this.alarm)
-    else pendingOf(life).add(this.timer)
+    else pendingOf(incarnation).add(this.timer)
     // A turn for each timer lets ticks and promises run between two that are due together.
     const alarm: Timer = machine.setAlarm(
       instant(machine.clock.now() + nodeTimer.ms(this.timer) * 1_000),
-      () => machine.nextTurn(() => scope.runInAsyncScope(() => life.guard(() => this.fire(alarm))), null),
+      () =>
+        machine.nextTurn(() => scope.runInAsyncScope(() => incarnation.guard(() => this.fire(alarm))), null),
     )
     this.alarm = alarm
   }
 
   cancel(): void {
-    if (this.alarm) this.life.machine.cancelAlarm(this.alarm)
+    if (this.alarm) this.incarnation.machine.cancelAlarm(this.alarm)
     this.alarm = null
-    pendingOf(this.life).delete(this.timer)
+    pendingOf(this.incarnation).delete(this.timer)
   }
 
   private fire(alarm: Timer): void {
@@ -72,16 +75,16 @@ class VirtualTimer implements TimerBackend {
 const cleared = new WeakSet<object>()
 
 /** Immediates take no time, so they stay Node's own. */
-export function guardImmediate(life: Life, immediate: Untyped): void {
+export function guardImmediate(incarnation: ProgramIncarnation, immediate: Untyped): void {
   const callback = immediate[ON_IMMEDIATE]
   immediate[ON_IMMEDIATE] = (...args: unknown[]) =>
-    life.guard(() => cleared.has(immediate) || callback.apply(immediate, args))
+    incarnation.guard(() => cleared.has(immediate) || callback.apply(immediate, args))
 }
 
 export function patchTimers(patches: Patches): void {
   takeTimers(patches, timer => {
-    const life = currentLife()
-    return life && new VirtualTimer(life, timer)
+    const incarnation = currentIncarnation()
+    return incarnation && new VirtualTimer(incarnation, timer)
   })
   for (const place of [globalThis, timers])
     patches.swap(place, 'clearImmediate', (_, [immediate], original) => {

@@ -3,7 +3,7 @@ import crypto from 'node:crypto'
 import fs from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import v8 from 'node:v8'
-import { type Life, outsideLives } from '../life.ts'
+import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import type { Patches } from '../patches.ts'
 
 /** Subjects of the warnings so far. Each appears once in a process, and not in each seed. */
@@ -15,21 +15,21 @@ const REAL_MEASURE = 'It measures the real machine, so runs differ.'
 const REAL_ENTRIES = /^(function|http2?|net|dns)$/
 
 /** Emits a warning in the test's process. A host's log stays as the program wrote it. */
-export function warn(life: Life, subject: string, consequence: string): void {
-  if (life.node !== null) warnOnce(subject, `host ${life.name} uses ${subject}. ${consequence}`)
+export function warn(incarnation: ProgramIncarnation, subject: string, consequence: string): void {
+  if (incarnation.node !== null) warnOnce(subject, `host ${incarnation.name} uses ${subject}. ${consequence}`)
 }
 
 export function warnOnce(subject: string, text: string): void {
   if (warned.has(subject)) return
   warned.add(subject)
-  outsideLives(() => process.emitWarning(text, { code: 'PUTNEXT_NOT_SIMULATED' }))
+  outsideIncarnations(() => process.emitWarning(text, { code: 'PUTNEXT_NOT_SIMULATED' }))
 }
 
 export function patchWarnings(patches: Patches): void {
   const warnOfCalls = (object: object, names: string[], consequence: string): void => {
     for (const name of names)
-      patches.swap(object, name, function (life, args, original) {
-        warn(life, `${name}()`, consequence)
+      patches.swap(object, name, function (incarnation, args, original) {
+        warn(incarnation, `${name}()`, consequence)
         return original.apply(this, args)
       })
   }
@@ -39,15 +39,19 @@ export function patchWarnings(patches: Patches): void {
     warnOfCalls(Reflect.get(crypto, name).prototype, ['generateKeys'], REAL_CHANCE)
   for (const place of [fs, fs.promises]) warnOfCalls(place, ['statfs', 'statfsSync'], REAL_MEASURE)
   warnOfCalls(v8, ['getHeapCodeStatistics', 'getCppHeapStatistics'], REAL_MEASURE)
-  patches.swap(PerformanceObserver.prototype, 'observe', function (life, [options], original) {
+  patches.swap(PerformanceObserver.prototype, 'observe', function (incarnation, [options], original) {
     original.call(this, options)
     for (const type of options.entryTypes ?? [options.type])
-      if (REAL_ENTRIES.test(type)) warn(life, `performance entries of the type ${type}`, REAL_MEASURE)
+      if (REAL_ENTRIES.test(type)) warn(incarnation, `performance entries of the type ${type}`, REAL_MEASURE)
   })
-  patches.swap(Atomics, 'wait', (life, args, original) => {
+  patches.swap(Atomics, 'wait', (incarnation, args, original) => {
     const result = original(...args)
     if (result === 'timed-out' && args[3] > 0)
-      warn(life, 'Atomics.wait() to sleep', 'That takes real time, and no virtual time. Await a timer.')
+      warn(
+        incarnation,
+        'Atomics.wait() to sleep',
+        'That takes real time, and no virtual time. Await a timer.',
+      )
     return result
   })
 }

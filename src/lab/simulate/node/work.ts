@@ -6,8 +6,8 @@ import { isChangingCall, isSyncCall } from '../disk/file-calls.ts'
 import { copyPartAtEnd, patchFileSteps, writeInSteps } from '../disk/steps.ts'
 import { afterSyncTime, watchSends } from '../disk/sync-time.ts'
 import { activeDriver } from '../driver.ts'
+import { type CallEnd, currentIncarnation, type ProgramIncarnation } from '../incarnation.ts'
 import { fsBinding, fsOwners, WORK } from '../internals.ts'
-import { type CallEnd, currentLife, type Life } from '../life.ts'
 import type { Patches, Replacement, Untyped } from '../patches.ts'
 import { closeFilesAtEnd } from './descriptors.ts'
 import { patchGuards, refuse } from './guards.ts'
@@ -32,14 +32,14 @@ export function patchWork(patches: Patches): void {
     'openAsBlob',
     async (_, [path, options]) => new Blob([await fs.promises.readFile(path)], options),
   )
-  patches.swap(MessagePort.prototype, 'postMessage', function (life, args, original) {
-    activeDriver?.noteBusy(life)
+  patches.swap(MessagePort.prototype, 'postMessage', function (incarnation, args, original) {
+    activeDriver?.noteBusy(incarnation)
     return original.apply(this, args)
   })
   // The thread of `module.register` is referenced while it has requests, and the last may be that of any context.
   const { unref } = Worker.prototype
-  patches.swap(Worker.prototype, 'ref', function (life, _, original) {
-    if (WORK.isLoaderThread(this)) activeDriver?.freezes.set(this, `an import() of ${life.name}`)
+  patches.swap(Worker.prototype, 'ref', function (incarnation, _, original) {
+    if (WORK.isLoaderThread(this)) activeDriver?.freezes.set(this, `an import() of ${incarnation.name}`)
     original.call(this)
   })
   patches.set(Worker.prototype, 'unref', function (this: Worker) {
@@ -52,36 +52,42 @@ export function patchWork(patches: Patches): void {
 
 function onResource(_id: number, type: string, _trigger: number, resource: Untyped): void {
   if (type === 'PROMISE' || type === 'TickObject') return
-  const life = currentLife()
-  if (type === 'Immediate' && life) guardImmediate(life, resource)
+  const incarnation = currentIncarnation()
+  if (type === 'Immediate' && incarnation) guardImmediate(incarnation, resource)
   // An open port would keep the test runner's process alive.
-  if (type === 'MESSAGEPORT' && life?.node) life.onEnd(() => resource.close())
+  if (type === 'MESSAGEPORT' && incarnation?.node) incarnation.onEnd(() => resource.close())
   if (activeDriver === undefined) return
-  if (type === 'Immediate') activeDriver.noteBusy(life)
+  if (type === 'Immediate') activeDriver.noteBusy(incarnation)
   else if (WORK.withImmediates.test(type)) activeDriver.quietTurns = 2
-  else if (life === undefined || resource instanceof AsyncResource || WORK.harmless.test(type)) return
-  else if (WORK.jobs.test(type) && WORK.run in resource) queueJob(life, type, resource)
-  else if (WORK.files.test(type)) queueMicrotask(() => followRequest(life, type, resource))
-  else if (type === 'ZLIB') queueZlib(life, resource)
+  else if (incarnation === undefined || resource instanceof AsyncResource || WORK.harmless.test(type)) return
+  else if (WORK.jobs.test(type) && WORK.run in resource) queueJob(incarnation, type, resource)
+  else if (WORK.files.test(type)) queueMicrotask(() => followRequest(incarnation, type, resource))
+  else if (type === 'ZLIB') queueZlib(incarnation, resource)
   else {
-    refuse(life, type)
+    refuse(incarnation, type)
     WORK.disarm(resource)
   }
 }
 
 function promised(what: string): Replacement {
-  return function (life, args, original) {
+  return function (incarnation, args, original) {
     const result = original.apply(this, args)
     result.catch(() => {})
-    return activeDriver?.queuePromise(life, what, () => result) ?? result
+    return activeDriver?.queuePromise(incarnation, what, () => result) ?? result
   }
 }
 
 /** Queues work that ends by calling `request[key]`. */
-function queueRequest(life: Life, what: string, request: Untyped, key: string, start: () => unknown): void {
+function queueRequest(
+  incarnation: ProgramIncarnation,
+  what: string,
+  request: Untyped,
+  key: string,
+  start: () => unknown,
+): void {
   const callback = AsyncResource.bind(request[key], what, request)
   queuedRequests.add(request)
-  activeDriver?.queue(life, what, finish => {
+  activeDriver?.queue(incarnation, what, finish => {
     request[key] = (...results: unknown[]) => {
       // All calls of stat share one array.
       const own = results.map(each =>
@@ -126,7 +132,7 @@ function callAndReport(call: () => Untyped, args: Untyped[], request: Untyped, e
 
 /** Queues a host's sync. It covers the changes before its start, and makes them durable only when its time is over. */
 function queueSync(
-  life: Life,
+  incarnation: ProgramIncarnation,
   what: string,
   request: Untyped,
   call: () => Untyped,
@@ -138,17 +144,17 @@ function queueSync(
     return call()
   }
   const complete = (error: unknown, done: (error: unknown) => void): void =>
-    afterSyncTime(life, () => {
+    afterSyncTime(incarnation, () => {
       end?.(error ? undefined : { result: undefined })
       done(error)
     })
   if (request) {
     const done = request[WORK.onFileDone].bind(request)
     request[WORK.onFileDone] = (error: unknown) => complete(error, done)
-    return void queueRequest(life, what, request, WORK.onFileDone, start)
+    return void queueRequest(incarnation, what, request, WORK.onFileDone, start)
   }
   return new Promise((resolve, reject) => {
-    activeDriver!.queuePromise(life, what, start).then(
+    activeDriver!.queuePromise(incarnation, what, start).then(
       () => complete(null, () => resolve()),
       error => complete(error, reject),
     )
@@ -157,31 +163,31 @@ function queueSync(
 
 function fileCall(name: string): Replacement {
   const what = `fs.${name}`
-  return function (life, args, original) {
+  return function (incarnation, args, original) {
     const call = (): Untyped => original.apply(this, args)
     if (activeDriver === undefined) return call()
     const request = args.find(each => each instanceof fsBinding.Request)
     const isSynchronous = !request && !args.includes(fsBinding.usePromises)
-    const { disks, crashPoints } = life.owner
-    if (crashPoints && isChangingCall(name, args)) crashPoints.meet(life, isSynchronous)
-    if (!isSynchronous && life.node && isSyncCall(name))
-      return queueSync(life, what, request, call, () => disks?.begin(life, name, args))
-    const isSlowCopy = name === 'copyFile' && life.hasWorkTime && !isSynchronous
-    const cancelPart = isSlowCopy ? copyPartAtEnd(life, args) : undefined
+    const { disks, crashPoints } = incarnation.owner
+    if (crashPoints && isChangingCall(name, args)) crashPoints.meet(incarnation, isSynchronous)
+    if (!isSynchronous && incarnation.node && isSyncCall(name))
+      return queueSync(incarnation, what, request, call, () => disks?.begin(incarnation, name, args))
+    const isSlowCopy = name === 'copyFile' && incarnation.hasWorkTime && !isSynchronous
+    const cancelPart = isSlowCopy ? copyPartAtEnd(incarnation, args) : undefined
     const start = (): Untyped => {
       cancelPart?.()
-      const end = disks?.begin(life, name, args)
+      const end = disks?.begin(incarnation, name, args)
       return end ? callAndReport(call, args, request, end) : call()
     }
     if (isSynchronous) return start()
-    if (request) return queueRequest(life, what, request, WORK.onFileDone, start)
-    return activeDriver.queuePromise(life, what, async () => {
+    if (request) return queueRequest(incarnation, what, request, WORK.onFileDone, start)
+    return activeDriver.queuePromise(incarnation, what, async () => {
       const result = await start()
       // Node warns or throws when it collects an open handle.
-      if (life.node && result instanceof fsBinding.fileHandle.constructor) {
+      if (incarnation.node && result instanceof fsBinding.fileHandle.constructor) {
         const close = (): void => void result.close().catch(() => {})
-        if (life.isDead) close()
-        else life.onEnd(close)
+        if (incarnation.isDead) close()
+        else incarnation.onEnd(close)
       }
       return result
     })
@@ -189,29 +195,29 @@ function fileCall(name: string): Replacement {
 }
 
 /** Follows a request that has not passed the binding. One with invalid arguments never starts. */
-function followRequest(life: Life, type: string, request: Untyped): void {
+function followRequest(incarnation: ProgramIncarnation, type: string, request: Untyped): void {
   if (queuedRequests.has(request) || activeDriver === undefined) return
   const { freezes } = activeDriver
   const thaw = (): boolean => freezes.delete(request)
-  if (WORK.afterOpendir(request, thaw)) freezes.set(request, `fs.opendir of ${life.name}`)
-  else if (!request[WORK.onFileDone]) refuse(life, type)
+  if (WORK.afterOpendir(request, thaw)) freezes.set(request, `fs.opendir of ${incarnation.name}`)
+  else if (!request[WORK.onFileDone]) refuse(incarnation, type)
 }
 
 /** Queues a job of crypto, or for a whole file. */
-function queueJob(life: Life, type: string, job: Untyped): void {
+function queueJob(incarnation: ProgramIncarnation, type: string, job: Untyped): void {
   const run = job[WORK.run].bind(job)
   job[WORK.run] = () => {
-    if (writeInSteps(life, job, error => job[WORK.onJobDone](error))) return
-    if (job[WORK.onJobDone]) return queueRequest(life, type, job, WORK.onJobDone, run)
+    if (writeInSteps(incarnation, job, error => job[WORK.onJobDone](error))) return
+    if (job[WORK.onJobDone]) return queueRequest(incarnation, type, job, WORK.onJobDone, run)
     const result = run()
-    return result instanceof Promise ? promised(type)(life, [], () => result) : result
+    return result instanceof Promise ? promised(type)(incarnation, [], () => result) : result
   }
 }
 
 /** Compresses in this thread, when the job's turn has come. */
-function queueZlib(life: Life, handle: Untyped): void {
+function queueZlib(incarnation: ProgramIncarnation, handle: Untyped): void {
   WORK.deferZlib(handle, write => {
     const bound = AsyncResource.bind(write)
-    activeDriver?.queue(life, 'zlib', finish => finish(bound))
+    activeDriver?.queue(incarnation, 'zlib', finish => finish(bound))
   })
 }

@@ -1,9 +1,9 @@
 /** Undoes the changes that programs make to built-in objects, which all hosts share with the test runner. */
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
+import { outsideIncarnations } from '../incarnation.ts'
 import { DividedClasses, isSame, type Properties, propertiesOf } from '../isolation/classes.ts'
 import { forgetViews, hasView, viewOf } from '../isolation/members.ts'
-import { outsideLives } from '../life.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 /** Shared objects of this run, with their properties from before a program could change them. */
@@ -37,7 +37,7 @@ function restoreLater<T extends object>(object: T): T {
 
 /** Loading `node:domain` changes emitters and adds a hook. That happens once, so it must outlast the host and the run. */
 function loadDomains(): void {
-  outsideLives(() => process.getBuiltinModule('node:domain'))
+  outsideIncarnations(() => process.getBuiltinModule('node:domain'))
   const keep = (object: object, key: string): unknown =>
     saved.get(object)?.set(key, Object.getOwnPropertyDescriptor(object, key)!)
   keep(EventEmitter, 'usingDomains')

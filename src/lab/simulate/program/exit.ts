@@ -1,9 +1,9 @@
-/** The ends of a life's `process`: by `exit`, by a signal, and in a stop by having nothing left to wait for. */
+/** The ends of an incarnation's `process`: by `exit`, by a signal, and in a stop by having nothing left to wait for. */
 import { constants } from 'node:os'
 import { isCalledByTest } from '../caller.ts'
 import { activeDriver } from '../driver.ts'
 import { type ExitStatus, endingOf, shellCode } from '../ending.ts'
-import type { Life } from '../life.ts'
+import type { ProgramIncarnation } from '../incarnation.ts'
 import type { Untyped } from '../patches.ts'
 
 /** Signals that do not end a process of Node that has no handler. SIGUSR1 would start its inspector. */
@@ -21,35 +21,35 @@ function errorOf(status: ExitStatus): Error {
 }
 
 /** As in Node, the listeners of `beforeExit` can give the program more to wait for. */
-function exitWhenIdle(life: Life, own: Untyped, exit: () => void): void {
+function exitWhenIdle(incarnation: ProgramIncarnation, own: Untyped, exit: () => void): void {
   let hasWarned = false
   let seenActivity = -1
   const check = (isWorldIdle: boolean): boolean => {
-    const wasActive = life.activity !== seenActivity
-    const isWaiting = life.waits.some(list => list().length > 0)
-    seenActivity = life.activity
+    const wasActive = incarnation.activity !== seenActivity
+    const isWaiting = incarnation.waits.some(list => list().length > 0)
+    seenActivity = incarnation.activity
     if (wasActive || isWaiting) hasWarned = false
-    if (isWaiting || life.machine.isPaused || (wasActive && !isWorldIdle)) return false
-    life.guard(hasWarned ? exit : () => own.emit('beforeExit', Number(own.exitCode ?? 0)))
+    if (isWaiting || incarnation.machine.isPaused || (wasActive && !isWorldIdle)) return false
+    incarnation.guard(hasWarned ? exit : () => own.emit('beforeExit', Number(own.exitCode ?? 0)))
     return (hasWarned = true)
   }
   const { idleChecks } = activeDriver!
-  idleChecks.set(life, check)
-  life.onEnd(() => idleChecks.delete(life))
+  idleChecks.set(incarnation, check)
+  incarnation.onEnd(() => idleChecks.delete(incarnation))
 }
 
-/** Gives `own`, the life's process, the calls that end it, and delivers the signals of `stop` to it. */
-export function addExits(life: Life, own: Untyped): void {
-  const ending = endingOf(life)
+/** Gives `own`, the incarnation's process, the calls that end it, and delivers the signals of `stop` to it. */
+export function addExits(incarnation: ProgramIncarnation, own: Untyped): void {
+  const ending = endingOf(incarnation)
   let exitCalls = 0
   let isWatched = false
   /** Only an exception stops the program's code. The test's code goes on, so that its `run` resolves. */
   const end = (status: ExitStatus, isByTest = false): void => {
-    if (!life.isDead) ending.isEndedByCall = isByTest
+    if (!incarnation.isDead) ending.isEndedByCall = isByTest
     ending.exit(status, () => errorOf(status))
     if (isByTest) return
-    life.hasExited = true
-    throw new Error(`${life.name} has exited`)
+    incarnation.hasExited = true
+    throw new Error(`${incarnation.name} has exited`)
   }
   const exit = (code: unknown, isByTest = false): void => {
     own.exitCode = code
@@ -63,7 +63,7 @@ export function addExits(life: Life, own: Untyped): void {
   }
   ending.onSignal = signal => {
     if (!isWatched)
-      exitWhenIdle(life, own, () => exit(own.exitCode ?? (ending.isLoaded ? 0 : UNSETTLED_AWAIT)))
+      exitWhenIdle(incarnation, own, () => exit(own.exitCode ?? (ending.isLoaded ? 0 : UNSETTLED_AWAIT)))
     isWatched = true
     deliver(signal)
   }

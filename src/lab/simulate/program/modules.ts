@@ -1,4 +1,4 @@
-/** The modules of one life. Loading is synchronous, so it takes no virtual time and has one order. */
+/** The modules of one incarnation. Loading is synchronous, so it takes no virtual time and has one order. */
 import { readFileSync } from 'node:fs'
 import { createRequire, isBuiltin, Module } from 'node:module'
 import { dirname } from 'node:path'
@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { CODE_URL } from '../../../stack/host/package-path.ts'
 import { coded } from '../../../stack/socket/coded-error.ts'
 import { loadAddon } from '../disk/addons.ts'
-import { currentLife, outsideLives } from '../life.ts'
+import { currentIncarnation, outsideIncarnations } from '../incarnation.ts'
 import type { Untyped } from '../patches.ts'
 import { loadBuiltIn, withOwnClasses } from './built-ins.ts'
 import { isTyped } from './resolve.ts'
@@ -31,7 +31,7 @@ const bind = (object: object, name: string, get: () => unknown): boolean =>
 const sortedKeys = (object: object) => [...Object.getOwnPropertyNames(object).sort(), Symbol.toStringTag]
 const namedFirst = (a: Untyped, b: Untyped): number => Number(a.names === 'all') - Number(b.names === 'all')
 
-export class LifeModules {
+export class IncarnationModules {
   private readonly cache: Record<string, Untyped> = Object.create(null)
   private readonly linked = new Map<string, Linked>()
   private readonly compiled = new Map<string, object>()
@@ -48,7 +48,7 @@ export class LifeModules {
   requireFrom(from: string): Untyped {
     const require = (name: string) =>
       this.require(this.sources.resolve(name, from, 'require'), this.cache[from])
-    const nodes = outsideLives(() => createRequire(from))
+    const nodes = outsideIncarnations(() => createRequire(from))
     return Object.assign(require, nodes, { cache: this.cache, main: this.cache[this.main] })
   }
 
@@ -91,8 +91,8 @@ export class LifeModules {
 
   private make(file: string, self?: object): Untyped {
     const loading = (take: (found: string) => unknown) => async (name: unknown) => {
-      const life = currentLife()
-      if (life?.hasWorkTime) await new Promise<void>(done => life.afterWorkTime(done))
+      const incarnation = currentIncarnation()
+      if (incarnation?.hasWorkTime) await new Promise<void>(done => incarnation.afterWorkTime(done))
       return take(await this.sources.resolve(String(name), file, 'import'))
     }
     const source = loading(found => this.sourceOf(found))
@@ -105,7 +105,7 @@ export class LifeModules {
     if (!file.endsWith('.wasm'))
       throw coded(SyntaxError, 'ERR_SOURCE_PHASE_NOT_DEFINED', `${file}: "import source" needs a .wasm file`)
     const compile = () => new this.global.WebAssembly.Module(readFileSync(file), WASM_OPTIONS)
-    return this.compiled.getOrInsertComputed(file, () => outsideLives(compile))
+    return this.compiled.getOrInsertComputed(file, () => outsideIncarnations(compile))
   }
 
   private link(file: string): Linked {

@@ -1,4 +1,4 @@
-/** The `process` of one life. It inherits from the real one all that hosts may share. */
+/** The `process` of one incarnation. It inherits from the real one all that hosts may share. */
 import realConsole from 'node:console'
 import { EventEmitter } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -6,13 +6,13 @@ import { Writable } from 'node:stream'
 import { format, parseEnv } from 'node:util'
 import { LineSplitter } from '../../../stack/base/text/lines.ts'
 import { coded } from '../../../stack/socket/coded-error.ts'
+import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import { passToDomain } from '../internals.ts'
-import { type Life, outsideLives } from '../life.ts'
 import { warn } from '../node/warnings.ts'
 import type { Untyped } from '../patches.ts'
 import { addExits } from './exit.ts'
 
-export interface LifeProgramOptions {
+export interface IncarnationOptions {
   readonly env?: Readonly<Record<string, string>> | undefined
   readonly args?: readonly string[] | undefined
   log(stream: 'stdout' | 'stderr', line: string): void
@@ -21,13 +21,13 @@ export interface LifeProgramOptions {
 /** Length at which a line is logged without waiting for its end, in characters. */
 const LINE_MAX = 65_536
 
-function output(life: Life, fd: number, log: (line: string) => void): Writable {
+function output(incarnation: ProgramIncarnation, fd: number, log: (line: string) => void): Writable {
   const decoder = new TextDecoder()
   const splitter = new LineSplitter(LINE_MAX - 1)
-  life.onEnd(() => splitter.rest && log(splitter.rest))
+  incarnation.onEnd(() => splitter.rest && log(splitter.rest))
   const write = (bytes: Buffer, _: string, done: () => void): void => {
     const lines = splitter.pieces(decoder.decode(bytes, { stream: true }))
-    if (!life.isDead) outsideLives(() => lines.forEach(log))
+    if (!incarnation.isDead) outsideIncarnations(() => lines.forEach(log))
     done()
   }
   const stream = new Writable({ write, emitClose: false })
@@ -52,17 +52,18 @@ const REFUSED_CALLS = ['execve', '_kill', '_debugProcess']
 const USER_CALLS = ['setuid', 'seteuid', 'setgid', 'setegid', 'setgroups', 'initgroups']
 
 /** Root must keep its rights, since they are those of all hosts. For other users these calls change nothing, or fail. */
-function keepUser(life: Life, own: Untyped): void {
+function keepUser(incarnation: ProgramIncarnation, own: Untyped): void {
   if (own.getuid?.() !== 0 && own.geteuid?.() !== 0) return
   for (const name of USER_CALLS)
-    own[name] = () => warn(life, `process.${name}()`, 'It has no effect: all hosts keep the rights of root.')
+    own[name] = () =>
+      warn(incarnation, `process.${name}()`, 'It has no effect: all hosts keep the rights of root.')
 }
 
-function refuseCalls(life: Life, own: Untyped): void {
+function refuseCalls(incarnation: ProgramIncarnation, own: Untyped): void {
   for (const name of REFUSED_CALLS)
     own[name] = () => {
       const error = new Error(`process.${name}() would act on a real process: leave it out in tests`)
-      life.fail(error)
+      incarnation.fail(error)
       throw error
     }
 }
@@ -75,7 +76,7 @@ function printWarning(this: Untyped, warning: Untyped): void {
 }
 
 /** As in Node, an uncaught error goes to the active domain, to a capturing callback, or to the listeners. */
-function catchErrors(life: Life, own: Untyped): void {
+function catchErrors(incarnation: ProgramIncarnation, own: Untyped): void {
   let capture: ((error: unknown) => void) | null = null
   const added: ((error: unknown) => unknown)[] = []
   own.hasUncaughtExceptionCaptureCallback = () => capture !== null
@@ -85,15 +86,15 @@ function catchErrors(life: Life, own: Untyped): void {
     capture = callback
   }
   own.addUncaughtExceptionCaptureCallback = (callback: () => unknown) => void added.unshift(callback)
-  life.onUncaught = (error, origin = 'uncaughtException') => {
+  incarnation.onUncaught = (error, origin = 'uncaughtException') => {
     try {
       own.emit('uncaughtExceptionMonitor', error, origin)
       if (passToDomain(own.domain, error)) return
       if (capture) return capture(error)
       if (added.some(callback => callback(error) === true)) return
-      if (!own.emit('uncaughtException', error, origin)) life.onFatal(error)
+      if (!own.emit('uncaughtException', error, origin)) incarnation.onFatal(error)
     } catch (second) {
-      life.onFatal(second)
+      incarnation.onFatal(second)
     }
   }
 }
@@ -111,11 +112,17 @@ function finalizationOf(own: Untyped): object {
   }
 }
 
-export function makeProcess(life: Life, file: string, options: LifeProgramOptions): Untyped {
-  const real = outsideLives(() => process)
+export function makeProcess(
+  incarnation: ProgramIncarnation,
+  file: string,
+  options: IncarnationOptions,
+): Untyped {
+  const real = outsideIncarnations(() => process)
   // The real network's proxies cannot be reached.
-  const inherited = outsideLives(() => Object.entries(real.env)).filter(([name]) => !/_proxy$/i.test(name))
-  const env = { ...Object.fromEntries(inherited), HOSTNAME: life.name, ...options.env }
+  const inherited = outsideIncarnations(() => Object.entries(real.env)).filter(
+    ([name]) => !/_proxy$/i.test(name),
+  )
+  const env = { ...Object.fromEntries(inherited), HOSTNAME: incarnation.name, ...options.env }
   const members = {
     ...EventEmitter.prototype,
     ...new EventEmitter(),
@@ -123,19 +130,19 @@ export function makeProcess(life: Life, file: string, options: LifeProgramOption
     ...{ exitCode: undefined, _exiting: false, title: 'node', ppid: 1, execArgv: [] },
     env: new Proxy(env, { set: (_, name, value) => Reflect.set(env, name, String(value)) }),
     argv: [real.execPath, file, ...(options.args ?? [])],
-    pid: 2 + life.random.below(32_766),
-    stdout: output(life, 1, line => options.log('stdout', line)),
-    stderr: output(life, 2, line => options.log('stderr', line)),
+    pid: 2 + incarnation.random.below(32_766),
+    stdout: output(incarnation, 1, line => options.log('stdout', line)),
+    stderr: output(incarnation, 2, line => options.log('stderr', line)),
     _rawDebug: (...args: unknown[]) => void own.stderr.write(`${format(...args)}\n`),
     loadEnvFile: (path = '.env') =>
       void Object.assign(env, { ...parseEnv(readFileSync(path, 'utf8')), ...env }),
-    chdir: () => life.fail(new Error('process.chdir() would move all hosts: use absolute paths')),
+    chdir: () => incarnation.fail(new Error('process.chdir() would move all hosts: use absolute paths')),
   }
   const own: Untyped = Object.setPrototypeOf(members, real)
   Object.defineProperty(own, 'finalization', { value: finalizationOf(own) })
-  addExits(life, own)
-  refuseCalls(life, own)
-  keepUser(life, own)
-  catchErrors(life, own)
+  addExits(incarnation, own)
+  refuseCalls(incarnation, own)
+  keepUser(incarnation, own)
+  catchErrors(incarnation, own)
   return own.on('warning', printWarning)
 }

@@ -1,85 +1,97 @@
-/** Starts a file in a life, as `node FILE` starts it in a process. */
+/** Starts a file in an incarnation, as `node FILE` starts it in a process. */
 import fs from 'node:fs'
 import Module from 'node:module'
 import os from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { getHeapStatistics } from 'node:v8'
-import { freeParsersAtEnd, keepLifeAfterUpgrade } from '../internals.ts'
+import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
+import { freeParsersAtEnd, keepIncarnationAfterUpgrade } from '../internals.ts'
 import { patchOwnState } from '../isolation/own-state.ts'
-import { type Life, outsideLives } from '../life.ts'
 import type { LoaderHooks } from '../options.ts'
 import type { Patches, Untyped } from '../patches.ts'
 import { keepBuiltIns } from './built-ins.ts'
 import { correctCoverageAtExit } from './coverage.ts'
 import { divide, patchGlobals } from './globals.ts'
-import { LifeModules } from './modules.ts'
-import { type LifeProgramOptions, makeConsole, makeProcess } from './process.ts'
+import { IncarnationModules } from './modules.ts'
+import { type IncarnationOptions, makeConsole, makeProcess } from './process.ts'
 import { patchProxies } from './proxies.ts'
 import { resolveFile } from './resolve.ts'
 import { patchRunnerCoverage } from './runner-coverage.ts'
 import { ProgramSources } from './sources.ts'
 import { patchStacks } from './stacks.ts'
 
-const programs = new WeakMap<Life, { readonly process: Untyped; readonly modules: LifeModules }>()
-let globalOf: (life: Life) => Untyped
-let useEnvProxies: (life: Life) => void
+const programs = new WeakMap<
+  ProgramIncarnation,
+  { readonly process: Untyped; readonly modules: IncarnationModules }
+>()
+let globalOf: (incarnation: ProgramIncarnation) => Untyped
+let useEnvProxies: (incarnation: ProgramIncarnation) => void
 
-/** Resolves to the file's exports, after its top-level `await`. Never settles if the life ends before that. */
+/** Resolves to the file's exports, after its top-level `await`. Never settles if the incarnation ends before that. */
 export function loadProgram(
-  life: Life,
+  incarnation: ProgramIncarnation,
   path: string,
-  options: LifeProgramOptions & { hooks: LoaderHooks },
+  options: IncarnationOptions & { hooks: LoaderHooks },
 ): Promise<Untyped> {
-  const loading = life.run(async () => {
-    const { used_heap_size: used, heap_size_limit: limit } = outsideLives(getHeapStatistics)
+  const loading = incarnation.run(async () => {
+    const { used_heap_size: used, heap_size_limit: limit } = outsideIncarnations(getHeapStatistics)
     if (used > limit * 0.75) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
     const shared = ['TZ', 'NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS'].find(name => options.env?.[name])
     if (shared) throw new Error(`all hosts share ${shared}: set it for the test runner`)
-    const file = outsideLives(() => resolveFile(path, life.name, 'import'))
+    const file = outsideIncarnations(() => resolveFile(path, incarnation.name, 'import'))
     const sources = ProgramSources.of(file, options.hooks)
-    const process = makeProcess(life, file, options)
+    const process = makeProcess(incarnation, file, options)
     const console = makeConsole(process)
-    const modules = new LifeModules(Object.assign(globalOf(life), { process, console }), file, sources)
+    const modules = new IncarnationModules(
+      Object.assign(globalOf(incarnation), { process, console }),
+      file,
+      sources,
+    )
     process.getBuiltinModule = (name: string) =>
       Module.isBuiltin(name) ? modules.require(name.replace(/^(?:node:)?/, 'node:')) : undefined
-    programs.set(life, { process, modules })
-    useEnvProxies(life)
+    programs.set(incarnation, { process, modules })
+    useEnvProxies(incarnation)
     return sources.scriptOf(file).links ? modules.import(file) : modules.require(file)
   })
-  return new Promise((done, fail) => loading.then(done, error => life.isDead || fail(error)))
+  return new Promise((done, fail) => loading.then(done, error => incarnation.isDead || fail(error)))
 }
 
-export const exitCodeOf = (life: Life): number => Number(programs.get(life)?.process.exitCode ?? 0)
+export const exitCodeOf = (incarnation: ProgramIncarnation): number =>
+  Number(programs.get(incarnation)?.process.exitCode ?? 0)
 
 /** Comes after all other patches. */
 export function patchPrograms(patches: Patches): void {
   freeParsersAtEnd(patches)
-  keepLifeAfterUpgrade(patches)
+  keepIncarnationAfterUpgrade(patches)
   // Node's own code reads these from the real process.
-  for (const key of ['env', 'argv']) divide(patches, process, key, life => programs.get(life)?.process)
-  patches.swap(os, 'hostname', (life, _, original) => (life.node ? life.name : original()))
-  patches.swap(Module, 'createRequire', (life, [from], original) => {
+  for (const key of ['env', 'argv'])
+    divide(patches, process, key, incarnation => programs.get(incarnation)?.process)
+  patches.swap(os, 'hostname', (incarnation, _, original) =>
+    incarnation.node ? incarnation.name : original(),
+  )
+  patches.swap(Module, 'createRequire', (incarnation, [from], original) => {
     const path = String(from).startsWith('file:') ? fileURLToPath(from) : from
-    return programs.get(life)?.modules.requireFrom(path) ?? original(from)
+    return programs.get(incarnation)?.modules.requireFrom(path) ?? original(from)
   })
-  patches.swap(process, 'emit', function (life, args, original) {
+  patches.swap(process, 'emit', function (incarnation, args, original) {
     const [event, error] = args
-    if (event === 'warning' && programs.has(life))
-      return life.guard(() => programs.get(life)!.process.emit(...args))
+    if (event === 'warning' && programs.has(incarnation))
+      return incarnation.guard(() => programs.get(incarnation)!.process.emit(...args))
     if (event !== 'uncaughtException' && event !== 'unhandledRejection') return original.apply(this, args)
-    const isHandled = () => event === 'unhandledRejection' && programs.get(life)?.process.emit(...args)
-    life.guard(() => isHandled() || Reflect.apply(life.onUncaught, life, [error, event]))
+    const isHandled = () => event === 'unhandledRejection' && programs.get(incarnation)?.process.emit(...args)
+    incarnation.guard(() => isHandled() || Reflect.apply(incarnation.onUncaught, incarnation, [error, event]))
     return true
   })
-  // An error that leaves a microtask has lost its life.
-  patches.swap(globalThis, 'queueMicrotask', (life, [task]) => {
-    const report = (error: unknown): void => life.guard(() => life.onUncaught(error))
+  // An error that leaves a microtask has lost its incarnation.
+  patches.swap(globalThis, 'queueMicrotask', (incarnation, [task]) => {
+    const report = (error: unknown): void => incarnation.guard(() => incarnation.onUncaught(error))
     void Promise.resolve().then(task).catch(report)
   })
   for (const name of ['write', 'writeSync', 'writev', 'writevSync', 'writeFileSync'])
-    patches.swap(fs, name, (life, args, original) => {
+    patches.swap(fs, name, (incarnation, args, original) => {
       const [fd, data, offset, length] = args
-      const stream = (fd === 1 || fd === 2) && programs.get(life)?.process[fd === 1 ? 'stdout' : 'stderr']
+      const stream =
+        (fd === 1 || fd === 2) && programs.get(incarnation)?.process[fd === 1 ? 'stdout' : 'stderr']
       if (!stream) return original(...args)
       let bytes = Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data)
       if (ArrayBuffer.isView(data) && typeof offset === 'number')

@@ -1,7 +1,7 @@
-/** Node's built-in proxy support, for one life. Node's own would change the `fetch` of the test's process. */
+/** Node's built-in proxy support, for one incarnation. Node's own would change the `fetch` of the test's process. */
 import http from 'node:http'
 import https from 'node:https'
-import type { Life } from '../life.ts'
+import type { ProgramIncarnation } from '../incarnation.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -26,16 +26,19 @@ function useProxies(undici: () => Untyped, env: Environment): () => void {
 }
 
 /**
- * @param undiciOf - returns a life's own copy of Node's undici
- * @returns a function that honours `NODE_USE_ENV_PROXY`. Call it in a life, before its program starts
+ * @param undiciOf - returns an incarnation's own copy of Node's undici
+ * @returns a function that honours `NODE_USE_ENV_PROXY`. Call it in an incarnation, before its program starts
  */
-export function patchProxies(patches: Patches, undiciOf: (life: Life) => Untyped): (life: Life) => void {
-  patches.swap(http, 'setGlobalProxyFromEnv', (life, [env = process.env], original) => {
+export function patchProxies(
+  patches: Patches,
+  undiciOf: (incarnation: ProgramIncarnation) => Untyped,
+): (incarnation: ProgramIncarnation) => void {
+  patches.swap(http, 'setGlobalProxyFromEnv', (incarnation, [env = process.env], original) => {
     // Node checks the settings.
     original(env)()
-    return useProxies(() => undiciOf(life), env)
+    return useProxies(() => undiciOf(incarnation), env)
   })
-  return life => {
-    if (process.env['NODE_USE_ENV_PROXY'] === '1') useProxies(() => undiciOf(life), process.env)
+  return incarnation => {
+    if (process.env['NODE_USE_ENV_PROXY'] === '1') useProxies(() => undiciOf(incarnation), process.env)
   }
 }

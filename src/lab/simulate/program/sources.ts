@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { isBuiltin, stripTypeScriptTypes } from 'node:module'
 import { isAbsolute } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { outsideLives } from '../life.ts'
+import { outsideIncarnations } from '../incarnation.ts'
 import { type LoaderHooks, refuse, type TransformedCode } from '../options.ts'
 import { compilerFor, compileTypeScript } from './compilers.ts'
 import { isDeclaredModule, isTyped, type LoadingCall, resolveFile } from './resolve.ts'
@@ -99,7 +99,7 @@ export class ProgramSources {
 
   resolve(name: string, from: string, how: LoadingCall): string {
     return this.resolved.getOrInsertComputed(`${how}\0${from}\0${name}`, () =>
-      outsideLives(() => {
+      outsideIncarnations(() => {
         try {
           return this.find(name, from, how, this.isCompiled.get(from) === true)
         } catch (error) {
@@ -111,7 +111,7 @@ export class ProgramSources {
   }
 
   scriptOf(file: string): HostScript {
-    return outsideLives(
+    return outsideIncarnations(
       () => this.transformed(file) ?? this.counted(file) ?? cached(file, this.translatorOf(file))!,
     )
   }

@@ -2,7 +2,7 @@
 
 import { dirname, relative } from 'node:path'
 import { fileFrames } from '../../../stack/base/stack-trace.ts'
-import { outsideLives } from '../life.ts'
+import { outsideIncarnations } from '../incarnation.ts'
 import { testGlobal } from './context.ts'
 
 /** Enough frames to pass those of the simulator. */
@@ -20,7 +20,7 @@ function stackNow(): string {
 
 /** @returns the place as `shop.test.js:12:5`, or an empty text if the stack has no frame of the test */
 export const callerPlace = (): string =>
-  outsideLives(() => {
+  outsideIncarnations(() => {
     const places = fileFrames(stackNow()).map(({ file, line, column }) => `${file}:${line}:${column}`)
     // The first frame is in this file, or in the bundle that has it. The simulator's other frames are nearby.
     const own = `${dirname(places[0] ?? '/').replace(/\/runner$/, '')}/`

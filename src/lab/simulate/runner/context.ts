@@ -4,14 +4,17 @@
  */
 import { runInThisContext } from 'node:vm'
 import { StackError } from '../../../stack/base/errors.ts'
-import { currentLife, outsideLives } from '../life.ts'
+import { currentIncarnation, outsideIncarnations } from '../incarnation.ts'
 import type { Patches, Untyped } from '../patches.ts'
 
 /** Key under which the package's entry files leave a WeakRef to the global object of the test file. */
 const TEST_GLOBAL = Symbol.for('putnext.testGlobal')
 const MATCHERS = Symbol.for('$$jest-matchers-object')
 
-/** Globals that lives take from the main context, besides the patched ones. Their members are patched, or use timers. */
+/**
+ * Globals that incarnations take from the main context, besides the patched ones. Their members are patched, or use
+ * timers.
+ */
 const VIRTUAL_GLOBALS =
   `setTimeout clearTimeout setInterval clearInterval setImmediate AbortSignal AbortController
   performance crypto Math Intl Temporal Atomics WebAssembly`.split(/\s+/)
@@ -99,7 +102,7 @@ function joinClasses(global: Untyped): void {
   global[MATCHERS]?.customEqualityTesters?.push(acrossContexts)
 }
 
-/** Lets lives read a property of the test's context from its `source` in the main one. */
+/** Lets incarnations read a property of the test's context from its `source` in the main one. */
 function forward(patches: Patches, target: Untyped, source: Untyped, key: PropertyKey): void {
   const before = Object.getOwnPropertyDescriptor(target, key)
   if (before?.configurable === false) return
@@ -108,17 +111,17 @@ function forward(patches: Patches, target: Untyped, source: Untyped, key: Proper
   const readOwn = (): unknown => {
     if (before === undefined) return Reflect.get(Object.getPrototypeOf(target), key)
     if (before.get === undefined) return before.value
-    const value = outsideLives(() => before.get!.call(target))
+    const value = outsideIncarnations(() => before.get!.call(target))
     // Jest's getters replace themselves.
     if (isForwarded) Object.defineProperty(target, key, { get, set })
     return value
   }
   const get = (): unknown => {
-    const life = currentLife()
-    return life && (life.node || isForBody) ? source[key] : readOwn()
+    const incarnation = currentIncarnation()
+    return incarnation && (incarnation.node || isForBody) ? source[key] : readOwn()
   }
   const set = (value: unknown): void => {
-    if (currentLife()?.node) source[key] = value
+    if (currentIncarnation()?.node) source[key] = value
     else Object.defineProperty(target, key, { value, writable: true })
   }
   Object.defineProperty(target, key, { get, set, configurable: true })

@@ -1,4 +1,4 @@
-/** One life of a host with a real server. The server gets a turn for each input and each of its timers. */
+/** One incarnation of a host with a real server. The server gets a turn for each input and each of its timers. */
 import { counted } from '../../../stack/base/text/counted.ts'
 import { instant } from '../../../stack/base/time.ts'
 import type { Timer } from '../../../stack/base/timers.ts'
@@ -6,7 +6,7 @@ import type { Shim } from '../../../stack/host/shim.ts'
 import type { SocketCalls } from '../../../stack/host/socket-calls.ts'
 import type { Driver } from '../driver.ts'
 import { type ExitStatus, endingOf } from '../ending.ts'
-import { type Life, outsideLives } from '../life.ts'
+import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import type { InstalledServer, ServerPlace } from './description.ts'
 import { Pacing } from './pacing.ts'
 import { ServerRelay } from './relay.ts'
@@ -31,7 +31,7 @@ export class LockStep {
   /** Resolves when the server has printed its ready line. */
   readonly ready: Promise<void>
   private readonly readiness = Promise.withResolvers<void>()
-  private readonly life: Life
+  private readonly incarnation: ProgramIncarnation
   private readonly parts: LockStepParts
   private readonly log: (line: string) => void
   private readonly process: ServerProcess
@@ -45,32 +45,37 @@ export class LockStep {
   private readonly signals: NodeJS.Signals[] = []
   private lastRequestUs = Number.NEGATIVE_INFINITY
 
-  constructor(life: Life, parts: LockStepParts, log: (line: string) => void, previous?: LockStep) {
-    const seed = `${life.name} ${life.random.below(2 ** 31)}`
-    this.life = life
+  constructor(
+    incarnation: ProgramIncarnation,
+    parts: LockStepParts,
+    log: (line: string) => void,
+    previous?: LockStep,
+  ) {
+    const seed = `${incarnation.name} ${incarnation.random.below(2 ** 31)}`
+    this.incarnation = incarnation
     this.parts = parts
     this.log = log
-    this.pacing = new Pacing(life, parts.server.description, this.wake)
-    const pace = this.pacing.forStart(previous?.life)
+    this.pacing = new Pacing(incarnation, parts.server.description, this.wake)
+    const pace = this.pacing.forStart(previous?.incarnation)
     const { mayEnd } = this
-    this.process = outsideLives(
+    this.process = outsideIncarnations(
       () => new ServerProcess({ ...parts, seed, time: this.time(), pace, log, mayEnd }),
     )
     this.port = new ServerPort(parts.server.description, parts.place, socket => {
-      socket.on('data', () => (this.lastRequestUs = life.machine.clock.now()))
-      watchSyncing(life, socket, parts.server.description)
+      socket.on('data', () => (this.lastRequestUs = incarnation.machine.clock.now()))
+      watchSyncing(incarnation, socket, parts.server.description)
       this.relays.add(new ServerRelay(socket, parts.shim, parts.place.socket, this.pacing.onInput))
       this.wake()
     })
-    this.process.death.then(error => life.fail(error))
+    this.process.death.then(error => incarnation.fail(error))
     this.ready = this.readiness.promise
-    endingOf(life).onSignal = signal => {
+    endingOf(incarnation).onSignal = signal => {
       this.signals.push(signal)
       this.wake()
     }
-    endingOf(life).listWaits = () =>
+    endingOf(incarnation).listWaits = () =>
       this.relays.size > 0 ? [counted(this.relays.size, 'open connection')] : []
-    life.onEnd(() => void outsideLives(() => this.kill()))
+    incarnation.onEnd(() => void outsideIncarnations(() => this.kill()))
     this.wake()
   }
 
@@ -83,41 +88,42 @@ export class LockStep {
   kill(): Promise<void> {
     const killed = this.process.kill()
     for (const relay of this.relays) relay.close()
-    if (this.alarm) this.life.machine.cancelAlarm(this.alarm)
+    if (this.alarm) this.incarnation.machine.cancelAlarm(this.alarm)
     this.alarm = undefined
     return killed
   }
 
   private time(): ServerTime {
-    const { machine } = this.life
+    const { machine } = this.incarnation
     const monotonicUs = machine.clock.now()
     return { monotonicUs, wallUs: Math.floor(machine.wallMs()) * 1_000 + (monotonicUs % 1_000) }
   }
 
   /** The simulation cannot read requests, so it takes a clean exit soon after one for the effect of a `SHUTDOWN`. */
   private readonly mayEnd = (status: ExitStatus): boolean => {
-    const { life } = this
-    const effectUs = REQUEST_EFFECT_US + EXIT_WORK_COUNT * (life.owner.workUs ?? 0)
+    const { incarnation } = this
+    const effectUs = REQUEST_EFFECT_US + EXIT_WORK_COUNT * (incarnation.owner.workUs ?? 0)
     return (
-      endingOf(life).isStopping || (status === 0 && life.machine.clock.now() <= this.lastRequestUs + effectUs)
+      endingOf(incarnation).isStopping ||
+      (status === 0 && incarnation.machine.clock.now() <= this.lastRequestUs + effectUs)
     )
   }
 
   /** Asks for a step. It begins when nothing else is due at this instant, and the clock stands until it ends. */
   private readonly wake = (): void => {
-    const { life } = this
+    const { incarnation } = this
     if (this.isDue) return
     this.isDue = true
     this.parts.driver
-      .exclusive(() => this.step().then(() => this.passSignals()), life)
-      .then(() => life.guard(() => this.afterStep()))
-      .catch(error => life.fail(error))
+      .exclusive(() => this.step().then(() => this.passSignals()), incarnation)
+      .then(() => incarnation.guard(() => this.afterStep()))
+      .catch(error => incarnation.fail(error))
   }
 
   private async step(): Promise<void> {
     this.isDue = false
     this.process.setTime(this.time())
-    if (!this.process.isReady || this.process.nextDeadlineUs <= this.life.machine.clock.now())
+    if (!this.process.isReady || this.process.nextDeadlineUs <= this.incarnation.machine.clock.now())
       await this.settle()
     const { overlaps } = this.parts.server.description
     // A turn for one connection may free the server to read from an earlier one.
@@ -149,7 +155,7 @@ export class LockStep {
 
   /** Lets the server run, and collects its output, until it has nothing left that can be written. */
   private async settle(): Promise<void> {
-    for (let hasReceived = true; hasReceived && !this.life.isDead;) {
+    for (let hasReceived = true; hasReceived && !this.incarnation.isDead;) {
       await this.process.turn()
       hasReceived = false
       for (const relay of this.relays) while (relay.receive()) hasReceived = true
@@ -157,18 +163,18 @@ export class LockStep {
   }
 
   private afterStep(): void {
-    const { life, process } = this
+    const { incarnation, process } = this
     for (const relay of this.relays) {
       relay.flush()
       if (relay.isClosed) this.relays.delete(relay)
     }
-    if (this.alarm) life.machine.cancelAlarm(this.alarm)
+    if (this.alarm) incarnation.machine.cancelAlarm(this.alarm)
     this.alarm = Number.isFinite(process.nextDeadlineUs)
-      ? life.machine.setAlarm(instant(process.nextDeadlineUs), () => life.guard(this.wake))
+      ? incarnation.machine.setAlarm(instant(process.nextDeadlineUs), () => incarnation.guard(this.wake))
       : undefined
     const { status } = process
-    const isSteady = process.isReady && !endingOf(life).isStopping && status === undefined
-    outsideLives(() => this.port.inspect(isSteady))
+    const isSteady = process.isReady && !endingOf(incarnation).isStopping && status === undefined
+    outsideIncarnations(() => this.port.inspect(isSteady))
     this.port.update()
     if (process.isReady) this.readiness.resolve()
     // The sockets take the server's last bytes and their ends first.
@@ -176,8 +182,8 @@ export class LockStep {
   }
 
   private exit(status: ExitStatus): void {
-    const ending = endingOf(this.life)
+    const ending = endingOf(this.incarnation)
     if (!ending.isStopping) this.log("putnext: the server has exited with code 0, after a client's request")
-    ending.exit(status, () => outsideLives(() => this.process.failure(`failed to stop (${status})`)))
+    ending.exit(status, () => outsideIncarnations(() => this.process.failure(`failed to stop (${status})`)))
   }
 }

@@ -1,7 +1,7 @@
 /** The real server of a host, through all its starts in one run. */
 import { join } from 'node:path'
 import { loadShim } from '../../../stack/host/shim.ts'
-import { type Life, outsideLives } from '../life.ts'
+import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import { refuse } from '../options.ts'
 import type { SeedRun } from '../run.ts'
 import { ServerChild } from './child.ts'
@@ -21,7 +21,7 @@ export class RealServer {
   constructor(run: SeedRun, name: string, description: ServerDescription) {
     this.run = run
     this.name = name
-    this.server = outsideLives(() => findServer(name, description, run.settings.directory))
+    this.server = outsideIncarnations(() => findServer(name, description, run.settings.directory))
     if (!description.isDurable)
       run.disks.noteUntracked(
         name,
@@ -31,17 +31,17 @@ export class RealServer {
 
   /** Folder of the server's data. */
   get folder(): string {
-    return outsideLives(() => join(privateFolder(this.name), 'data'))
+    return outsideIncarnations(() => join(privateFolder(this.name), 'data'))
   }
 
-  /** Resolves when the host accepts connections. Never settles if the life ends before that. */
-  async start(life: Life, log: (line: string) => void): Promise<void> {
+  /** Resolves when the host accepts connections. Never settles if the incarnation ends before that. */
+  async start(incarnation: ProgramIncarnation, log: (line: string) => void): Promise<void> {
     const parts = await this.run.driver.exclusive(async () => {
       await this.latest?.kill()
       if (this.latest) forgetSnapshot(this.parts!)
       return (this.parts ??= await this.install())
-    }, life)
-    this.latest = new LockStep(life, parts, log, this.latest)
+    }, incarnation)
+    this.latest = new LockStep(incarnation, parts, log, this.latest)
     return this.latest.ready
   }
 

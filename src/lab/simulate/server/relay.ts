@@ -82,7 +82,7 @@ export class ServerRelay {
     return true
   }
 
-  /** Passes the server's bytes and its end to the client. It must run in the host's life. */
+  /** Passes the server's bytes and its end to the client. It must run in the host's incarnation. */
   flush(): void {
     const { socket, outputBytes } = this
     const bytes = Buffer.concat(this.output.splice(0))

@@ -29,7 +29,7 @@ export class ServerPort {
   }
 
   /**
-   * Reads the state of the server's socket. It must run outside lives, while the server rests.
+   * Reads the state of the server's socket. It must run outside incarnations, while the server rests.
    * @param isSteady - true from the ready line until a stop. The kernel's table is too slow to read for each request.
    */
   inspect(isSteady: boolean): void {
@@ -41,7 +41,7 @@ export class ServerPort {
     this.shouldBeOpen = isListening || (isSteady && !this.hasListened)
   }
 
-  /** Opens or closes the port. It must run in the host's life. */
+  /** Opens or closes the port. It must run in the host's incarnation. */
   update(): void {
     if (this.shouldBeOpen === (this.listener !== undefined)) return
     this.listener?.close()

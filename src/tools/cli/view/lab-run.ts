@@ -9,7 +9,7 @@ import type { RunNews, RunOrder } from '../../view/live/lab-process.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 
-/** Time between two signs of life, in ms. */
+/** Time between two heartbeats, in ms. */
 const BEAT_MS = 200
 
 const send = (news: RunNews): Promise<unknown> => new Promise(done => process.send!(news, done))

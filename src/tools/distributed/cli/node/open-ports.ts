@@ -1,6 +1,10 @@
 /** The part of `putnext doctor` that says which ports of the running nodes are open to whom. */
 
-import type { CertificateLife, NodeAccess, PortAccess } from '../../../../distributed/plugins/trust/access.ts'
+import type {
+  CertificateValidity,
+  NodeAccess,
+  PortAccess,
+} from '../../../../distributed/plugins/trust/access.ts'
 import { knownNodes, resolveNode } from '../../../../node/base/find-node.ts'
 import { ControlClient } from '../../../../node/control/client.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
@@ -139,7 +143,7 @@ const REMEDIES = {
   root: 'create a new root certificate, and add it to trust.root of all nodes',
 } as const
 
-function endText(node: string, { role, name, leftMs }: CertificateLife): Warning {
+function endText(node: string, { role, name, leftMs }: CertificateValidity): Warning {
   const minutes = Math.ceil(Math.abs(leftMs) / 60_000)
   const time =
     minutes < 120

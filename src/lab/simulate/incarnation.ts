@@ -1,4 +1,4 @@
-/** A life is one start of one host's program. It follows the program's code through callbacks and promises. */
+/** An incarnation is one start of one host's program. It follows the program's code through callbacks and promises. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Node } from '../../node/node.ts'
 import type { Random } from '../../stack/base/prng.ts'
@@ -7,16 +7,16 @@ import type { VirtualMachine } from '../sim/machine.ts'
 import type { Site } from './site.ts'
 
 /** After `exit` and `crash` the host's stack closes the program's sockets. After `power-off` peers get nothing. */
-export type LifeEnd = 'exit' | 'crash' | 'power-off'
+export type IncarnationEnd = 'exit' | 'crash' | 'power-off'
 
 /** Records the end of a call for files. A call that failed has no result, but may have done a part of its work. */
 // biome-ignore lint/suspicious/noExplicitAny: each call of Node's binding has another result
 export type CallEnd = (outcome?: { result: any }) => void
 
-/** The run of one seed, as its lives need it. */
-export interface LifeOwner {
-  /** Fails the test, with the name of the life's host. */
-  fail(error: unknown, life: Life): void
+/** The run of one seed, as its incarnations need it. */
+export interface IncarnationOwner {
+  /** Fails the test, with the name of the incarnation's host. */
+  fail(error: unknown, incarnation: ProgramIncarnation): void
   /** Longest virtual time of one piece of a host's background work, in µs. */
   readonly workUs?: number
   /** Longest time that a message from this host now takes to another, in µs. */
@@ -26,31 +26,32 @@ export interface LifeOwner {
   readonly site?: Site
   readonly disks?: {
     /** Called at the start of each call of Node's binding for files. */
-    begin(life: Life, name: string, args: unknown[]): CallEnd | undefined
+    begin(incarnation: ProgramIncarnation, name: string, args: unknown[]): CallEnd | undefined
     /** Records that the host has data which a real power-off can lose, but a simulated one cannot. */
     noteUntracked(host: string, reason: string): void
   }
   /** Receives each call that changes files. */
-  readonly crashPoints?: { meet(life: Life, isSynchronous: boolean): void }
+  readonly crashPoints?: { meet(incarnation: ProgramIncarnation, isSynchronous: boolean): void }
 }
 
-const lives = new AsyncLocalStorage<Life | undefined>()
+const incarnations = new AsyncLocalStorage<ProgramIncarnation | undefined>()
 
-/** Returns the life of the running code, which may be dead. The test runner and the simulator have none. */
-export const currentLife = (): Life | undefined => lives.getStore()
+/** Returns the incarnation of the running code, which may be dead. The test runner and the simulator have none. */
+export const currentIncarnation = (): ProgramIncarnation | undefined => incarnations.getStore()
 
-export const outsideLives = <T>(work: () => T): T => lives.run(undefined, work)
+export const outsideIncarnations = <T>(work: () => T): T => incarnations.run(undefined, work)
 
-/** Gives the running callback its life back, after Node has dropped its async context. */
-export const reenterLife = (life: Life): void => lives.enterWith(life)
+/** Gives the running callback its incarnation back, after Node has dropped its async context. */
+export const reenterIncarnation = (incarnation: ProgramIncarnation): void =>
+  incarnations.enterWith(incarnation)
 
-export class Life {
+export class ProgramIncarnation {
   readonly name: string
   readonly machine: VirtualMachine
   /** The host's stack; null for the body of the test. */
   readonly node: Node | null
   readonly random: Random
-  readonly owner: LifeOwner
+  readonly owner: IncarnationOwner
   /** Time of the start on the machine's clock, in µs. */
   readonly startUs: number
   /** Time of the start on the machine's wall clock, in ms. */
@@ -68,9 +69,9 @@ export class Life {
   onFatal = (error: unknown): void => this.fail(error)
   /** Pieces of background work whose virtual time has not passed yet. */
   private workCount = 0
-  private readonly endings = new Set<(how: LifeEnd) => void>()
+  private readonly endings = new Set<(how: IncarnationEnd) => void>()
 
-  constructor(parts: Pick<Life, 'name' | 'machine' | 'node' | 'random' | 'owner'>) {
+  constructor(parts: Pick<ProgramIncarnation, 'name' | 'machine' | 'node' | 'random' | 'owner'>) {
     this.name = parts.name
     this.machine = parts.machine
     this.node = parts.node
@@ -81,7 +82,7 @@ export class Life {
   }
 
   run<T>(work: () => T): T {
-    return lives.run(this, work)
+    return incarnations.run(this, work)
   }
 
   /** Delivers a callback to the program: at once, after its pause, or never if it is dead. */
@@ -122,13 +123,13 @@ export class Life {
     })
   }
 
-  /** Calls back when the life ends. @returns a function that cancels this */
-  onEnd(ending: (how: LifeEnd) => void): () => void {
+  /** Calls back when the incarnation ends. @returns a function that cancels this */
+  onEnd(ending: (how: IncarnationEnd) => void): () => void {
     this.endings.add(ending)
     return () => this.endings.delete(ending)
   }
 
-  end(how: LifeEnd): void {
+  end(how: IncarnationEnd): void {
     if (this.isDead) return
     this.isDead = true
     for (const ending of this.endings) this.run(() => ending(how))
@@ -136,16 +137,18 @@ export class Life {
     this.waits.length = 0
   }
 
-  /** Fails the test and ends the life, even if the program catches errors. */
+  /** Fails the test and ends the incarnation, even if the program catches errors. */
   fail(error: unknown): void {
     if (this.isDead) return
-    outsideLives(() => this.owner.fail(error, this))
+    outsideIncarnations(() => this.owner.fail(error, this))
     this.end('crash')
   }
 }
 
-/** Returns a function that gives each life its own value, made at the first use. */
-export function perLife<T>(make: (life: Life) => T): (life: Life) => T {
-  const values = new WeakMap<Life, T>()
-  return life => values.getOrInsertComputed(life, make)
+/** Returns a function that gives each incarnation its own value, made at the first use. */
+export function perIncarnation<T>(
+  make: (incarnation: ProgramIncarnation) => T,
+): (incarnation: ProgramIncarnation) => T {
+  const values = new WeakMap<ProgramIncarnation, T>()
+  return incarnation => values.getOrInsertComputed(incarnation, make)
 }
