@@ -6,10 +6,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname, posix } from 'node:path'
 import { promisify } from 'node:util'
 import { inlineAugmentations } from './augmentations.mjs'
+import { COMPILER_ENVIRONMENT } from './compiler.mjs'
 import { buildInputs } from './inputs.mjs'
-
-/** The compiler is written in Go. With rarer collections and one checker, it needs a third less processor time. */
-export const COMPILER_ENVIRONMENT = { GOGC: '300' }
 
 const IMPORTED = /(?:\bfrom|\bimport|\bimport\()\s*['"](\.[^'"]+)\.[jt]s['"]/g
 

@@ -1,7 +1,7 @@
 // The stages of scripts/test. Several run at once, and start in this order. Those that wait much come first. The unit
 // tests then keep the CPUs busy without help. The late stages need less, so two of them share the machine.
 
-import { COMPILER_ENVIRONMENT } from '../build/types.mjs'
+import { COMPILER_ENVIRONMENT } from '../build/compiler.mjs'
 import { CORE, NEED_A_CORE, projectOf } from './files.mjs'
 
 /**
