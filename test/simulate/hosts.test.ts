@@ -305,12 +305,25 @@ it('each host has its own HTTPS agent, and WebSocket', async () => {
   })
 })
 
-it('starts that are never freed end with an error, before the heap is full', () => {
-  write({ 'kept.cjs': '(Math.kept ??= []).push(new Array(500_000).fill(0.5))' })
-  const script = `import('putnext/simulate').then(({ simulate }) => simulate(${JSON.stringify(options)}, async sim => {
-      const host = await sim.host('a', 'kept.cjs')
-      for (let i = 0; i < 100; i++) await host.restart()
-    })).catch(error => console.log(error.message))`
+/** Restarts a program of 4 MB a hundred times, in a heap of 100 MB. @param keep - code that gets each start's `data` */
+function restartInSmallHeap(keep: string): string {
+  write({ 'large.cjs': 'exports.data = new Array(500_000).fill(0.5)' })
+  const script = `const kept = []
+    import('putnext/simulate').then(({ simulate }) => simulate(${JSON.stringify(options)}, async sim => {
+      const host = await sim.host('a', 'large.cjs')
+      for (let i = 0; i < 100; i++) {
+        await host.run(({ data }) => { ${keep} })
+        await host.restart()
+      }
+    })).then(() => console.log('passed'), error => console.log(error.message.split('\\n')[0]))`
   const flags = ['--max-old-space-size=100', '--max-semi-space-size=1']
-  expect(String(execFileSync(process.execPath, [...flags, '-e', script]))).toContain('the heap is 75% full')
+  return String(execFileSync(process.execPath, [...flags, '-e', script]))
+}
+
+it('starts that are never freed end with an error, before the heap is full', () => {
+  expect(restartInSmallHeap('kept.push(data)')).toContain('the heap is 75% full')
+})
+
+it('garbage does not count as a full heap', () => {
+  expect(restartInSmallHeap('')).toBe('passed\n')
 })

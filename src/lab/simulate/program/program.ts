@@ -3,7 +3,6 @@ import fs from 'node:fs'
 import Module from 'node:module'
 import os from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { getHeapStatistics } from 'node:v8'
 import { outsideIncarnations, type ProgramIncarnation } from '../incarnation.ts'
 import { freeParsersAtEnd, keepIncarnationAfterUpgrade } from '../internals.ts'
 import { patchOwnState } from '../isolation/own-state.ts'
@@ -12,6 +11,7 @@ import type { Patches, Untyped } from '../patches.ts'
 import { keepBuiltIns } from './built-ins.ts'
 import { correctCoverageAtExit } from './coverage.ts'
 import { divide, patchGlobals } from './globals.ts'
+import { checkHeap } from './heap.ts'
 import { IncarnationModules } from './modules.ts'
 import { type IncarnationOptions, makeConsole, makeProcess } from './process.ts'
 import { patchProxies } from './proxies.ts'
@@ -34,8 +34,7 @@ export function loadProgram(
   options: IncarnationOptions & { hooks: LoaderHooks },
 ): Promise<Untyped> {
   const loading = incarnation.run(async () => {
-    const { used_heap_size: used, heap_size_limit: limit } = outsideIncarnations(getHeapStatistics)
-    if (used > limit * 0.75) throw new Error('the heap is 75% full: use fewer seeds, or --max-old-space-size')
+    outsideIncarnations(checkHeap)
     const shared = ['TZ', 'NODE_OPTIONS', 'NODE_EXTRA_CA_CERTS'].find(name => options.env?.[name])
     if (shared) throw new Error(`all hosts share ${shared}: set it for the test runner`)
     const file = outsideIncarnations(() => resolveFile(path, incarnation.name, 'import'))
