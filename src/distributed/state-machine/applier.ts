@@ -33,6 +33,7 @@ import {
   type CommandCall,
   encodeCheckpoint,
   encodeVerdict,
+  type MachineEntry,
   readEntry,
   type StateVerdict,
   type TriedUpgrade,
@@ -47,7 +48,7 @@ import {
   versionFault,
 } from './faults.ts'
 import type { SavedSchedule, Schedule } from './schedule.ts'
-import { type SavedSessions, Sessions } from './sessions.ts'
+import { type MachineSession, type SavedSessions, Sessions } from './sessions.ts'
 import { MachineSnapshotReader, writeSnapshot } from './snapshot.ts'
 import { frozenState, initialState, StateReader, unsaveableError } from './state.ts'
 import { EndlessCall, timeLimitOf, unlessEndless } from './time-limit.ts'
@@ -94,6 +95,9 @@ interface SnapshotHead {
   readonly undo?: SavedUndo
 }
 
+/** Runs the commands of one entry, and returns the replies of each batch. */
+type PausableCalls = Generator<void, Uint8Array[][]>
+
 export class Applier {
   /** 0n until the first `leadEntry` is applied. */
   cluster = 0n
@@ -111,6 +115,8 @@ export class Applier {
   trial: UpgradeTrial | null = null
   /** Set while that migration has failed. The member goes on serving. */
   failedUpgrade: StackError | null = null
+  /** From this time on, {@link apply} pauses before a command. That changes no result. */
+  pauseAt = Number.POSITIVE_INFINITY
   readonly machine: StateMachine
   private readonly executor: Executor
   private readonly onCommand: ((command: RanCommand) => void) | undefined
@@ -120,6 +126,9 @@ export class Applier {
   private halt: MachineFault | null = null
   /** The latest entry of the running {@link batch}; null outside one. */
   private batchIndex: number | null = null
+  private readonly clock: Clock
+  /** The rest of an entry that has paused. */
+  private paused: PausableCalls | null = null
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
   constructor(
@@ -129,6 +138,7 @@ export class Applier {
   ) {
     this.machine = machine
     this.onCommand = onCommand
+    this.clock = clock
     this.executor = new Executor(machine, clock)
     this.comparison = new StateComparison(machine, last => this.executor.digest(last))
   }
@@ -193,7 +203,12 @@ export class Applier {
     return this.sessions.count
   }
 
-  /** @returns for a `callsEntry`, the replies of each batch, in the order of its calls; otherwise no batches */
+  /** True if the last {@link apply} has paused. Call it again with the same entry, and make no snapshot until then. */
+  get isPaused(): boolean {
+    return this.paused !== null
+  }
+
+  /** @returns for a `callsEntry` that has ended, the replies of each batch, in the order of its calls; otherwise no batches */
   apply(index: number, bytes: Uint8Array): Uint8Array[][] {
     if (this.batchIndex !== null) return this.applyEntry((this.batchIndex = index), bytes)
     const replies = unlessEndless(() => this.applyEntry(index, bytes))
@@ -215,16 +230,15 @@ export class Applier {
   }
 
   private applyEntry(index: number, bytes: Uint8Array): Uint8Array[][] {
+    if (this.paused !== null) return this.runCalls(this.paused, bytes)
     const entry = readEntry(bytes)
     if (entry === null) this.halt ??= newerFormatFault(this.machine.name)
     else if (this.halt === null) {
       this.nowMs = Math.max(this.nowMs, entry.nowMs)
       if (entry.kind === 'lead') this.comparison.loggedEngine = entry.engine
       this.sessions.advance(this.nowMs)
-      if (entry.kind === 'calls') {
-        const replies = this.executor.timed(() => this.applyCalls(index, entry.batches))
-        if (this.fault === null) return replies
-      } else if (entry.kind === 'lead') this.lead(index, entry.name, entry.version, entry.cluster)
+      if (entry.kind === 'calls') return this.runCalls(this.applyCalls(index, entry.batches), bytes)
+      if (entry.kind === 'lead') this.lead(index, entry.name, entry.version, entry.cluster)
       else if (entry.kind === 'open') this.sessions.open(entry.session)
       else if (entry.kind === 'close') this.sessions.close(entry.session)
       else if (entry.kind === 'checkpoint') this.comparison.checkpoint(index, entry, this.nowMs)
@@ -233,6 +247,19 @@ export class Applier {
       else if (entry.kind === 'upgrade') this.upgrade(index, entry)
       else this.judge(index, entry)
     }
+    return this.unknownReplies(entry)
+  }
+
+  private runCalls(calls: PausableCalls, bytes: Uint8Array): Uint8Array[][] {
+    // An endless command ends the entry.
+    this.paused = null
+    const { done, value: replies } = this.executor.timed(() => calls.next())
+    if (done) return this.fault === null ? replies : this.unknownReplies(readEntry(bytes))
+    this.paused = calls
+    return []
+  }
+
+  private unknownReplies(entry: MachineEntry | null): Uint8Array[][] {
     if (entry?.kind !== 'calls') return []
     // The other members may have run these calls, with other results.
     const reply = unknownReply(this.fault!.error)
@@ -245,25 +272,35 @@ export class Applier {
     if (hadFault && this.fault === null) this.supersededUpTo = index
   }
 
-  private applyCalls(index: number, batches: readonly CallBatch[]): Uint8Array[][] {
-    if (this.schedule.dueMs <= this.nowMs) this.runDue(index)
-    return batches.map(batch => this.applyBatch(index, batch))
+  private *applyCalls(index: number, batches: readonly CallBatch[]): PausableCalls {
+    if (this.schedule.dueMs <= this.nowMs)
+      for (const command of this.schedule.due(this.nowMs)) {
+        if (this.clock.now() >= this.pauseAt) yield
+        this.runDue(index, command)
+      }
+    const replies: Uint8Array[][] = []
+    for (const batch of batches) {
+      const session = this.sessions.resume(batch.session, batch.firstOpen)
+      const own: Uint8Array[] = []
+      for (const call of batch.calls) {
+        if (this.clock.now() >= this.pauseAt) yield
+        own.push(session === null ? EXPIRED : this.answer(index, batch, session, call))
+      }
+      replies.push(own)
+    }
+    return replies
   }
 
-  private applyBatch(index: number, batch: CallBatch): Uint8Array[] {
-    const session = this.sessions.resume(batch.session, batch.firstOpen)
-    return batch.calls.map(call => {
-      if (session === null) return EXPIRED
-      const known = this.sessions.replyTo(session, call.number)
-      if (known !== null) return known
-      // A refusal is kept too. Otherwise a delayed copy of a refused call could run after an upgrade.
-      const reply =
-        this.versionRefusal(batch.version) ??
-        this.commandRefusal(index, call.name) ??
-        this.run(index, batch.session, call)
-      this.sessions.keep(session, call.number, reply)
-      return reply
-    })
+  private answer(index: number, batch: CallBatch, session: MachineSession, call: CommandCall): Uint8Array {
+    const known = this.sessions.replyTo(session, call.number)
+    if (known !== null) return known
+    // A refusal is kept too. Otherwise a delayed copy of a refused call could run after an upgrade.
+    const reply =
+      this.versionRefusal(batch.version) ??
+      this.commandRefusal(index, call.name) ??
+      this.run(index, batch.session, call)
+    this.sessions.keep(session, call.number, reply)
+    return reply
   }
 
   /** Halts this member if the others run a command that it lacks. @returns null if the command is to run */
@@ -275,12 +312,10 @@ export class Applier {
     return this.halt && unknownReply(this.halt.error)
   }
 
-  private runDue(index: number): void {
-    for (const command of this.schedule.due(this.nowMs)) {
-      const reply = this.commandRefusal(index, command.name) ?? this.run(index, 0, command)
-      if (!hasReturned(reply))
-        (this.failures ??= { first: { index, name: command.name, reply }, count: 0 }).count++
-    }
+  private runDue(index: number, command: CommandCall): void {
+    const reply = this.commandRefusal(index, command.name) ?? this.run(index, 0, command)
+    if (!hasReturned(reply))
+      (this.failures ??= { first: { index, name: command.name, reply }, count: 0 }).count++
   }
 
   private run(index: number, session: number, call: CommandCall): Uint8Array {

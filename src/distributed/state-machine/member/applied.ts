@@ -1,6 +1,6 @@
 /** Puts the applier on the replication's log. A member makes a new one whenever it reopens its files. */
 import type { StackError } from '../../../stack/base/errors.ts'
-import type { Clock } from '../../../stack/base/time.ts'
+import { type Clock, milliseconds } from '../../../stack/base/time.ts'
 import { ENGINE } from '../../../stack/host/process/engine.ts'
 import type { PlainLog, PlainState } from '../../store/replication/replicated-state.ts'
 import { Applier, type RanCommand, type TakenSnapshot } from '../applier.ts'
@@ -11,6 +11,8 @@ import { lookAhead } from '../look-ahead.ts'
 
 /** Reading an entry takes about as long as restoring this many bytes of state. */
 const ENTRY_COST_BYTES = 32
+/** Commands run for this long at once. One entry may hold a thousand slow ones, and the member must go on answering. */
+const SLICE_TIME = milliseconds(4)
 
 export interface AppliedEntry {
   readonly index: number
@@ -34,6 +36,9 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   readonly log: PlainLog<AppliedEntry>
   readonly loading = new BackupLoading(this)
   private readonly events: AppliedEvents
+  private readonly clock: Clock
+  /** When the running slice of commands ends; null between two slices. */
+  private sliceEnd: number | null = null
   private isReplaced = false
   /** A snapshot that is not written until a majority has agreed with its state. */
   private held: { readonly taken: TakenSnapshot; readonly decide: (mayWrite: boolean) => void } | null = null
@@ -44,11 +49,17 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   private lookedUpTo = 0
   private lastTrial = 0
 
-  private constructor(newApplier: () => Applier, log: PlainLog<AppliedEntry>, events: AppliedEvents) {
+  private constructor(
+    newApplier: () => Applier,
+    log: PlainLog<AppliedEntry>,
+    events: AppliedEvents,
+    clock: Clock,
+  ) {
     this.applier = newApplier()
     this.newApplier = newApplier
     this.log = log
     this.events = events
+    this.clock = clock
   }
 
   static async restore(
@@ -63,7 +74,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
       applier.progress.ownEngine = ENGINE
       return applier
     }
-    const applied = new AppliedMachine(newApplier, log, events)
+    const applied = new AppliedMachine(newApplier, log, events, clock)
     const { applier } = applied
     const reader = applier.snapshotReader()
     for await (const part of saved ?? []) reader.add(part)
@@ -92,9 +103,13 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     return this.applier.progress.isSkipping
   }
 
+  get isPaused(): boolean {
+    return this.applier.isPaused
+  }
+
   apply(entry: Uint8Array, index: number): AppliedEntry {
-    const { log } = this
-    this.entryCount++
+    const { log, applier } = this
+    if (!applier.isPaused) this.entryCount++
     if (index > this.lookedUpTo && !log.isLeading) {
       this.lookedUpTo = log.committedIndex
       const ahead = lookAhead(log.commandAt, index, this.lookedUpTo)
@@ -103,7 +118,10 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
     }
     if (index < this.lastTrial && kindOf(entry) === 'trial') return { index, replies: [] }
     if (entry[0] === LOAD_MARK) return { index, replies: [], refusal: this.loading.apply(index, entry) }
-    return { index, replies: this.applier.apply(index, entry) }
+    applier.pauseAt = this.sliceEnd ??= this.clock.now() + SLICE_TIME
+    const replies = applier.apply(index, entry)
+    if (applier.isPaused) this.sliceEnd = null
+    return { index, replies }
   }
 
   batch(work: () => void): void {
@@ -146,6 +164,7 @@ export class AppliedMachine implements PlainState<AppliedEntry> {
   }
 
   onApplied(): void {
+    this.sliceEnd = null
     // What the leader has announced and scheduled was for the former state.
     if (this.isReplaced && this.log.isLeading) this.lead()
     this.isReplaced = false

@@ -15,8 +15,9 @@
  *   4. Apply committed entries, in portions, so that a member that catches up still answers its leader. A follower
  *      that has something to write leaves this to the next turn. With `applyInterval`, it collects entries for that
  *      long, and then up to half as long again for its next write, so that it applies while it waits for its disk.
- *      After `APPLY_TIME` of applying, it rests until the event loop has read its input and run its timers.
- *   5. When all are applied, answer the callers that wait for a commit or for a confirmed read.
+ *      After `APPLY_TIME` of applying, a member rests until the event loop has read its input and run its timers.
+ *   5. Answer the callers that wait for a commit or for a confirmed read. A read need not wait for entries that are
+ *      not applied, since their callers have no answer yet.
  *
  * The core calls itself leader from its election on. `leads` follows later, when an entry of its own term is applied:
  * only then does the state have everything that earlier leaders answered. When `leads` ends, all waiting callers get
@@ -133,7 +134,7 @@ const SNAPSHOT_PAUSE_MS = 200
 const SOON = microseconds(1)
 /** Pause that lets pending input be read. */
 const READ_PAUSE = milliseconds(1)
-/** A follower applies entries for this long, and then lets the event loop turn. */
+/** A member applies entries for this long, and then lets the event loop turn. */
 const APPLY_TIME = milliseconds(8)
 const LATE = milliseconds(5)
 const DONE = Promise.resolve()
@@ -166,7 +167,7 @@ export class MemberLog implements CommandLog {
   private readonly electionMarks: ElectionMarks | undefined
   private readonly entryMarks: EntryMarks | undefined
   private readonly timer = new Timer(() => this.event(now => this.tick(now)))
-  /** Time for which this follower has applied entries since its last rest, in µs. */
+  /** Time for which this member has applied entries since its last rest, in µs. */
   private applyTime = 0
   /** Waiters for the commit of an entry, in order. All callers of one turn share a waiter. */
   private readonly commits: Waiter<number>[] = []
@@ -428,8 +429,8 @@ export class MemberLog implements CommandLog {
     this.isCollecting = mayWait && core.role === 'follower' && this.now < applyAt
     // The leader waits for a follower's write, so that starts first. The next turn applies in any case.
     if (!this.isCollecting) {
-      const isLeader = this.leads || core.role === 'leader'
-      this.hasMore = (mayWait && isWriting) || !(isLeader ? this.settle() : this.settleOrRest())
+      const mayRest = core.role === 'leader' ? this.hasMore && !this.isDeposed : !this.leads
+      this.hasMore = (mayWait && isWriting) || !(mayRest ? this.settleOrRest() : this.settle())
     }
     this.watchLeader()
     // Always pause: a past deadline that changes nothing would otherwise cause a busy loop.
@@ -512,23 +513,27 @@ export class MemberLog implements CommandLog {
     this.soon()
   }
 
+  private get isDeposed(): boolean {
+    return this.leads && (this.core.role !== 'leader' || this.core.term !== this.leadTerm)
+  }
+
   /** Reports committed entries and changes of leadership. @returns whether all committed entries are applied */
   private settle(): boolean {
     const { core, log, options } = this
     const { commitIndex, term } = core
     const isLeader = core.role === 'leader'
     assert(commitIndex <= log.lastIndex, 'the log has each committed entry')
-    if (this.leads && (!isLeader || term !== this.leadTerm)) this.stopLeading()
+    if (this.isDeposed) this.stopLeading()
     const applied = options.onCommitted()
     if (options.applyInterval && applied > this.applied) this.applyAt = after(this.now, options.applyInterval)
     this.applied = applied
     log.trim(applied)
-    if (applied < commitIndex) return false
-    while (this.commits.length > 0 && this.commits[0]!.for <= commitIndex) this.commits.shift()!.resolve()
+    while (this.commits.length > 0 && this.commits[0]!.for <= applied) this.commits.shift()!.resolve()
     while (this.reads.length > 0 && core.stateOf(this.reads[0]!.for) !== 'waiting') {
       const { for: read, resolve, reject } = this.reads.shift()!
       core.stateOf(read) === 'confirmed' ? resolve() : reject(new LeaderLost())
     }
+    if (applied < commitIndex) return false
     // Once an entry of this term is committed and applied, so is everything that an earlier leader acknowledged.
     if (!this.leads && isLeader && log.termAt(commitIndex) === term) {
       this.leads = true

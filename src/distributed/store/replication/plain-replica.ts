@@ -23,6 +23,7 @@ interface Applier {
   batch(work: () => void): void
   afterBatch(bytes: number): void
   cost(): number
+  isPaused(): boolean
 }
 
 const SKIPPED = Symbol('skipped')
@@ -45,6 +46,10 @@ class PlainProposals extends Proposals<Own> {
     return this.applier.cost()
   }
 
+  override get isPaused(): boolean {
+    return this.applier.isPaused()
+  }
+
   protected override batchOfOthers(work: () => void): void {
     this.applier.batch(work)
   }
@@ -53,7 +58,7 @@ class PlainProposals extends Proposals<Own> {
     const result = this.applier.run(command, index)
     // The other members apply it.
     if (result === SKIPPED) reject(new StoreRefusal('leader-lost'))
-    else resolve(result)
+    else if (!this.isPaused) resolve(result)
   }
 
   protected applyOther(command: Uint8Array, index: number): void {
@@ -93,6 +98,8 @@ export class PlainReplica<State extends PlainState<unknown>>
   savesAtClose = false
   /** The state's `supersededUpTo` when it was last acted on. */
   private superseded = 0
+  /** A snapshot waits here for the rest of a paused command. */
+  private pause: PromiseWithResolvers<void> | null = null
 
   constructor(log: CommandLog, options: StateOptions, parts: PlainParts<State>) {
     this.plain = parts.plain
@@ -105,12 +112,15 @@ export class PlainReplica<State extends PlainState<unknown>>
       batch: work => (this.plain.batch ? this.plain.batch(work) : work()),
       afterBatch: bytes => this.afterBatch(bytes),
       cost: () => this.plain.replayCost ?? 0,
+      isPaused: () => this.distrust === null && this.plain.isPaused === true,
     })
     this.snapshots = new Snapshotter(
       {
         log,
         savedBytes: parts.savedBytes,
         applied: () => this.proposals.applied,
+        paused: () =>
+          this.proposals.isPaused && !this.isEnded ? (this.pause ??= Promise.withResolvers()).promise : null,
         take: members => (this.distrust === null && this.maySave ? this.take(members) : null),
         replayCost: () => this.plain.replayCost ?? 0,
         touch: () => (this.isLeading ? this.proposals.propose(this.record(null)) : null),
@@ -120,7 +130,12 @@ export class PlainReplica<State extends PlainState<unknown>>
   }
 
   private get maySave(): boolean {
-    return !this.isEnded || (this.savesAtClose && !this.isAbandoned)
+    return !this.proposals.isPaused && (!this.isEnded || (this.savesAtClose && !this.isAbandoned))
+  }
+
+  private endPause(): void {
+    this.pause?.resolve()
+    this.pause = null
   }
 
   private upkeep(done: Promise<void>): Promise<void> {
@@ -196,6 +211,7 @@ export class PlainReplica<State extends PlainState<unknown>>
   }
 
   private afterBatch(bytes: number): void {
+    this.endPause()
     if (this.isEnded || this.distrust !== null) return
     this.plain.onApplied?.()
     this.snapshots.logged(bytes)
@@ -273,6 +289,7 @@ export class PlainReplica<State extends PlainState<unknown>>
 
   abandon(): Promise<void> {
     this.isEnded = this.isAbandoned = true
+    this.endPause()
     const released = this.log.abandon()
     this.plain.end?.()
     return released
@@ -280,6 +297,7 @@ export class PlainReplica<State extends PlainState<unknown>>
 
   async close(): Promise<void> {
     this.isEnded = true
+    this.endPause()
     this.plain.stopSaving?.()
     if (this.savesAtClose) void this.saveChanges()
     await this.snapshots.end()

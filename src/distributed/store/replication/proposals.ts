@@ -45,6 +45,11 @@ export abstract class Proposals<Own extends Proposal> {
     return 0
   }
 
+  /** As `PlainState.isPaused`. The command counts as not applied, and its caller goes on waiting. */
+  get isPaused(): boolean {
+    return false
+  }
+
   /** As `PlainState.batch`. */
   protected batchOfOthers(work: () => void): void {
     work()
@@ -87,6 +92,7 @@ export abstract class Proposals<Own extends Proposal> {
     if (this.applied === committedIndex) return this.applied
     if (this.pending.length > 0) this.applyPortion(committedIndex)
     else this.batchOfOthers(() => this.applyPortion(committedIndex))
+    if (this.isPaused) return this.applied
     const { bytes } = this
     this.bytes = 0
     this.afterBatch(bytes)
@@ -95,8 +101,10 @@ export abstract class Proposals<Own extends Proposal> {
 
   private applyPortion(committedIndex: number): void {
     const enough = this.bytes + OTHERS_BYTES_AT_ONCE
+    // Under load, every portion may end in a pause. A snapshot needs one that ends between two commands.
+    const last = this.isPaused ? this.applied + 1 : committedIndex
     let [own, othersCost] = [0, 0]
-    while (this.applied < committedIndex && this.bytes < enough && othersCost < OTHERS_COST_AT_ONCE) {
+    while (this.applied < last && this.bytes < enough && othersCost < OTHERS_COST_AT_ONCE) {
       const index = ++this.applied
       const pending = this.pending[own]
       assert(
@@ -104,12 +112,16 @@ export abstract class Proposals<Own extends Proposal> {
         'each caller gets its answer in the order of the log',
       )
       if (pending?.index === index) {
-        own++
         this.applyOwn(pending)
+        if (!this.isPaused) own++
       } else {
         const { cost } = this
         this.applyAt(index)
         othersCost += this.cost - cost
+      }
+      if (this.isPaused) {
+        this.applied--
+        break
       }
     }
     this.pending.splice(0, own)
@@ -118,7 +130,7 @@ export abstract class Proposals<Own extends Proposal> {
   private applyAt(index: number): void {
     const command = this.log.commandAt(index)
     if (command === null) return
-    this.bytes += command.length
+    if (!this.isPaused) this.bytes += command.length
     this.applyOther(command, index)
   }
 

@@ -139,6 +139,8 @@ export interface PlainState<Result> {
    * @returns what `propose` resolves with, on the member that proposed the command
    */
   apply(command: Uint8Array, index: number): Result
+  /** True if the last {@link apply} has done only a part of its command. It is called again in a later turn. */
+  readonly isPaused?: boolean
   /**
    * Runs `work`, which applies commands whose results no caller awaits. It may end `work` within an {@link apply}; that
    * command then counts as applied.

@@ -31,6 +31,8 @@ export interface Saved {
   readonly savedBytes: number
   /** Index of the last applied entry. */
   applied(): number
+  /** Resolves when a command that is applied in part has ended. @returns null if there is none */
+  paused?(): Promise<void> | null
   /**
    * The state as it is now. Its parts are read while further commands are applied, and `release` is called then.
    * @param members - as `CommandLog.membersAt`
@@ -94,6 +96,8 @@ export class Snapshotter {
   save(isNeeded = (): boolean => true): Promise<void> {
     const { log } = this.saved
     return this.inTurn(async () => {
+      const paused = this.saved.paused?.()
+      if (paused) await paused
       if (!isNeeded()) return
       const index = this.saved.applied()
       const info = { index, term: log.journal.termAt(index)! }
