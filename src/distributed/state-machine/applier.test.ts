@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { Applier } from './applier.ts'
 import { encodeArgument, hashOfReply, isExpired, readReply, thrownReply } from './calls.ts'
 import { LOG_FORMAT } from './capabilities.ts'
+import { commandContext } from './context.ts'
 import { defineStateMachine, type StateMachine } from './definition.ts'
 import {
   callsEntry,
@@ -15,7 +16,6 @@ import {
 } from './entries.ts'
 import { OPEN_CALLS_MAX, SESSION_IDLE_MS, SESSIONS_MAX, VALUE_BYTES_MAX } from './limits.ts'
 import { lookAhead } from './look-ahead.ts'
-import { commandContext } from './run.ts'
 
 const SESSION = 2
 

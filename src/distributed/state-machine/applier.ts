@@ -281,10 +281,10 @@ export class Applier {
     const replies: Uint8Array[][] = []
     for (const batch of batches) {
       const session = this.sessions.resume(batch.session, batch.firstOpen)
-      const own: Uint8Array[] = []
-      for (const call of batch.calls) {
+      const own = new Array<Uint8Array>(batch.calls.length)
+      for (let at = 0; at < own.length; at++) {
         if (this.clock.now() >= this.pauseAt) yield
-        own.push(session === null ? EXPIRED : this.answer(index, batch, session, call))
+        own[at] = session === null ? EXPIRED : this.answer(index, batch, session, batch.calls[at]!)
       }
       replies.push(own)
     }

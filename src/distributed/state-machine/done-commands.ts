@@ -14,13 +14,22 @@ export interface CommandInput {
   readonly waitingBytes: number
 }
 
+/** A buffer that has held more is not used again. */
+const KEPT_BYTES_MAX = 1024 * 1024
+
 export class DoneCommands {
-  private readonly writer = new CborWriter(Number.POSITIVE_INFINITY)
+  private writer = new CborWriter(Number.POSITIVE_INFINITY)
   /** Most commands differ from the one before only in seed and argument. The rest is then left out. */
   private last: CommandInput | null = null
 
   get isEmpty(): boolean {
     return this.last === null
+  }
+
+  clear(): void {
+    if (this.writer.length > KEPT_BYTES_MAX) this.writer = new CborWriter(Number.POSITIVE_INFINITY)
+    this.writer.length = 0
+    this.last = null
   }
 
   add(input: CommandInput): void {

@@ -2,10 +2,11 @@
 import type { StackError } from '../../stack/base/errors.ts'
 import type { Clock } from '../../stack/base/time.ts'
 import { hashOfReply, hasReturned } from './calls.ts'
+import { CommandContexts } from './context.ts'
 import type { StateMachine } from './definition.ts'
 import type { CommandInput } from './done-commands.ts'
 import type { CommandCall } from './entries.ts'
-import { commandContext, runCommand, runQuery } from './run.ts'
+import { runCommand, runQuery } from './run.ts'
 import { Schedule, type ScheduleRequest, scheduler, scheduleTooEarly } from './schedule.ts'
 import { digestOf, initialState, unsaveableError } from './state.ts'
 import { readingTables } from './table/transaction.ts'
@@ -34,8 +35,16 @@ export class Executor implements UndoTarget {
   private readonly clock: Clock
   private undo: Undo
   private firstSeed = 0
+  /** The command that runs, and the log's format at its entry. */
+  private command: CommandInput | null = null
+  private format = 1
   /** What the last command has asked to schedule. */
-  private requests: readonly ScheduleRequest[] = []
+  private requests: ScheduleRequest[] | null = null
+  private readonly contexts = new CommandContexts(() => {
+    const { waitingCount, waitingBytes } = this.command!
+    if (this.format < 2) return scheduleTooEarly
+    return scheduler(this.running, waitingCount, waitingBytes, (this.requests = []))
+  })
 
   /** @throws StackError `ERR_BAD_ARGUMENT` if the initial state cannot be made or saved */
   constructor(machine: StateMachine, clock: Clock) {
@@ -68,17 +77,17 @@ export class Executor implements UndoTarget {
     const seed = (this.firstSeed + this.commandCount++) >>> 0
     const { size: waitingCount, bytes: waitingBytes } = this.schedule
     const reply = this.undo.run({ name, argument, nowMs, seed, waitingCount, waitingBytes }, format)
-    const scheduledHash = hasReturned(reply) ? this.schedule.addAll(nowMs, this.requests) : 0
+    const { requests } = this
+    const scheduledHash = requests && hasReturned(reply) ? this.schedule.addAll(nowMs, requests) : 0
     return { seed, reply, hash: hashOfReply(reply) ^ scheduledHash, writeCount: this.undo.writeCount }
   }
 
-  execute(command: CommandInput, format: number, isRepeated: boolean): Uint8Array {
-    const { name, argument, nowMs, seed, waitingCount, waitingBytes } = command
-    const requests: ScheduleRequest[] = []
-    if (!isRepeated) this.requests = requests
-    const schedule =
-      format > 1 ? scheduler(this.running, waitingCount, waitingBytes, requests) : scheduleTooEarly
-    return runCommand(this.running, this.state, name, argument, commandContext(nowMs, seed, schedule))
+  execute(command: CommandInput, format: number): Uint8Array {
+    const { name, argument, nowMs, seed } = command
+    this.command = command
+    this.format = format
+    this.requests = null
+    return runCommand(this.running, this.state, name, argument, this.contexts.next(nowMs, seed))
   }
 
   /** @param limitMs - holds within `unlessEndless` */

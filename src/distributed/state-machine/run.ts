@@ -1,6 +1,5 @@
 /** Runs one command or query, from the bytes of its argument to those of its reply. Nothing here throws. */
 import { StackError } from '../../stack/base/errors.ts'
-import { Prng } from '../../stack/base/prng.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import {
   decodeArgument,
@@ -16,36 +15,6 @@ import { dismissPromise, thrownOf } from './thrown.ts'
 import { timeLimitOf, withinLimit } from './time-limit.ts'
 
 type Handlers = Readonly<Record<string, (state: unknown, argument: unknown, context?: unknown) => unknown>>
-
-class CommandContext implements StateMachineContext {
-  readonly nowMs: number
-  readonly random: () => number
-  readonly schedule: StateMachineContext['schedule']
-
-  /** The numbers that follow from a seed are part of the log's format: a replay must get them again. */
-  constructor(nowMs: number, seed: number, schedule: StateMachineContext['schedule']) {
-    let prng: Prng | undefined
-    this.nowMs = nowMs
-    this.schedule = schedule
-    this.random = () => {
-      prng ??= new Prng(seed)
-      return ((prng.int32() >>> 5) * 2 ** 26 + (prng.int32() >>> 6)) / 2 ** 53
-    }
-  }
-
-  /** A command that takes this for a second argument would otherwise go on with "[object Object]" or NaN. */
-  [Symbol.toPrimitive](): never {
-    throw new TypeError(
-      "a command's third parameter is its context, not a second argument: pass several values as one object",
-    )
-  }
-}
-
-export const commandContext = (
-  nowMs: number,
-  seed: number,
-  schedule: StateMachineContext['schedule'],
-): StateMachineContext => new CommandContext(nowMs, seed, schedule)
 
 export const runCommand = (
   machine: StateMachine,

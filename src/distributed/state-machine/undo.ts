@@ -46,8 +46,8 @@ export interface SavedUndo {
 export interface UndoTarget {
   /** An undo replaces it. */
   state: unknown
-  /** @param isRepeated - the command has run before, and must now have no effect outside the state @returns its reply */
-  execute(command: CommandInput, format: number, isRepeated: boolean): Uint8Array
+  /** After a throw, it is called again for earlier commands. @returns the reply */
+  execute(command: CommandInput, format: number): Uint8Array
 }
 
 export class Undo {
@@ -59,8 +59,10 @@ export class Undo {
   private readonly clock: Clock
   private restoreCopy: (() => unknown) | null = null
   /** The commands since the copy, and the transactions of those that touched a table. */
-  private done = new DoneCommands()
+  private readonly done = new DoneCommands()
   private doneTransactions: TableTransaction[] = []
+  /** Commands share one until it is used. */
+  private unused = new TableTransaction()
   /** How long those commands took, in µs. */
   private doneTime = 0
   private doneTimeMax: number = REPEATED_TIME
@@ -96,7 +98,7 @@ export class Undo {
    */
   run(command: CommandInput, format: number): Uint8Array {
     const { saved } = this
-    const transaction = new TableTransaction()
+    const transaction = this.unused.isEmpty ? this.unused : (this.unused = new TableTransaction())
     if (format < 2) return this.attempt(transaction, command, format, false)
     if (saved.ranBytes >= saved.periodBytes) this.measure()
     else if (this.doneTime >= this.doneTimeMax) this.renewCopy()
@@ -119,7 +121,7 @@ export class Undo {
     format: number,
     isRepeated: boolean,
   ): Uint8Array {
-    let reply = transaction.run(() => this.target.execute(command, format, isRepeated))
+    let reply = transaction.run(() => this.target.execute(command, format))
     try {
       if (!hasThrown(reply)) transaction.commit()
     } catch (error) {
@@ -170,7 +172,7 @@ export class Undo {
 
   private dropCopy(): void {
     this.restoreCopy = null
-    this.done = new DoneCommands()
+    this.done.clear()
     this.doneTransactions = []
     this.doneTime = 0
   }

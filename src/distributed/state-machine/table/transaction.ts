@@ -25,6 +25,10 @@ export class TableTransaction {
   readonly made: MadeTable[] = []
   readonly undos: (() => void)[] = []
 
+  get isEmpty(): boolean {
+    return this.touched.length + this.made.length + this.undos.length === 0
+  }
+
   /** Follow it with `commit` or `rollBack`. */
   run<Result>(work: () => Result): Result {
     running.transaction = this

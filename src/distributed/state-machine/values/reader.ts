@@ -21,7 +21,7 @@ export function decodeValue(bytes: Uint8Array, offset = 0): unknown {
 export class CborReader {
   private readonly bytes: Uint8Array
   private at: number
-  private readonly shared: unknown[] = []
+  private shared: unknown[] | undefined
   /** True between the tag for a shareable value and the creation of that value. */
   private isSharing = false
   private readonly tableOf: ((number: number) => object) | undefined
@@ -106,7 +106,7 @@ export class CborReader {
   /** Registers an object before its content is read, which may refer to it. */
   private created<Value>(value: Value, depth: number): Value {
     if (depth >= DEPTH_MAX) throw malformed(`it is nested more than ${DEPTH_MAX} deep`)
-    if (this.isSharing) this.shared.push(value)
+    if (this.isSharing) (this.shared ??= []).push(value)
     this.isSharing = false
     return value
   }
@@ -164,7 +164,7 @@ export class CborReader {
         return this.created(this.value(depth), 0)
       }
       case cbor.TAG_SHARED:
-        return this.shared[this.head(cbor.UNSIGNED)] ?? raise(malformed('a reference has no target'))
+        return this.shared?.[this.head(cbor.UNSIGNED)] ?? raise(malformed('a reference has no target'))
       case cbor.TAG_DATE:
         return this.created(this.date(), depth)
       case cbor.TAG_BIGINT:
