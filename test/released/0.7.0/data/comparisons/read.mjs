@@ -13,5 +13,6 @@ assert.ok(oldPaths.has('.changes.cpuMs.verdict') && oldPaths.has('.places[].befo
 print('the version', now.version)
 print(
   'fields that a new document lacks',
-  [...oldPaths].filter(path => !newPaths.has(path)),
+  // The keys of `cpuMsByProcess` are data: the processes that were alive at a sample.
+  [...oldPaths].filter(path => !newPaths.has(path) && !path.includes('.cpuMsByProcess.')),
 )
