@@ -13,7 +13,6 @@ import { M_DATA } from '../streams/mblk/types.ts'
 import type { AnyModule, AnyQueue } from '../streams/module.ts'
 import type { InstanceSupervisor } from '../streams/supervisor.ts'
 import { Account } from './account.ts'
-import { moduleFault } from './faults.ts'
 import { InstanceRecord } from './instance.ts'
 import type { KindName } from './kinds.ts'
 import { lastPassed } from './last-passed.ts'
@@ -188,7 +187,7 @@ export class ModuleSupervisor extends InstanceRecord implements InstanceSupervis
 /** Makes the instance of `q` fail outside its procedures. */
 export function failInstance(q: AnyQueue, error: unknown): void {
   q.stream.runtime.refresh()
-  moduleFault(q, error)
+  q.stream.moduleFault(q, error)
 }
 
 /** Judges the Promises of the instance of `q`. Few modules return any, so an instance does not keep a runner. */

@@ -4,7 +4,6 @@ import type { ErrorCode } from '../base/errors.ts'
 import { recordInstanceFault } from '../checks/code-failure.ts'
 import { resetConnection } from '../checks/drain.ts'
 import { standingAbove } from '../checks/fallen.ts'
-import { moduleFault } from '../checks/faults.ts'
 import { makeError } from '../streams/condition.ts'
 import type { AnyQueue } from '../streams/module.ts'
 import { put } from '../streams/putnext.ts'
@@ -26,7 +25,7 @@ export function resetWith(read: AnyQueue, code: ErrorCode, text: string): void {
  */
 export function reportBug(q: AnyQueue, error: unknown): void {
   const { info } = q
-  if (!q.removed) return moduleFault(q, error)
+  if (!q.removed) return q.stream.moduleFault(q, error)
   // The module failed while it was closed, or afterwards.
   const cause = recordInstanceFault(q, error, true)
   resetWith(q.isRead ? q : q.other, 'ERR_MODULE_FAULT', `module ${info.name} failed: ${cause.reason}`)

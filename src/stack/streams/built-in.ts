@@ -3,6 +3,7 @@
 /** A module may come from another copy of Putnext than the node's. */
 const BUILT_IN = Symbol.for('putnext.builtIn')
 const DERIVED = Symbol.for('putnext.builtInCode')
+const KEYS = Symbol.for('putnext.builtInKeys')
 
 /**
  * Declares a module or driver as built in. It must then use the unchecked calls, and not those that users get. A
@@ -11,7 +12,8 @@ const DERIVED = Symbol.for('putnext.builtInCode')
 export function builtIn<Info extends object>(info: Info): Info {
   return Object.defineProperties(info, {
     [BUILT_IN]: { value: true },
-    [DERIVED]: { value: Object.keys(info), enumerable: true },
+    [DERIVED]: { value: true, enumerable: true },
+    [KEYS]: { value: Object.keys(info), enumerable: true },
   })
 }
 
@@ -20,8 +22,8 @@ export const hasBuiltInCode = (info: object): boolean => DERIVED in info
 
 /** The members that a module has copied from a built-in one. Some of them are not offered to users. */
 export const builtInKeysOf = (
-  info: { [DERIVED]?: readonly string[] } & object,
-): readonly string[] | undefined => info[DERIVED]
+  info: { [KEYS]?: readonly string[] } & object,
+): readonly string[] | undefined => info[KEYS]
 
 export const isBuiltIn = (info: object): boolean => Object.hasOwn(info, BUILT_IN)
 

@@ -92,5 +92,5 @@ export function qreply(q: AnyQueue, mp: Mblk): void {
  */
 export function fault(q: AnyQueue, mp: Mblk | null, error: unknown): void {
   if (mp?.live && mp.at === q && !mp.queued) mp.dblk.arena.salvage(mp)
-  q.stream.runtime.supervisor.fault(q, error)
+  q.stream.moduleFault(q, error)
 }

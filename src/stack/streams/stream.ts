@@ -471,6 +471,15 @@ export class Stream {
     return this.links === null ? NO_LINKS : new Map(this.links)
   }
 
+  /**
+   * Handles an exception from the code of a queue of this stream. A module may import another copy of Putnext, and
+   * reaches the node's copy through this method: only that one can record the failure for a reload.
+   * @internal
+   */
+  moduleFault(q: AnyQueue, error: unknown): void {
+    this.runtime.supervisor.fault(q, error)
+  }
+
   /** Returns the error that explains why this stream is unusable. */
   protected downError(): StackError {
     if (this.head.error !== null) return this.head.error

@@ -151,7 +151,7 @@ export class TcpTransport implements TcpHost, SegmentTaker {
 
   faulted(tcb: Tcb, error: unknown): void {
     const q = streamOf(tcb)?.q
-    if (q !== undefined) q.stream.runtime.supervisor.fault(q, error)
+    if (q !== undefined) q.stream.moduleFault(q, error)
     else if (this.flusher !== null) recordInstanceFault(this.flusher, error, true)
     abort(this.tcp, tcb)
   }
