@@ -5,16 +5,18 @@ import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { TcpConnection, TcpListener } from 'putnext'
 import { defineConnectionModule } from 'putnext/connection'
+import { makeWire } from 'putnext/driver'
 import { InetStack } from 'putnext/inet'
 import { kernelHost } from 'putnext/kernel'
 import { InprocLab, parseLab } from 'putnext/lab'
 import { connect, createServer } from 'putnext/net'
 import { checkNodeConfig, Node } from 'putnext/node'
-import { Stream, seconds } from 'putnext/streams'
+import { type Runtime, Stream, seconds } from 'putnext/streams'
 import { flat, insertBetween, makeRig, makeTestRuntime, moduleCompliance } from 'putnext/testing'
 import { withTransport } from 'putnext/transport'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { proxy } from '../../docs/examples/modules/proxy.ts'
+import { type TunHost, tunDriver } from '../../src/stack/driver/tun.ts'
 import { openSuccessor, takeOver } from '../support/built-replace.ts'
 
 type Host = Parameters<typeof createServer>[0]
@@ -139,13 +141,19 @@ describe('the role and the port', () => {
 describe('a port that cannot act', () => {
   const nodeWith = (keys: object) => checkNodeConfig({ version: 1, name: 'n', ...keys })
 
-  it.each(['udp', 'icmp', 'wire', 'tap'])('is refused for %s', driver => {
+  it.each<[string, (runtime: Runtime) => unknown]>([
+    ['udp', runtime => new InetStack(runtime)],
+    ['icmp', runtime => new InetStack(runtime)],
+    ['wire', ({ registry }) => registry.register(makeWire()[0])],
+    ['tap', ({ registry }) => registry.register(tunDriver({} as TunHost, 'tap') as never)],
+  ])('is refused for %s', (driver, register) => {
     const autopush = { [driver]: [{ null: {}, port: 53 }] }
     const message = `"port" selects connections, and ${driver} has none`
     expect(() => nodeWith({ autopush })).toThrow(message)
     expect(() => labOf(`autopush: ${JSON.stringify(autopush)}, nodes: { a: {} }`)).toThrow(message)
-    const { registry } = makeTestRuntime().runtime
-    expect(() => registry.setAutopush(driver, [{ module: 'null', port: 53 }])).toThrow(message)
+    const { runtime } = makeTestRuntime()
+    register(runtime)
+    expect(() => runtime.registry.setAutopush(driver, [{ module: 'null', port: 53 }])).toThrow(message)
   })
 
   it("is refused for a user's protocol with datagram sockets, and for a user's driver", async () => {

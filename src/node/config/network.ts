@@ -17,13 +17,20 @@ import { IPV6_MTU_MIN } from '../../stack/base/wire.ts'
 import { ADDRESSES_MAX, addressFault } from '../../stack/inet/ip/addresses/addresses.ts'
 import { ROUTES_MAX } from '../../stack/inet/ip/routing/routes.ts'
 import { parseImpairOptions } from '../../stack/module/impair/impair-options.ts'
-import { portDriverMistake } from '../../stack/streams/autopush-port.ts'
+import { noConnections } from '../../stack/streams/autopush-port.ts'
 import { MODULES_MAX } from '../../stack/streams/plumbing.ts'
 import { upperOf } from './own-link.ts'
 import type { LinkConfig, NodeConfig, RouteConfig } from './schema.ts'
 
 export type ConfigPath = readonly (string | number)[]
 type ReportError = (path: ConfigPath, message: string) => void
+
+/** The built-in drivers that declare `isConnectionless`. A file is checked before any driver exists. */
+const CONNECTIONLESS = ['tun', 'tap', 'ethernet', 'wire', 'wireguard', 'loop', 'ip', 'icmp', 'udp']
+
+/** Why an entry of `autopush` cannot have a `port`; null if it can, or if the driver is not built in. */
+export const portDriverMistake = (driver: string): string | null =>
+  CONNECTIONLESS.includes(driver) ? noConnections(driver) : null
 
 /** A link's subnet, which implies a route. */
 interface Subnet {

@@ -303,6 +303,7 @@ export function tunDriver(host: TunHost, kind: DeviceKind = 'tun'): DriverInfo<T
   return builtIn({
     name: kind,
     driver: true,
+    isConnectionless: true,
     // Room for one burst to the device. A 64 KiB super-packet counts in full.
     hiwat: 4 * 1024 * 1024,
     lowat: 1024 * 1024,

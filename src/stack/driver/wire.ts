@@ -137,6 +137,7 @@ export function makeWire(options: WireOptions = {}): readonly [AnyDriver, AnyDri
 function endDriver(end: WireEnd): DriverInfo<WireEnd> {
   return builtIn({
     driver: true,
+    isConnectionless: true,
     name: 'wire',
     hiwat: HIWAT,
     lowat: LOWAT,

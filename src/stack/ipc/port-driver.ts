@@ -59,6 +59,7 @@ export function datagramDriver(port: ClientPort): DriverInfo<RemoteEndpoint> {
   return builtIn({
     name: 'udp',
     driver: true,
+    isConnectionless: true,
     isSocket: true,
     streamKind: () => 'datagram',
     splitDatagrams: splitAboveUdp,

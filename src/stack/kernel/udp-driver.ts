@@ -26,6 +26,7 @@ export function udpDriver(sockets: KernelSockets): DriverInfo<KernelEndpoint> {
   return builtIn({
     name: 'udp',
     driver: true,
+    isConnectionless: true,
     isSocket: true,
     streamKind: () => 'datagram',
     splitDatagrams: splitAboveUdp,

@@ -3,8 +3,6 @@ import { StackError } from '../base/errors.ts'
 import { type DrivenStream, kindOfStream } from './stream-kinds.ts'
 
 const PORT_MAX = 65_535
-/** Built-in drivers without connections. */
-const PORTLESS = ['tun', 'tap', 'ethernet', 'wire', 'wireguard', 'loop', 'ip', 'icmp', 'udp']
 
 /** The part of a connection's or a listener's state that names its ports. */
 interface NamedEnd {
@@ -25,10 +23,6 @@ export function portMistake(port: unknown): string | null {
 /** A datagram socket opens before it is bound, and may then send to any port, so no port could select it. */
 export const noConnections = (driver: string): string =>
   `"port" selects connections, and ${driver} has none; remove it, and let the module read the ports of each packet`
-
-/** @returns null for `tcp`, and for a driver that is not built in */
-export const portDriverMistake = (driver: string): string | null =>
-  PORTLESS.includes(driver) ? noConnections(driver) : null
 
 /** @throws StackError `ERR_BAD_CONFIG` for a link or a datagram socket, which would silently lack the module */
 export function hasServerPort(stream: DrivenStream, wanted: number | readonly number[]): boolean {

@@ -149,6 +149,8 @@ export interface DriverInfo<S = unknown> extends ModuleInfo<S> {
   readonly isTunnel?: boolean
   /** True if its streams are sockets, whose data counts as payload. @internal */
   readonly isSocket?: boolean
+  /** True if none of its streams is a connection, so that autopush cannot select them by port. @internal */
+  readonly isConnectionless?: boolean
   /** Declares the kind of a stream. Default: `link`. @internal */
   streamKind?(state: S): StreamKind
   /** The name of a stream that was opened without one; called on demand. */

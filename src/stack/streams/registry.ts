@@ -3,8 +3,8 @@
  * autopush(8).
  */
 import { StackError } from '../base/errors.ts'
-import { portDriverMistake, portMistake } from './autopush-port.ts'
-import type { AnyModule, FaultPolicy } from './module.ts'
+import { noConnections, portMistake } from './autopush-port.ts'
+import type { AnyDriver, AnyModule, FaultPolicy } from './module.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,31}$/
 const REGISTRY_MAX = 1_024
@@ -96,8 +96,10 @@ export class Registry {
    * @throws StackError `ERR_BAD_CONFIG` for a `port` that is invalid, or on a driver without connections
    */
   setAutopush(driver: string, specs: readonly AutopushSpec[]): void {
+    const info = this.modules.get(driver) as AnyDriver | undefined
+    const driverMistake = info?.isConnectionless ? noConnections(driver) : null
     for (const { module, port } of specs) {
-      const mistake = port === undefined ? null : (portMistake(port) ?? portDriverMistake(driver))
+      const mistake = port === undefined ? null : (portMistake(port) ?? driverMistake)
       if (mistake !== null) throw new StackError('ERR_BAD_CONFIG', `autopush of ${module}: ${mistake}`)
     }
     if (specs.length === 0) this.autopushes.delete(driver)

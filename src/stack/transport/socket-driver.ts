@@ -36,11 +36,12 @@ type OpenOptions =
   | { readonly listen: TcpListenOptions }
   | { readonly accept: ListeningEnd }
 
-export function socketDriver(name: string, sockets: SocketOpener): DriverInfo<DriverEnd> {
+/** @param isSocket - false if only the streams that ask for it count their data as payload */
+export function socketDriver(name: string, sockets: SocketOpener, isSocket = true): DriverInfo<DriverEnd> {
   return builtIn({
     name,
     driver: true,
-    isSocket: name === 'tcp',
+    isSocket,
     streamKind: state => ('remote' in state ? 'connection' : 'listener'),
     // Data that the connection has no room for waits here; the queue is full from its first byte on.
     hiwat: 1,

@@ -246,6 +246,7 @@ export function wireguardDriver(host: TunnelHost, conf: WireguardConf): DriverIn
   return builtIn({
     name: 'wireguard',
     driver: true,
+    isConnectionless: true,
     ownTraffic: link => ({ kind: 'tunnel', ...link.outerPorts }),
     hiwat: 4 * 1024 * 1024,
     lowat: 1024 * 1024,

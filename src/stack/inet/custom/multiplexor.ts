@@ -96,7 +96,8 @@ export class TransportMultiplexor implements InstalledProtocol, CustomConnection
     this.definition = definition
     this.carrier = new ProtocolCarrier(runtime, name, over, this)
     this.counters = this.carrier.counters
-    this.driver = socketDriver(this.carrier.host.replace.tcp === name ? 'tcp' : name, this)
+    const replacesTcp = this.carrier.host.replace.tcp === name
+    this.driver = socketDriver(replacesTcp ? 'tcp' : name, this, replacesTcp)
     this.framing = new TransportFraming(runtime.arena, definition)
     this.table = new PathTable(REC_OWN, runtime.identity.int32())
     this.reply = new DataView(new ArrayBuffer(this.framing.headerRoom))

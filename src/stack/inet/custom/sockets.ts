@@ -72,20 +72,21 @@ export class SocketProtocol implements InstalledProtocol, HeaderCode {
     const { over, sockets } = definition
     const host = protocolHosts.get(runtime)!
     const ip = host.ip as Ip
-    const name = host.replace.udp === definition.name ? 'udp' : definition.name
+    const replacesUdp = host.replace.udp === definition.name
+    const name = replacesUdp ? 'udp' : definition.name
     this.runtime = runtime
     this.definition = definition
     this.below = Stream.open(runtime, 'ip', {
       name: `ip-${name}`,
-      options: { protocols: [over.ip], quotes: name === 'udp' },
+      options: { protocols: [over.ip], quotes: replacesUdp },
     })
-    this.datagramDriver = datagramMultiplexor(name)
+    this.datagramDriver = datagramMultiplexor(name, replacesUdp)
     this.control = Stream.open(runtime, this.datagramDriver, { name: `${name}-control` })
     const { udp } = this.control.bottom.state as UdpControl
     this.format = new SocketFormat(ip, udp, over.ip, sockets.headerBytes, this)
     udp.format = this.format
     udp.ports = host.ports
-    udp.hasPortsOfUdp = name === 'udp'
+    udp.hasPortsOfUdp = replacesUdp
     this.counters = udp.counters
     const sources = { ...host, links: () => linkAddresses(ip) }
     this.control.link(this.below, { sources, groups: groupsOf(ip) } satisfies UdpLinkOptions)

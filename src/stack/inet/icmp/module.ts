@@ -78,6 +78,7 @@ export function makeIcmpDriver(runtime: Runtime): DriverInfo<Endpoint> {
   return builtIn({
     name: 'icmp',
     driver: true,
+    isConnectionless: true,
     streamKind: () => 'control',
     hiwat: 64 * 1024,
     lowat: 16 * 1024,

@@ -63,8 +63,11 @@ export interface UdpLinkOptions {
 /** The driver "udp" of one stack. */
 export const udpDriver = (): DriverInfo<UdpStream> => datagramMultiplexor('udp')
 
-/** A driver with a table of ports of its own. */
-export function datagramMultiplexor(name: string): DriverInfo<UdpStream> {
+/**
+ * A driver with a table of ports of its own.
+ * @param isSocket - false if only the streams that ask for it count their data as payload
+ */
+export function datagramMultiplexor(name: string, isSocket = true): DriverInfo<UdpStream> {
   let udp: Udp | null = null
   let control: UdpControl | null = null
   const stateFor = (runtime: Runtime): Udp => {
@@ -75,7 +78,8 @@ export function datagramMultiplexor(name: string): DriverInfo<UdpStream> {
   return builtIn({
     name,
     driver: true,
-    isSocket: name === 'udp',
+    isConnectionless: true,
+    isSocket,
     streamKind: state => (state instanceof UdpState ? 'datagram' : 'control'),
     splitDatagrams: splitAboveUdp,
     hiwat: SEND_HIWAT,

@@ -33,6 +33,7 @@ const CAPABILITIES = LINK_CSUM | LINK_TSO4 | LINK_TSO6 | LINK_USO | LINK_TRUSTED
 export const loopbackDriver: DriverInfo<null> = builtIn({
   name: 'loop',
   driver: true,
+  isConnectionless: true,
   hiwat: 4 * 1024 * 1024,
   lowat: 1024 * 1024,
   open: () => null,
