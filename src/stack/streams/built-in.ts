@@ -21,9 +21,8 @@ export function builtIn<Info extends object>(info: Info): Info {
 export const hasBuiltInCode = (info: object): boolean => DERIVED in info
 
 /** The members that a module has copied from a built-in one. Some of them are not offered to users. */
-export const builtInKeysOf = (
-  info: { [KEYS]?: readonly string[] } & object,
-): readonly string[] | undefined => info[KEYS]
+export const builtInKeysOf = (info: { [KEYS]?: readonly string[] } & object): readonly string[] | undefined =>
+  info[KEYS]
 
 export const isBuiltIn = (info: object): boolean => Object.hasOwn(info, BUILT_IN)
 

@@ -12,6 +12,7 @@ import type { Mark } from '../base/mark.ts'
 import type { PayloadCounts } from '../base/payload.ts'
 import type { Random } from '../base/prng.ts'
 import { callGuarded } from '../base/rethrow.ts'
+import { keepRole } from '../base/roles.ts'
 import type { SharedNumber } from '../base/shared-number.ts'
 import type { Clock, Instant } from '../base/time.ts'
 import { Timer, Timers } from '../base/timers.ts'
@@ -155,9 +156,8 @@ export class Runtime {
   /** Arms and cancels timers. A module creates its timers with {@link timer}. */
   readonly timers: Timers
   /**
-   * Timers for the expiry of leases. They are checked first in a turn, so that a stalled stack notices an expiry before
-   * it handles the input that arrived meanwhile. They do not wake the stack: arm one of {@link timers} for the same
-   * deadline.
+   * Timers that are checked first in a turn, so that a stalled stack notices that a right has expired before it handles
+   * the input that arrived meanwhile. They do not wake the stack: arm one of {@link timers} for the same deadline.
    * @internal
    */
   readonly rights = new Timers(() => {})
@@ -210,8 +210,6 @@ export class Runtime {
   verifier: StreamVerifier | null = null
   /** Null unless a node's loop runs the stack in real time. @internal */
   pace: Pace | null = null
-  /** The mark that gave the node its present role, by part. A watcher begins with these. @internal */
-  readonly roles = new Map<string, Mark>()
   /** Queues whose module failed. The messages they were processing are freed once no procedure is running. */
   private readonly failed: Holder[] = []
   private readonly memory: MemoryWatch
@@ -313,9 +311,7 @@ export class Runtime {
 
   /** Reports a mark that changes the node's role, and keeps it for a later watcher. */
   markRole(mark: Mark & Required<Pick<Mark, 'role'>>): void {
-    const [part, role] = mark.role
-    if (role === null) this.roles.delete(part)
-    else this.roles.set(part, mark)
+    keepRole(this, mark)
     this.watcher?.mark(mark)
   }
 

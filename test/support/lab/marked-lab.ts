@@ -5,6 +5,7 @@ import { cidrAddress } from '../../../src/lab/topology/addressing.ts'
 import type { Topology } from '../../../src/lab/topology/topology.ts'
 import type { Node } from '../../../src/node/node.ts'
 import type { Mark } from '../../../src/stack/base/mark.ts'
+import { roleMarks } from '../../../src/stack/base/roles.ts'
 
 export interface SeenMark extends Mark {
   readonly node: string
@@ -28,7 +29,7 @@ export async function runMarkedLab(topology: Topology, ms: number, isWatched = t
       if (given.name !== undefined) named.set(given.name, seen)
     }
     runtime.watcher = { mark, packet() {}, frame() {}, refused() {}, copied() {} }
-    runtime.roles.forEach(mark)
+    roleMarks(runtime).forEach(mark)
   }
   const simulation = await Simulation.start(topology, { say() {}, ...(isWatched && { onStarted }) })
   await simulation.runTo(ms)
