@@ -5,11 +5,11 @@
 
 import type { EventLog } from '../node/base/event-log.ts'
 import type { NodeConfig } from '../node/config/config.ts'
-import type { NodeConfigInput } from '../node/config/schema.ts'
+import type { KeySet, NodeConfigInput } from '../node/config/schema.ts'
 import type { ControlClient } from '../node/control/client.ts'
 import { givenPlugins } from '../node/given-plugins.ts'
 import type { CloseReport, Node, NodeOptions } from '../node/node.ts'
-import type { KeySet, NodePlugin } from '../node/plugin.ts'
+import type { NodePlugin } from '../node/plugin.ts'
 import type { Disk } from '../stack/machine/disk.ts'
 import type { Machine } from '../stack/machine/machine.ts'
 import type { Player } from './player/player.ts'

@@ -9,6 +9,9 @@ export interface Plugin {
   readonly order?: number
 }
 
+/** A hook that has nothing to do returns no promise, so that it does not change the order of a simulation. */
+export type HookWork = Promise<void> | undefined
+
 const LAST = Number.MAX_SAFE_INTEGER
 
 /** @param file - gives the list to a program that imports it */
@@ -47,6 +50,9 @@ export const {
   when: whenGiven,
   doWithout: doWithoutPlugins,
 } = pluginList('with-plugins.ts')
+
+/** The plug-ins, typed with the optional hooks that one folder declares. `NodePlugin` must extend `Hooks`. */
+export const pluginHooks = <Hooks>(): readonly Hooks[] => givenPlugins() as readonly Hooks[]
 
 /** Returns a function that makes a table or schema from the plug-ins at its first call, and keeps it. */
 export function fromPlugins<Made>(make: (plugins: readonly Plugin[]) => Made): () => Made {

@@ -21,6 +21,7 @@ function noting(name: string, notes: string[]): NodePlugin {
     name,
     beforeServices: async node =>
       void notes.push(`beforeServices ${name}${echoOf(await Promise.resolve(node))}`),
+    afterServices: node => void notes.push(`afterServices ${name}${echoOf(node)}`),
     servicesClosed: async (_, delivers) => void notes.push(`servicesClosed ${name}, ${delivers}`),
   }
 }
@@ -48,6 +49,8 @@ it('calls the hooks in the order of the life, and each hook in the order of the 
   expect(notes).toEqual([
     'beforeServices a',
     'beforeServices b',
+    'afterServices a, echo runs',
+    'afterServices b, echo runs',
     'started, echo runs',
     'ending, echo runs',
     'servicesClosed a, true',

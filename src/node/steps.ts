@@ -1,10 +1,15 @@
-/** The insides of a node that plug-ins get at its start, and the members that they add to it. */
+/**
+ * The hooks that the class `Node` calls, in the order of its life. `Node.setUp` and `Node.end` show them among the
+ * core's own steps. `Host` is the class that calls them.
+ */
 
 import type { Machine } from '../stack/machine/machine.ts'
-import { whenGiven } from './given-plugins.ts'
+import type { NodeConfig } from './config/schema.ts'
+import { type HookWork, type Plugin, whenGiven } from './given-plugins.ts'
 import type { NodeOptions } from './node-options.ts'
-import type { HookWork, NodePlugin } from './plugin.ts'
 import type { ConfiguredParts } from './running/apply-settings.ts'
+import type { MetricFamily } from './status/metrics.ts'
+import type { NodeStatus } from './status/node-status.ts'
 
 /** The insides of a node that the hooks of its start may use. */
 export interface StartContext extends ConfiguredParts {
@@ -13,6 +18,38 @@ export interface StartContext extends ConfiguredParts {
   readonly machine: Machine
   /** Starts the services of the current configuration. Call it once. */
   startServices(): Promise<void>
+}
+
+export interface LifeHooks<Host> {
+  /** The documented members of `Node`, for users' programs. Only `node-members.ts` has this hook: a plug-in keeps its own state. */
+  readonly members?: Partial<Host> & ThisType<Host>
+  /** Runs on the first processor when filter, links and routes are there. If it fails, the node does not start. */
+  beforeServices?(node: Host, start: StartContext): HookWork
+  /** Runs on the first processor after the services or their agent, and before programs in other processes can connect. */
+  afterServices?(node: Host, start: StartContext): HookWork
+  /** Returns its fields of `GET /status`. Add their types to the interface `NodeStatus`. */
+  status?(node: Host): Partial<NodeStatus>
+  /** Returns its gauges for `GET /metrics`. */
+  gauges?(node: Host): MetricFamily[]
+  /** Runs on each processor before the network closes, also after a failed start. `delivers` is false on a kill. */
+  servicesClosed?(node: Host, delivers: boolean): HookWork
+  readonly agent?: AgentHooks<Host>
+}
+
+/** The part of a `NodeAgent` that runs inside the node. */
+export interface AgentHooks<Host> {
+  /** Returns true for the nodes of this agent. The hooks below are called only for those. */
+  manages(config: NodeConfig): boolean
+  /** Replaces the start of the services. The agent calls `start.startServices`, now or while the node runs. */
+  insteadOfServices(node: Host, start: StartContext): Promise<void>
+  /** Runs as the last step of the start. */
+  started(node: Host): void
+  /** Resolves when the services have started. `Node.serving` waits for it. */
+  serving(node: Host): HookWork
+  /** Applies the file of `POST /config` in place of the node. */
+  applyFile(node: Host, file: Record<string, unknown>, reopen: readonly string[]): HookWork
+  /** Runs as the first step of the end, on each processor and also after a failed start. */
+  ending(node: Host): void
 }
 
 /** Begins the step of each plug-in in turn, and yields those for which the caller must wait before the next. */
@@ -28,7 +65,7 @@ export function* stepsOf<Hooks>(
 
 /** Adds the members of the plug-ins, as soon as these are given. */
 export function addMembers(prototype: object): void {
-  whenGiven((plugins: readonly NodePlugin[]) => {
+  whenGiven((plugins: readonly (Plugin & LifeHooks<object>)[]) => {
     for (const plugin of plugins)
       for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(plugin.members ?? {}))) {
         if (name in prototype)

@@ -3,14 +3,15 @@
 import { expectTypeOf, it } from 'vitest'
 import { labPlugins } from '../../src/lab/plugin.ts'
 import type { Node } from '../../src/node/node.ts'
-import { agentOf, nodePlugins, securityProvider } from '../../src/node/plugin.ts'
+import { agentOf, nodePlugins } from '../../src/node/plugin.ts'
+import { isProtected } from '../../src/node/services/hooks.ts'
 import type { StartContext } from '../../src/node/steps.ts'
 
 it('a hook accepts only the arguments that it declares', () => {
   const neverCalled = (node: Node, start: StartContext): void => {
-    securityProvider()?.protects(node.config)
+    isProtected(node.config)
     // @ts-expect-error
-    securityProvider()?.protects(42)
+    isProtected(42)
     // @ts-expect-error
     agentOf(node.config)?.started(node.config)
     for (const plugin of nodePlugins()) {

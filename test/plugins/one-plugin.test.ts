@@ -37,12 +37,13 @@ it('the keys and services of plug-ins that were not given are unknown', () => {
   expect(stderr).toContain('no service is called "names"')
 })
 
-it('no two plug-ins have a key or a service of the same name, or both provide security', () => {
+it('no two plug-ins have a key or a service of the same name, or both verify code or issue the certificates of mocks', () => {
   const keys = nodePlugins().flatMap(({ keys = {} }) => Object.keys(keys))
   const services = declaredServices().map(([name]) => name)
   expect(keys).toEqual([...new Set(keys)])
   expect(services).toEqual([...new Set(services)])
-  expect(nodePlugins().filter(({ security }) => security !== undefined).length).toBeLessThan(2)
+  expect(nodePlugins().filter(({ verifier }) => verifier !== undefined).length).toBeLessThan(2)
+  expect(nodePlugins().filter(({ makeMockIssuer }) => makeMockIssuer !== undefined).length).toBeLessThan(2)
 })
 
 it('the example of "Add a plug-in" names files that exist', () => {

@@ -212,12 +212,12 @@ describe('check-layers', () => {
     ])
   })
 
-  it('lets node/plugin.ts alone import upward, and only the types of its floor', () => {
-    const node = { 'src/node/node.ts': `import { nodePlugins } from './plugin.ts'` }
+  it('puts node/plugin.ts above the folders whose hooks it joins', () => {
+    const node = { 'src/node/node.ts': `import type { NodePlugin } from './plugin.ts'` }
     const type = `import type { Node } from './node.ts'`
-    expect(judged({ ...node, 'src/node/plugin.ts': type })).toEqual([])
-    expect(judged({ ...node, 'src/node/plugin.ts': `import { Node } from './node.ts'` })).toEqual([
-      expect.stringMatching(/^src\/node\/plugin.ts:1: .*; not node$/),
+    expect(judged({ 'src/node/plugin.ts': type })).toEqual([])
+    expect(judged({ ...node, 'src/node/plugin.ts': type })).toEqual([
+      expect.stringMatching(/^src\/node\/node.ts:1: .*; not node\/plugin.ts$/),
       expect.stringContaining('in a circle'),
     ])
     expect(judged({ 'src/node/plugin.ts': `import type { Lab } from '../lab/sim/lab.ts'` })).toEqual([

@@ -29,8 +29,8 @@ const STACK = on(
 )
 /** From the bottom up. The dot stands for node.ts, and the other loose files that are not named. */
 const NODE = [
-  ...on('node', 'given-plugins.ts plugin.ts base loop tasks services flows dns config modules network links'),
-  ...on('node', 'plumbing status watch guard running processors . control gateway process'),
+  ...on('node', 'given-plugins.ts base loop tasks services flows dns config modules network links'),
+  ...on('node', 'plumbing status watch guard running processors . control gateway process plugin.ts'),
 ]
 const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
 /** From the bottom up, without `simulate`, which only entry points import. */
@@ -185,12 +185,6 @@ const PACKAGES = {
   'tools/distributed': ['yaml', 'valibot'],
 }
 
-/**
- * The one file that may import upward, and only types of its own floor: every folder of `node` calls the hooks of
- * plug-ins, and the hooks name the types of those folders.
- */
-const HOOKS_FILE = 'src/node/plugin.ts'
-
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */
 const MAY_USE_TESTING = ['entry', 'tools/bench', 'tools/cli']
 
@@ -274,16 +268,6 @@ function judgePackage(from, specifier) {
 }
 
 /**
- * @param {string} path of the importing file
- * @param {import('./source-text.mjs').Import} one
- */
-function isTypeOfHook(path, { specifier, isType }) {
-  if (path !== HOOKS_FILE || !isType || !specifier.startsWith('./')) return false
-  const to = placeOf(posix.join(posix.dirname(path), specifier))
-  return to.floor === 'node' && !to.isTest && !to.isTesting
-}
-
-/**
  * An index file is a table of contents: every statement of it re-exports.
  * @param {string} source
  */
@@ -301,7 +285,7 @@ function onlyReExports(source) {
 export function checkLayers(root) {
   const files = filesUnder(root, 'src', /\.[cm]?tsx?$/).map(path => {
     const source = readSource(root, path)
-    return { path, source, imports: importsOf(source).filter(one => !isTypeOfHook(path, one)) }
+    return { path, source, imports: importsOf(source) }
   })
   const problems = files.flatMap(({ path, source, imports }) => {
     const place = placeOf(path)

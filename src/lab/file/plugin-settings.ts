@@ -1,9 +1,8 @@
 /** Plug-ins turn their keys in a lab file into fields of its nodes, and those into keys of node files. */
 
 import type * as v from 'valibot'
-import type { NodeConfig } from '../../node/config/schema.ts'
+import type { KeySet, NodeConfig } from '../../node/config/schema.ts'
 import { fromPlugins } from '../../node/given-plugins.ts'
-import type { KeySet } from '../../node/plugin.ts'
 import {
   type LabNodeKeys,
   type LabPlugin,

@@ -4,7 +4,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { AuditAction } from '../../stack/transport/audit.ts'
-import { type SecurityProvider, securityProvider } from '../plugin.ts'
+import { pluginHooks } from '../given-plugins.ts'
 
 /** The part of a node file's `modules` that concerns signatures. */
 export interface SigningConfig {
@@ -39,12 +39,28 @@ export interface GatedNode {
   readonly note: ((action: AuditAction) => void) | null
 }
 
+/** Checks signatures, which the core cannot. */
+export interface CodeVerifier {
+  /** Returns a key of `modules.trusted` as one word. `given` is the key, or the path of its file. @throws StackError */
+  readKeyWord(given: string, directory: string): string
+  /** Opens the loader of signed code. `node` is null for a trial before the start. @throws StackError */
+  openGate(config: SigningConfig, directory: string, node: GatedNode | null): Promise<CodeGate>
+}
+
+export interface SigningHooks {
+  /** Only one plug-in may have it. */
+  readonly verifier?: CodeVerifier
+}
+
+export const codeVerifier = (): CodeVerifier | undefined =>
+  pluginHooks<SigningHooks>().find(({ verifier }) => verifier !== undefined)?.verifier
+
 export const CANNOT_VERIFY =
   'this build of Putnext cannot verify signatures, so it runs no node with modules.trusted'
 
 /** @throws StackError `ERR_NOT_SUPPORTED` if no plug-in verifies signatures: code must then not run unsigned */
-export function signatures(): SecurityProvider {
-  const found = securityProvider()
+export function signatures(): CodeVerifier {
+  const found = codeVerifier()
   if (found === undefined) throw new StackError('ERR_NOT_SUPPORTED', CANNOT_VERIFY)
   return found
 }

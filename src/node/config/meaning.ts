@@ -2,13 +2,14 @@
 
 import * as v from 'valibot'
 import { StackError } from '../../stack/base/errors.ts'
-import { nodePlugins, securityProvider } from '../plugin.ts'
+import { pluginHooks } from '../given-plugins.ts'
+import { isProtected } from '../services/hooks.ts'
 import { markDefaultMtus } from './link-mtu.ts'
 import { type ConfigPath, checkNetwork, hasFrames } from './network.ts'
 import { checkOwnLinks, upperOf } from './own-link.ts'
 import { checkProcessors } from './processors.ts'
 import { checkReplaced } from './replace.ts'
-import { type NodeConfig, nodeSchema, type TapLinkConfig } from './schema.ts'
+import { type ConfigHooks, type NodeConfig, nodeSchema, type TapLinkConfig } from './schema.ts'
 import { configured, keysOfService, type ServiceName, servicePlaces } from './services.ts'
 
 export interface Contradiction {
@@ -58,7 +59,7 @@ export function contradictions(config: NodeConfig): Contradiction[] {
   checkNetwork(config, reportError)
   checkProcessors(config, reportError)
   checkReplaced(config, reportError)
-  for (const plugin of nodePlugins()) plugin.check?.(config, reportError)
+  for (const plugin of pluginHooks<ConfigHooks>()) plugin.check?.(config, reportError)
   return found.concat(switchLinks(config), servicePorts(config), declaredProblems(config))
 }
 
@@ -112,7 +113,7 @@ function declaredProblems(config: NodeConfig): Contradiction[] {
 }
 
 function servicePorts(config: NodeConfig): Contradiction[] {
-  const hasTrust = securityProvider()?.protects(config)
+  const hasTrust = isProtected(config)
   const taken = new Map<string, string>()
   const found: Contradiction[] = []
   for (const { service, owner, protocol, port } of servicePlaces(config.services, hasTrust)) {

@@ -2,11 +2,11 @@
 
 import * as v from 'valibot'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { fromPlugins } from '../given-plugins.ts'
-import { nodePlugins } from '../plugin.ts'
+import { fromPlugins, pluginHooks } from '../given-plugins.ts'
 import { app } from '../services/app/declaration.ts'
 import type { ServiceInfo, ServicePort } from '../services/declaration.ts'
 import { files } from '../services/files/declaration.ts'
+import type { DeclarationHooks } from '../services/hooks.ts'
 import { iperf } from '../services/iperf/declaration.ts'
 import { metrics } from '../services/metrics/declaration.ts'
 import { own } from '../services/own/declaration.ts'
@@ -26,7 +26,7 @@ export type ServiceName = keyof Services
 
 /** All declared services. They start in this order, and end in the reverse. */
 export const declaredServices = fromPlugins(() => {
-  const plugins = nodePlugins()
+  const plugins = pluginHooks<DeclarationHooks>()
   const all = [FIRST, ...plugins.map(({ services = {} }) => services), LAST]
   return all.flatMap(Object.entries) as [ServiceName, ServiceInfo][]
 })

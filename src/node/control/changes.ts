@@ -8,10 +8,10 @@ import type { ConnectionChoice } from '../../stack/base/address/connection-choic
 import { refuseLoneKeysIn } from '../config/impair-entries.ts'
 import { validNodeConfig } from '../config/meaning.ts'
 import type { NodeConfig } from '../config/schema.ts'
+import { pluginHooks } from '../given-plugins.ts'
 import { loadDrivers, needsLoading } from '../links/links.ts'
 import { nameModules } from '../modules/module-names.ts'
 import type { Node } from '../node.ts'
-import { securityProvider } from '../plugin.ts'
 import {
   captureRequest,
   captureStopRequest,
@@ -25,7 +25,7 @@ import {
   plumbingRequest,
 } from '../plumbing/requests.ts'
 import type { ControlContext } from './context.ts'
-import type { RouteHandler } from './control-plugin.ts'
+import type { ControlHooks, RouteHandler } from './control-plugin.ts'
 import { changePlumbing, impairLink } from './plumbing.ts'
 import {
   type ConfigRequest,
@@ -103,7 +103,8 @@ async function postReset({ node, body }: ControlContext): Promise<unknown> {
 async function postPrograms({ node, body }: ControlContext): Promise<unknown> {
   const { path } = await node.openPrograms((body as ProgramsRequest).path)
   const several = node.processors && { processors: node.processors.count }
-  return { path, ...several, ...securityProvider()?.programFacts(node) }
+  const facts = pluginHooks<ControlHooks>().map(plugin => plugin.programFacts?.(node.config))
+  return Object.assign({ path, ...several }, ...facts)
 }
 
 async function postConfig({ node, body, gate }: ControlContext): Promise<unknown> {

@@ -1,5 +1,8 @@
-/** A route of the control port, of the core or of a plug-in. */
+/** The hooks of plug-ins on the control port, and the form of a route. */
+import type { IncomingMessage } from 'node:http'
 import type { GenericSchema } from 'valibot'
+import type { NodeConfig } from '../config/schema.ts'
+import type { Node } from '../node.ts'
 import type { ControlContext } from './context.ts'
 
 export interface RouteHandler {
@@ -16,3 +19,11 @@ export type ControlRoute = {
   /** Description shown in the list at `/`. */
   readonly summary: string
 } & (RouteHandler | { readonly load: () => Promise<RouteHandler> })
+
+export interface ControlHooks {
+  readonly routes?: readonly ControlRoute[]
+  /** Wraps every POST and every upgrade. `body` is valid JSON, or empty. */
+  aroundChange?(node: Node, request: IncomingMessage, body: string, run: () => unknown): unknown
+  /** Returns further fields for the answer to `POST /programs`. */
+  programFacts?(config: NodeConfig): object | undefined
+}

@@ -14,13 +14,13 @@ import { jsonProblem, parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
 import { listenOnSocket } from '../../stack/host/socket-file.ts'
 import { checkRequest } from '../base/check-request.ts'
+import { pluginHooks } from '../given-plugins.ts'
 import type { Node } from '../node.ts'
-import { nodePlugins } from '../plugin.ts'
 import { Captures } from '../plumbing/captures.ts'
 import { UPGRADES } from './changes.ts'
 import { CONNECTIONS_MAX, ControlConnections, REFUSALS_MAX } from './connections.ts'
 import type { ControlGate } from './context.ts'
-import type { ControlRoute } from './control-plugin.ts'
+import type { ControlHooks, ControlRoute } from './control-plugin.ts'
 import { controlRoutes } from './routes.ts'
 
 /** Maximum request body in bytes. Fits a 1 MiB store value and its key as base64. */
@@ -190,7 +190,7 @@ export class ControlPort {
 
   /** Runs a request that may change something, unless a plug-in refuses it. */
   private change(request: IncomingMessage, body: string, run: () => unknown): unknown {
-    return nodePlugins().reduceRight<() => unknown>(
+    return pluginHooks<ControlHooks>().reduceRight<() => unknown>(
       (inner, { aroundChange }) =>
         aroundChange ? () => aroundChange(this.node, request, body, inner) : inner,
       run,

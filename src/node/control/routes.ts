@@ -2,16 +2,15 @@
 
 import { anyAborted } from '../../stack/base/abort.ts'
 import { VERSION } from '../base/version.ts'
-import { fromPlugins } from '../given-plugins.ts'
+import { fromPlugins, pluginHooks } from '../given-plugins.ts'
 import { nameServersOf } from '../links/name-servers.ts'
 import type { Node } from '../node.ts'
-import { nodePlugins } from '../plugin.ts'
 import type { ReadingTopic } from '../processors/readings.ts'
 import { METRICS_CONTENT_TYPE } from '../services/metrics/declaration.ts'
 import { withoutSecrets } from '../services/option-effects.ts'
 import { POSTS, type PostedPath } from './changes.ts'
 import type { ControlContext } from './context.ts'
-import type { ControlRoute } from './control-plugin.ts'
+import type { ControlHooks, ControlRoute } from './control-plugin.ts'
 
 const posted = (path: PostedPath, summary: string): ControlRoute => ({
   method: 'POST',
@@ -162,7 +161,7 @@ const OWN_ROUTES: readonly ControlRoute[] = [
 
 export const controlRoutes = fromPlugins(() => [
   ...OWN_ROUTES,
-  ...nodePlugins().flatMap(({ routes = [] }) => routes),
+  ...pluginHooks<ControlHooks>().flatMap(({ routes = [] }) => routes),
 ])
 
 function listRoutes(): { method: string; path: string; summary: string }[] {

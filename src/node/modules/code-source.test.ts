@@ -12,10 +12,10 @@ describe('a build without a plug-in that verifies signatures', () => {
   const trusted = [`RW${'A'.repeat(54)}`]
 
   beforeEach(() => {
-    const plugin = nodePlugins().find(({ security }) => security !== undefined) ?? { security: undefined }
-    const { security } = plugin
-    Object.assign(plugin, { security: undefined })
-    onTestFinished(() => void Object.assign(plugin, { security }))
+    const plugin = nodePlugins().find(({ verifier }) => verifier !== undefined) ?? { verifier: undefined }
+    const { verifier } = plugin
+    Object.assign(plugin, { verifier: undefined })
+    onTestFinished(() => void Object.assign(plugin, { verifier }))
   })
 
   it('refuses a file with modules.trusted', () => {

@@ -3,9 +3,14 @@
 import { StackError } from '../../stack/base/errors.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { checkFilter } from '../config/filter.ts'
+import { pluginHooks } from '../given-plugins.ts'
 import { checkCongestion, checkModules } from '../modules/check-modules.ts'
 import { checkProtocolNames } from '../modules/check-replacements.ts'
-import { securityProvider } from '../plugin.ts'
+
+export interface DryRunHooks {
+  /** Returns its warnings about a file that has no mistakes. */
+  warnings?(config: NodeConfig): readonly string[]
+}
 
 /**
  * Reads the filter, the modules and the WireGuard files. `checkOwnServices` covers the user's services.
@@ -25,7 +30,7 @@ export async function checkNodeFiles(config: NodeConfig, directory: string): Pro
   checkProtocolNames(config, await checkModules(modules, pushes, directory, signing, processors, drivers))
   const [unknown] = await checkCongestion(config, config.modules, directory)
   if (unknown !== undefined) throw new StackError('ERR_BAD_CONFIG', `tcp: ${unknown.message}`)
-  const warnings = [...(securityProvider()?.warnings(config) ?? [])]
+  const warnings = pluginHooks<DryRunHooks>().flatMap(plugin => plugin.warnings?.(config) ?? [])
   for (const link of config.links) {
     if (link.driver !== 'wireguard') continue
     const { readLinkConf } = await import('../links/wireguard-link.ts')

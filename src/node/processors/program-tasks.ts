@@ -5,7 +5,7 @@ import type { Runtime } from '../../stack/streams/runtime.ts'
 import { callTallies } from '../../stack/transport/call-tally.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { nodePlugins, securityProvider } from '../plugin.ts'
+import { pluginHooks } from '../given-plugins.ts'
 import type { RunningServices, ServicesHealth } from '../running/running-services.ts'
 import { type Processors, processorTask } from '../tasks/tasks.ts'
 import { exitAsProcess } from './as-process.ts'
@@ -19,6 +19,15 @@ export interface ProgramNode {
   readonly services: RunningServices
   openPrograms(path: string): Promise<unknown>
   findName(name: string, family?: 0 | 4 | 6): Promise<readonly string[] | null>
+}
+
+export interface ProcessorHooks {
+  /** Registers its handlers of tasks on each processor but the first, before that one has links. */
+  joinProcessor?(node: ProgramNode): void
+  /** Runs on the first processor, each time before it gives the others their services. */
+  shareCredentials?(node: ProgramNode): void
+  /** Runs on each other processor, when it has the first one's configuration and before its services change. */
+  followCredentials?(node: ProgramNode): Promise<void>
 }
 
 /** Time between two looks at the health of the services of a node that counts its calls, in ms. */
@@ -46,11 +55,12 @@ export function servePrograms(node: ProgramNode): void {
   const processors = node.processors!
   services.keys = []
   processors.handle(SHARE_PORTS, memory => setPortClaims(runtime, new PortTable(memory, processors.index)))
-  for (const plugin of nodePlugins()) plugin.joinProcessor?.(node)
+  const plugins = pluginHooks<ProcessorHooks>()
+  for (const plugin of plugins) plugin.joinProcessor?.(node)
   processors.handle(KEEP_SERVICES, keys => services.keepOnly(keys))
   processors.handle(RUN_SERVICES, async ({ keys, config }) => {
     node.config = config
-    await securityProvider()?.followCredentials(node)
+    for (const plugin of plugins) if (plugin.followCredentials) await plugin.followCredentials(node)
     services.keys = keys
     await services.change()
     return healthOf(node)

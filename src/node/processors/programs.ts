@@ -3,8 +3,8 @@
 import { unlessAborted } from '../../stack/base/abort.ts'
 import { auditOf } from '../../stack/transport/audit.ts'
 import { setPortClaims } from '../../stack/transport/port-claims.ts'
+import { pluginHooks } from '../given-plugins.ts'
 import { mounted } from '../modules/module-path.ts'
-import { securityProvider } from '../plugin.ts'
 import type { ServiceSpread, ServicesHealth, SpreadService } from '../running/running-services.ts'
 import { kernelAddressOf } from '../services/kernel-options.ts'
 import type { Processors } from '../tasks/tasks.ts'
@@ -13,6 +13,7 @@ import {
   END_PROCESS,
   FIND_NAME,
   KEEP_SERVICES,
+  type ProcessorHooks,
   type ProgramNode,
   REPORT_HEALTH,
   RUN_SERVICES,
@@ -58,7 +59,7 @@ class OtherServices implements ServiceSpread {
     signal?.throwIfAborted()
     const { processors } = this
     const { config } = this.node
-    securityProvider()?.shareCredentials(this.node)
+    for (const plugin of pluginHooks<ProcessorHooks>()) plugin.shareCredentials?.(this.node)
     const counts = running.map(service => ({ key: service.key, count: this.countOf(service) }))
     const others = Array.from({ length: processors.count - 1 }, async (_, i) => {
       const index = i + 1

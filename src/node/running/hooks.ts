@@ -1,11 +1,13 @@
-/** The members of a node that its services, and the hooks around them, need. */
+/** The hooks of plug-ins around a node's services, and the members of a node that both need. */
 
 import type { Disk } from '../../stack/machine/disk.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import type { NodeConfig } from '../config/config.ts'
+import type { ServicesConfig } from '../config/services.ts'
+import type { HookWork } from '../given-plugins.ts'
 import type { Network } from '../network/network.ts'
 import type { PlumbedNode } from '../plumbing/joints.ts'
-import type { ObservedNode } from '../services/declaration.ts'
+import type { ObservedNode, ServiceContext, ServiceInfo } from '../services/declaration.ts'
 import type { Processors } from '../tasks/tasks.ts'
 import type { WatchedNode } from '../watch/node-watch.ts'
 
@@ -23,3 +25,22 @@ export type ServicesHost = SocketHost &
     metrics(): string
     openPrograms(path: string): Promise<{ readonly path: string }>
   }
+
+export interface RunningHooks {
+  /** Returns its hooks around the services. It is called once for each processor, before anything has started. */
+  aroundServices?(node: ServicesHost): ServiceHooks
+}
+
+/** The hooks of one plug-in around the services of one processor. */
+export interface ServiceHooks {
+  /** Runs before the services start, and before each change of them. Virtual time does not notice an import in `load`. */
+  prepare?(services: ServicesConfig, load: <Code>(load: () => Promise<Code>) => Promise<Code>): HookWork
+  /** Returns its members of each service's context. Add their types to the interface `ServiceContext`. */
+  context?(owner: object): Partial<ServiceContext>
+  /** Runs after a change of the services. @param owners - those of the contexts whose services still run */
+  changed?(owners: ReadonlySet<object>): HookWork
+  /** Returns its counters, by the name of their group. */
+  counters?(): Readonly<Record<string, Readonly<Record<string, number>>>>
+  /** Runs while the node closes: before each service, and with null after the last. */
+  closing?(next: ServiceInfo | null): HookWork
+}

@@ -14,12 +14,12 @@ import { gateOf } from '../../stack/transport/gate.ts'
 import type { CodeGate } from '../base/code-source.ts'
 import { runningProtocol, runningStates } from '../base/find-running.ts'
 import { configured, portsOf, type ServicesConfig } from '../config/services.ts'
+import { pluginHooks } from '../given-plugins.ts'
 import { announcedAddresses, currentAddresses, ownAddress } from '../network/live-addresses.ts'
 import type { PartCounters } from '../network/network.ts'
-import { nodePlugins, type ServiceHooks } from '../plugin.ts'
 import { checkHealth } from '../services/check-health.ts'
 import type { RunningService, ServiceContext, ServiceInfo } from '../services/declaration.ts'
-import type { ServicesHost } from './hooks.ts'
+import type { RunningHooks, ServiceHooks, ServicesHost } from './hooks.ts'
 
 /** A service, or one of those that a declaration hosts for a user. */
 interface ServiceUnit {
@@ -88,7 +88,7 @@ export class RunningServices {
     this.node = node
     this.machine = machine
     this.startsLate = startsLate
-    this.hooks = nodePlugins().flatMap(plugin => plugin.aroundServices?.(node) ?? [])
+    this.hooks = pluginHooks<RunningHooks>().flatMap(plugin => plugin.aroundServices?.(node) ?? [])
   }
 
   /**

@@ -1,7 +1,7 @@
 /** The effects of the core's options, and the hiding of secrets. `OptionEffects` explains each effect. */
 
-import { fromPlugins } from '../given-plugins.ts'
-import { nodePlugins, type OptionEffects } from '../plugin.ts'
+import { fromPlugins, pluginHooks } from '../given-plugins.ts'
+import type { DeclarationHooks, OptionEffects } from './hooks.ts'
 
 type TreePath = readonly string[]
 
@@ -44,7 +44,8 @@ const CORE_EFFECTS: OptionEffects = {
 
 const effectTable = fromPlugins(() => {
   const table: Record<string, TreePath[]> = {}
-  for (const effects of [CORE_EFFECTS, ...nodePlugins().map(plugin => plugin.effects ?? {})])
+  const ofPlugins = pluginHooks<DeclarationHooks>().map(plugin => plugin.effects ?? {})
+  for (const effects of [CORE_EFFECTS, ...ofPlugins])
     for (const [effect, keys] of Object.entries<readonly string[]>({ ...effects }))
       table[effect] = [...(table[effect] ?? []), ...keys.map(key => key.split('.'))]
   return table

@@ -39,7 +39,7 @@ declare module '../../../node/services/declaration.ts' {
   }
 }
 
-declare module '../../../node/plugin.ts' {
+declare module '../../../node/services/hooks.ts' {
   interface OptionEffects {
     /** Options with which a node takes programs, their arguments or access to files from a store. */
     readonly takesWork?: readonly string[]

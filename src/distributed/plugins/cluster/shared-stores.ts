@@ -1,7 +1,6 @@
 /** The clients of stores that the services of a node share. */
 
-import type { ServiceHooks } from '../../../node/plugin.ts'
-import type { ServicesHost } from '../../../node/running/hooks.ts'
+import type { ServiceHooks, ServicesHost } from '../../../node/running/hooks.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { NO_CLUSTER } from '../../service/cluster-options.ts'
 import { store as ownStore } from '../../service/store/declaration.ts'

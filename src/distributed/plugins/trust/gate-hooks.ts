@@ -1,6 +1,5 @@
 /** Puts the services, and the node's own calls, behind its `trust`. A node without it loads no gate. */
-import type { ServiceHooks } from '../../../node/plugin.ts'
-import type { ServicesHost } from '../../../node/running/hooks.ts'
+import type { ServiceHooks, ServicesHost } from '../../../node/running/hooks.ts'
 import { trustOf } from '../../../stack/transport/trust.ts'
 import type { NodeGate } from '../../trust/gate/node-gate.ts'
 

@@ -53,33 +53,6 @@ const FOLLOW_CREDENTIALS = processorTask<CredentialState>('trust.credentials')
 /** On a further processor: the last credentials that the first has sent. */
 let followed: CredentialState | null = null
 
-const security: NonNullable<NodePlugin['security']> = {
-  protects: config => 'trust' in config && config.trust !== undefined,
-  warnings: ({ trust }) =>
-    trust?.authority !== undefined && trust.certificate.includes('-----BEGIN ')
-      ? ['trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file']
-      : [],
-  readKeyWord,
-  openGate: async (...given) => (await import('./code-gate.ts')).openGate(...given),
-  // Only the first processor renews the certificate and fetches revocations.
-  shareCredentials({ runtime, processors }) {
-    const credentials = credentialsOf(runtime)
-    if (credentials === null || credentials.onChange !== null) return
-    credentials.onChange = () =>
-      void processors!.callOthers(FOLLOW_CREDENTIALS, credentials.state).catch(() => {})
-    credentials.onChange()
-  },
-  async followCredentials(node) {
-    if (node.config.trust !== undefined) (await import('./start-trust.ts')).followTrust(node, followed!)
-  },
-  startRenewal: (node, start) =>
-    node.config.trust?.authority !== undefined || authorityOf(node) !== null
-      ? renewal(node, start)
-      : undefined,
-  programFacts: ({ config: { trust } }) => trust && { trust: { plain: trust.plain ?? [] } },
-  makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
-}
-
 function gauges(node: Node): MetricFamily[] {
   const untilMs = (node.config.trust && credentialsOf(node.runtime)?.ownUntilMs) ?? null
   if (untilMs === null) return []
@@ -115,5 +88,30 @@ export const trustInNode: Partial<NodePlugin> = {
     }
   },
   gauges,
-  security,
+  protects: config => 'trust' in config && config.trust !== undefined,
+  warnings: ({ trust }) =>
+    trust?.authority !== undefined && trust.certificate.includes('-----BEGIN ')
+      ? ['trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file']
+      : [],
+  verifier: {
+    readKeyWord,
+    openGate: async (...given) => (await import('./code-gate.ts')).openGate(...given),
+  },
+  // Only the first processor renews the certificate and fetches revocations.
+  shareCredentials({ runtime, processors }) {
+    const credentials = credentialsOf(runtime)
+    if (credentials === null || credentials.onChange !== null) return
+    credentials.onChange = () =>
+      void processors!.callOthers(FOLLOW_CREDENTIALS, credentials.state).catch(() => {})
+    credentials.onChange()
+  },
+  async followCredentials(node) {
+    if (node.config.trust !== undefined) (await import('./start-trust.ts')).followTrust(node, followed!)
+  },
+  afterServices: (node, start) =>
+    node.config.trust?.authority !== undefined || authorityOf(node) !== null
+      ? renewal(node, start)
+      : undefined,
+  programFacts: ({ trust }) => trust && { trust: { plain: trust.plain ?? [] } },
+  makeMockIssuer: async () => (await import('./mock-issuer.ts')).makeMockIssuer(),
 }

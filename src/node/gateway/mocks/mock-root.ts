@@ -4,13 +4,18 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { rootCertificates } from 'node:tls'
-import { securityProvider } from '../../plugin.ts'
+import { pluginHooks } from '../../given-plugins.ts'
 import { certificatesIn, filesOfPip, filesToCover, rootsAt, SYSTEM_FILES } from './known-roots.ts'
 
 /** All texts are PEM. The root's key exists only in memory. */
 export interface MockIssuer {
   readonly certificate: string
   issue(nameOrAddress: string): { readonly key: string; readonly chain: string }
+}
+
+export interface GatewayHooks {
+  /** Makes the certificate authority for the mocks. Only one plug-in may have it. */
+  makeMockIssuer?(): Promise<MockIssuer>
 }
 
 export interface MockRoot extends MockIssuer {
@@ -51,7 +56,9 @@ function rootsByVariable(env: NodeJS.ProcessEnv, cwd: string, system: string[]):
 
 /** @returns null if no plug-in makes certificates */
 export async function openMockRoot(): Promise<MockRoot | null> {
-  const issuer = await securityProvider()?.makeMockIssuer()
+  const issuer = await pluginHooks<GatewayHooks>()
+    .find(plugin => plugin.makeMockIssuer)
+    ?.makeMockIssuer?.()
   if (issuer === undefined) return null
   const withOwn = (roots: readonly string[]): string => [...new Set(roots), issuer.certificate].join('\n')
   const systemFile = SYSTEM_FILES.find(existsSync)

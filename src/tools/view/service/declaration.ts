@@ -1,7 +1,7 @@
 /** Declares the service `view`: the page of `putnext view` for this node alone. */
 import * as v from 'valibot'
-import { securityProvider } from '../../../node/plugin.ts'
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
+import { isProtected } from '../../../node/services/hooks.ts'
 import { ipAddress, portOption, serviceOptions } from '../../../node/services/options.ts'
 
 export const VIEW_PORT = 7388
@@ -42,7 +42,7 @@ export const view = declareService({
   check({ address, ticket, plumb }, node) {
     // The key exists only where its plug-in is given.
     const hasAudit = 'audit' in node && node.audit !== undefined
-    const hasTrust = securityProvider()?.protects(node)
+    const hasTrust = isProtected(node)
     if (plumb && hasAudit)
       return { key: 'plumb', message: 'changes by the page would not be in the audit log: use putnext plumb' }
     if (address === undefined || ticket !== undefined || hasTrust) return null
