@@ -62,6 +62,32 @@ it('the event loop turns between slow commands that were sent together', { timeo
   expect(mostInTurn).toBeLessThanOrEqual(2)
 })
 
+it('a clean stop in the middle of a long entry saves the state', { timeout: HANG_MS }, async () => {
+  const folder = mkdtempSync(`${tmpdir()}/machine-`)
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const begun = Promise.withResolvers<void>()
+  let runs = 0
+  const list = listWith(item => {
+    runs++
+    if (item === 10) begun.resolve()
+    // The entry takes longer than a stopping member waits for a comparison.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
+  })
+  await using host = kernelHost({})
+  const port = await freePort()
+  const options = { directory: `${folder}/data`, members: [`127.0.0.1:${port}`], port }
+  await using stopped = await startStateMachine(host, list, options)
+  await using client = await connectStateMachine(host, list, { members: options.members, timeoutMs: HANG_MS })
+  const counts = Promise.all(upTo(300).map(item => client.add(item)))
+  await begun.promise
+  await stopped.close()
+  await using _restarted = await startStateMachine(host, list, options)
+  expect(await counts).toEqual(upTo(301).slice(1))
+  expect(await client.count()).toBe(300)
+  expect(runs).toBe(300)
+  await client.close()
+})
+
 it('slices change no result, also of commands that throw or were scheduled', async () => {
   pauseBeforeEachCommand()
   const list = listWith(() => {})

@@ -27,16 +27,28 @@ export interface StoppingMember {
 
 /** @returns null if there is nothing to wait for. The promise also resolves if no majority has agreed in time */
 export function lastComparison(member: StoppingMember): Promise<void> | null {
-  const { runtime, supervisor, electionMs } = member
+  const { supervisor } = member
   const { state } = supervisor
   if (state === null || isSettled(supervisor)) return null
   // The others may go on with commands, so that no later state is agreed before this member is gone.
   if (!state.isLeading) void state.saveChanges()
   const over = new AbortController()
-  return Promise.race([
-    compare(member, over.signal),
-    pause(runtime, PATIENCE_TIMEOUTS * electionMs, over.signal),
-  ]).then(() => over.abort())
+  return Promise.race([compare(member, over.signal), patience(member, over.signal)]).then(() => over.abort())
+}
+
+/** A comparison must wait for a paused entry, and for the backlog of a leader. So the wait repeats while they run. */
+async function patience(
+  { runtime, supervisor, electionMs }: StoppingMember,
+  over: AbortSignal,
+): Promise<void> {
+  const { state, log } = supervisor.replica!
+  const last = state.isLeading ? log.lastIndex : state.applied.index + (state.plain.isPaused ? 1 : 0)
+  while (!over.aborted) {
+    const isBehind = state.applied.index < last
+    const { commandCount } = state.plain.applier
+    await pause(runtime, PATIENCE_TIMEOUTS * electionMs, over)
+    if (!isBehind || state.plain.applier.commandCount === commandCount) return
+  }
 }
 
 /** Whether a comparison would change nothing. */

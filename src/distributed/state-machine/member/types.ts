@@ -58,7 +58,8 @@ export interface StateMachineMember extends AsyncDisposable {
   health(): string | null
   /**
    * Hands the leadership to another member, saves the state, and stops. The member stays in its group. It saves only
-   * a state that a majority agrees with, and waits up to four election timeouts for that.
+   * a state that a majority agrees with, and waits up to four election timeouts for that, or longer during slow
+   * commands.
    */
   close(): Promise<void>
 }
