@@ -44,12 +44,6 @@ export type IperfReport = LabFlow &
     | (Readonly<Record<keyof IperfFigures, null>> & { readonly failed: string })
   )
 
-declare module '../player/player.ts' {
-  interface PlayerReports {
-    readonly iperf: readonly IperfReport[]
-  }
-}
-
 const NO_FIGURES = {
   seconds: null,
   sent: null,

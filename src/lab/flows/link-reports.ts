@@ -39,9 +39,3 @@ export interface LinkReport {
    */
   readonly queueDelay: RoundTripFigures
 }
-
-declare module '../player/player.ts' {
-  interface PlayerReports {
-    readonly links: readonly LinkReport[]
-  }
-}

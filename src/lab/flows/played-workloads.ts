@@ -5,7 +5,7 @@ import { FLOW_BYTES_MIN, LONG_FLOW_BYTES } from '../../node/flows/orders.ts'
 import { meanBytes, planOf } from '../file/events/workload-plan.ts'
 import { ShortestPaths } from '../file/routes/paths.ts'
 import type { FlowNames } from '../player/flow-names.ts'
-import type { PlayerReports } from '../player/player.ts'
+import type { TrafficReport } from '../player/requests.ts'
 import { type LabEvent, nodeOf, type Topology } from '../topology/topology.ts'
 import { judgeData } from './altered-data.ts'
 import { noteDefaults } from './default-buffers.ts'
@@ -18,9 +18,22 @@ import type { LinkReport } from './link-reports.ts'
 import type { MeasuredPeriod } from './measured-period.ts'
 import type { WorkloadPlan } from './plan.ts'
 import { type FlowStage, playWorkload, type WorkloadRecords } from './play.ts'
-import type { WorkloadFigures, WorkloadReport } from './reports.ts'
+import type { RunTotal, WorkloadFigures, WorkloadReport } from './reports.ts'
 import { SinkPorts } from './sink-ports.ts'
 import { type MeasuredSpan, runTotal, WorkloadTally } from './tally.ts'
+
+export interface ReportsOfFlows {
+  readonly iperf: readonly IperfReport[]
+  readonly flows: readonly WorkloadReport[]
+  /** Null if the run has no flows, or one of its measurements failed. */
+  readonly total: RunTotal | null
+}
+
+/** The results of a run's requests, workloads and links. */
+export interface RunReports extends ReportsOfFlows {
+  readonly traffic: readonly TrafficReport[]
+  readonly links: readonly LinkReport[]
+}
 
 export interface WorkloadStage extends FlowStage {
   readonly topology: Topology
@@ -117,7 +130,7 @@ export class PlayedWorkloads {
   }
 
   /** Resolves when all have ended. The reports are in the order of the starts. */
-  async reports(): Promise<Pick<PlayerReports, 'iperf' | 'flows' | 'total'>> {
+  async reports(): Promise<ReportsOfFlows> {
     const [iperf, flows] = await Promise.all([Promise.all(this.tests), Promise.all(this.workloads)])
     const isWhole = this.spans.length > 0 && [...iperf, ...flows].every(({ failed }) => failed === null)
     return { iperf, flows, total: isWhole ? runTotal(this.spans, warmedUpUs(this.stage.topology)) : null }

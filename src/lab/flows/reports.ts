@@ -97,11 +97,3 @@ export interface RunTotal {
   /** Jain's index of the throughputs of the flows with a duration; null without such flows. */
   readonly jainIndex: number | null
 }
-
-declare module '../player/player.ts' {
-  interface PlayerReports {
-    readonly flows: readonly WorkloadReport[]
-    /** Null if the run has no flows, or one of its measurements failed. */
-    readonly total: RunTotal | null
-  }
-}

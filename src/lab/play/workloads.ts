@@ -9,10 +9,10 @@ import { TIMER_MS_MAX } from '../../stack/base/time.ts'
 import { readTimeMs } from '../file/events/events.ts'
 import { isWorkload } from '../file/events/workload-plan.ts'
 import { AskedLinks } from '../flows/asked-links.ts'
+import type { RunReports } from '../flows/played-workloads.ts'
 import { hostEcho } from '../netns/exec.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { FlowNames, type LabFlow } from '../player/flow-names.ts'
-import type { PlayerReports } from '../player/player.ts'
 import { RequestTally } from '../player/request-tally.ts'
 import { timeoutOf, trafficReport } from '../player/requests.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
@@ -28,8 +28,8 @@ export function repeat(act: () => unknown, everyMs: number): NodeJS.Timeout {
   return setInterval(() => ++step % steps === 0 && act(), everyMs / steps)
 }
 
-export type WorkloadReports = Pick<PlayerReports, 'traffic' | 'iperf'> &
-  Partial<Pick<PlayerReports, 'flows' | 'total' | 'links'>>
+export type WorkloadReports = Pick<RunReports, 'traffic' | 'iperf'> &
+  Partial<Pick<RunReports, 'flows' | 'total' | 'links'>>
 
 export const measures = (event: LabEvent): boolean =>
   isWorkload(event) || event.action === 'ping' || event.action === 'stop-ping'

@@ -4,13 +4,7 @@ import type { Node } from '../../node/node.ts'
 import { cidrAddress } from '../topology/addressing.ts'
 import { type LabEvent, nodeOf } from '../topology/topology.ts'
 import { runtimeEnd } from './programs.ts'
-import type { TrafficReport } from './requests.ts'
 import type { SimStage, StageWorld } from './stage.ts'
-
-/** The fields of a simulation's report that players give. The others add their own. */
-export interface PlayerReports {
-  readonly traffic: readonly TrafficReport[]
-}
 
 export interface ResultLine {
   readonly text: string
@@ -55,7 +49,8 @@ export abstract class Player<Stage extends SimStage = SimStage> {
   end?(): Promise<unknown> | undefined
   /** Sums up the run on the timeline. */
   summary?(): readonly ResultLine[]
-  report?(): Partial<PlayerReports>
+  /** Its fields of the simulation's report. */
+  report?(): object
   /** The lines that `lab up` prints at the end. */
   lines?(): readonly ResultLine[]
 

@@ -9,10 +9,10 @@ import { type IperfReport, iperfRemarks } from '../flows/iperf-plan.ts'
 import { limitRemark, workloadLine } from '../flows/lines.ts'
 import { linkReports } from '../flows/link-sums.ts'
 import type { WorkloadPlan } from '../flows/plan.ts'
-import { PlayedWorkloads, type WorkloadStage } from '../flows/played-workloads.ts'
+import { PlayedWorkloads, type ReportsOfFlows, type WorkloadStage } from '../flows/played-workloads.ts'
 import type { WorkloadReport } from '../flows/reports.ts'
 import { flowTitle } from '../player/flow-names.ts'
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../player/player.ts'
+import { Player, type Plays, type ResultLine } from '../player/player.ts'
 import type { LabEvent } from '../topology/topology.ts'
 import { CUT_SHORT } from './cut-short.ts'
 import { pathRate } from './path-rate.ts'
@@ -41,7 +41,7 @@ export class LabFlows extends Player<WholeStage> {
   private begun = 0
   /** The reports of the workloads that have ended, each with its line. */
   private readonly ended: (readonly [unknown, ResultLine])[] = []
-  private reports: Pick<PlayerReports, 'iperf' | 'flows' | 'total'> = { iperf: [], flows: [], total: null }
+  private reports: ReportsOfFlows = { iperf: [], flows: [], total: null }
 
   override async prepare(): Promise<void> {
     const message = (await unknownNames(this.stage.topology)).find(Boolean)
@@ -141,7 +141,7 @@ export class LabFlows extends Player<WholeStage> {
     this.reports = await this.played.reports()
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): ReportsOfFlows {
     return this.reports
   }
 }

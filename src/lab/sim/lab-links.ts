@@ -4,7 +4,8 @@ import type { Node } from '../../node/node.ts'
 import { UseMeters } from '../../stack/module/impair/use-meters.ts'
 import { linkReports, type ProcessUse } from '../flows/link-sums.ts'
 import { MeasuredPeriod } from '../flows/measured-period.ts'
-import { Player, type PlayerReports, type Plays } from '../player/player.ts'
+import type { RunReports } from '../flows/played-workloads.ts'
+import { Player, type Plays } from '../player/player.ts'
 
 export class LabLinks extends Player {
   override readonly order = 25
@@ -44,7 +45,7 @@ export class LabLinks extends Player {
     this.period.end()
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): Pick<RunReports, 'links'> {
     return { links: linkReports(this.stage.topology, this.period.end() ?? []) }
   }
 }

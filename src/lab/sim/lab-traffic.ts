@@ -4,8 +4,9 @@ import { pingFinding } from '../../node/watch/ping-finding.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { readTimeMs } from '../file/events/events.ts'
 import { asRouted } from '../file/expand/switched.ts'
+import type { RunReports } from '../flows/played-workloads.ts'
 import { flowTitle, type LabFlow } from '../player/flow-names.ts'
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../player/player.ts'
+import { Player, type Plays, type ResultLine } from '../player/player.ts'
 import { RequestTally } from '../player/request-tally.ts'
 import {
   type Companion,
@@ -219,7 +220,7 @@ export class LabTraffic extends Player<WholeStage> implements LabRequests {
     return [...this.ordered].map(flow => trafficLine(flow.report(this.flows.get(flow)!)))
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): Pick<RunReports, 'traffic'> {
     // The requests between neighbours are no measurement that the file asked for, so they cannot fail.
     const traffic = [...this.flows].map(([flow, named]) =>
       this.ordered.has(flow) ? flow.report(named) : { ...flow.report(named), failed: null },

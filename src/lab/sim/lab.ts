@@ -17,6 +17,7 @@ import { eventText, optionTexts, readEvent } from '../file/events/events.ts'
 import { endingEvents } from '../file/events/plain-events.ts'
 import { planOf, withTwinNumber, workloadMs } from '../file/events/workload-plan.ts'
 import { OVERTIME_MS } from '../flows/iperf-plan.ts'
+import type { RunReports } from '../flows/played-workloads.ts'
 import type { LabSite } from '../inproc/inproc-foreground.ts'
 import { InprocLab } from '../inproc/inproc-lab.ts'
 import type { LiveLab } from '../inproc/lab-port.ts'
@@ -24,7 +25,7 @@ import { LabWatch } from '../inproc/lab-watch.ts'
 import type { InprocPlace } from '../inproc/node-place.ts'
 import type { WireStatus } from '../inproc/wire-faults.ts'
 import { FlowNames } from '../player/flow-names.ts'
-import { type Player, type PlayerReports, timed } from '../player/player.ts'
+import { type Player, timed } from '../player/player.ts'
 import type { StoredFiles } from '../player/stage.ts'
 import { type InprocCertifier, labPlugins } from '../plugin.ts'
 import { refuseIgnored } from '../topology/ignored.ts'
@@ -65,7 +66,7 @@ export interface SimPace {
   readonly site: LabSite
 }
 
-export interface SimulationReport extends PlayerReports {
+export interface SimulationReport extends RunReports {
   readonly seed: number
   /** Duration in seconds of virtual time. */
   readonly seconds: number
@@ -93,12 +94,13 @@ export const notSimulated = (): string[] =>
 
 /**
  * Runs a lab from start to end.
+ * @typeParam Own - the fields that a plug-in's player adds to the report
  * @throws StackError if a node cannot be started, or the run fails its verdict; Error if memory was leaked
  */
-export async function simulateLab(
+export async function simulateLab<Own = unknown>(
   topology: Topology,
   options: SimulationOptions = {},
-): Promise<SimulationReport> {
+): Promise<SimulationReport & Own> {
   const { say = () => {}, pace, rules, seconds } = options
   const simulation = await Simulation.start(topology, {
     say,
@@ -111,7 +113,7 @@ export async function simulateLab(
     await pace.site.up(simulation)
     await simulation.runAt(pace, endMs ?? Number.POSITIVE_INFINITY)
   }
-  const report = await simulation.end()
+  const report = await simulation.end<Own>()
   for (const { text } of simulation.players.flatMap(player => player.lines?.() ?? []))
     options.onResult?.(text)
   return report
@@ -478,7 +480,7 @@ export class Simulation implements LiveLab, WholeStage {
   }
 
   /** @throws VerdictError `ERR_MODULE_FAULT` if a user's code has failed, `ERR_DEVIATION` for other failures */
-  async end(): Promise<SimulationReport> {
+  async end<Own = unknown>(): Promise<SimulationReport & Own> {
     const { world, players, commands } = this
     // A paused machine could not shut down.
     for (const { name } of this.topology.nodes) world.machine(name).isPaused = false
@@ -498,7 +500,7 @@ export class Simulation implements LiveLab, WholeStage {
     const [fault] = this.rules.expect?.includes('code') ? [] : world.queueFaults
     if (fault !== undefined) throw new VerdictError(verdict, 'ERR_MODULE_FAULT', fault)
     checkVerdict(verdict, this.rules)
-    const reports: PlayerReports = Object.assign({}, ...players.map(player => player.report?.()))
+    const reports: RunReports & Own = Object.assign({}, ...players.map(player => player.report?.()))
     return {
       seed: this.topology.seed,
       seconds,

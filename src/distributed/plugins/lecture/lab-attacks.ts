@@ -1,6 +1,6 @@
 /** Attacks in a simulated lab. The lab file alone decides whether one succeeds: by `trust`, or by a filter. */
 
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/player/player.ts'
+import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
 import { markProgram, runtimeEnd } from '../../../lab/player/programs.ts'
 import type { Attack, AttackOutcome, AttackScene } from '../../lecture/attacks/bank.ts'
 import type { AttackName } from './events.ts'
@@ -20,10 +20,8 @@ async function loadAttacks(): Promise<NonNullable<typeof loaded>> {
   return loaded
 }
 
-declare module '../../../lab/player/player.ts' {
-  interface PlayerReports {
-    readonly attacks: readonly AttackReport[]
-  }
+export interface AttackReports {
+  readonly attacks: readonly AttackReport[]
 }
 
 export class LabAttacks extends Player {
@@ -91,7 +89,7 @@ export class LabAttacks extends Player {
     return this.last
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): AttackReports {
     return { attacks: this.reported }
   }
 }

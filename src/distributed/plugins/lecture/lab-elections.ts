@@ -1,6 +1,6 @@
 /** Elections in a simulated lab, step by step. */
 
-import { Player, type PlayerReports, type Plays } from '../../../lab/player/player.ts'
+import { Player, type Plays } from '../../../lab/player/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { type StepDocument, stepDocument, stepText } from '../../lecture/election/step-reports.ts'
 import { electionOf } from './node-election.ts'
@@ -10,11 +10,9 @@ export interface ElectionStep extends StepDocument {
   readonly seconds: number
 }
 
-declare module '../../../lab/player/player.ts' {
-  interface PlayerReports {
-    /** The steps of election members, in order. */
-    readonly elections: readonly ElectionStep[]
-  }
+export interface ElectionReports {
+  /** The steps of election members, in order. */
+  readonly elections: readonly ElectionStep[]
 }
 
 export class LabElections extends Player {
@@ -42,7 +40,7 @@ export class LabElections extends Player {
     return this.lab.names.some(name => electionOf(this.lab.node(name))?.isUnderWay)
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): ElectionReports {
     return { elections: this.steps }
   }
 }

@@ -1,5 +1,6 @@
 // @module-tag long
 /** Each lab of docs/examples/labs/fallacies: the program that believes the sentence breaks, ours does not, and the story has the figures. */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
@@ -7,7 +8,7 @@ import { sectionsOf } from '../../../../test/support/handouts.ts'
 import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
 import { FALLACIES } from './events.ts'
-import type { BeliefReport } from './lab-fallacies.ts'
+import type { BeliefReport, BeliefReports } from './lab-fallacies.ts'
 
 const FOLDER = fileURLToPath(new URL('../../../../docs/examples/labs/fallacies/', import.meta.url))
 const SECTIONS = sectionsOf('fallacies')
@@ -17,7 +18,7 @@ async function story(name: string, seed?: number): Promise<BeliefReport & { said
   const lab = readLab(`${FOLDER}${name}.yaml`, seed === undefined ? {} : { seed })
   // The attacks in the lab of the fourth fallacy have tests of their own.
   const events = lab.events!.filter(({ action }) => action !== 'attack')
-  const { beliefs } = await simulateLab({ ...lab, events }, { say: line => said.push(line) })
+  const { beliefs } = await simulateLab<BeliefReports>({ ...lab, events }, { say: line => said.push(line) })
   expect(beliefs).toHaveLength(1)
   // The handout has the story of the file as it is.
   if (seed === undefined)
@@ -60,7 +61,7 @@ describe('the fallacies of distributed computing', () => {
   it('1-reliable, with answers that come after the timeout: nothing is lost, and each call runs ten times', async () => {
     const text = readFileSync(`${FOLDER}1-reliable.yaml`, 'utf8')
     const slow = text.replace('delay: 10ms, loss: 10%', 'delay: 200ms, loss: 0%')
-    const { beliefs } = await simulateLab(parseLab('slow.yaml', slow))
+    const { beliefs } = await simulateLab<BeliefReports>(parseLab('slow.yaml', slow))
     expect(beliefs).toMatchObject([{ naive: { figures: { total: 500 } }, ours: { figures: { total: 50 } } }])
   })
 
@@ -134,7 +135,9 @@ events:
   - at 1s: kill server
 `
     const said: string[] = []
-    const { beliefs } = await simulateLab(parseLab('death.yaml', text), { say: line => said.push(line) })
+    const { beliefs } = await simulateLab<BeliefReports>(parseLab('death.yaml', text), {
+      say: line => said.push(line),
+    })
     expect(beliefs).toMatchObject([{ naive: null, ours: null }])
     expect(said).toContain('1.000 s: the naive program did not get to its end: server has ended')
   })

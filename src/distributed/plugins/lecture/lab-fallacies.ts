@@ -3,7 +3,7 @@
  * a Putnext program does the same job.
  */
 
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/player/player.ts'
+import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
 import { markProgram, runtimeEnd } from '../../../lab/player/programs.ts'
 import type { LabEvent } from '../../../lab/topology/topology.ts'
 import { fallacies } from '../../lecture/fallacies/fallacies.ts'
@@ -23,11 +23,9 @@ export interface BeliefReport {
   readonly ours: Ending | null
 }
 
-declare module '../../../lab/player/player.ts' {
-  interface PlayerReports {
-    /** Results of the fallacy demonstrations, for the naive program and for Putnext's. */
-    readonly beliefs: readonly BeliefReport[]
-  }
+export interface BeliefReports {
+  /** Results of the fallacy demonstrations, for the naive program and for Putnext's. */
+  readonly beliefs: readonly BeliefReport[]
 }
 
 export class LabFallacies extends Player {
@@ -109,7 +107,7 @@ export class LabFallacies extends Player {
     return this.last
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): BeliefReports {
     return { beliefs: this.reported }
   }
 

@@ -1,7 +1,10 @@
 // @module-tag heavy
+
 import { expect, it } from 'vitest'
 import { parseLab, readLab } from '../../../lab/file/lab-file.ts'
 import { simulateLab } from '../../../lab/sim/lab.ts'
+import type { CommitReports } from './lab-commits.ts'
+import type { CountReports } from './lab-groups.ts'
 
 const example = (name: string): string => `docs/examples/labs/${name}.yaml`
 
@@ -17,7 +20,7 @@ events:
   - at 1s: count p a b c every=100ms
   - at 3s: kill r for=3s
   - at 7s: kill a for=3s`
-  const { counts } = await simulateLab(parseLab('f', text, { mode: 'sim' }))
+  const { counts } = await simulateLab<CountReports>(parseLab('f', text, { mode: 'sim' }))
   expect(counts).toMatchObject([{ by: ['p'], stores: ['a', 'b', 'c'], twice: [] }])
   // Without c they never stop. Without a they do until another one leads.
   expect(counts[0]!.counted).toBeGreaterThan(80)
@@ -55,13 +58,13 @@ it('reservation.yaml: there is one master, until the device fails: then there is
 })
 
 it('commit.yaml: the coordinator dies at each step, and nothing is half done', async () => {
-  const { commits } = await simulateLab(readLab(example('commit')))
+  const { commits } = await simulateLab<CommitReports>(readLab(example('commit')))
   const all = ['n1', 'n2', 'n3']
   expect(commits).toMatchObject([{ undone: all }, { undone: all }, { done: all }, { done: all }])
 })
 
 it('three-phase.yaml: under a partition three-phase commit is half done, E3PC is not', async () => {
-  const { commits } = await simulateLab(readLab(example('three-phase')))
+  const { commits } = await simulateLab<CommitReports>(readLab(example('three-phase')))
   const all = ['n1', 'n2', 'n3']
   expect(commits).toMatchObject([
     { protocol: 'three-phase', done: all },
@@ -72,7 +75,9 @@ it('three-phase.yaml: under a partition three-phase commit is half done, E3PC is
 
 it('split-brain.yaml: a minority waits, a majority goes on; stores without that rule give numbers twice', async () => {
   const said: string[] = []
-  const { counts } = await simulateLab(readLab(example('split-brain')), { say: line => said.push(line) })
+  const { counts } = await simulateLab<CountReports>(readLab(example('split-brain')), {
+    say: line => said.push(line),
+  })
   const apart = said.slice(
     said.findIndex(line => line.includes('partition')),
     said.findIndex(line => line.endsWith('heal')),
@@ -90,7 +95,7 @@ it.each([
   ['one-way', ['n1', 'n3']],
 ])('%s.yaml: another member leads, and a program counts on without a gap', async (name, leaders) => {
   const said: string[] = []
-  const { counts } = await simulateLab(readLab(example(name)), { say: line => said.push(line) })
+  const { counts } = await simulateLab<CountReports>(readLab(example(name)), { say: line => said.push(line) })
   expect(said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(leaders)
   const numbers = said.flatMap(line => / counts (\d+)$/.exec(line)?.[1] ?? [])
   // Twice a second for thirteen seconds, but for those in which it waits for a leader.
@@ -101,7 +106,9 @@ it.each([
 
 it('dying-device.yaml: a quorum device dies, helps one node to go on, and is told anew what it has forgotten', async () => {
   const said: string[] = []
-  const { counts } = await simulateLab(readLab(example('dying-device')), { say: line => said.push(line) })
+  const { counts } = await simulateLab<CountReports>(readLab(example('dying-device')), {
+    say: line => said.push(line),
+  })
   const leaders = said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])
   expect(leaders).toEqual(['n1', 'n2', 'n1', 'n2', 'n2'])
   const counted = said.filter(line => / anna counts \d+$/.test(line)).map(line => Number.parseFloat(line))
@@ -129,7 +136,7 @@ events:
   - at 30s: heal
 `
   const said: string[] = []
-  const { counts } = await simulateLab(parseLab('f', text, { mode: 'sim' }), {
+  const { counts } = await simulateLab<CountReports>(parseLab('f', text, { mode: 'sim' }), {
     say: line => said.push(line),
   })
   expect(said.flatMap(line => / (\w+) leads: /.exec(line)?.[1] ?? [])).toEqual(['n1', 'n2', 'n1'])

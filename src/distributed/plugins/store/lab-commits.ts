@@ -1,6 +1,6 @@
 /** Transactions across the stores of a simulated lab, and their outcome on each node. */
 
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/player/player.ts'
+import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
 import { markProgram } from '../../../lab/player/programs.ts'
 import { connectStore } from '../../store/client/remote.ts'
 import { commitAmong, commitTogether, type Share } from '../../store/commit/together.ts'
@@ -27,10 +27,8 @@ interface Begun {
 /** How long a change waits for an unresponsive store, in ms. */
 const TIMEOUT_MS = 10_000
 
-declare module '../../../lab/player/player.ts' {
-  interface PlayerReports {
-    readonly commits: readonly CommitReport[]
-  }
+export interface CommitReports {
+  readonly commits: readonly CommitReport[]
 }
 
 export class LabCommits extends Player {
@@ -96,7 +94,7 @@ export class LabCommits extends Player {
     return this.summary()
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): CommitReports {
     return { commits: this.outcomes }
   }
 

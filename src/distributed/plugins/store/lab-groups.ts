@@ -1,7 +1,7 @@
 /** Replicated stores in a simulated lab: they are founded and used. */
 
 import { readTimeMs } from '../../../lab/file/events/events.ts'
-import { Player, type PlayerReports, type Plays, type ResultLine } from '../../../lab/player/player.ts'
+import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { foundGroup, Group } from '../../store/client/group.ts'
 import { STORE_PORT } from '../../store/protocol/port.ts'
@@ -25,11 +25,9 @@ interface Begun {
   readonly run: Promise<void>
 }
 
-declare module '../../../lab/player/player.ts' {
-  interface PlayerReports {
-    /** Reports of programs that count in a store. */
-    readonly counts: readonly CountReport[]
-  }
+export interface CountReports {
+  /** Reports of programs that count in a store. */
+  readonly counts: readonly CountReport[]
 }
 
 export class LabGroups extends Player {
@@ -90,7 +88,7 @@ export class LabGroups extends Player {
     return this.summary()
   }
 
-  override report(): Partial<PlayerReports> {
+  override report(): CountReports {
     return { counts: this.reports() }
   }
 

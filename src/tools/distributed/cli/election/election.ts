@@ -1,5 +1,7 @@
 /** `putnext election`: runs an election on live nodes, or on a lab file in virtual time. */
+
 import { statSync } from 'node:fs'
+import type { ElectionReports } from '../../../../distributed/plugins/lecture/lab-elections.ts'
 import { readLab } from '../../../../lab/file/lab-file.ts'
 import { simulateLab } from '../../../../lab/sim/lab.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
@@ -37,7 +39,7 @@ async function electInSimulation({ args, out }: Invocation, file: string): Promi
     elections: steps,
     seconds,
     verdict,
-  } = await simulateLab(lab, { say: text => out.line(text), rules })
+  } = await simulateLab<ElectionReports>(lab, { say: text => out.line(text), rules })
   const numbers = [...new Set(steps.map(step => step.election))].filter(number => number > 0)
   const elections = numbers.map(number => {
     const own = steps.filter(step => step.election === number)
