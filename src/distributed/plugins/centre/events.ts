@@ -3,12 +3,6 @@
 import type { LabActions } from '../../../lab/plugin.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 
-declare module '../../../lab/topology/topology.ts' {
-  interface PartActions {
-    centre: 'configure'
-  }
-}
-
 export const CENTRE_EVENTS: LabActions<PartActions['centre']> = {
   configure: {
     targets: ['node', 2],

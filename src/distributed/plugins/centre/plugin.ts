@@ -48,7 +48,6 @@ declare module '../../../node/services/hooks.ts' {
   }
 }
 
-export type * from './events.ts'
 export type * from './in-lab.ts'
 export type * from './in-node.ts'
 

@@ -3,12 +3,6 @@
 import type { LabActions } from '../../../lab/plugin.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 
-declare module '../../../lab/topology/topology.ts' {
-  interface PartActions {
-    cluster: 'work' | 'wordcount'
-  }
-}
-
 export const CLUSTER_EVENTS: LabActions<PartActions['cluster']> = {
   work: { targets: ['nodes', 1], options: { pieces: /^[1-9]\d{0,2}$/ }, isProgram: true, after: 'count' },
   wordcount: {

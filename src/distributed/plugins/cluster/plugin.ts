@@ -53,7 +53,6 @@ declare module '../../../node/services/declaration.ts' {
   }
 }
 
-export type * from './events.ts'
 export type * from './in-lab.ts'
 
 export const clusterPlugin: LabPlugin = {

@@ -32,12 +32,6 @@ export type AttackName = (typeof ATTACKS)[number]
 /** Maximum calls, guesses or changes per story. */
 const TIMES_MAX = 10_000
 
-declare module '../../../lab/topology/topology.ts' {
-  interface PartActions {
-    lecture: 'elect' | 'believe' | 'attack'
-  }
-}
-
 export const LECTURE_EVENTS: LabActions<PartActions['lecture']> = {
   elect: { targets: ['node', 1], isProgram: true, after: 'commit' },
   believe: {

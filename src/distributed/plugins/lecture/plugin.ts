@@ -10,8 +10,6 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
-export type * from './events.ts'
-
 export const lecturePlugin: LabPlugin = {
   name: 'lecture',
   order: 50,

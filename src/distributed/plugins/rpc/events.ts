@@ -5,12 +5,6 @@ import type { LabActions } from '../../../lab/plugin.ts'
 import type { PartActions } from '../../../lab/topology/topology.ts'
 import { parseAddress } from '../../../stack/base/address/address.ts'
 
-declare module '../../../lab/topology/topology.ts' {
-  interface PartActions {
-    rpc: 'call' | 'stop-call'
-  }
-}
-
 export const RPC_EVENTS: LabActions<PartActions['rpc']> = {
   call: {
     targets: ['node', 2],

@@ -12,7 +12,6 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
-export type * from './events.ts'
 export type * from './in-lab.ts'
 export type * from './transport-key.ts'
 

@@ -7,12 +7,6 @@ import { didYouMean, suggestion } from '../../../stack/base/text/did-you-mean.ts
 /** Protocols of `commit`. The first is the default. */
 export const COMMIT_PROTOCOLS = ['two-phase', 'e3pc', 'three-phase'] as const
 
-declare module '../../../lab/topology/topology.ts' {
-  interface PartActions {
-    store: 'rot' | 'hold' | 'commit' | 'found' | 'count'
-  }
-}
-
 export const STORE_EVENTS: LabActions<PartActions['store']> = {
   rot: { targets: ['node', 1], undo: 'start', after: 'power-off' },
   hold: {

@@ -16,7 +16,6 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
-export type * from './events.ts'
 export type * from './in-node.ts'
 
 export const storePlugin: LabPlugin = {
