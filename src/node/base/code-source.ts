@@ -5,6 +5,7 @@ import type { Disk } from '../../stack/machine/disk.ts'
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { AuditAction } from '../../stack/transport/audit.ts'
 import { pluginHooks } from '../given-plugins.ts'
+import type { FileLocator, SignedFiles, VerifiedModule } from './verified-code.ts'
 
 /** The part of a node file's `modules` that concerns signatures. */
 export interface SigningConfig {
@@ -29,6 +30,10 @@ export interface CodeSource {
 /** A source that refuses code without a trusted signature, and versions older than the one loaded last. */
 export interface CodeGate extends CodeSource {
   readonly allowingOlder: CodeSource
+  /** Verifies a program and remembers its version. @throws StackError `ERR_ACCESS` */
+  admit(shown: string, locate: FileLocator): Promise<SignedFiles>
+  /** Like {@link admit}, for a module that another thread imports. */
+  admitModule(path: string): Promise<VerifiedModule>
 }
 
 /** The running node behind a gate. */

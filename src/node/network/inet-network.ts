@@ -15,6 +15,7 @@ import type { Stream } from '../../stack/streams/stream.ts'
 import { checkForwarding } from '../../stack/transport/rpc-transport.ts'
 import { limitsForBuffers, TCP_SETTINGS, type TcpSettings } from '../../stack/transport/settings.ts'
 import type { AddressLink } from '../base/address-link.ts'
+import type { PacketBalancer } from '../base/packet-balancer.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import { prefixOf } from '../config/network.ts'
 import { openDatagramEndpoint } from './datagram-endpoint.ts'
@@ -31,7 +32,6 @@ import type {
   PartCounters,
   StreamOptions,
 } from './network.ts'
-import type { PacketBalancer } from './packet-balancer.ts'
 
 const tcpOf = ({ tcp }: NodeConfig): NodeConfig['tcp'] => ({ ...tcp, ...limitsForBuffers(tcp) })
 

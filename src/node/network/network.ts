@@ -8,9 +8,9 @@ import type { StreamNetwork, StreamSocket } from '../../stack/socket/stream-list
 import type { Runtime } from '../../stack/streams/runtime.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
 import type { AddressLink } from '../base/address-link.ts'
+import type { PacketBalancer } from '../base/packet-balancer.ts'
 import type { NodeConfig, RouteConfig } from '../config/config.ts'
 import type { ServicesConfig } from '../config/services.ts'
-import type { PacketBalancer } from './packet-balancer.ts'
 
 /** Counters of the parts of the network, by part and name. */
 export type PartCounters = Readonly<Record<string, Readonly<Record<string, number>>>>

@@ -13,6 +13,7 @@ import type { Audit } from '../../stack/transport/audit.ts'
 import type { AddressLink } from '../base/address-link.ts'
 import type { CodeGate } from '../base/code-source.ts'
 import type { ModuleState } from '../base/find-running.ts'
+import type { PacketBalancer } from '../base/packet-balancer.ts'
 import type { LimitReporter } from './service-limit.ts'
 
 export interface ServicePort {
@@ -51,6 +52,7 @@ export interface ServiceNetwork extends StreamNetwork {
   describe(): unknown
   holdAddress?(address: string): void
   releaseAddress?(address: string): void
+  balance?(): Promise<PacketBalancer>
   /** @internal */
   linkOf?(address: string): AddressLink | null
 }
@@ -65,6 +67,7 @@ export interface ImportedFile {
 
 /** The parts of a node that a service may show to people elsewhere. */
 export interface ObservedNode {
+  readonly config: Pick<NodeOutline, 'name' | 'audit'>
   readonly events: { since(): readonly object[]; listen(listener: (event: object) => void): () => void }
   status(): {
     readonly name: string
@@ -147,6 +150,8 @@ export interface NodeOutline {
   readonly name: string
   readonly kind: string
   readonly forwarding: boolean
+  readonly trust?: object | undefined
+  readonly audit?: { readonly directory: string; readonly whenFull: 'refuse' | 'continue' } | undefined
   readonly services: Readonly<Record<string, unknown>>
 }
 

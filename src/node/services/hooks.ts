@@ -31,6 +31,10 @@ export interface OptionEffects {
   readonly commands?: readonly string[]
   /** Maps of options for a module or a user's service. They have no schema here, so a secret is known by its name. */
   readonly foreign?: readonly string[]
+  /** Options with which a node takes programs, their arguments or access to files from a store. */
+  readonly takesWork?: readonly string[]
+  /** Options that choose that store, or who may put work into it. */
+  readonly choosesWork?: readonly string[]
 }
 
 export const isProtected = (config: NodeOutline): boolean =>

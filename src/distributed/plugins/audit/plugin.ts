@@ -11,17 +11,6 @@ declare module '../../../node/config/schema.ts' {
   }
 }
 
-declare module '../../../node/services/declaration.ts' {
-  interface NodeOutline {
-    readonly audit?: object | undefined
-  }
-  interface ObservedNode {
-    readonly config: {
-      readonly audit?: { readonly directory: string; readonly whenFull: 'refuse' | 'continue' } | undefined
-    }
-  }
-}
-
 export type * from './in-lab.ts'
 
 export const auditPlugin: LabPlugin = {

@@ -1,18 +1,11 @@
 /** The load balancer. */
 
 import type { LabPlugin } from '../../../lab/plugin.ts'
-import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
 import { balancer } from '../../service/balancer/declaration.ts'
 
 declare module '../../../node/config/services.ts' {
   interface Services {
     balancer: typeof balancer
-  }
-}
-
-declare module '../../../node/services/declaration.ts' {
-  interface ServiceNetwork {
-    balance?(): Promise<PacketBalancer>
   }
 }
 

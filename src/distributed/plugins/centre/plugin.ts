@@ -39,15 +39,6 @@ declare module '../../../node/services/declaration.ts' {
   }
 }
 
-declare module '../../../node/services/hooks.ts' {
-  interface OptionEffects {
-    /** Options with which a node takes programs, their arguments or access to files from a store. */
-    readonly takesWork?: readonly string[]
-    /** Options that choose that store, or who may put work into it. */
-    readonly choosesWork?: readonly string[]
-  }
-}
-
 export type * from './in-lab.ts'
 export type * from './in-node.ts'
 

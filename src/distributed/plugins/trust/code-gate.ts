@@ -1,9 +1,9 @@
 /** The gate of a node with `modules.trusted`. Only a node that has the key loads this file. */
 
 import type { GatedNode, SigningConfig } from '../../../node/base/code-source.ts'
+import type { SignedFiles } from '../../../node/base/verified-code.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
 import { SignedCode } from '../../trust/signatures/signed-code.ts'
-import type { SignedFiles } from '../../trust/signatures/signed-files.ts'
 
 export function openGate(config: SigningConfig, directory: string, node: GatedNode | null): SignedCode {
   if (node === null) return new SignedCode(config, directory, new HostDisk(null), null)

@@ -88,7 +88,7 @@ export const trustInNode: Partial<NodePlugin> = {
     }
   },
   gauges,
-  protects: config => 'trust' in config && config.trust !== undefined,
+  protects: config => config.trust !== undefined,
   warnings: ({ trust }) =>
     trust?.authority !== undefined && trust.certificate.includes('-----BEGIN ')
       ? ['trust.certificate is PEM text, so a restart forgets renewals and revocations: use a file']

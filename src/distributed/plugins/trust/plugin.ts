@@ -2,7 +2,6 @@
 
 import type { LabPlugin } from '../../../lab/plugin.ts'
 import { authority } from '../../service/authority/declaration.ts'
-import type { SignedCode } from '../../trust/signatures/signed-code.ts'
 import { gateHooks } from './gate-hooks.ts'
 import { trustInNode } from './in-node.ts'
 import { trustSchema } from './options.ts'
@@ -17,16 +16,6 @@ declare module '../../../node/config/schema.ts' {
 declare module '../../../node/config/services.ts' {
   interface Services {
     authority: typeof authority
-  }
-}
-
-declare module '../../../node/base/code-source.ts' {
-  interface CodeGate extends Pick<SignedCode, 'admit' | 'admitModule'> {}
-}
-
-declare module '../../../node/services/declaration.ts' {
-  interface NodeOutline {
-    readonly trust?: object | undefined
   }
 }
 

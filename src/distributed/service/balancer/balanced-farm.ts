@@ -3,13 +3,13 @@
  * forwarder.
  */
 
+import type { PacketService } from '../../../node/base/packet-balancer.ts'
 import type {
   BackendView,
   BalancedMode,
   BalancedProtocol,
   FarmView,
 } from '../../../node/control/farm-messages.ts'
-import type { PacketService } from '../../../node/network/packet-balancer.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

@@ -2,8 +2,8 @@
 
 import { isIP } from 'node:net'
 import * as v from 'valibot'
+import { IDLE_MS } from '../../../node/base/packet-balancer.ts'
 import type { BalancedProtocol } from '../../../node/control/farm-messages.ts'
-import { IDLE_MS } from '../../../node/network/packet-balancer.ts'
 import { declareService, type NodeOutline } from '../../../node/services/declaration.ts'
 import { wholeNumber } from '../../../node/services/options.ts'
 import { StackError } from '../../../stack/base/errors.ts'

@@ -1,6 +1,6 @@
 /** Computes each backend's share of a farm from its known state. A core without I/O; times are milliseconds. */
 
-import type { PacketMember } from '../../../node/network/packet-balancer.ts'
+import type { PacketMember } from '../../../node/base/packet-balancer.ts'
 import type { CheckResult } from './checks.ts'
 
 /** A backend's health: `checking` until the first check result, then `well` (healthy) or `ill` (unhealthy). */

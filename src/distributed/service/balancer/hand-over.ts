@@ -4,7 +4,7 @@
  * writes by a former holder are harmless.
  */
 
-import type { PacketBalancer } from '../../../node/network/packet-balancer.ts'
+import type { PacketBalancer } from '../../../node/base/packet-balancer.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import { within } from '../../../stack/base/again.ts'
 import { pause } from '../../../stack/base/delay.ts'

@@ -9,9 +9,9 @@
  *   Clients should not notice even two failed servers. A request that crashes its server can crash five.
  */
 
+import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/base/packet-balancer.ts'
 import type { BalancerStatus } from '../../../node/control/farm-messages.ts'
 import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
-import { IDLE_MS, type PacketBalancer, type PacketService } from '../../../node/network/packet-balancer.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'

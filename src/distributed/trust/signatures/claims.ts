@@ -4,25 +4,10 @@
  * A service's signature records only that the file loads, as `check: loads`.
  */
 
+import type { SignedClaims } from '../../../node/base/verified-code.ts'
+
 /** Version of the fields that `module sign` writes. */
 export const CLAIMS_FORMAT = '1'
-
-export interface SignedClaims {
-  /** The {@link CLAIMS_FORMAT}; absent in the comments of other tools. */
-  readonly putnext?: string
-  /** Time of signing, in seconds since 1970. */
-  readonly timestamp?: string
-  /** Name of the signed file, without its folder. */
-  readonly file?: string
-  /** Length of the signed file, in bytes. */
-  readonly size?: string
-  readonly name?: string
-  readonly version?: string
-  /** Result of `module check`. */
-  readonly check?: string
-  /** SHA-256 of the list of further files, in hexadecimal. */
-  readonly files?: string
-}
 
 const KEYS = ['timestamp', 'putnext', 'file', 'size', 'name', 'version', 'check', 'files'] as const
 const VERSION = /^v?(\d{1,15}(?:\.\d{1,15})*)(?:-([\w.-]+))?(?:\+[\w.-]+)?$/

@@ -3,20 +3,12 @@
 import { registerHooks } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { PreparedImport } from '../../../node/base/code-source.ts'
+import type { VerifiedModule } from '../../../node/base/verified-code.ts'
 import type { FilesInMemory } from '../../../node/modules/memory-resolve.ts'
 import { resolveIn } from '../../../node/modules/resolve-import.ts'
 import { MOUNT_ROOT, markOf, resolveHook } from './hooks.ts'
 import { MemoryModules, REGISTRY_NAME, type VerifiedBytes } from './memory-modules.ts'
 import { sha256 } from './signed-files.ts'
-
-/** Verified files in a form that can be sent to a thread. */
-export interface VerifiedModule {
-  /** Absolute path of the signed file, without symbolic links. */
-  readonly path: string
-  readonly digest: string
-  /** The bytes of all files, by such paths. */
-  readonly files: ReadonlyMap<string, Uint8Array>
-}
 
 type ModulesByMark = Map<string, MemoryModules>
 

@@ -3,17 +3,11 @@
 import { realpathSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import type { CodeGate, CodeSource, PreparedImport, SigningConfig } from '../../../node/base/code-source.ts'
+import type { FileLocator, SignedFiles, VerifiedModule } from '../../../node/base/verified-code.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { prepareVerified, type VerifiedModule } from './memory-import.ts'
+import { prepareVerified } from './memory-import.ts'
 import type { SigningKey } from './minisign.ts'
-import {
-  type FileLocator,
-  LIST_ENDING,
-  readPublicKey,
-  readSignedFiles,
-  SIGNATURE_ENDINGS,
-  type SignedFiles,
-} from './signed-files.ts'
+import { LIST_ENDING, readPublicKey, readSignedFiles, SIGNATURE_ENDINGS } from './signed-files.ts'
 import { LoadedVersions } from './versions.ts'
 
 /** Finds the signature beside the given path, and the further files from the real one, as Node finds imports. */
@@ -57,14 +51,12 @@ export class SignedCode implements CodeGate {
     this.reported.set(name, signed.digest)
   }
 
-  /** Verifies a program and remembers its version. @throws StackError `ERR_ACCESS` */
   async admit(shown: string, locate: FileLocator): Promise<SignedFiles> {
     const signed = await this.verify(shown, locate, this.allowsOlder)
     await this.remember(signed, this.allowsOlder)
     return signed
   }
 
-  /** Like {@link admit}, for a module that another thread imports. */
   async admitModule(path: string): Promise<VerifiedModule> {
     return asModule(path, await this.admit(path, locateBeside(path)))
   }

@@ -7,8 +7,9 @@ import { createHash } from 'node:crypto'
 import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { basename } from 'node:path'
+import type { FileLocator, SignedFiles } from '../../../node/base/verified-code.ts'
 import { StackError } from '../../../stack/base/errors.ts'
-import { CLAIMS_FORMAT, parseClaims, type SignedClaims } from './claims.ts'
+import { CLAIMS_FORMAT, parseClaims } from './claims.ts'
 import { readKeyWord } from './key-word.ts'
 import {
   fitsComment,
@@ -30,22 +31,6 @@ export const SIGNED_BYTES_MAX = 256 * 1024 * 1024
 export const SIGNED_FILES_MAX = 10_000
 const SIGNATURE_BYTES_MAX = 16 * 1024
 const SIGN_AGAIN = 'get the original, or sign it again if you changed it yourself: putnext module sign FILE'
-
-export interface SignedFiles {
-  /** Name of the signed file, without its folder. */
-  readonly file: string
-  readonly keyId: string
-  /** The trusted comment; empty for a signature of signify. */
-  readonly comment: string
-  readonly claims: SignedClaims
-  /** The verified bytes of the signed file and its further files, by their paths from its folder. */
-  readonly contents: ReadonlyMap<string, Uint8Array>
-  /** SHA-256 that identifies all of `contents`, in hexadecimal. */
-  readonly digest: string
-}
-
-/** Maps a file's path from the signed file's folder to its place on the disk; null if there is no such file. */
-export type FileLocator = (relative: string) => string | null
 
 export const sha256 = (bytes: Uint8Array | string): string => createHash('sha256').update(bytes).digest('hex')
 

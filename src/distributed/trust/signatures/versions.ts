@@ -1,12 +1,12 @@
 /** The versions of signed code that a node loaded last. They are kept on its disk, so that a restart does not reset them. */
 
 import { dirname } from 'node:path'
+import type { SignedFiles } from '../../../node/base/verified-code.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isoTime } from '../../../stack/base/text/timestamp.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
 import { readIfThere, replaceWhole } from '../../../stack/machine/whole-file.ts'
 import { compareVersions } from './claims.ts'
-import type { SignedFiles } from './signed-files.ts'
 
 const FORMAT = 1
 const NAMES_MAX = 4_096

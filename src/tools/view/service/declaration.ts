@@ -41,7 +41,7 @@ export const view = declareService({
   dryRun: ({ port, address }, { network }) => address && network.listenStreams({ port, address }),
   check({ address, ticket, plumb }, node) {
     // The key exists only where its plug-in is given.
-    const hasAudit = 'audit' in node && node.audit !== undefined
+    const hasAudit = node.audit !== undefined
     const hasTrust = isProtected(node)
     if (plumb && hasAudit)
       return { key: 'plumb', message: 'changes by the page would not be in the audit log: use putnext plumb' }

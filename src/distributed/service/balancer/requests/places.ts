@@ -1,9 +1,5 @@
 /** The backends of one farm, for balancing requests: which one is next, and how many requests each has pending. */
-import type {
-  PacketMember,
-  PacketMemberView,
-  PacketService,
-} from '../../../../node/network/packet-balancer.ts'
+import type { PacketMember, PacketMemberView, PacketService } from '../../../../node/base/packet-balancer.ts'
 
 export interface BackendTarget {
   readonly address: string

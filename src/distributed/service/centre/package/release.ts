@@ -1,6 +1,7 @@
 /** Signs and verifies packages. A package is an archive with a signature in the format of minisign. */
+import type { SignedClaims } from '../../../../node/base/verified-code.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import { CLAIMS_FORMAT, formatClaims, type SignedClaims } from '../../../trust/signatures/claims.ts'
+import { CLAIMS_FORMAT, formatClaims } from '../../../trust/signatures/claims.ts'
 import {
   fitsComment,
   fitsContent,

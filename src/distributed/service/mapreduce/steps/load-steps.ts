@@ -1,9 +1,10 @@
 /** Loads a job's steps: modules, programs, or built-in reducers. */
+
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type { VerifiedModule } from '../../../../node/base/verified-code.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
-import type { VerifiedModule } from '../../../trust/signatures/memory-import.ts'
 import { type JobSpec, type Step, StepKind } from '../mapreduce-types.ts'
 import { combineBy } from '../task/collect.ts'
 import { functionMapper } from '../task/mapper.ts'

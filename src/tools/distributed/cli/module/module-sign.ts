@@ -3,12 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
-import {
-  CLAIMS_FORMAT,
-  formatClaims,
-  isVersion,
-  type SignedClaims,
-} from '../../../../distributed/trust/signatures/claims.ts'
+import { CLAIMS_FORMAT, formatClaims, isVersion } from '../../../../distributed/trust/signatures/claims.ts'
 import { prepareImport } from '../../../../distributed/trust/signatures/memory-import.ts'
 import {
   keyIdText,
@@ -28,6 +23,7 @@ import {
   sha256,
 } from '../../../../distributed/trust/signatures/signed-files.ts'
 import type { CodeSource } from '../../../../node/base/code-source.ts'
+import type { SignedClaims } from '../../../../node/base/verified-code.ts'
 import { importFile } from '../../../../node/modules/module-loader.ts'
 import { findModuleFile } from '../../../../node/modules/module-path.ts'
 import { StackError } from '../../../../stack/base/errors.ts'

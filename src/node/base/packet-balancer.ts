@@ -2,7 +2,7 @@
 
 import type { SharedFlow } from '../../stack/inet/balancer/sharing.ts'
 import type { Stream } from '../../stack/streams/stream.ts'
-import type { AddressLink } from '../base/address-link.ts'
+import type { AddressLink } from './address-link.ts'
 
 /** A backend, as the packet side sees it. */
 export interface PacketMember {
