@@ -21,17 +21,18 @@ import type { LabAction, LabEvent, LabMode, LabNode, Topology } from './topology
 /** A plug-in of nodes and labs. */
 export interface LabPlugin extends NodePlugin, LabHooks {}
 
-export interface LabHooks {
+/** @typeParam Input - a lab file with the plug-in's own keys, which are optional */
+export interface LabHooks<Input extends LabInput = LabInput> {
   // Reading the file
 
-  /** Keys at the top level of lab files. Add their types to `LabInput`. */
+  /** Keys at the top level of lab files. Add their names to `LabFileInput`, so that programs can write them. */
   readonly labKeys?: KeySet
   /** Returns the plug-in's settings that cannot act in this mode. The lab then does not run. */
-  ignoredInLab?(input: LabInput, mode: LabMode): readonly Complaint[]
+  ignoredInLab?(input: Input, mode: LabMode): readonly Complaint[]
   /** Keys on the nodes of lab files. A key of node files that neither hook declares is passed on as it is written. */
   readonly labNodeKeys?: LabNodeKeys
   /** Returns the nodes with the plug-in's own fields, as plain JSON. Services have addresses and absolute paths by now. */
-  placeInLab?(nodes: readonly LabNode[], file: LabReading): readonly LabNode[]
+  placeInLab?(nodes: readonly LabNode[], file: LabReading<Input>): readonly LabNode[]
   /** Turns those fields into keys of the node's file. */
   inNodeFile?(node: LabNode): NodeKeys | undefined
   /** Returns true if a node's dry run may find a mistake that its start only logs. `lab up` then makes that dry run. */
@@ -71,7 +72,7 @@ export interface LabHooks {
   graceMs?(node: Omit<LabNode, 'dependsOn'>): number
 }
 
-/** Add the types of these keys to `NodeInput`. */
+/** Add those that node files lack to `WrittenNode`, so that programs can write them. */
 export interface LabNodeKeys extends KeySet {
   /** The kinds of nodes on which the keys have an effect. On other nodes they get a notice, and are not inherited. */
   readonly actOn: 'stacks' | 'stacks and kernel hosts' | 'all nodes'
@@ -82,8 +83,8 @@ export interface LabNodeKeys extends KeySet {
 }
 
 /** A lab file while it is read. */
-export interface LabReading {
-  readonly input: LabInput
+export interface LabReading<Input extends LabInput = LabInput> {
+  readonly input: Input
   readonly mode: LabMode
   /** Base for the paths in the file. */
   readonly directory: string

@@ -496,8 +496,9 @@ const linksAndEvents = {
 type OutputOf<Entries extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<Entries, undefined>>
 
 export interface NodeInput extends OutputOf<typeof nodeEntries> {}
-export interface LabInput extends OutputOf<typeof labEntries & typeof linksAndEvents> {
-  readonly nodes: Readonly<Record<string, NodeInput | null>>
+/** A checked lab file. A plug-in extends it with its own keys. @typeParam OnNodes - its keys on nodes */
+export interface LabInput<OnNodes = unknown> extends OutputOf<typeof labEntries & typeof linksAndEvents> {
+  readonly nodes: Readonly<Record<string, (NodeInput & OnNodes) | null>>
   readonly defaults?:
     | {
         readonly node?: NodeInput | undefined
@@ -509,16 +510,16 @@ export interface LabInput extends OutputOf<typeof labEntries & typeof linksAndEv
 /** Makes the schema of a lab file with further keys, at its top level and on its nodes. */
 type InputOf<Entries extends v.ObjectEntries> = v.InferInput<v.StrictObjectSchema<Entries, undefined>>
 /** The keys that plug-ins add. Their values are checked when the lab is read. */
-type AddedKeys<Keys extends PropertyKey, Entries> = { [Key in Exclude<Keys, keyof Entries>]?: unknown }
+type AddedKeys<Keys extends PropertyKey> = { [Key in Keys]?: unknown }
 
 type WrittenNode = InputOf<typeof nodeEntries> &
-  AddedKeys<keyof NodeInput | keyof PluginKeys, typeof nodeEntries>
+  AddedKeys<'labels' | Exclude<keyof PluginKeys, keyof typeof nodeEntries>>
 type WrittenLink = v.InferInput<typeof linkDefaults>
 type TopEntries = typeof labEntries & typeof linksAndEvents
 
 /** The content of a lab file, as a program writes it. `version` and `name` may be left out. See docs/guides/labs.md. */
 export type LabFileInput = Partial<InputOf<TopEntries>> &
-  AddedKeys<Exclude<keyof LabInput, 'nodes' | 'defaults'>, TopEntries> & {
+  AddedKeys<'audit' | 'centre' | 'cluster' | 'stateMachines' | 'transport' | 'trust'> & {
     /** The settings of each node, by its name. */
     nodes: Record<string, WrittenNode | null>
     /** Settings for all nodes and all links. */

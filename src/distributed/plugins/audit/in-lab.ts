@@ -1,13 +1,13 @@
 /** The key `audit` of lab files. */
+
 import { resolve } from 'node:path'
 import * as v from 'valibot'
 import type { LabHooks } from '../../../lab/plugin.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
 import { type AuditConfig, auditSchema } from './options.ts'
 
-declare module '../../../lab/topology/schema.ts' {
-  interface LabInput {
-    readonly audit?: AuditConfig | undefined
-  }
+interface LabWithAudit extends LabInput {
+  readonly audit?: AuditConfig | undefined
 }
 
 declare module '../../../lab/topology/topology.ts' {
@@ -22,7 +22,7 @@ const labAuditSchema = v.pipe(
   v.description('As in a node file, for every stack that has a certificate. Each log is in DIRECTORY/NODE'),
 )
 
-export const auditInLab: LabHooks = {
+export const auditInLab: LabHooks<LabWithAudit> = {
   labKeys: { keys: { audit: labAuditSchema }, keysBefore: 'addressing' },
   placeInLab(nodes, { input: { audit }, mode, directory: base, complain, folderOf }) {
     if (audit === undefined) return nodes

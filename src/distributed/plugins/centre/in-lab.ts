@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import type { Complain } from '../../../lab/topology/complaints.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -33,14 +34,13 @@ const labCentreSchema = v.pipe(
 
 type CentreSettings = v.InferOutput<typeof centreSettings>
 
-declare module '../../../lab/topology/schema.ts' {
-  interface LabInput {
-    readonly centre?: v.InferOutput<typeof labCentreSchema> | undefined
-  }
-  interface NodeInput {
-    readonly labels?: v.InferOutput<typeof labelsSchema> | undefined
-    readonly centre?: boolean | undefined
-  }
+interface KeysOnNodes {
+  readonly labels?: v.InferOutput<typeof labelsSchema> | undefined
+  readonly centre?: boolean | undefined
+}
+
+interface LabWithCentre extends LabInput<KeysOnNodes> {
+  readonly centre?: v.InferOutput<typeof labCentreSchema> | undefined
 }
 
 declare module '../../../lab/topology/topology.ts' {
@@ -55,7 +55,7 @@ const follows = v.pipe(
   v.description("false: the stack does not follow the lab's centre. true: a centre follows it, too"),
 )
 
-export const centreInLab: LabHooks = {
+export const centreInLab: LabHooks<LabWithCentre> = {
   labKeys: { keys: { centre: labCentreSchema }, keysBefore: 'audit' },
   labNodeKeys: {
     keys: { labels: labelsSchema, centre: follows },
@@ -85,7 +85,7 @@ export const centreInLab: LabHooks = {
 /** Gives each managed node the key `centre` of its node file. */
 function withCentreKeys(
   nodes: readonly LabNode[],
-  { input, directory: base, complain, folderOf }: LabReading,
+  { input, directory: base, complain, folderOf }: LabReading<LabWithCentre>,
 ): readonly LabNode[] {
   const given = input.centre ?? []
   const written: Partial<CentreSettings> =

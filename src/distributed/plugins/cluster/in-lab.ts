@@ -1,7 +1,9 @@
 /** The key `cluster` of lab files, and the order in which the users of stores end. */
+
 import * as v from 'valibot'
 import type { LabHooks } from '../../../lab/plugin.ts'
 import type { LabKeyPath } from '../../../lab/topology/complaints.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { portNumber } from '../../../node/services/options.ts'
@@ -32,10 +34,8 @@ const labClusterSchema = v.pipe(
   v.description('The cluster of all nodes, whose store their services use: {name: NAME, store: NODE}'),
 )
 
-declare module '../../../lab/topology/schema.ts' {
-  interface LabInput {
-    readonly cluster?: v.InferOutput<typeof labClusterSchema> | undefined
-  }
+interface LabWithCluster extends LabInput {
+  readonly cluster?: v.InferOutput<typeof labClusterSchema> | undefined
 }
 
 declare module '../../../lab/topology/topology.ts' {
@@ -45,7 +45,7 @@ declare module '../../../lab/topology/topology.ts' {
   }
 }
 
-export const clusterInLab: LabHooks = {
+export const clusterInLab: LabHooks<LabWithCluster> = {
   labKeys: { keys: { cluster: labClusterSchema }, keysBefore: 'trust' },
   placeInLab(nodes, { input, complain, addressOf }) {
     if (input.cluster === undefined) return nodes

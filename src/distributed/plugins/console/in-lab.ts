@@ -1,14 +1,12 @@
 /** The key `power` of a lab's nodes. Commands read it from the lab's record, which outlasts the nodes. */
+
 import { resolve } from 'node:path'
 import type { LabHooks } from '../../../lab/plugin.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { NodeConfigInput } from '../../../node/config/schema.ts'
 import { powerSchema } from '../../service/power/options.ts'
 
-declare module '../../../lab/topology/schema.ts' {
-  interface NodeInput {
-    readonly power?: NodeConfigInput['power']
-  }
-}
+type LabWithPower = LabInput<{ readonly power?: NodeConfigInput['power'] }>
 
 declare module '../../../lab/topology/topology.ts' {
   interface LabNode {
@@ -17,7 +15,7 @@ declare module '../../../lab/topology/topology.ts' {
   }
 }
 
-export const powerInLab: LabHooks = {
+export const powerInLab: LabHooks<LabWithPower> = {
   labNodeKeys: {
     keys: { power: powerSchema },
     keysBefore: 'depends_on',

@@ -3,6 +3,7 @@
 import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
 import { markProgram, runtimeEnd } from '../../../lab/player/programs.ts'
 import type { Attack, AttackOutcome, AttackScene } from '../../lecture/attacks/bank.ts'
+import type { TrustedNodes } from '../trust/lab-authority.ts'
 import type { AttackName } from './events.ts'
 
 export interface AttackReport {
@@ -65,7 +66,8 @@ export class LabAttacks extends Player {
   }
 
   private sceneOf(names: readonly string[]): AttackScene {
-    const { lab, world, say } = this
+    const { world, say } = this
+    const lab: TrustedNodes = this.lab
     const nodes = [lab.node(names[0]!), lab.node(names[1]!), lab.node(names[2]!)] as const
     const { network } = nodes[1]
     return {

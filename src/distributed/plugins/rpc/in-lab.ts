@@ -1,5 +1,7 @@
 /** The key `transport` of lab files. */
+
 import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabModule, LabNode } from '../../../lab/topology/topology.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { readCommands } from '../../../stack/inet/filter/rules/read-commands.ts'
@@ -7,14 +9,10 @@ import type { FilterHook } from '../../../stack/inet/filter/rules/rule-set.ts'
 import { tellsTransports } from '../../../stack/inet/filter/tells-transports.ts'
 import { transportKey } from './transport-key.ts'
 
-declare module '../../../lab/topology/schema.ts' {
-  interface LabInput {
-    readonly transport?: string | undefined
-  }
-  interface NodeInput {
-    readonly transport?: string | undefined
-  }
+interface TransportKey {
+  readonly transport?: string | undefined
 }
+interface LabWithTransport extends LabInput<TransportKey>, TransportKey {}
 
 declare module '../../../lab/topology/topology.ts' {
   interface LabNode {
@@ -47,7 +45,10 @@ const filtersForwardedTcp = ({ filter, modules }: LabNode): boolean =>
 const isFilteringRouter = ({ kind, forward, filter, modules }: LabNode): boolean =>
   kind === 'stack' && forward !== false && (filter !== undefined || modules.some(rulesIn))
 
-function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReading): LabNode[] {
+function placeTransport(
+  nodes: readonly LabNode[],
+  { input, complain }: LabReading<LabWithTransport>,
+): LabNode[] {
   const placed = nodes.map(node => {
     const own = input.nodes[node.name]?.transport
     if (own !== undefined && node.kind !== 'stack')
@@ -69,7 +70,7 @@ function placeTransport(nodes: readonly LabNode[], { input, complain }: LabReadi
   return placed
 }
 
-export const transportInLab: LabHooks = {
+export const transportInLab: LabHooks<LabWithTransport> = {
   labKeys: {
     keys: { transport: transportKey('The transport that carries RPC on all stacks, as in a node file') },
     keysBefore: 'addressing',

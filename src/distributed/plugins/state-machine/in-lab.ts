@@ -1,8 +1,10 @@
 /** The key `stateMachines` of lab files, which gives every node its entry of `services.stateMachines`. */
+
 import { isAbsolute, resolve } from 'node:path'
 import * as v from 'valibot'
 import type { LabHooks, LabReading } from '../../../lab/plugin.ts'
 import type { LabKeyPath } from '../../../lab/topology/complaints.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import { declaredServices } from '../../../node/config/services.ts'
 import { noModuleFile } from '../../../node/modules/module-loader.ts'
@@ -38,10 +40,8 @@ const labMachines = v.pipe(
   ),
 )
 
-declare module '../../../lab/topology/schema.ts' {
-  interface LabInput {
-    readonly stateMachines?: v.InferOutput<typeof labMachines> | undefined
-  }
+interface LabWithStateMachines extends LabInput {
+  readonly stateMachines?: v.InferOutput<typeof labMachines> | undefined
 }
 
 const entriesOf = ({ services }: Pick<LabNode, 'services'>): StateMachineEntries =>
@@ -126,7 +126,7 @@ function withMachine(
   })
 }
 
-export const stateMachinesInLab: LabHooks = {
+export const stateMachinesInLab: LabHooks<LabWithStateMachines> = {
   labKeys: { keys: { stateMachines: labMachines }, keysBefore: 'addressing' },
   placeInLab: (nodes, file) =>
     Object.entries(file.input.stateMachines ?? {}).reduce(

@@ -9,7 +9,6 @@ declare module '../../../node/config/services.ts' {
   }
 }
 
-export type * from './in-lab.ts'
 export type * from './in-node.ts'
 
 export const stateMachinePlugin: LabPlugin = {

@@ -3,18 +3,12 @@ import * as v from 'valibot'
 import type { LabCertifier, LabHooks } from '../../../lab/plugin.ts'
 import type { LabAuthority } from './lab-authority.ts'
 import { joinedTrust, placeAuthority, withLabAuthority } from './lab-renewal.ts'
-import { labTrustSchema, placeTrust } from './lab-trust.ts'
+import { type LabWithTrust, labTrustSchema, placeTrust } from './lab-trust.ts'
 
 declare module '../../../lab/inproc/inproc-lab.ts' {
   interface InprocLab {
     /** Null for a lab without `trust`. */
     authority: LabAuthority | null
-  }
-}
-
-declare module '../../../lab/player/stage.ts' {
-  interface RunningNodes {
-    readonly authority: LabAuthority | null
   }
 }
 
@@ -62,7 +56,7 @@ const certifier: LabCertifier = {
   },
 }
 
-export const trustInLab: LabHooks = {
+export const trustInLab: LabHooks<LabWithTrust> = {
   labKeys: trustKey(
     'addressing',
     "Gives every node a certificate from the lab's own CA. Write true, or {allow, lifetime}",

@@ -1,6 +1,7 @@
 /** The authority of a lab with `trust`. It certifies each node at each start, with all its names and addresses. */
 
 import { announcedAddresses } from '../../../lab/file/plugin-settings.ts'
+import type { RunningNodes } from '../../../lab/player/stage.ts'
 import type { CertifierFiles } from '../../../lab/plugin.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
@@ -136,4 +137,9 @@ export function readLabAuthority(
       hint: 'write "trust: true" into its file',
     })
   return { ...readAuthority(directory.trust), isSimulated: directory.readTopology()?.mode === 'sim' }
+}
+
+/** A lab in one process, to which the certifier has given its authority. */
+export interface TrustedNodes extends RunningNodes {
+  readonly authority?: LabAuthority | null
 }

@@ -2,6 +2,7 @@
 
 import * as v from 'valibot'
 import type { LabReading } from '../../../lab/plugin.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
 import type { LabNode } from '../../../lab/topology/topology.ts'
 import { allowSchema, plainSchema, type TrustConfig } from './options.ts'
 import { ruleNames, unknownRules } from './trust-rules.ts'
@@ -36,14 +37,10 @@ export const labTrustSchema = v.union(
 type Services = Readonly<Record<string, unknown>>
 type LabTrustInput = v.InferOutput<typeof labTrustSchema>
 
-declare module '../../../lab/topology/schema.ts' {
-  interface LabInput {
-    readonly trust?: LabTrustInput | undefined
-  }
-  interface NodeInput {
-    readonly trust?: LabTrustInput | undefined
-  }
+interface TrustKey {
+  readonly trust?: LabTrustInput | undefined
 }
+export interface LabWithTrust extends LabInput<TrustKey>, TrustKey {}
 
 declare module '../../../lab/topology/topology.ts' {
   interface LabNode {
@@ -90,7 +87,10 @@ const strayRules = (trust: LabTrustInput | undefined, nodes: readonly { readonly
     ...new Set(nodes.flatMap(({ services }) => ruleNames(services))),
   ])
 
-export function placeTrust(nodes: readonly LabNode[], { input, complain }: LabReading): LabNode[] {
+export function placeTrust(
+  nodes: readonly LabNode[],
+  { input, complain }: LabReading<LabWithTrust>,
+): LabNode[] {
   for (const [rule, message] of strayRules(input.trust, nodes)) complain(['trust', 'allow', rule], message)
   return nodes.map(node => {
     const { name, kind, services } = node
