@@ -106,7 +106,8 @@ export class MachineLeader {
     this.noteStop(member)
     while (this.comparing !== null) await this.comparing
     if (this.isOver) return 0
-    const isNeeded = applier.version > 0 && !(applier.isAgreed && raft.lastIndex === log.committedIndex)
+    const hasAppliedAll = raft.lastIndex === log.committedIndex && !applier.isPaused
+    const isNeeded = applier.version > 0 && !(applier.isAgreed && hasAppliedAll)
     const checkpoint = isNeeded ? applier.checkpointEntry(this.options.time.nowMs, true) : null
     if (checkpoint !== null) await (this.comparing = this.compare(checkpoint, true))
     if (this.isOver) return 0
