@@ -2,7 +2,7 @@
 
 import { constants } from 'node:os'
 import { getSystemErrorName } from 'node:util'
-import { type ErrorCode, StackError } from '../base/errors.ts'
+import { type ErrorCode, StackError, type StackErrorOptions } from '../base/errors.ts'
 
 const { errno } = constants
 
@@ -52,6 +52,21 @@ export interface ErrnoAdvice {
 
 export type Advice = Readonly<Record<string, ErrnoAdvice>>
 
+/** A refusal by the host that keeps its errno, since several errnos share a code. */
+export class HostRefusal extends StackError {
+  readonly #errno: number
+
+  constructor(positive: number, code: ErrorCode, message: string, options?: StackErrorOptions) {
+    super(code, message, options)
+    this.#errno = positive
+  }
+
+  /** Whether `error` is a refusal with one of these errnos. */
+  static is(error: unknown, ...names: readonly (keyof typeof errno)[]): boolean {
+    return error instanceof HostRefusal && names.some(name => errno[name] === error.#errno)
+  }
+}
+
 const TOO_MANY_FILES: ErrnoAdvice = {
   meaning: 'the process has too many open files or devices',
   hint: 'raise the limit of "ulimit -Hn"; a process also drives at most 16,384 devices',
@@ -67,7 +82,7 @@ export function hostError(doing: string, positive: number, advice: Advice = {}):
   const known = advice[name] ?? (name === 'EMFILE' ? TOO_MANY_FILES : undefined)
   const code = known?.code ?? CODES.get(positive) ?? 'ERR_HOST'
   const message = `cannot ${doing}: ${known === undefined ? name : `${known.meaning} (${name})`}`
-  return new StackError(code, message, known?.hint === undefined ? {} : { hint: known.hint })
+  return new HostRefusal(positive, code, message, known?.hint === undefined ? {} : { hint: known.hint })
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Keeps the addresses, rules and routes of the kernel above a node equal to what the node's stack needs. */
 import { addressBytes, prefixBytes } from '../../../stack/base/address/address-bytes.ts'
+import { HostRefusal } from '../../../stack/host/host-error.ts'
 import type { LinkControl } from '../../../stack/host/netlink/links.ts'
 import * as rt from '../../../stack/host/netlink/rtnetlink.ts'
 import { encodeLookupRule, type LookupRule } from '../../../stack/host/netlink/rules.ts'
@@ -9,13 +10,13 @@ import { unless } from '../unless.ts'
 /** The rules for the node's addresses come before that of the table `local`, which has priority 0 at first. */
 const [OWN_PRIORITY, LOCAL_PRIORITY] = [1, 2]
 /** The kernel's answers if an address or a route is gone already. */
-const IS_GONE = /\b(ESRCH|EADDRNOTAVAIL|ENODEV|ENOENT)\b/
+const GONE = ['ESRCH', 'EADDRNOTAVAIL', 'ENODEV', 'ENOENT'] as const
 
 function remove(control: LinkControl, what: string, encode: (sequence: number) => Uint8Array): void {
   try {
     control.request(`remove ${what}`, encode)
   } catch (error) {
-    if (!IS_GONE.test((error as Error).message)) throw error
+    if (!HostRefusal.is(error, ...GONE)) throw error
   }
 }
 

@@ -3,8 +3,8 @@
  * of their own, which holds a copy of the address's route with `congctl`. No other connection is affected.
  */
 import { addressBytes } from '../../base/address/address-bytes.ts'
-import { StackError } from '../../base/errors.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
+import { HostRefusal } from '../host-error.ts'
 import type { LinkControl } from './links.ts'
 import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK, NLM_F_CREATE } from './netlink.ts'
 import { encodeTableRouteDelete, routeWithCongestion } from './route-congestion.ts'
@@ -69,7 +69,7 @@ export class PortCongestion {
       )
     } catch (error) {
       // The route has gone with its link.
-      if (!(error instanceof StackError && error.message.includes('ESRCH'))) throw error
+      if (!HostRefusal.is(error, 'ESRCH')) throw error
     }
   }
 

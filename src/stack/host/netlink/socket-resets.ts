@@ -2,7 +2,7 @@
 import { type ConnectionChoice, connectionTest } from '../../base/address/connection-choice.ts'
 import { StackError } from '../../base/errors.ts'
 import { IPPROTO_TCP } from '../../base/wire.ts'
-import { orThrow } from '../host-error.ts'
+import { HostRefusal, orThrow } from '../host-error.ts'
 import type { Shim } from '../shim.ts'
 import { LITTLE_ENDIAN, NetlinkWriter, NLM_F_ACK, NLM_F_DUMP } from './netlink.ts'
 import { AF_INET, AF_INET6 } from './rtnetlink.ts'
@@ -37,7 +37,7 @@ function destroy(shim: Shim, fd: number, family: number, id: Uint8Array): void {
         cause,
       })
     // The connection has ended since it was listed.
-    if (!/\b(ENOENT|ESTALE)\b/.test(cause.message)) throw cause
+    if (!HostRefusal.is(cause, 'ENOENT', 'ESTALE')) throw cause
   }
 }
 
