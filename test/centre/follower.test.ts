@@ -363,7 +363,7 @@ describe('a start', () => {
     expect(logged(/centre.*waiting/).at(-1)).toContain('the centre has not answered')
     expect(site.status('n1')).toMatchObject({
       serving: true,
-      unreachable: expect.stringContaining('no centre'),
+      unreachable: expect.stringMatching(/^no centre answers: \S+ port \d+: [a-z]/),
     })
     expect([serviceLog(), logged(/centre.away/).length]).toEqual([['start: a', 'start: a'], 2])
     await site.start('c1')

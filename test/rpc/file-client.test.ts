@@ -47,6 +47,10 @@ describe('nfs-client: the first connection', () => {
     listener.close()
   })
 
+  it('a refused connection is reported without the words of RPC', async () => {
+    expect(await connect()).toMatch(/^the file server at \S+ port \d+ cannot be reached: [^:]*refused[^:]*$/)
+  })
+
   it('a server that takes over from one that died just now is waited for', async () => {
     const server = new RpcServer(world.server)
     const { program, version } = NULL

@@ -499,7 +499,7 @@ describe('a store in etcd', () => {
 
   it('a node in front of etcd is refused if it is too old to tell a lost session from its own attempt', async () => {
     vi.spyOn(StoreV1Client.prototype, 'predecessors').mockRejectedValue(
-      new RpcError('answered', 'ERR_NOT_SUPPORTED', 'PROC_UNAVAIL'),
+      new RpcError('answered', 'ERR_NOT_SUPPORTED', 'PROC_UNAVAIL', { status: 'PROC_UNAVAIL' }),
     )
     await expect(inEtcd(true)).rejects.toThrow('too old')
   })

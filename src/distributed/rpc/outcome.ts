@@ -24,11 +24,13 @@ import { XdrError } from './xdr/index.ts'
  */
 export type RpcOutcome = 'refused' | 'unknown' | 'answered'
 
-/** Why a call failed: a whole clause, or one whose subject is the server and is left out. */
-export type FailureReason = string | { readonly server: string }
+/** Why a call failed: a whole clause, or one whose subject is the server and is left out. A detail follows it. */
+export type FailureReason = string | { readonly server: string; readonly detail?: string }
 
-const reasonText = (reason: FailureReason, server = 'the server'): string =>
-  typeof reason === 'string' ? reason : `${server} ${reason.server}`
+function reasonText(reason: FailureReason, server = 'the server'): string {
+  if (typeof reason === 'string') return reason
+  return `${server} ${reason.server}${reason.detail === undefined ? '' : `: ${reason.detail}`}`
+}
 
 interface RpcErrorOptions extends StackErrorOptions {
   /** @internal */
@@ -76,6 +78,11 @@ export class RpcError extends StackError {
   /** @internal */
   get reason(): FailureReason {
     return this.#reason
+  }
+
+  /** Why the server has denied the call, or why it cannot be reached. @internal */
+  get detail(): string | undefined {
+    return typeof this.#reason === 'string' ? undefined : this.#reason.detail
   }
 
   /** The message without the procedure, for a client that has its own name for the server. @internal */
@@ -221,7 +228,7 @@ function denied(procedure: string, reply: ReplyHeader): RpcError {
     'answered',
     'ERR_ACCESS',
     procedure,
-    { server: `denied the call: ${refusal?.message ?? name}` },
+    { server: 'denied the call', detail: refusal?.message ?? name },
     {
       status: name,
       hint:

@@ -1,10 +1,10 @@
 /** Putnext's own services have had all their procedures since the previous release, so a missing one shows an older. */
-import { StackError } from '../../stack/base/errors.ts'
+import { hasCause } from '../../stack/base/causes.ts'
 import { TooOld } from '../../stack/base/too-old.ts'
 
-/** Reads the message, since a call that a node makes for a command keeps no status. */
+/** The status is that of an `RpcError`, or of a call that a node has made for a command. */
 export const asTooOld = (error: unknown, peer: string): unknown =>
-  error instanceof StackError && error.message.includes('PROC_UNAVAIL') ? new TooOld(peer) : error
+  hasCause(error, cause => 'status' in cause && cause.status === 'PROC_UNAVAIL') ? new TooOld(peer) : error
 
 /** For `catch`. */
 export const refuseIfOld =

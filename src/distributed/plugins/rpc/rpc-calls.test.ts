@@ -4,6 +4,7 @@ import { FileSite } from '../../../../test/support/nfs/file-site.ts'
 import { makeNetHost, type TestHost } from '../../../../test/support/socket/host.ts'
 import type { RpcCallLine } from '../../../node/control/rpc-messages.ts'
 import { TcpListener } from '../../../stack/socket/tcp/listener.ts'
+import { RpcbindServer } from '../../rpc/rpcbind/server.ts'
 import { RPCBIND_PORT } from '../../rpc/rpcbind/well-known.ts'
 import { type RpcCallsRequest, rpcCalls } from './rpc-calls.ts'
 
@@ -19,6 +20,18 @@ const REQUEST: RpcCallsRequest = {
   // Longer than a test may take.
   timeoutMs: 3_600_000,
 }
+
+it('a refused connection names rpcbind, or the server that rpcbind has named', async () => {
+  const host = makeNetHost()
+  onTestFinished(() => host.finish())
+  const call = () => rpcCalls(host, REQUEST, new AbortController().signal, () => {})
+  await expect(call()).rejects.toThrow('no rpcbind listens at 127.0.0.1')
+  const rpcbind = await RpcbindServer.start(host)
+  const { program, version } = REQUEST
+  await rpcbind.here.set({ program, version, netid: 'tcp', address: '127.0.0.1.19.136' }, null)
+  await expect(call()).rejects.toThrow('nothing listens at 127.0.0.1 where its rpcbind says')
+  await rpcbind.close()
+})
 
 describe('node/rpc-calls: given up', () => {
   let host: TestHost

@@ -10,6 +10,7 @@ import { forOtherSystems, rpcTransportOf, type SocketHost } from '../../../stack
 import { type OpaqueAuth, sysAuth } from '../../rpc/auth.ts'
 import { checkedClient } from '../../rpc/client/checked-client.ts'
 import { RpcClient } from '../../rpc/client/client.ts'
+import type { RpcLookup } from '../../rpc/client/options.ts'
 import { connectPrivileged } from '../../rpc/client/privileged-port.ts'
 import { isAddress } from '../../rpc/client/source.ts'
 import { RpcError } from '../../rpc/outcome.ts'
@@ -74,7 +75,13 @@ export async function rpcCalls(
   const host = program < FIRST_UNASSIGNED_PROGRAM ? forOtherSystems(given) : given
   const carrier = transport === 'udp' ? 'tcp' : (rpcTransportOf(host) ?? 'tcp')
   const credentials = credentialsOf(request)
-  const place = port === undefined ? { lookup: rpcbindLookup(host, { address, timeoutMs }) } : { port }
+  let isRegistered = false
+  const lookup: RpcLookup = async (...wanted) => {
+    const registered = await rpcbindLookup(host, { address, timeoutMs })(...wanted)
+    isRegistered = true
+    return registered
+  }
+  const place = port === undefined ? { lookup } : { port }
   const serverRule = SERVER_RULES.get(program)
   const options = {
     address,
@@ -97,7 +104,7 @@ export async function rpcCalls(
   const privileged =
     isForFiles && transport === 'tcp' && isAddress(host, address)
       ? await connectPrivileged(host, options, signal).catch(error =>
-          Promise.reject(withPlace(error, request)),
+          Promise.reject(withPlace(error, request, isRegistered)),
         )
       : null
   const client =
@@ -112,7 +119,7 @@ export async function rpcCalls(
     await client.ready().catch(error => {
       // A store that failed the check is reported with the call, which the closed client refuses.
       if (signal.aborted || found.store !== undefined) return
-      throw carrier === 'tcp' ? withPlace(error, request) : error
+      throw carrier === 'tcp' ? withPlace(error, request, isRegistered) : error
     })
     const args = Buffer.from(request.args, 'base64')
     const procedure = rawProcedure(request)
@@ -130,8 +137,15 @@ export async function rpcCalls(
   }
 }
 
-/** Adds the server that refused to a "connection refused" error. */
-function withPlace(error: unknown, { address, port, transport, program }: RpcCallsRequest): unknown {
+/**
+ * Adds the server that refused to a "connection refused" error.
+ * @param isRegistered - whether rpcbind has given the program's port
+ */
+function withPlace(
+  error: unknown,
+  { address, port, transport, program }: RpcCallsRequest,
+  isRegistered: boolean,
+): unknown {
   if (!(error instanceof StackError) || error.code !== 'ERR_CONN_REFUSED') return error
   const explained = (message: string, hint: string) =>
     new StackError(error.code, message, { cause: error, hint })
@@ -142,9 +156,7 @@ function withPlace(error: unknown, { address, port, transport, program }: RpcCal
         : `"putnext rpc info ${address}" shows what an rpcbind there knows`
     return explained(`nothing listens at ${address} on ${transport} port ${port}`, hint)
   }
-  // An error that is not from connecting comes from the lookup's own calls to rpcbind.
-  if (!error.message.startsWith('connect:'))
-    return explained(`no rpcbind listens at ${address}`, "give the server's port: --port")
+  if (!isRegistered) return explained(`no rpcbind listens at ${address}`, "give the server's port: --port")
   return explained(
     `nothing listens at ${address} where its rpcbind says that program ${program} is`,
     'the server is gone, and did not unregister from its rpcbind: start it',

@@ -214,7 +214,7 @@ export class ClientEngine implements ConnectionOwner, DueHandler<ClientCall>, Re
   }
 
   private failUnreachable(error: StackError): void {
-    this.failWaiting(error.code, { server: `cannot be reached: ${error.message}` }, error)
+    this.failWaiting(error.code, { server: 'cannot be reached', detail: error.message }, error)
   }
 
   private failWaiting(code: StackError['code'], why: FailureReason, cause: unknown): void {

@@ -56,7 +56,9 @@ it('a key that has no bytes is refused, since it would equal other keys', async 
 
 it('refuses a node that is too old to have a procedure', async () => {
   const jobs = clientOf(() => {
-    throw new RpcError('answered', 'ERR_NOT_SUPPORTED', 'JOBS_SURVEY: PROC_UNAVAIL')
+    throw new RpcError('answered', 'ERR_NOT_SUPPORTED', 'JOBS_SURVEY: PROC_UNAVAIL', {
+      status: 'PROC_UNAVAIL',
+    })
   })
   await expect(jobs.list()).rejects.toThrow('runs a release of Putnext that is too old')
 })

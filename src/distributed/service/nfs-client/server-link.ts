@@ -181,16 +181,17 @@ export class ServerLink {
   private unreachable(error: unknown, program: number): unknown {
     if (!(error instanceof StackError)) return error
     const what = program === MOUNT ? 'the MOUNT program' : 'the file server'
-    const denied = /the server denied the call: (.*)/s.exec(error.message)?.[1]
+    const call = error instanceof RpcError ? error : null
+    const denied = call?.outcome === 'answered' ? call.detail : undefined
     const hint =
       error.code === 'ERR_NOT_FOUND' || denied !== undefined || isShutOut(error)
         ? error.hint
         : 'check the address, and that an NFS server runs there; its port can be named'
     // The connection was established, but no valid reply arrived.
-    const isSilent = error instanceof RpcError && error.outcome === 'unknown'
+    const isSilent = call?.outcome === 'unknown'
     const why = isSilent
       ? 'something takes connections there, but answers no calls'
-      : error.message.replace(/^.*cannot be reached: /, '')
+      : (call?.detail ?? error.message)
     const outcome = denied === undefined ? `cannot be reached: ${why}` : `denied the call: ${denied}`
     return new StackError(error.code, `${what} at ${this.name} ${outcome}`, {
       cause: error,

@@ -5,6 +5,7 @@ import { splitHostPort } from '../../../../stack/base/address/hosts.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { RpcClient } from '../../../rpc/client/client.ts'
+import { RpcError } from '../../../rpc/outcome.ts'
 import type { RpcProcedure } from '../../../rpc/stub-types.ts'
 import { UsedStores } from '../../../store/client/used-stores.ts'
 import { CentreOutcome, type CentreReply, centreV1Procedures } from '../protocol/centre-types.ts'
@@ -146,7 +147,7 @@ class RemoteCentre implements CentreLink {
       } catch (error) {
         signal.throwIfAborted()
         if (!(error instanceof StackError) || error.code === 'ERR_BAD_ARGUMENT') throw error
-        const reason = error.message.replace(`${procedure.name}: `, '')
+        const reason = error instanceof RpcError ? error.why() : error.message
         failures.push(new StackError(error.code, `${at}: ${reason}`, { cause: error }))
       }
       // A call beside this one may have found the next centre already.

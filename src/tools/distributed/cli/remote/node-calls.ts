@@ -72,8 +72,16 @@ export function throughNode(control: ControlClient, service: NodeService, signal
 
 /** A call that got no result. It may have run, unless the options say otherwise. */
 export class UnansweredCall extends StackError {
-  constructor(code: ErrorCode, message: string, options: StackErrorOptions = {}) {
+  /** See {@link RpcError.status}. */
+  readonly status: string | null
+
+  constructor(
+    code: ErrorCode,
+    message: string,
+    options: StackErrorOptions & { status?: string | null } = {},
+  ) {
     super(code, message, { mayHaveRun: true, ...options })
+    this.status = options.status ?? null
   }
 }
 
@@ -97,6 +105,7 @@ function refused(line: Extract<RpcCallLine, { kind: 'failed' }> | null, service:
   return new UnansweredCall('ERR_HOST', `the ${service.name}${place} did not answer: ${why}`, {
     mayHaveRun: line.outcome === 'unknown' || line.status === 'SYSTEM_ERR' || line.status === 'SUCCESS',
     hint: hintAfter(line, service),
+    status: line.status,
   })
 }
 
