@@ -5,7 +5,7 @@ import * as x509 from '@peculiar/asn1-x509'
 import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { PeerIdentity } from '../../../stack/transport/trust.ts'
-import { decode, decodeWhole, encode, extensionIn, keyFromInfo, serialText } from './der.ts'
+import { DerFault, decode, decodeWhole, encode, extensionIn, keyFromInfo, serialText } from './der.ts'
 import { isAcceptedKey } from './keys.ts'
 import { type AlternativeNames, type DistinguishedName, readAlternativeNames, readName } from './names.ts'
 import { pemBlocks, toPem } from './pem.ts'
@@ -80,10 +80,10 @@ function readCertificate(der: Uint8Array, fingerprint: string, source: string): 
     const whole = decode(der, x509.Certificate)
     const body = whole.tbsCertificate
     if (!encode(body.signature).equals(encode(whole.signatureAlgorithm)))
-      throw new Error('it names two different signature algorithms')
+      throw new DerFault('it names two different signature algorithms')
     const fromMs = body.validity.notBefore.getTime().getTime()
     const untilMs = body.validity.notAfter.getTime().getTime()
-    if (Number.isNaN(fromMs + untilMs)) throw new Error('it has an invalid date')
+    if (Number.isNaN(fromMs + untilMs)) throw new DerFault('it has an invalid date')
     const certificate = {
       der,
       fingerprint,

@@ -5,6 +5,9 @@ import { Extension, SubjectPublicKeyInfo } from '@peculiar/asn1-x509'
 import { StackError } from '../../../stack/base/errors.ts'
 import { publicKeyOf } from './keys.ts'
 
+/** A decoder's own objection to its input, as a clause for the user: `it is cut off`. */
+export class DerFault extends Error {}
+
 export const encode = (value: unknown): Buffer => Buffer.from(AsnConvert.serialize(value))
 
 /** Every element has at least two bytes, so the callers' limits of size also bound their number. */
@@ -27,7 +30,7 @@ export function integerExtension(extnID: string, value: bigint): Extension {
 export function extensionIn<T>(all: readonly Extension[], id: string, type: new () => T): T | null {
   const found = all.filter(({ extnID }) => extnID === id)
   // RFC 5280 §4.2: two programs could each believe a different one.
-  if (found.length > 1) throw new Error(`it has the extension ${id} twice`)
+  if (found.length > 1) throw new DerFault(`it has the extension ${id} twice`)
   return found[0] === undefined ? null : decode(found[0].extnValue.buffer, type)
 }
 
@@ -72,14 +75,13 @@ export function decodeWhole<T>(
 ): T {
   try {
     const size = sequenceBytes(der)
-    if (der.length > maxBytes) throw new Error(`it has more than ${maxBytes} bytes`)
-    if (size < 0) throw new Error('it is neither PEM nor DER')
+    if (der.length > maxBytes) throw new DerFault(`it has more than ${maxBytes} bytes`)
+    if (size < 0) throw new DerFault('it is neither PEM nor DER')
     if (size !== der.length)
-      throw new Error(size > der.length ? 'it is cut off' : 'other bytes follow its end')
+      throw new DerFault(size > der.length ? 'it is cut off' : 'other bytes follow its end')
     return read()
   } catch (cause) {
-    const { message } = cause as Error
-    const reason = /^(it|other) /.test(message) ? message : 'its structure is different'
+    const reason = cause instanceof DerFault ? cause.message : 'its structure is different'
     throw new StackError('ERR_BAD_ARGUMENT', `${source} is not ${what}: ${reason}`, {
       cause,
       hint: 'get it again from its source, as PEM or DER',

@@ -4,6 +4,7 @@ import * as x509 from '@peculiar/asn1-x509'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Certificate } from './certificate.ts'
 import {
+  DerFault,
   decode,
   decodeWhole,
   encode,
@@ -115,10 +116,10 @@ export function makeRevocationList(
 /** RFC 5280 §5.2: a delta list, or one for some reasons or for other issuers, must not be taken for a complete one. */
 function scopeOf(all: readonly x509.Extension[]): string {
   const critical = all.find(one => one.critical && one.extnID !== x509.id_ce_issuingDistributionPoint)
-  if (critical !== undefined) throw new Error(`it has the critical extension ${critical.extnID}`)
+  if (critical !== undefined) throw new DerFault(`it has the critical extension ${critical.extnID}`)
   const point = extensionIn(all, x509.id_ce_issuingDistributionPoint, x509.IssuingDistributionPoint)
   if (point?.onlySomeReasons || point?.indirectCRL || point?.onlyContainsAttributeCerts)
-    throw new Error('it is indirect, or only for some reasons or for attribute certificates')
+    throw new DerFault('it is indirect, or only for some reasons or for attribute certificates')
   return point === null ? '' : encode(point).toString('hex')
 }
 

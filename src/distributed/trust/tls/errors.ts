@@ -43,6 +43,15 @@ export const truncated = (): StackError =>
     },
   )
 
+/** The peer has sent the alert `certificate_revoked`. */
+export class RefusedAsRevoked extends StackError {
+  constructor() {
+    super('ERR_ACCESS', "the peer refused this side's certificate as revoked", {
+      hint: 'get a new one: a node with "putnext node join", a user with "putnext login"',
+    })
+  }
+}
+
 /** OpenSSL's reasons, each with its meaning and its remedy. */
 const REASONS: readonly (readonly [RegExp, StackError['code'], string, string])[] = [
   [
@@ -62,12 +71,6 @@ const REASONS: readonly (readonly [RegExp, StackError['code'], string, string])[
     'ERR_ACCESS',
     "the peer refused this side's certificate as expired",
     'renew it or log in again, and compare the clocks of both ends',
-  ],
-  [
-    /alert certificate revoked/,
-    'ERR_ACCESS',
-    "the peer refused this side's certificate as revoked",
-    'get a new one: a node with "putnext node join", a user with "putnext login"',
   ],
   [
     /alert unknown ca/,
@@ -103,6 +106,7 @@ const REASONS: readonly (readonly [RegExp, StackError['code'], string, string])[
 
 /** @param reason - OpenSSL's words */
 export function engineError(reason: string): StackError {
+  if (reason.includes('alert certificate revoked')) return new RefusedAsRevoked()
   const known = REASONS.find(([pattern]) => pattern.test(reason))
   if (known !== undefined) return new StackError(known[1], known[2], { hint: known[3] })
   return new StackError('ERR_PROTOCOL', `TLS failed: ${reason}`, {

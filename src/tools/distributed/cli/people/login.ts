@@ -32,6 +32,8 @@ import { readCertificates } from '../../../../distributed/trust/certificates/fil
 import { HeldCredentials } from '../../../../distributed/trust/certificates/held-credentials.ts'
 import { certifiedKeyOf } from '../../../../distributed/trust/certificates/issue.ts'
 import { enableTrust } from '../../../../distributed/trust/tls/enable.ts'
+import { RefusedAsRevoked } from '../../../../distributed/trust/tls/errors.ts'
+import { hasCause } from '../../../../stack/base/causes.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { forShell } from '../../../../stack/base/text/shell.ts'
 import { timeText } from '../../../../stack/base/text/timestamp.ts'
@@ -169,19 +171,22 @@ export const logout: CommandRun = async invocation => {
   const { host, out, signal } = invocation
   const place = existingTicketPaths(host.env)
   if (place === null) return out.report({ revoked: false }, 'you were not logged in')
-  const failure = await askAuthority(place, signal, (sockets, url, signal) => {
+  let wasRevoked = false
+  const failure = await askAuthority(place, signal, async (sockets, url, signal) => {
     const { credentials } = readTicket(place)
     KeptRevocations.load(place, credentials)
     const trust = enableTrust(sockets.runtime, credentials)
-    return new RemoteAuthority(sockets, url, trust, signal).postJson('/logout', {})
+    await new RemoteAuthority(sockets, url, trust, signal).postJson('/logout', {}).catch(error => {
+      wasRevoked = hasCause(error, cause => cause instanceof RefusedAsRevoked)
+      if (!wasRevoked) throw error
+    })
   })
   try {
     rmSync(place.ticket)
   } catch (error) {
     throw writeError(place.ticket, error)
   }
-  const wasRevoked = failure !== null && /certificate as revoked/.test(failure)
   const ending = wasRevoked ? '; it was revoked already' : failure === null ? ' and revoked' : ''
-  out.report({ revoked: failure === null || wasRevoked }, `logged out: the ticket is deleted${ending}`)
-  if (failure !== null && !wasRevoked) out.note(`it was not revoked now: ${failure}`)
+  out.report({ revoked: failure === null }, `logged out: the ticket is deleted${ending}`)
+  if (failure !== null) out.note(`it was not revoked now: ${failure}`)
 }
