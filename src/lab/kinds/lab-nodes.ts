@@ -1,5 +1,6 @@
 /** Finds the node that a caller of a lab names, and its control port. */
 
+import { NoSuchNode } from '../../node/base/not-found.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { formerHostHint } from '../../stack/base/address/former-names.ts'
 import { StackError } from '../../stack/base/errors.ts'
@@ -17,7 +18,7 @@ export function namedNode(
   if (node !== undefined) return node
   const ends = findLink(topology, name)?.ends.map(end => end.node)
   const known = topology.nodes.map(one => one.name)
-  throw new StackError('ERR_NOT_FOUND', `the lab ${lab} has no node ${name}`, {
+  throw new NoSuchNode(`the lab ${lab} has no node ${name}`, {
     hint: ends
       ? `that is a link; name a node at its end: ${ends.join(', ')}`
       : (formerHostHint(name, one => known.includes(one)) ?? didYouMean(name, known)),

@@ -1,6 +1,7 @@
 /** A lab that is up in namespaces, opened by name. Gives access to its journal, location and state. */
 
 import { dirname } from 'node:path'
+import { NoSuchLab, NoSuchNode } from '../../node/base/not-found.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { netnsPath } from '../../stack/host/namespace.ts'
@@ -84,7 +85,7 @@ export class RunningLab {
     const node = this.topology.nodes.find(one => one.name === name)
     if (node !== undefined) return node
     const known = this.topology.nodes.map(one => one.name)
-    throw new StackError('ERR_NOT_FOUND', `the lab ${this.name} has no node ${name}`, {
+    throw new NoSuchNode(`the lab ${this.name} has no node ${name}`, {
       hint: didYouMean(name, known),
     })
   }
@@ -165,7 +166,7 @@ export const onOtherMachines = (name: string): StackError =>
 
 export function noSuchLab(name: string, state?: string): StackError {
   const known = knownLabs(state)
-  return new StackError('ERR_NOT_FOUND', `there is no lab ${name}`, {
+  return new NoSuchLab(`there is no lab ${name}`, {
     hint: known.length === 0 ? 'no lab is there' : didYouMean(name, known),
   })
 }

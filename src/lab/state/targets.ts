@@ -1,5 +1,6 @@
 /** Resolves a word on a command line: a lab by its name or its file, or a node or a link of a lab. */
 import { existsSync } from 'node:fs'
+import { NoSuchLab } from '../../node/base/not-found.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { findLink, linkChoice, type Topology } from '../topology/topology.ts'
@@ -56,7 +57,7 @@ function resolve(
     throw new StackError('ERR_NOT_FOUND', `${word} is a lab, not a link`, {
       hint: `name a lab with --lab ${word}`,
     })
-  throw new StackError('ERR_NOT_FOUND', `no lab that is up has a ${what} ${word}`, {
+  throw new NoSuchLab(`no lab that is up has a ${what} ${word}`, {
     hint:
       known.length === 0
         ? 'bring a lab up with: putnext lab up FILE'

@@ -6,6 +6,7 @@ import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
 import { isFarNode, refuseFarAttach } from './far-node.ts'
 import { areOtherJobs, originOf } from './lab-origin.ts'
+import { NoSuchNode } from './not-found.ts'
 import {
   controlSocketPath,
   type Environment,
@@ -123,7 +124,7 @@ export function resolveNode(node: string, env: Environment = process.env): strin
     throw new StackError('ERR_NOT_FOUND', `more than one node is named ${node}`, {
       hint: `choose one: ${found.join(', ')}`,
     })
-  throw new StackError('ERR_NOT_FOUND', `no node named "${node}" is running`, {
+  throw new NoSuchNode(`no node named "${node}" is running`, {
     hint:
       known.length === 0
         ? `no node is known in ${stateDirectory(env)}; is one running, and as the same user?`

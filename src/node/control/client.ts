@@ -16,6 +16,7 @@ import { DRAIN_MS } from '../base/drain-time.ts'
 import type { NodeEvent } from '../base/event-log.ts'
 import type { FailedModule } from '../base/failed-module.ts'
 import { isFarNode, refuseFarAttach } from '../base/far-node.ts'
+import { NoSuchNode } from '../base/not-found.ts'
 import type { NodeConfigInput } from '../config/config.ts'
 import type { Reloaded } from '../modules/reload.ts'
 import type { LateReply } from '../network/late-replies.ts'
@@ -566,7 +567,7 @@ function peerName(header: string | string[] | undefined): PeerName {
 async function connectError(path: string, error: NodeJS.ErrnoException): Promise<Error> {
   if (error.name === 'AbortError') return error
   if (error.code === 'ENOENT' || error.code === 'ECONNREFUSED')
-    return new StackError('ERR_NOT_FOUND', `no node listens on ${path}`, {
+    return new NoSuchNode(`no node listens on ${path}`, {
       cause: error,
       hint:
         (await endHint(path)) ??

@@ -109,7 +109,7 @@ export function openLink(config: LinkConfig, surroundings: LinkSurroundings): No
       throw error
     }
   } catch (error) {
-    throw withContext(`link ${config.name}`, error)
+    throw new LinkError(config.name, error)
   }
 }
 
@@ -161,6 +161,17 @@ export function withContext(where: string, error: unknown): StackError {
     cause: error,
     ...hint,
   })
+}
+
+/** A link has failed to open. */
+export class LinkError extends StackError {
+  readonly link: string
+
+  constructor(link: string, cause: unknown) {
+    const { code, message, hint } = withContext(`link ${link}`, cause)
+    super(code, message, { cause, ...(hint !== undefined && { hint }) })
+    this.link = link
+  }
 }
 
 /** Whether a node forwards traffic from outside this process. */

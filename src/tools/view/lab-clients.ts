@@ -1,6 +1,7 @@
 import { hasStack } from '../../lab/kinds/lab-nodes.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
+import { NoSuchNode } from '../../node/base/not-found.ts'
 import { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 
@@ -14,8 +15,7 @@ export interface CommandedLab {
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
 export function labNodeClient(directory: LabDirectory, topology: Topology, name: string): ControlClient {
   const node = topology.nodes.find(one => one.name === name)
-  if (node === undefined)
-    throw new StackError('ERR_NOT_FOUND', `the lab ${topology.name} has no node ${name}`)
+  if (node === undefined) throw new NoSuchNode(`the lab ${topology.name} has no node ${name}`)
   if (!hasStack(topology, node))
     throw new StackError('ERR_NOT_SUPPORTED', `${name} is a kernel host: it has no streams or modules`)
   return new ControlClient(directory.socket(name))

@@ -6,6 +6,7 @@ import type { CertifierFiles } from '../../../lab/plugin.ts'
 import { knownLabs, LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { cidrAddress } from '../../../lab/topology/addressing.ts'
 import { type LabNode, linksOf, type Topology } from '../../../lab/topology/topology.ts'
+import { NoSuchLab } from '../../../node/base/not-found.ts'
 import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { HostRandom } from '../../../stack/base/host-random.ts'
@@ -128,7 +129,7 @@ export function readLabAuthority(
   const state = stateDirectory(env)
   const directory = new LabDirectory(lab, state)
   if (!directory.exists)
-    throw new StackError('ERR_NOT_FOUND', `there is no lab ${lab}`, {
+    throw new NoSuchLab(`there is no lab ${lab}`, {
       hint:
         knownLabs(state).length === 0 ? 'start it with "putnext lab up"' : didYouMean(lab, knownLabs(state)),
     })

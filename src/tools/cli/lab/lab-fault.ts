@@ -11,6 +11,7 @@ import { readFault } from '../../../lab/kinds/read-fault.ts'
 import { knownLabs } from '../../../lab/state/lab-directory.ts'
 import { resolveLabLink, resolveLabNode } from '../../../lab/state/targets.ts'
 import type { LabAction, LabEvent } from '../../../lab/topology/topology.ts'
+import { NoSuchLab } from '../../../node/base/not-found.ts'
 import { withTrace } from '../../../node/config/config.ts'
 import { withPresetKey } from '../../../node/config/impair-words.ts'
 import { StackError } from '../../../stack/base/errors.ts'
@@ -58,11 +59,10 @@ function optionsOf(action: LabAction, args: Arguments): LabEvent['options'] {
 function onlyLab(): string {
   const labs = knownLabs()
   if (labs.length === 1) return labs[0]!
-  throw new StackError('ERR_NOT_FOUND', labs.length === 0 ? 'no lab is up' : 'more than one lab is up', {
-    hint:
-      labs.length === 0
-        ? 'bring one up with: putnext lab up FILE'
-        : `choose one: --lab ${labs.join(', --lab ')}`,
+  if (labs.length === 0)
+    throw new NoSuchLab('no lab is up', { hint: 'bring one up with: putnext lab up FILE' })
+  throw new StackError('ERR_NOT_FOUND', 'more than one lab is up', {
+    hint: `choose one: --lab ${labs.join(', --lab ')}`,
   })
 }
 

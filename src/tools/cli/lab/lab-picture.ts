@@ -7,6 +7,7 @@ import { openLab } from '../../../lab/kinds/open-lab.ts'
 import { noSuchLab } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
 import { labNameOf } from '../../../lab/state/targets.ts'
+import { NoSuchLab } from '../../../node/base/not-found.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { tableText } from '../../../stack/base/text/table.ts'
@@ -57,7 +58,7 @@ export const labDraw: CommandRun = async ({ args, out }) => {
   if (topology === null) {
     const similar = similarFileHint(word)
     if (similar.hint === undefined) throw noSuchLab(word)
-    throw new StackError('ERR_NOT_FOUND', `there is no lab or file ${word}`, similar)
+    throw new NoSuchLab(`there is no lab or file ${word}`, similar)
   }
   const picture = drawLab(topology)
   const file = args.string('output')

@@ -3,6 +3,8 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { checkModuleFiles } from '../../../lab/file/module-files.ts'
 import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
+import { hasCause } from '../../../stack/base/causes.ts'
+import { StackError } from '../../../stack/base/errors.ts'
 import { endIfStalledOrphan } from '../../../stack/host/process/own-process.ts'
 import type { Feed } from '../../view/feed.ts'
 import type { RunNews, RunOrder } from '../../view/live/lab-process.ts'
@@ -23,10 +25,10 @@ async function feedOf({ topology, state, pace }: RunOrder): Promise<Feed> {
 
 /** A stack knows only the names of its modules. The check of the lab's files also says which file defines which. */
 async function explained(error: unknown, { topology }: RunOrder): Promise<unknown> {
-  const isUnknownName = (one: unknown): boolean => String(one).includes('no module named')
-  if (!isUnknownName(error)) return error
+  const isNotFound = (one: unknown): boolean => one instanceof StackError && one.code === 'ERR_NOT_FOUND'
+  if (!hasCause(error, isNotFound)) return error
   const found = await checkModuleFiles(topology, topology.nodes).catch((thrown: unknown) => thrown)
-  return isUnknownName(found) ? found : error
+  return isNotFound(found) ? found : error
 }
 
 export const labRun: CommandRun = async ({ signal }) => {

@@ -7,8 +7,8 @@ import { namesText, type UnconfirmedNode } from '../../../../distributed/service
 import { certificatesPem } from '../../../../distributed/trust/certificates/certificate.ts'
 import { readCertificates } from '../../../../distributed/trust/certificates/files.ts'
 import { knownNodes } from '../../../../node/base/find-node.ts'
+import { NoSuchNode } from '../../../../node/base/not-found.ts'
 import type { ControlClient } from '../../../../node/control/client.ts'
-import { StackError } from '../../../../stack/base/errors.ts'
 import { counted } from '../../../../stack/base/text/counted.ts'
 import { tableText } from '../../../../stack/base/text/table.ts'
 import { timeText } from '../../../../stack/base/text/timestamp.ts'
@@ -32,7 +32,7 @@ async function authorityClient(invocation: Invocation): Promise<ControlClient> {
   if (found.length === 1) return nodeClient(invocation, found[0])
   if (found.length > 1)
     throw new UsageError(`several CAs run here: ${found.join(', ')}`, 'choose one with --node')
-  throw new StackError('ERR_NOT_FOUND', 'no node with services.authority runs on this machine', {
+  throw new NoSuchNode('no node with services.authority runs on this machine', {
     hint: 'run this command where it does, or name its control socket with --node',
   })
 }
