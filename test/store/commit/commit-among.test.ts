@@ -97,7 +97,7 @@ it('E3PC without a majority waits, and says so; a person may decide, and is cont
   group.between = (_, peer): StorePeer => ({
     ...wrapped(peer),
     site: message => {
-      if (message.says.kind === 'prepare') throw new Error('lost')
+      if (message.body.kind === 'prepare') throw new Error('lost')
       return peer.site(message)
     },
   })
@@ -131,7 +131,7 @@ it.each(NAMES)(
     group.between = (_, peer): StorePeer => ({
       ...wrapped(peer),
       site: message => {
-        if (message.says.kind !== 'vote?') throw new Error('lost')
+        if (message.body.kind !== 'vote?') throw new Error('lost')
         return peer.site(message)
       },
     })

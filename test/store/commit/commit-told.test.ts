@@ -116,8 +116,8 @@ it('E3PC: a member that leads again goes on from the log, not from what it had i
   const states: unknown[] = []
   group.between = (_, peer) => ({
     ...wrapped(peer),
-    site: ({ says }) => {
-      states.push(says)
+    site: ({ body }) => {
+      states.push(body)
       return ''
     },
   })
@@ -128,14 +128,14 @@ it('E3PC: a member that leads again goes on from the log, not from what it had i
     from: 0,
     to: 1,
   } as const
-  const says = { kind: 'vote?', phase: '', round: 0, attempt: 0 }
-  await group.world.until(service.site({ ...about, says, change: stores[1].begin().finish() }))
+  const body = { kind: 'vote?', phase: '', round: 0, attempt: 0 }
+  await group.world.until(service.site({ ...about, body, change: stores[1].begin().finish() }))
   // Another member leads meanwhile, and prepares to commit.
   await group.world.until(store.joint.keepSite({ ...store.joint.sites[0]!, phase: 'pre-commit', attempt: 0 }))
   store.follow()
   await store.lead()
   await group.world.until(
-    service.site({ ...about, says: { ...says, kind: 'elect', round: 2 }, change: null }),
+    service.site({ ...about, body: { ...body, kind: 'elect', round: 2 }, change: null }),
   )
   await group.world.run(10)
   expect(states.at(-1)).toMatchObject({ kind: 'state', phase: 'pre-commit' })

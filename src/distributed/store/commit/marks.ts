@@ -1,8 +1,8 @@
 /** Marks of transactions over several stores. A transaction's number names them at every store. */
 import type { Mark } from '../../../stack/base/mark.ts'
-import type { SiteSays, SiteState, StorePlace } from '../protocol/store-types.ts'
+import type { SiteBody, SiteState, StorePlace } from '../protocol/store-types.ts'
 import { shortTxn, txnName } from '../state/state.ts'
-import { decisionIn, type Said } from './site-machine.ts'
+import { decisionIn, type Outgoing } from './site-machine.ts'
 import { has, type SiteSet } from './sites.ts'
 
 /** @param step - the name of this mark within the transaction @param after - those of its causes */
@@ -40,9 +40,9 @@ const MESSAGES: Readonly<Record<string, readonly [sends: string, noun: string]>>
   'what happened?': ['has started again, and asks for the decision', 'the question about the decision'],
 }
 
-function wordsOf(says: SiteSays): readonly [sends: string, noun: string] {
-  const { kind, phase, round } = says
-  const isCommitted = decisionIn(says)
+function wordsOf(body: SiteBody): readonly [sends: string, noun: string] {
+  const { kind, phase, round } = body
+  const isCommitted = decisionIn(body)
   if (isCommitted !== null)
     return isCommitted ? ['commits', 'the decision to commit'] : ['aborts', 'the decision to abort']
   const [sends, noun] = Object.hasOwn(MESSAGES, kind) ? MESSAGES[kind]! : MESSAGES['state']!
@@ -51,16 +51,16 @@ function wordsOf(says: SiteSays): readonly [sends: string, noun: string] {
   return [sends + more, noun + more]
 }
 
-const sentStep = (site: number, says: SiteSays): string => `${site} says ${decisionIn(says) ?? says.kind}`
+const sentStep = (site: number, body: SiteBody): string => `${site} says ${decisionIn(body) ?? body.kind}`
 
 /** The event that made a site take a step: its name within the transaction. */
-export const receivedStep = (self: number, from: number, { kind }: SiteSays): string =>
+export const receivedStep = (self: number, from: number, { kind }: SiteBody): string =>
   `${self} has ${kind} ${from}`
 export const silenceStep = (self: number): string => `${self} waits`
 
-export const receivedMark = ({ id, sites, self }: About, from: number, says: SiteSays): Mark =>
-  txnMark(id, `gets ${wordsOf(says)[1]} from ${sites[from]!.address}`, receivedStep(self, from, says), [
-    sentStep(from, says),
+export const receivedMark = ({ id, sites, self }: About, from: number, body: SiteBody): Mark =>
+  txnMark(id, `gets ${wordsOf(body)[1]} from ${sites[from]!.address}`, receivedStep(self, from, body), [
+    sentStep(from, body),
   ])
 
 /** @param reached - the sites that answer; 0 if the protocol does not ask */
@@ -75,12 +75,12 @@ export function silenceMark({ id, sites, self }: About, silentMs: number, reache
 /** One mark for each kind of message of a step. @param decision - null while the site has none */
 export function stepMarks(
   { id, self }: About,
-  said: readonly Said[],
-  decision: SiteSays | null,
+  outgoing: readonly Outgoing[],
+  decision: SiteBody | null,
   cause: string | null,
 ): Mark[] {
-  const all = [...said.map(({ says }) => says), ...(decision === null ? [] : [decision])]
-  return [...new Map(all.map(says => [sentStep(self, says), says]))].map(([step, says]) =>
-    txnMark(id, wordsOf(says)[0], step, cause === null ? [] : [cause]),
+  const all = [...outgoing.map(({ body }) => body), ...(decision === null ? [] : [decision])]
+  return [...new Map(all.map(body => [sentStep(self, body), body]))].map(([step, body]) =>
+    txnMark(id, wordsOf(body)[0], step, cause === null ? [] : [cause]),
   )
 }

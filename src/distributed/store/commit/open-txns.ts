@@ -39,10 +39,10 @@ export function openTxns({ store, coordinator, participant, sites, nowMs }: Open
   const byHand = ({ id, isCommitted, byHand }: Decided): OpenTxn => {
     const { coordinator, atMs, isContradicted } = byHand!
     const stage = isContradicted ? OpenStage.CONTRADICTED : OpenStage.DECIDED_BY_HAND
-    const said = isCommitted ? 'aborted' : 'committed'
+    const decision = isCommitted ? 'aborted' : 'committed'
     const isAmong = coordinator.cluster === 0n
-    const unheard = isAmong ? 'these stores have not said what they decided' : participant.evidenceOf(id)
-    const evidence = isContradicted ? `the ${isAmong ? 'others' : 'coordinator'} ${said} it` : unheard
+    const noDecision = isAmong ? 'these stores have not said what they decided' : participant.evidenceOf(id)
+    const evidence = isContradicted ? `the ${isAmong ? 'others' : 'coordinator'} ${decision} it` : noDecision
     return { id, stage, isCommitted, coordinator, ageMs: ageMs(atMs), keys: [], keyCount: 0, evidence }
   }
   const describeOpen = (

@@ -2,27 +2,27 @@
  * Adapts a site of E3PC or three-phase commit for a store: messages in wire form, and the state that the store
  * persists.
  */
-import type { SiteSays, SiteState } from '../protocol/store-types.ts'
+import type { SiteBody, SiteState } from '../protocol/store-types.ts'
 import * as e3pc from './e3pc.ts'
 import type { Envelope, SiteSet, SiteStep } from './sites.ts'
 
 export type SiteRecord = Pick<SiteState, 'phase' | 'elected' | 'attempt'>
 
-export interface Said {
+export interface Outgoing {
   readonly to: number
-  readonly says: SiteSays
+  readonly body: SiteBody
 }
 
 export interface SiteMachine {
   /** State that must be durable before any message from the last step is sent. */
   readonly kept: SiteRecord
-  begin(): readonly Said[]
-  receive(from: number, says: SiteSays): readonly Said[]
+  begin(): readonly Outgoing[]
+  receive(from: number, body: SiteBody): readonly Outgoing[]
   /**
    * Called after a period without messages.
    * @param reached - the sites that answer; only three-phase commit uses this
    */
-  goOn(reached: SiteSet): readonly Said[]
+  goOn(reached: SiteSet): readonly Outgoing[]
 }
 
 /** A protocol by which stores decide among themselves. */
@@ -31,7 +31,7 @@ export interface SiteProtocol {
   /** Continues from the state that a store kept. */
   restart(kept: SiteState): SiteMachine
   /** The message with which a site announces the decision. */
-  decision(isCommitted: boolean): SiteSays
+  decision(isCommitted: boolean): SiteBody
 }
 
 export interface SiteRules<S, M> {
@@ -39,9 +39,9 @@ export interface SiteRules<S, M> {
   receive(site: S, envelope: Envelope<M>): SiteStep<S, M>
   goOn(site: S, reached: SiteSet): SiteStep<S, M>
   kept(site: S): SiteRecord
-  write(message: M): SiteSays
+  write(message: M): SiteBody
   /** @returns null for a message that is invalid in this protocol */
-  read(says: SiteSays): M | null
+  read(body: SiteBody): M | null
 }
 
 export class RuledSite<S extends { readonly self: number }, M> implements SiteMachine {
@@ -57,28 +57,28 @@ export class RuledSite<S extends { readonly self: number }, M> implements SiteMa
     return this.rules.kept(this.site)
   }
 
-  begin(): readonly Said[] {
+  begin(): readonly Outgoing[] {
     return this.take(this.rules.begin(this.site))
   }
 
-  receive(from: number, says: SiteSays): readonly Said[] {
-    const message = this.rules.read(says)
+  receive(from: number, body: SiteBody): readonly Outgoing[] {
+    const message = this.rules.read(body)
     return message === null
       ? []
       : this.take(this.rules.receive(this.site, { from, to: this.site.self, message }))
   }
 
-  goOn(reached: SiteSet): readonly Said[] {
+  goOn(reached: SiteSet): readonly Outgoing[] {
     return this.take(this.rules.goOn(this.site, reached))
   }
 
-  private take({ site, sendAfterKept }: SiteStep<S, M>): readonly Said[] {
+  private take({ site, sendAfterKept }: SiteStep<S, M>): readonly Outgoing[] {
     this.site = site
-    return sendAfterKept.map(({ to, message }) => ({ to, says: this.rules.write(message) }))
+    return sendAfterKept.map(({ to, message }) => ({ to, body: this.rules.write(message) }))
   }
 }
 
-export const NOTHING: SiteSays = { kind: '', phase: '', round: 0, attempt: 0 }
+export const NOTHING: SiteBody = { kind: '', phase: '', round: 0, attempt: 0 }
 
 const E3PC_RULES: SiteRules<e3pc.E3pcSite, e3pc.E3pcMessage> = {
   begin: e3pc.begin,
@@ -127,10 +127,10 @@ export const E3PC: SiteProtocol = {
 }
 
 /** Whether the sender has restarted in three-phase commit, and only waits for the decision of the others. */
-export const isRestarted = ({ kind }: SiteSays): boolean => kind === 'what happened?'
+export const isRestarted = ({ kind }: SiteBody): boolean => kind === 'what happened?'
 
 /** @returns whether it was committed; null if the message carries no decision */
-export function decisionIn({ kind, phase }: SiteSays): boolean | null {
+export function decisionIn({ kind, phase }: SiteBody): boolean | null {
   if (kind === 'decided') return phase === 'committed'
   return kind === 'commit' || kind === 'abort' ? kind === 'commit' : null
 }

@@ -15,8 +15,8 @@ import {
   type Change,
   CommitProtocol,
   type Prepare,
+  type SiteBody,
   type SiteMessage,
-  type SiteSays,
   type SiteState,
   type StorePlace,
   TXN_ID_BYTES,
@@ -28,7 +28,7 @@ import {
   decisionIn,
   E3PC,
   isRestarted,
-  type Said,
+  type Outgoing,
   type SiteMachine,
   type SiteProtocol,
 } from './site-machine.ts'
@@ -67,7 +67,7 @@ interface Live {
   readonly changes: readonly Change[]
   /** Serializes this site's steps. */
   last: Promise<void>
-  heardAt: Instant
+  receivedAt: Instant
   /** The store, and its `leadership`, when this site was loaded. Another leader may have moved the site on since. */
   readonly loadedAt: readonly [store: Store, leadership: number]
   /** Longest time that another site took to answer, in ms. */
@@ -79,8 +79,8 @@ interface Live {
   /** Sites that have restarted in three-phase commit. They count as dead, although their stores answer. */
   restarted: SiteSet
   /** Sites that do not know the decision. */
-  readonly untold: Set<number>
-  isTelling: boolean
+  readonly uninformed: Set<number>
+  isAnnouncing: boolean
   /** Why this site's own part cannot be done. */
   refusal: string
   readonly onDecided: (() => void)[]
@@ -171,14 +171,14 @@ export class StoreSites {
       machine,
       changes,
       last: Promise.resolve(),
-      heardAt: now,
+      receivedAt: now,
       loadedAt: [store, store.leadership],
       slowestMs: 0,
       expectsUntil: now,
       voting: 0,
       restarted: 0,
-      untold: new Set(others),
-      isTelling: false,
+      uninformed: new Set(others),
+      isAnnouncing: false,
       refusal: 'aborted',
       onDecided: [],
     }
@@ -187,29 +187,29 @@ export class StoreSites {
   }
 
   /** @throws StoreRefusal `moved` if the message is for a different store */
-  async receive({ from, to, change, says, ...rest }: SiteMessage): Promise<void> {
+  async receive({ from, to, change, body, ...rest }: SiteMessage): Promise<void> {
     const { id, protocol, sites } = rest
     const store = this.options.store()
     if (sites[to]?.cluster !== store.cluster || sites[from] === undefined) throw new StoreRefusal('moved')
     const about = { id, protocol, sites, self: to, atMs: this.options.wallMs() }
     const live = this.find(id)
-    if (live === null && (await this.isKnown(about, from, says))) return
+    if (live === null && (await this.isKnown(about, from, body))) return
     const site =
       live ?? this.find(id) ?? this.add(about, this.protocol(protocol).start(to, sites.length, true))
-    if (change !== null) site.slowestMs = Math.max(0, Math.min(says.attempt, DECISION_MS))
-    if (isRestarted(says)) site.restarted |= setOf(from)
-    else site.heardAt = this.options.clock.now()
+    if (change !== null) site.slowestMs = Math.max(0, Math.min(body.attempt, DECISION_MS))
+    if (isRestarted(body)) site.restarted |= setOf(from)
+    else site.receivedAt = this.options.clock.now()
     // Unless its message carries the decision, the sender still has to be sent it.
-    if (decisionIn(says) === null) site.untold.add(from)
-    else site.untold.delete(from)
+    if (decisionIn(body) === null) site.uninformed.add(from)
+    else site.uninformed.delete(from)
     if (isOver(site)) void this.sendOutcome(site)
     else {
       const watcher = this.options.marks?.watcher
-      watcher?.mark(receivedMark(about, from, says))
+      watcher?.mark(receivedMark(about, from, body))
       await this.step(
         site,
-        machine => machine.receive(from, says),
-        watcher ? receivedStep(to, from, says) : null,
+        machine => machine.receive(from, body),
+        watcher ? receivedStep(to, from, body) : null,
         change,
       )
     }
@@ -219,11 +219,11 @@ export class StoreSites {
    * Handles a message that needs no site: one about a transaction that has ended here, or a decision on one that never
    * arrived here. @returns whether the message was handled
    */
-  private async isKnown(about: About, from: number, says: SiteSays): Promise<boolean> {
+  private async isKnown(about: About, from: number, body: SiteBody): Promise<boolean> {
     const { id } = about
     const store = this.options.store()
     const known = store.joint.decisionOf(id)
-    const isCommitted = decisionIn(says)
+    const isCommitted = decisionIn(body)
     if (isCommitted === null) {
       // A manual decision for this store is not passed on to others.
       if (known?.byHand === null)
@@ -256,7 +256,7 @@ export class StoreSites {
   /** @param cause - name of the mark that caused the step; null if there is none */
   private async step(
     live: Live,
-    act: (machine: SiteMachine) => readonly Said[],
+    act: (machine: SiteMachine) => readonly Outgoing[],
     cause: string | null,
     change: Change | null = null,
   ): Promise<void> {
@@ -268,7 +268,7 @@ export class StoreSites {
   /** Makes a step durable, then sends its messages. */
   private async take(
     live: Live,
-    act: (machine: SiteMachine) => readonly Said[],
+    act: (machine: SiteMachine) => readonly Outgoing[],
     cause: string | null,
     change: Change | null,
   ): Promise<void> {
@@ -276,12 +276,12 @@ export class StoreSites {
     if (!this.isCurrent(live)) throw new StoreRefusal('not-leader')
     const before = live.machine.kept
     const isNew = before.phase === 'idle'
-    let said = act(live.machine)
+    let outgoing = act(live.machine)
     try {
       if (isNew && live.machine.kept.phase === 'waiting' && !(await this.vote(live, change))) {
         // Repeat the step, this time voting no.
         live.machine = this.protocol(about.protocol).start(about.self, about.sites.length, false)
-        said = act(live.machine)
+        outgoing = act(live.machine)
       }
       if (!isNew && !isSame(before, live.machine.kept)) await this.keep(live, null)
       if (isNew && isOver(live)) await this.refuse(live)
@@ -294,17 +294,17 @@ export class StoreSites {
     if (watcher != null && !isDecided(before)) {
       const { phase } = live.machine.kept
       const decision = isOver(live) ? this.protocol(about.protocol).decision(phase === 'committed') : null
-      for (const mark of stepMarks(about, said, decision, cause)) watcher.mark(mark)
+      for (const mark of stepMarks(about, outgoing, decision, cause)) watcher.mark(mark)
     }
     if (isOver(live) && !isNew) return this.end(live)
-    for (const one of said) void this.sendStep(live, one, isNew)
+    for (const one of outgoing) void this.sendStep(live, one, isNew)
   }
 
-  private async sendStep(live: Live, { to, says }: Said, isOfVote: boolean): Promise<void> {
+  private async sendStep(live: Live, { to, body }: Outgoing, isOfVote: boolean): Promise<void> {
     if (isOfVote) live.voting++
-    const change = says.kind.endsWith('?') ? (live.changes[to] ?? null) : null
+    const change = body.kind.endsWith('?') ? (live.changes[to] ?? null) : null
     // A request for a vote has no attempt yet, so that field carries how slow the other sites are.
-    const sent = change === null ? says : { ...says, attempt: Math.round(live.slowestMs) }
+    const sent = change === null ? body : { ...body, attempt: Math.round(live.slowestMs) }
     await this.timed(live, this.send(live.about, to, sent, change))
     if (isOfVote) live.voting--
   }
@@ -360,12 +360,12 @@ export class StoreSites {
   private async send(
     { id, protocol, sites, self }: About,
     to: number,
-    says: SiteSays,
+    body: SiteBody,
     change: Change | null = null,
   ): Promise<boolean> {
     try {
       const peer = await this.options.peerAt(sites[to]!)
-      return (await peer.site({ id, protocol, sites, from: self, to, change, says })) === ''
+      return (await peer.site({ id, protocol, sites, from: self, to, change, body })) === ''
     } catch {
       return false
     }
@@ -378,17 +378,17 @@ export class StoreSites {
   }
 
   private async sendOutcome(live: Live): Promise<void> {
-    const { about, machine, untold } = live
-    if (live.isTelling) return
-    live.isTelling = true
-    const says = this.protocol(about.protocol).decision(machine.kept.phase === 'committed')
+    const { about, machine, uninformed } = live
+    if (live.isAnnouncing) return
+    live.isAnnouncing = true
+    const body = this.protocol(about.protocol).decision(machine.kept.phase === 'committed')
     await Promise.all(
-      [...untold].map(async to => {
-        if (await this.send(about, to, says)) untold.delete(to)
+      [...uninformed].map(async to => {
+        if (await this.send(about, to, body)) uninformed.delete(to)
       }),
     )
-    live.isTelling = false
-    if (untold.size > 0 || this.live.get(txnName(about.id)) !== live) return
+    live.isAnnouncing = false
+    if (uninformed.size > 0 || this.live.get(txnName(about.id)) !== live) return
     try {
       await this.options.store().joint.forget(about.id)
       this.live.delete(txnName(about.id))
@@ -409,9 +409,9 @@ export class StoreSites {
       else if (this.isStalled(live) && random.below(2) === 0) void this.goOn(live).catch(() => {})
   }
 
-  private isStalled({ heardAt, expectsUntil, voting }: Live): boolean {
+  private isStalled({ receivedAt, expectsUntil, voting }: Live): boolean {
     const now = this.options.clock.now()
-    return voting === 0 && now >= expectsUntil && now >= after(heardAt, milliseconds(SILENCE_MS))
+    return voting === 0 && now >= expectsUntil && now >= after(receivedAt, milliseconds(SILENCE_MS))
   }
 
   private async goOn(live: Live): Promise<void> {
@@ -419,13 +419,13 @@ export class StoreSites {
     const reached = isRelying ? await this.reach(live) : 0
     const { clock, marks } = this.options
     const watcher = isOver(live) ? null : marks?.watcher
-    watcher?.mark(silenceMark(live.about, Math.round((clock.now() - live.heardAt) / 1_000), reached))
+    watcher?.mark(silenceMark(live.about, Math.round((clock.now() - live.receivedAt) / 1_000), reached))
     await this.step(live, machine => machine.goOn(reached), watcher ? silenceStep(live.about.self) : null)
   }
 
   /** The sites that do not know the decision of a transaction that has ended here. */
   waitsFor({ id, sites }: SiteState): readonly StorePlace[] {
-    const unreported = this.live.get(txnName(id))?.untold
+    const unreported = this.live.get(txnName(id))?.uninformed
     return sites.filter((_, at) => unreported?.has(at))
   }
 

@@ -972,13 +972,13 @@ export const outcomeRequestXdr: XdrCodec<OutcomeRequest> = xdr.struct(() => ({
 }))
 
 /** A message of a protocol; what it does not say is empty or 0. */
-export interface SiteSays {
+export interface SiteBody {
   readonly kind: string
   readonly phase: string
   readonly round: number
   readonly attempt: number
 }
-export const siteSaysXdr: XdrCodec<SiteSays> = xdr.struct(() => ({
+export const siteBodyXdr: XdrCodec<SiteBody> = xdr.struct(() => ({
   kind: xdr.string(16),
   phase: xdr.string(16),
   round: xdr.hyperNumber,
@@ -993,7 +993,7 @@ export interface SiteMessage {
   readonly to: number
   /** with the question for a vote: what is to be done there */
   readonly change: Change | null
-  readonly says: SiteSays
+  readonly body: SiteBody
 }
 export const siteMessageXdr: XdrCodec<SiteMessage> = xdr.struct(() => ({
   id: txnIdXdr,
@@ -1002,7 +1002,7 @@ export const siteMessageXdr: XdrCodec<SiteMessage> = xdr.struct(() => ({
   from: xdr.uint,
   to: xdr.uint,
   change: xdr.optional(changeXdr),
-  says: siteSaysXdr,
+  body: siteBodyXdr,
 }))
 
 export interface Among {

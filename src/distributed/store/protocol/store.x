@@ -404,7 +404,7 @@ enum outcome {
 struct outcome_request { txn_id id; hyper coordinator; };
 
 /** A message of a protocol; what it does not say is empty or 0. */
-struct site_says {
+struct site_body {
   string kind<16>;
   string phase<16>;
   hyper round;                                /* @number */
@@ -417,7 +417,7 @@ struct site_message {
   unsigned from;
   unsigned to;
   change *change;                             /* with the question for a vote: what is to be done there */
-  site_says says;
+  site_body body;
 };
 struct among { commit_protocol protocol; part parts<SITES>; };
 
