@@ -11,7 +11,6 @@ import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
 import { untoldAilments } from '../inspect/ill-health.ts'
 import type { LabStatus } from '../inspect/status.ts'
-import { type ExecOptions, execInNode } from '../netns/exec.ts'
 import { completeLog } from '../netns/node-log.ts'
 import { runInLab } from '../netns/privileges.ts'
 import { RunningLab } from '../netns/running-lab.ts'
@@ -57,10 +56,6 @@ export class LabInNamespaces extends LabHandle {
       throw blameFullState(dirname(this.directory.path), error)
     })
     return [before, faultState(lab)]
-  }
-
-  run(node: string, command: readonly string[], caller: LabCaller, options: ExecOptions): Promise<number> {
-    return execInNode(this.namespaces(), node, command, caller.signal, options)
   }
 
   async log(node: string): Promise<string> {

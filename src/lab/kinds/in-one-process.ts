@@ -6,7 +6,6 @@ import type { FaultState } from '../file/events/differences.ts'
 import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
 import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
 import { inprocStatus, type LabStatus } from '../inspect/status.ts'
-import { withoutNamespaces } from '../netns/running-lab.ts'
 import type { LabEvent, LabNode } from '../topology/topology.ts'
 import { type LabCaller, type LabFault, LabHandle, type LabProblem, type NodeRemedy } from './lab-handle.ts'
 
@@ -56,10 +55,6 @@ export class LabInOneProcess extends LabHandle {
   override async remedyFor({ name }: LabNode): Promise<NodeRemedy | null> {
     const { ended, pause } = (await askLab(this.directory)).state.nodes
     return ended?.includes(name) ? 'start' : pause?.includes(name) ? 'continue' : null
-  }
-
-  async run(): Promise<never> {
-    throw withoutNamespaces(this.name)
   }
 
   async log(node: string): Promise<string> {

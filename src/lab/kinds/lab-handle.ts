@@ -71,6 +71,8 @@ export interface LabProblem {
   readonly problem: string
 }
 
+export type RecorderOf = (options: RecordingOptions) => PacketRecorder
+
 export type NodeRemedy = 'start' | 'continue'
 
 export interface EndedLab {
@@ -131,12 +133,15 @@ export abstract class LabHandle {
   abstract apply(fault: LabFault, caller: LabCaller): Promise<[FaultState, FaultState]>
 
   /** Runs a program in a node. @returns its exit code */
-  abstract run(
+  async run(
     node: string,
     command: readonly string[],
     caller: LabCaller,
     options: ExecOptions,
-  ): Promise<number>
+  ): Promise<number> {
+    const { execInNode } = await import('../netns/exec.ts')
+    return await execInNode(this.requireNamespaces(), node, command, caller.signal, options)
+  }
 
   /** @returns the namespaces, for tools that work on a node's kernel; null if the nodes have no kernel */
   abstract namespaces(): RunningLab | null
@@ -158,9 +163,11 @@ export abstract class LabHandle {
   /** @returns the path of a node's log, or the exit code if the command had to run again on the node's machine */
   abstract log(node: string, caller: LabCaller): Promise<string | number>
 
-  /** @returns a function that captures in a node's namespace on another machine, or null if it is on this machine */
-  farRecorder(_node: string, _options: RecordingOptions): PacketRecorder | null {
-    return null
+  /** @returns the way to capture in a kernel host, or the exit code if the command had to run again for that */
+  async kernelTap(node: string, caller: LabCaller): Promise<RecorderOf | number> {
+    const { namespaceRecorder } = await import('../capture/of-namespace.ts')
+    const elsewhere = await this.enter(caller, { node })
+    return elsewhere ?? (options => namespaceRecorder(this.requireNamespaces(), node, options))
   }
 
   /** Removes the lab, complete or not. @param say - called with a description of each wait */

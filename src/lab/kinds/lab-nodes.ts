@@ -5,8 +5,8 @@ import { ControlClient } from '../../node/control/client.ts'
 import { formerHostHint } from '../../stack/base/address/former-names.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { didYouMean } from '../../stack/base/text/did-you-mean.ts'
-import { traitsOf } from '../state/lab-kind.ts'
-import { findLink, type LabNode, type Topology } from '../topology/topology.ts'
+import { isKernelHost } from '../topology/is-kernel-host.ts'
+import { findLink, type LabNode } from '../topology/topology.ts'
 import type { LabHandle } from './lab-handle.ts'
 
 /** @throws StackError `ERR_NOT_FOUND` */
@@ -25,16 +25,12 @@ export function namedNode(
   })
 }
 
-/** A kernel host has a stack, and so a control port, only where a stack stands in for its kernel. */
-export const hasStack = (topology: Topology, { kind }: LabNode): boolean =>
-  kind !== 'linux' || !traitsOf(topology).hasNamespaces
-
 /**
  * @param call - the name of the call that needs the stack
  * @throws StackError `ERR_NOT_SUPPORTED` for a kernel host in a namespace
  */
 export function stackOf(lab: LabHandle, name: string, call: string): ControlClient {
-  if (!hasStack(lab.topology, namedNode(lab, name)))
+  if (isKernelHost(lab.topology, namedNode(lab, name).name))
     throw new StackError('ERR_NOT_SUPPORTED', `${name} is a kernel host, and ${call} needs a stack`, {
       hint: `name another node, or remove "kind: linux" from ${name}`,
     })

@@ -6,7 +6,6 @@ import { counted } from '../../stack/base/text/counted.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { unreadVerdict } from '../../stack/base/verdict-rules.ts'
 import { tryShim } from '../../stack/host/shim.ts'
-import type { PacketRecorder, RecordingOptions } from '../capture/recording.ts'
 import type { FaultState } from '../file/events/differences.ts'
 import type { Reached } from '../inspect/all-pairs.ts'
 import { askMachine } from '../inspect/machine-request.ts'
@@ -24,6 +23,7 @@ import {
   LabHandle,
   type LabProblem,
   type LabVisit,
+  type RecorderOf,
 } from './lab-handle.ts'
 
 /** Starts a shell in a new terminal with script(1). Arguments: the terminal's type, rows and columns. */
@@ -37,10 +37,6 @@ exec script -qec "stty rows $1 cols $2; "'SHELL=$PUTNEXT_SHELL exec "$PUTNEXT_SH
 export class LabOnMachines extends LabHandle {
   /** {@link enter} never lets a node's command go on here. */
   namespaces(): never {
-    throw onOtherMachines(this.name)
-  }
-
-  async run(): Promise<never> {
     throw onOtherMachines(this.name)
   }
 
@@ -77,8 +73,8 @@ export class LabOnMachines extends LabHandle {
     )
   }
 
-  override farRecorder(node: string, options: RecordingOptions): PacketRecorder {
-    return (sink, signal, onStart) => {
+  override async kernelTap(node: string): Promise<RecorderOf> {
+    return options => (sink, signal, onStart) => {
       let hasStarted = false
       const write = (bytes: Buffer, done: (error?: Error | null) => void): void => {
         // The file's header comes as soon as the capture runs.

@@ -1,5 +1,5 @@
-import { hasStack } from '../../lab/kinds/lab-nodes.ts'
 import type { LabDirectory } from '../../lab/state/lab-directory.ts'
+import { isKernelHost } from '../../lab/topology/is-kernel-host.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { NoSuchNode } from '../../node/base/not-found.ts'
 import { ControlClient } from '../../node/control/client.ts'
@@ -14,9 +14,9 @@ export interface CommandedLab {
 
 /** @throws StackError `ERR_NOT_FOUND`, `ERR_NOT_SUPPORTED` */
 export function labNodeClient(directory: LabDirectory, topology: Topology, name: string): ControlClient {
-  const node = topology.nodes.find(one => one.name === name)
-  if (node === undefined) throw new NoSuchNode(`the lab ${topology.name} has no node ${name}`)
-  if (!hasStack(topology, node))
+  if (!topology.nodes.some(one => one.name === name))
+    throw new NoSuchNode(`the lab ${topology.name} has no node ${name}`)
+  if (isKernelHost(topology, name))
     throw new StackError('ERR_NOT_SUPPORTED', `${name} is a kernel host: it has no streams or modules`)
   return new ControlClient(directory.socket(name))
 }

@@ -78,13 +78,8 @@ async function recorderOf(invocation: Invocation): Promise<PacketRecorder | numb
   }
   await host.loadPlugins?.()
   const { openLab } = await import('../../../lab/kinds/open-lab.ts')
-  const { nodeRecorder, tapsKernel } = await import('../../../lab/kinds/node-recorder.ts')
-  const lab = await openLab(named.lab, named.state)
-  if (tapsKernel(lab.topology, named.name) && lab.farRecorder(named.name, options) === null) {
-    const exitCode = await lab.enter(invocation, { node: named.name })
-    if (exitCode !== null) return exitCode
-  }
-  return nodeRecorder(lab, named.name, options)
+  const { nodeRecorder } = await import('../../../lab/kinds/node-recorder.ts')
+  return await nodeRecorder(await openLab(named.lab, named.state), named.name, options, invocation)
 }
 
 async function recordTo(
