@@ -15,13 +15,10 @@ import { withEvents } from '../topology/ignored.ts'
 import type { LabEvent, Topology } from '../topology/topology.ts'
 import type { HeldLab, HoldSteps } from './held-lab.ts'
 
-/**
- * @param labFor - makes the lab for a play that this signal aborts
- * @param playCount - above 0 if the lab may have been used before
- */
+/** @param playCount - above 0 if the lab may have been used before */
 function playing(
   topology: Topology,
-  labFor: (signal: AbortSignal) => PlayedLab,
+  labFor: () => PlayedLab,
   playCount = 0,
 ): Pick<HeldLab, 'play' | 'noteFault'> {
   let isPlaying = false
@@ -36,7 +33,7 @@ function playing(
       })
     isPlaying = true
     try {
-      const lab = { ...labFor(signal), wasUp: playCount++ > 0, ownFaults: [...faults.values()] }
+      const lab = { ...labFor(), wasUp: playCount++ > 0, ownFaults: [...faults.values()] }
       return await playEvents(asked, lab, () => {}, signal)
     } finally {
       isPlaying = false
@@ -84,7 +81,7 @@ async function useToEnd(lab: LabHandle, held: HeldLab, use: HoldSteps['use']): P
 /** For a lab whose nodes run in other processes. */
 function heldAsItIs(lab: LabHandle, playCount: number): HeldLab {
   const { id } = lab.summary()
-  const labFor = (signal: AbortSignal): PlayedLab => {
+  const labFor = (): PlayedLab => {
     const running = lab.namespaces()
     if (running === null)
       throw new StackError(
@@ -94,10 +91,7 @@ function heldAsItIs(lab: LabHandle, playCount: number): HeldLab {
           hint: "use fault(), or start the lab with the mode 'netns'",
         },
       )
-    return {
-      running,
-      apply: async event => (await import('../netns/apply-event.ts')).applyEvent(running, event, signal),
-    }
+    return { running }
   }
   // After a `lab down`, the name may belong to another lab.
   const refusal = (): StackError | null =>

@@ -15,6 +15,7 @@ import { isWorkload, planOf } from '../file/events/workload-plan.ts'
 import { askFailedModules, labFailureText } from '../inspect/failed-modules.ts'
 import { askQueueFaults } from '../inspect/queue-faults.ts'
 import { inprocStatus, type LabStatus, labStatus } from '../inspect/status.ts'
+import { applyEvent } from '../netns/apply-event.ts'
 import { kernelObstacle, pauseObstacle } from '../netns/flows/obstacles.ts'
 import type { RunningLab } from '../netns/running-lab.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
@@ -39,7 +40,8 @@ export interface PlayedLab {
   readonly wasUp?: boolean
   /** The faults with which the caller has prepared the lab. They are a part of the experiment. */
   readonly ownFaults?: readonly LabEvent[]
-  apply(event: LabEvent): Promise<void>
+  /** Only a lab in this process needs it. */
+  apply?(event: LabEvent): Promise<void>
   /** For a lab in this process: the number of faults so far that did not come through `apply`. */
   otherFaults?(): number
 }
@@ -103,7 +105,9 @@ export async function playEvents(
   const earlierFaults = otherFaults()
   const stalls = new PlayedStalls(lab.running)
   const apply = (event: LabEvent): Promise<void> =>
-    stalls.around(event, () => journalled.except(() => lab.apply(event)))
+    stalls.around(event, () =>
+      journalled.except(() => lab.apply?.(event) ?? applyEvent(lab.running!, event, signal)),
+    )
   const id = lab.running?.summary().id
   const clock = new PlayClock()
   const reach = async (ms: number): Promise<boolean> => {

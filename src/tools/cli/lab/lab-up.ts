@@ -5,7 +5,6 @@ import { equalPathsNote } from '../../../lab/file/routes/equal-paths.ts'
 import { isHealthy } from '../../../lab/inspect/ill-health.ts'
 import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { differenceLines, type LabStatus, labStatus } from '../../../lab/inspect/status.ts'
-import { applyEvent } from '../../../lab/netns/apply-event.ts'
 import { namespacesOf } from '../../../lab/netns/namespaces.ts'
 import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { previewChange, reconfigure } from '../../../lab/netns/reconfigure.ts'
@@ -194,11 +193,7 @@ async function upOrRun(topology: Topology, invocation: Invocation): Promise<numb
   const running = new RunningLab(topology.name, shim)
   const isFine = result === 'up' || reportState(running.name, await labStatus(running), invocation)
   if (!isFine && result === 'already') return EXIT_FAILED
-  const played = await play?.({
-    running,
-    wasUp: result !== 'up',
-    apply: event => applyEvent(running, event, signal),
-  })
+  const played = await play?.({ running, wasUp: result !== 'up' })
   if (played === undefined) return
   out.report({ ...describe(topology), result, ...played.reports })
   if (running.directory.exists)

@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto'
 import { realpathSync } from 'node:fs'
 import { isWorkload } from '../../../lab/file/events/workload-plan.ts'
 import { runInForeground } from '../../../lab/inproc/inproc-foreground.ts'
-import { applyEvent } from '../../../lab/netns/apply-event.ts'
 import { isInside } from '../../../lab/netns/privileges.ts'
 import { removeLab } from '../../../lab/netns/remove.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
@@ -37,12 +36,7 @@ async function inNamespaces(
   const shim = loadShim()
   await bringUp(topology, { shim, inUserNamespace: isInside(), say, warn, signal })
   const running = new RunningLab(topology.name, shim)
-  const reports = await playEvents(
-    topology,
-    { running, apply: event => applyEvent(running, event, signal) },
-    say,
-    signal,
-  )
+  const reports = await playEvents(topology, { running }, say, signal)
   if (!running.directory.exists) throw new Error('another command has removed the lab')
   return reports
 }
