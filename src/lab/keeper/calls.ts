@@ -1,16 +1,94 @@
-/**
- * The calls that run in a lab's keeper. Each takes a `KeeperContext` and one JSON value, and returns a JSON value.
- * Their code is loaded at first use.
- */
-export const KEEPER_CALLS = {
-  capture: async () => (await import('./capture-call.ts')).capture,
-  fault: async () => (await import('./lab-calls.ts')).fault,
-  play: async () => (await import('./lab-calls.ts')).play,
-  status: async () => (await import('./lab-calls.ts')).status,
-  verdict: async () => (await import('./lab-calls.ts')).verdict,
+/** The calls that run in a lab's keeper. Each takes a `KeeperContext` and one JSON value, and returns a JSON value. */
+
+import type { Duplex } from 'node:stream'
+import { StackError } from '../../stack/base/errors.ts'
+import type { Verdict } from '../../stack/base/verdict.ts'
+import type { CaptureTotals } from '../../stack/module/capture/capture-recording.ts'
+import type { PacketRecorder, RecordingOptions } from '../capture/recording.ts'
+import { unknownNames } from '../file/events/workload-names.ts'
+import type { LabStatus } from '../inspect/status.ts'
+import type { LabCaller, LabHandle } from '../kinds/lab-handle.ts'
+import { namedNode } from '../kinds/lab-nodes.ts'
+import { readFault } from '../kinds/read-fault.ts'
+import type { PlayedReports } from '../play/play.ts'
+import type { LabEvent } from '../topology/topology.ts'
+import type { HeldLab } from './held-lab.ts'
+
+export interface KeeperContext {
+  /** The keeper is in the lab's user namespace already, so `enter` never runs it again. */
+  readonly lab: LabHandle
+  readonly held: HeldLab
+  /** For the methods of {@link lab}. It has {@link signal}, and discards all output. */
+  readonly caller: LabCaller
+  /** Aborted if the caller aborts or stops the call, if it dies, and before the lab ends. */
+  readonly signal: AbortSignal
+  /** Claims the other end of a stream from `KeeperClient.openStream`. The call has to end or destroy it. */
+  stream(id: number): Duplex
+  /** Sends a JSON value to the caller's `onNews`. */
+  notify(news: unknown): void
 }
 
-export type KeeperCallName = keyof typeof KEEPER_CALLS
-type CallOf<Name extends KeeperCallName> = Awaited<ReturnType<(typeof KEEPER_CALLS)[Name]>>
-export type KeeperArgument<Name extends KeeperCallName> = Parameters<CallOf<Name>>[1]
-export type KeeperResult<Name extends KeeperCallName> = Awaited<ReturnType<CallOf<Name>>>
+export async function fault({ lab, held, caller }: KeeperContext, words: string): Promise<void> {
+  const asked = readFault(words, lab.topology)
+  if (asked.event.forMs !== undefined && !(await lab.accepts(asked.event)))
+    throw new StackError('ERR_NOT_SUPPORTED', `"${words}": in real time, only play() takes "for="`, {
+      hint: "or leave it out, and undo the fault with fault('reset')",
+    })
+  if (!(await lab.accepts(asked.event)))
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `"${words}" is no fault of a lab in mode ${lab.topology.mode}`,
+      {
+        hint: 'play() plays ping, iperf, flows and "for="; the other events need the mode sim',
+      },
+    )
+  await lab.apply(asked, caller)
+  held.noteFault?.(asked.event)
+}
+
+export async function status({ lab, caller }: KeeperContext, _: null): Promise<LabStatus> {
+  const found = await lab.status(caller)
+  if ('nodes' in found) return found
+  throw new StackError('ERR_HANGUP', `the lab ${lab.name}: ${found.problem}`)
+}
+
+export const verdict = ({ lab }: KeeperContext, _: null): Promise<Verdict> => lab.verdict()
+
+export async function play(
+  { lab, held, signal }: KeeperContext,
+  events: readonly LabEvent[],
+): Promise<PlayedReports> {
+  const unknown = (await unknownNames({ ...lab.topology, events })).find(Boolean)
+  if (unknown) throw new StackError('ERR_BAD_ARGUMENT', unknown)
+  const reports = await held.play(events, signal)
+  // The reports of an interrupted play are incomplete.
+  signal.throwIfAborted()
+  return reports
+}
+
+interface CaptureCall {
+  readonly node: string
+  readonly options: RecordingOptions
+  /** The stream that takes the pcapng file. */
+  readonly id: number
+}
+
+/** `started` comes once packets are recorded. */
+export type CaptureNews = 'started' | { readonly warning: string }
+
+/** A kernel's interfaces can be tapped only in the lab's user namespace. */
+export async function capture(
+  { lab, caller, signal, stream, notify }: KeeperContext,
+  { node, options, id }: CaptureCall,
+): Promise<CaptureTotals> {
+  const { nodeRecorder } = await import('../kinds/node-recorder.ts')
+  const sink = stream(id)
+  try {
+    namedNode(lab, node)
+    const record = (await nodeRecorder(lab, node, options, caller)) as PacketRecorder
+    const warn = (warning: string): void => notify({ warning } satisfies CaptureNews)
+    return await record(sink, signal, () => notify('started' satisfies CaptureNews), warn)
+  } finally {
+    sink.end()
+  }
+}

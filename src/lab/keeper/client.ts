@@ -13,12 +13,14 @@ import { removeLab } from '../netns/remove.ts'
 import { readSummary } from '../state/journal.ts'
 import { LabDirectory } from '../state/lab-directory.ts'
 import { isAlive } from '../state/marks.ts'
-import type { KeeperArgument, KeeperCallName, KeeperResult } from './calls.ts'
 import type { HoldRequest } from './hold.ts'
 import { KeeperProcess } from './keeper-process.ts'
 import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.ts'
 import type { HoldNews } from './server.ts'
 import { removeVersionFiles } from './version-files.ts'
+
+type Calls = typeof import('./calls.ts')
+type KeeperResult<Name extends keyof Calls> = Awaited<ReturnType<Calls[Name]>>
 
 /** Time for the keeper to remove its lab, in ms. After that it is killed, and this process removes the lab. */
 const END_MS = 60_000
@@ -109,12 +111,12 @@ export class KeeperClient {
   }
 
   /**
-   * Runs one of `KEEPER_CALLS` in the keeper.
+   * Runs a function of `calls.ts` in the keeper.
    * @throws the call's error; StackError `ERR_STREAM_CLOSED` if the lab was closed, `ERR_HANGUP` if it ended otherwise
    */
-  async call<Name extends KeeperCallName>(
+  async call<Name extends keyof Calls>(
     name: Name,
-    argument: KeeperArgument<Name>,
+    argument: Parameters<Calls[Name]>[1],
     options: KeeperCallOptions = {},
   ): Promise<KeeperResult<Name>> {
     const { signal, isBackground } = options

@@ -12,7 +12,7 @@ import { checkWritable, writeError } from '../../stack/host/file/write-error.ts'
 import { linkOfPacket } from '../../stack/module/capture/link-comment.ts'
 import { FLAG_OUTBOUND, LINKTYPE_ETHERNET } from '../../stack/module/capture/pcapng.ts'
 import { readPcapng } from '../../stack/module/capture/pcapng-reader.ts'
-import type { CaptureNews } from './capture-call.ts'
+import type { CaptureNews } from './calls.ts'
 import type { KeeperClient } from './client.ts'
 import { type PacketTexts, packetTexts } from './packet-text.ts'
 

@@ -9,8 +9,7 @@ import { silentCaller } from '../kinds/lab-handle.ts'
 import { openLab } from '../kinds/open-lab.ts'
 import { AgentChannel } from '../machines/channel.ts'
 import { messagesOf, send } from '../machines/messages.ts'
-import { KEEPER_CALLS, type KeeperCallName } from './calls.ts'
-import type { KeeperContext } from './context.ts'
+import type { KeeperContext } from './calls.ts'
 import type { HeldLab } from './held-lab.ts'
 import { type HoldRequest, holdLab } from './hold.ts'
 import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.ts'
@@ -53,7 +52,7 @@ export class KeeperServer {
       )
     else {
       const abort = new AbortController()
-      const answered = answer(stream, abort, (...rest) => this.run(service as KeeperCallName, ...rest))
+      const answered = answer(stream, abort, (...rest) => this.run(service, ...rest))
       this.calls.set(abort, answered)
       void answered.then(() => this.calls.delete(abort))
     }
@@ -77,12 +76,13 @@ export class KeeperServer {
   }
 
   private async run(
-    name: KeeperCallName,
+    name: string,
     argument: unknown,
     signal: AbortSignal,
     notify: (news: unknown) => void,
   ): Promise<unknown> {
-    const call = (await KEEPER_CALLS[name]()) as (context: KeeperContext, argument: unknown) => unknown
+    const calls = await import('./calls.ts')
+    const call = calls[name as keyof typeof calls] as (context: KeeperContext, argument: unknown) => unknown
     const refusal = this.up!.held.refusal(name)
     if (refusal !== null) throw refusal
     const stream = (id: number): Duplex => this.streams.get(id)!

@@ -9,8 +9,9 @@ import type { IpcClient } from '../../stack/ipc/index.ts'
 import type { LabStatus } from '../inspect/status.ts'
 import { addressOfNode } from '../kinds/addresses.ts'
 import type { LabForwardOptions } from '../kinds/lab-forward.ts'
+import type { LabHandle } from '../kinds/lab-handle.ts'
 import type { LabPopOptions, LabPushOptions } from '../kinds/lab-modules.ts'
-import { namedNode } from '../kinds/lab-nodes.ts'
+import { namedNode, socketsOf, stackOf } from '../kinds/lab-nodes.ts'
 import { LabUse } from '../kinds/lab-use.ts'
 import type { LabExecResult, LabProgram } from '../kinds/programs/lab-program.ts'
 import type { LabExecOptions, LabSpawnOptions } from '../kinds/programs/program-options.ts'
@@ -152,7 +153,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
     command: readonly string[],
     options?: LabExecOptions,
   ): Promise<LabExecResult> {
-    return this.call(() => this.use.exec(node, command, options))
+    return this.call(async () => await (await this.use.runner()).exec(node, command, options))
   }
 
   /**
@@ -165,7 +166,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
     options?: LabSpawnOptions,
   ): Promise<LabProgram> {
     return this.call(async () => {
-      const program = await this.use.spawn(node, command, options)
+      const program = await (await this.use.runner()).spawn(node, command, options)
       // These waits also fail when the lab ends.
       for (const name of ['wait', 'waitForPort', 'waitForOutput'] as const) {
         const wait = program[name].bind(program) as (...args: unknown[]) => Promise<never>
@@ -187,22 +188,23 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
     options?: LabPushOptions,
   ): Promise<void> {
     return this.call(async () => {
-      await this.checkNodesRun()
-      await this.use.push(node, module, options)
+      const { pushModule } = await import('../kinds/lab-modules.ts')
+      await pushModule(await this.runningLab(), node, module, options)
     })
   }
 
   /** Removes the topmost module from the links of a node's stack. A link's impairment, `ether` and `bypass` stay. */
   pop<Node extends string>(node: LabNodeName<Names, Node>, options?: LabPopOptions): Promise<void> {
     return this.call(async () => {
-      await this.checkNodesRun()
-      await this.use.pop(node, options)
+      const { popModule } = await import('../kinds/lab-modules.ts')
+      await popModule(await this.runningLab(), node, options)
     })
   }
 
   /** Only the keeper knows whether a simulation has run to its end. It then refuses the call, with that reason. */
-  private async checkNodesRun(): Promise<void> {
+  private async runningLab(): Promise<LabHandle> {
     if (this.topology.mode === 'sim') await this.status()
+    return await this.use.lab()
   }
 
   /**
@@ -243,7 +245,11 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
    * @throws StackError `ERR_NOT_SUPPORTED` for a kernel host, and in a simulation
    */
   host<Node extends string>(node: LabNodeName<Names, Node>): Promise<IpcClient> {
-    return this.call(() => this.use.host(node))
+    return this.call(async () => {
+      const control = socketsOf(await this.use.lab(), node, 'host()')
+      const { attachToNode } = await import('../../node/control/attach-to-node.ts')
+      return await this.use.keep(await attachToNode(control))
+    })
   }
 
   /**
@@ -251,10 +257,7 @@ export class StartedLab<Names extends string = string> implements AsyncDisposabl
    * @throws StackError `ERR_NOT_SUPPORTED` for a kernel host
    */
   control<Node extends string>(node: LabNodeName<Names, Node>): Promise<ControlClient> {
-    return this.call(async () => {
-      await this.checkNodesRun()
-      return await this.use.control(node)
-    })
+    return this.call(async () => stackOf(await this.runningLab(), node, 'control()'))
   }
 
   /**

@@ -4,21 +4,16 @@
  */
 
 import { dirname } from 'node:path'
-import type { ControlClient } from '../../node/control/client.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
-import type { IpcClient } from '../../stack/ipc/index.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { LOG_BYTES_MAX, logEnd } from '../state/log-end.ts'
 import { FABRIC } from '../topology/topology.ts'
 import type { LabForwardOptions } from './lab-forward.ts'
 import { type LabHandle, silentCaller } from './lab-handle.ts'
-import type { LabPopOptions, LabPushOptions } from './lab-modules.ts'
-import { namedNode, socketsOf, stackOf } from './lab-nodes.ts'
+import { namedNode } from './lab-nodes.ts'
 import { openLab } from './open-lab.ts'
-import type { LabExecResult, LabProgram } from './programs/lab-program.ts'
 import type { LabPrograms } from './programs/lab-programs.ts'
-import type { LabExecOptions, LabSpawnOptions } from './programs/program-options.ts'
 
 interface LastLogs {
   readonly lab: LabHandle
@@ -49,7 +44,7 @@ export class LabUse {
     this.checkOpen = checkOpen
   }
 
-  private async lab(): Promise<LabHandle> {
+  async lab(): Promise<LabHandle> {
     await this.checkOpen()
     const lab = await openLab(this.directory.lab, dirname(this.directory.path))
     if (this.isClosed) throw this.closedError()
@@ -65,26 +60,10 @@ export class LabUse {
     return (await this.programs)?.verdict() ?? {}
   }
 
-  private async runner(): Promise<LabPrograms> {
+  async runner(): Promise<LabPrograms> {
     const lab = await this.lab()
     this.programs ??= import('./programs/lab-programs.ts').then(({ LabPrograms }) => new LabPrograms(lab))
     return await this.programs
-  }
-
-  async exec(node: string, command: readonly string[], options?: LabExecOptions): Promise<LabExecResult> {
-    return await (await this.runner()).exec(node, command, options)
-  }
-
-  async spawn(node: string, command: readonly string[], options?: LabSpawnOptions): Promise<LabProgram> {
-    return await (await this.runner()).spawn(node, command, options)
-  }
-
-  async push(node: string, module: string | URL, options?: LabPushOptions): Promise<void> {
-    await (await import('./lab-modules.ts')).pushModule(await this.lab(), node, module, options)
-  }
-
-  async pop(node: string, options?: LabPopOptions): Promise<void> {
-    await (await import('./lab-modules.ts')).popModule(await this.lab(), node, options)
   }
 
   async forward(from: string, to: string, port: number, options?: LabForwardOptions): Promise<number> {
@@ -98,15 +77,6 @@ export class LabUse {
       opened.catch(() => this.forwards.delete(key))
     }
     return await this.forwards.get(key)!
-  }
-
-  async host(node: string): Promise<IpcClient> {
-    const control = socketsOf(await this.lab(), node, 'host()')
-    return await this.keep(await (await import('../../node/control/attach-to-node.ts')).attachToNode(control))
-  }
-
-  async control(node: string): Promise<ControlClient> {
-    return stackOf(await this.lab(), node, 'control()')
   }
 
   /** Lets {@link close} dispose of `opened`, which must bear that twice. */
