@@ -78,9 +78,9 @@ export const PARTS = [
     },
     {
       save: 'run-udp',
-      command: 'scripts/measure/time-run-udp.mjs 15',
+      command: 'scripts/measure/time-run-udp.mjs 5',
       quick: 'scripts/measure/time-run-udp.mjs 1',
-      minutes: 5,
+      minutes: 1.3,
       printsTable: true,
     },
     { save: 'sweep', command: 'scripts/measure/time-sweep.mjs', minutes: 0.4, printsTable: true },
