@@ -1,5 +1,6 @@
 /** `putnext bench exec`: a program's network, against slirp4netns and pasta. Their host is a closed namespace. Needs root. */
 
+import { setTimeout as delay } from 'node:timers/promises'
 import { resolveNode } from '../../../node/base/find-node.ts'
 import { ControlClient } from '../../../node/control/client.ts'
 import { findProgram } from '../../../stack/host/privilege.ts'
@@ -30,8 +31,8 @@ const CURL = ['curl', '-q', '-fsS', '--noproxy', '*', `http://${SERVER}:${WEB_PO
 /** Bound on the gateway's copies since its start. TCP's send queue may gather a short read behind data that waits. */
 const COPIED_BYTES_MAX = 4_096
 const UNTIL_STOPPED = '--seconds=86400'
-/** Time in which unread downloads fill their buffers, and so still take the processors. */
-const FILL_SECONDS = 0.3
+/** Unread downloads have filled their buffers when they move fewer bytes than this in that time. */
+const FILLED = { bytes: 1e6, ms: 300 }
 /** Time by which a stalled load may overrun. */
 const STALL_SECONDS = 1
 
@@ -140,7 +141,7 @@ function scenarios(
       title: 'echoes of 64 KiB, alone and beside 100 downloads that are not read',
       keep: true,
       demands: [demand('slowdown', null, { atMost: 1.4 })],
-      arms: arms(unread),
+      arms: arms((inside, times) => unread(host, inside, times)),
     },
     {
       name: 'first',
@@ -228,11 +229,23 @@ const turns: RelayLoad = async (inside, times) => {
   return { 'round trip µs': trips['p50Us']!, 'connections/s': churn['perSecond']!, failed: churn['failed']! }
 }
 
-const unread: RelayLoad = async (inside, times) => {
+/** The buffers take about a gigabyte. On a busy machine, filling them can keep a relay from answering for seconds. */
+async function untilFilled(host: PeerSite, { signal }: LoadTimes): Promise<void> {
+  const loopbackBytes = async (): Promise<number> =>
+    Number(/\blo:\s*(\d+)/.exec(await outputIn(host, 'cat', ['/proc/net/dev'], PATIENCE_MS, signal))![1])
+  let before = await loopbackBytes()
+  for (const end = performance.now() + PATIENCE_MS; performance.now() < end;) {
+    await delay(FILLED.ms)
+    const now = await loopbackBytes()
+    if (now - before < FILLED.bytes) return
+    before = now
+  }
+}
+
+async function unread(host: PeerSite, inside: PeerSite, times: LoadTimes): Promise<Figures> {
   const args = ['pipeline', SERVER, PORT.echo, '--connections=1', '--bytes=65536']
-  const warmupSeconds = Math.max(times.warmupSeconds, FILL_SECONDS)
   const echo = async (): Promise<number> =>
-    (await runPeer(inside, 'tcp-load', args, { ...times, warmupSeconds }))['bytesPerSecond']! / 1e6
+    (await runPeer(inside, 'tcp-load', args, times))['bytesPerSecond']! / 1e6
   const downloads = new PeerProcess(inside, 'tcp-load', [
     'hold',
     SERVER,
@@ -243,6 +256,7 @@ const unread: RelayLoad = async (inside, times) => {
   const alone = await echo()
   try {
     await downloads.start()
+    await untilFilled(host, times)
     const beside = await echo()
     return { 'alone MB/s': alone, 'beside MB/s': beside, slowdown: alone / beside }
   } finally {
