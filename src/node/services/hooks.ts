@@ -1,4 +1,4 @@
-/** What a plug-in declares about its services and options. */
+/** The hooks with which a plug-in declares its services, and the side effects of its options. */
 
 import { pluginHooks } from '../given-plugins.ts'
 import type { NodeOutline, ServiceInfo } from './declaration.ts'

@@ -61,7 +61,7 @@ export class HostRefusal extends StackError {
     this.#errno = positive
   }
 
-  /** Whether `error` is a refusal with one of these errnos. */
+  /** Returns true if `error` is a `HostRefusal` with one of the named errnos. */
   static is(error: unknown, ...names: readonly (keyof typeof errno)[]): boolean {
     return error instanceof HostRefusal && names.some(name => errno[name] === error.#errno)
   }

@@ -1,4 +1,4 @@
-/** What has gone from the kernel needs no removal. The errno shows that, whatever the kernel's words are. */
+/** Removing an address or route that is already gone succeeds. The errno decides, and not the error's text. */
 import { describe, expect, it, vi } from 'vitest'
 import { ERRNO, hostError } from '../../../stack/host/host-error.ts'
 import { LinkControl } from '../../../stack/host/netlink/links.ts'
