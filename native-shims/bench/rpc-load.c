@@ -1,4 +1,4 @@
-// Calls a service of ONC RPC over TCP by libtirpc, or is one. The program number is that of src/tools/distributed/bench/rpc/rpc-program.ts; nothing is
+// Calls a service of ONC RPC over TCP by libtirpc, or is one. The program number is that of src/features/rpc/bench/rpc-program.ts; nothing is
 // registered with rpcbind.
 //
 //   rpc-load serve ADDRESS PORT             the far side: procedure 0, and procedure 1, which answers with as many bytes as it is asked for

@@ -1,14 +1,14 @@
 /** A farm in virtual time whose servers have the service echo. */
 
-import type { Node } from '../../src/node/node.ts'
-import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
-import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
-import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 import {
   FarmWorld as Ethernet,
   serverAddress,
   VIRTUAL,
-} from '../../src/tools/distributed/bench/balancer/farm-world.ts'
+} from '../../src/features/balancer/bench/farm-world.ts'
+import type { Node } from '../../src/node/node.ts'
+import { UdpEndpoint } from '../../src/stack/socket/endpoint.ts'
+import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
+import { allocb, freemsg } from '../../src/stack/streams/mblk/alloc.ts'
 
 export { serverAddress, VIRTUAL }
 

@@ -1,6 +1,6 @@
 // @module-tag heavy
 import { describe, expect, it } from 'vitest'
-import type { Registration } from '../../src/distributed/service/naming/registration.ts'
+import type { Registration } from '../../src/features/naming/service/registration.ts'
 import type { World } from '../../src/lab/sim/world.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'
 import { Caller, ECHO, FarmWorld, Sender, serverAddress, VIRTUAL } from './farm-world.ts'

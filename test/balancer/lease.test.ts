@@ -1,11 +1,11 @@
 /** Balancers that take turns by a lease, and the stores that have it. */
 import { expect, it } from 'vitest'
-import { addPredecessors } from '../../src/distributed/plugins/store/backup/succession.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { addPredecessors } from '../../src/features/store/backup/succession.ts'
 import { marksOf } from '../support/lab/marked-lab.ts'
 import { Caller, ECHO, FarmWorld, serverAddress, VIRTUAL } from './farm-world.ts'
 import { ok, WEB, WebClient, WebServer } from './http-servers.ts'

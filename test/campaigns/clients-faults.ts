@@ -1,7 +1,8 @@
 /** The faults of the clients' campaign. After each one a majority is up, but one member may stay dead. */
-import { store } from '../../src/distributed/service/store/declaration.ts'
+
 import { StoreClient } from '../../src/distributed/store/index.ts'
 import type { StoreServer } from '../../src/distributed/store/server/server.ts'
+import { store } from '../../src/features/store/service/store/declaration.ts'
 import { chance, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { type CallRecord, type Moment, ttlMsIn, WORK_MS } from './clients-programs.ts'

@@ -1,5 +1,5 @@
 /** The last phase of the clients' campaign: the old programs and members work as well as fresh ones. */
-import { memberSurvivors } from '../../src/distributed/plugins/store/campaign/survivors.ts'
+import { memberSurvivors } from '../../src/features/store/lab/campaign/survivors.ts'
 import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
 import type { ClientProgram } from './clients-programs.ts'
 import { type ClientSite, PATIENCE_MS } from './clients-site.ts'

@@ -2,13 +2,14 @@
  * The lab of the clients' campaign, and its operator. A replicated store and a single-node one, the bank, serve two
  * programs at any distance. The operator calls leaders directly, so its view does not depend on the client under test.
  */
-import type { Backup } from '../../src/distributed/plugins/store/backup/backup.ts'
-import { loadBackup, sourceOf } from '../../src/distributed/plugins/store/backup/copy.ts'
-import type { SavedKey } from '../../src/distributed/plugins/store/backup/keys.ts'
+
 import { RpcClient, RpcError } from '../../src/distributed/rpc/index.ts'
 import { STORE_PORT, StoreClient, StoreRefusal } from '../../src/distributed/store/index.ts'
 import { MemberStage, MemberWish, StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
 import { startLab, type World } from '../../src/entry/sim.ts'
+import type { Backup } from '../../src/features/store/backup/backup.ts'
+import { loadBackup, sourceOf } from '../../src/features/store/backup/copy.ts'
+import type { SavedKey } from '../../src/features/store/backup/keys.ts'
 import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
 import { chance, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
 import { cidrAddress } from '../../src/lab/topology/addressing.ts'

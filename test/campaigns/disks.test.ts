@@ -1,7 +1,7 @@
 // @module-tag short
 /** Disks that refuse one operation in ten, for two seconds: a store ends and opens again and again meanwhile. */
 import { expect, it } from 'vitest'
-import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts'
+import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { LAB } from './stores.ts'

@@ -1,8 +1,8 @@
 // @module-tag heavy
 /** Campaigns find mistakes: each of these is put into the code alone, and what has no problem without it has one. */
 import { describe, expect } from 'vitest'
-import type * as Campaign from '../../src/distributed/plugins/store/campaign/run.ts'
-import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts'
+import type * as Campaign from '../../src/features/store/lab/campaign/run.ts'
+import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { itFindsEach, withMistake } from '../support/sim/mistaken.ts'
 import { MISTAKES } from './mistakes.ts'

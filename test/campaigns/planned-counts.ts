@@ -1,8 +1,12 @@
 /** MapReduce jobs that count words, one after another, on workers whose files are in memory. */
-import { removeJob, submitJob, watchJob } from '../../src/distributed/service/mapreduce/job/submit.ts'
-import { JobPhase, type JobSpec, StepKind } from '../../src/distributed/service/mapreduce/mapreduce-types.ts'
-import { stepsOf } from '../../src/distributed/service/mapreduce/task/task.ts'
-import type { Workplace } from '../../src/distributed/service/mapreduce/workplace.ts'
+import { removeJob, submitJob, watchJob } from '../../src/features/cluster/service/mapreduce/job/submit.ts'
+import {
+  JobPhase,
+  type JobSpec,
+  StepKind,
+} from '../../src/features/cluster/service/mapreduce/mapreduce-types.ts'
+import { stepsOf } from '../../src/features/cluster/service/mapreduce/task/task.ts'
+import type { Workplace } from '../../src/features/cluster/service/mapreduce/workplace.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { ServiceContext } from '../../src/node/services/declaration.ts'
 import type { Random } from '../../src/stack/base/prng.ts'

@@ -1,9 +1,9 @@
 /** Batch jobs that are submitted and cancelled. Their imitated programs exit with 0 when they get SIGTERM. */
 import { Mirror } from '../../src/distributed/cluster/mirror.ts'
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
-import { JobBoard } from '../../src/distributed/service/jobs/board.ts'
-import { hasJobEnded, stateOf, type TaskEnd } from '../../src/distributed/service/jobs/job.ts'
-import type { JobNode, Launch, Leash, TaskRunner } from '../../src/distributed/service/jobs/job-node.ts'
+import { JobBoard } from '../../src/features/cluster/service/jobs/board.ts'
+import { hasJobEnded, stateOf, type TaskEnd } from '../../src/features/cluster/service/jobs/job.ts'
+import type { JobNode, Launch, Leash, TaskRunner } from '../../src/features/cluster/service/jobs/job-node.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import { anyAborted } from '../../src/stack/base/abort.ts'
 import type { Random } from '../../src/stack/base/prng.ts'

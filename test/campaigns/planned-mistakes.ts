@@ -10,7 +10,7 @@ interface Found extends Mistake {
 export const MISTAKES: readonly Found[] = [
   {
     name: 'the old instance of a service that has moved is not fenced',
-    file: 'src/distributed/service/moving/instance.ts',
+    file: 'src/features/cluster/service/moving/instance.ts',
     right: 'store: tenure.store,',
     wrong: 'store,',
     script: 'planned.ts',
@@ -18,7 +18,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'MapReduce closes the member when the centre changes it',
-    file: 'src/distributed/service/mapreduce/service.ts',
+    file: 'src/features/cluster/service/mapreduce/service.ts',
     right: 'await this.member.stopWork(GROUP)',
     wrong: 'await this.member.leave()',
     script: 'planned.ts',
@@ -26,7 +26,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: '"no such file" after a lost rename counts as success',
-    file: 'src/distributed/service/nfs-client/volume.ts',
+    file: 'src/features/nfs/client/volume.ts',
     right: 'if (isLost && error instanceof FilesError) throw new UnknownChange(error)',
     wrong: "if (isLost && isStatus(error, 'NFS3ERR_NOENT')) return undefined as never",
     script: 'planned-claims.ts',

@@ -1,7 +1,7 @@
 /** The operator of the campaign of planned operations. Each operation is undone before the next one begins. */
 import { isDeepStrictEqual } from 'node:util'
-import type { ChangeAnswer } from '../../src/distributed/service/centre/config/part.ts'
-import { moveService } from '../../src/distributed/service/moving/move.ts'
+import type { ChangeAnswer } from '../../src/features/centre/service/config/part.ts'
+import { moveService } from '../../src/features/cluster/service/moving/move.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import { spoilDisk } from '../../src/lab/sim/machine-faults.ts'
 import type { Random } from '../../src/stack/base/prng.ts'

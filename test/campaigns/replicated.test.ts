@@ -1,7 +1,7 @@
 // @module-tag heavy
 /** Three nodes that have one store together, and one that has a store alone. */
 import { expect, it } from 'vitest'
-import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts'
+import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { expectWell, labOf } from './stores.ts'

@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
-import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts'
+import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
 import { readLab } from '../../src/lab/file/lab-file.ts'
 import type { Topology } from '../../src/lab/topology/topology.ts'
 

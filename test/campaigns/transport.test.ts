@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { runCampaign } from '../../src/distributed/plugins/store/campaign/run.ts'
+import { runCampaign } from '../../src/features/store/lab/campaign/run.ts'
 import { readLab } from '../../src/lab/file/lab-file.ts'
 import { seedsOf } from '../support/run-size.ts'
 import { EXAMPLE } from '../transport/network.ts'

@@ -4,21 +4,21 @@ import type { Mistake } from '../support/sim/mistaken.ts'
 export const MISTAKES: readonly (Mistake & { readonly seed: number })[] = [
   {
     name: 'the number of a revocation list is the time of day',
-    file: 'src/distributed/service/authority/revocation-lists.ts',
+    file: 'src/features/trust/service/authority/revocation-lists.ts',
     right: 'time > records.listNumber ? time : records.listNumber + 1n',
     wrong: 'time',
     seed: 3,
   },
   {
     name: 'a node presents its new certificate at once',
-    file: 'src/distributed/service/authority/client/renewal.ts',
+    file: 'src/features/trust/service/authority/client/renewal.ts',
     right: 'if (!this.succession.isReady(holder.chain[0]!, chain[0]!, this.clocks)) return',
     wrong: '',
     seed: 6,
   },
   {
     name: 'a certificate from a clock that was ahead is kept until it is due',
-    file: 'src/distributed/service/authority/client/succession.ts',
+    file: 'src/features/trust/service/authority/client/succession.ts',
     right: ' || authorityMs < current.fromMs',
     wrong: '',
     seed: 3,

@@ -1,7 +1,7 @@
 // @module-tag heavy
 /** Upgrades under faults, with whole nodes: a few small runs, and before a release a hundred seeds with a hundred nodes. */
 import { expect, it } from 'vitest'
-import { runUpgrade } from '../../src/distributed/plugins/centre/upgrade/run.ts'
+import { runUpgrade } from '../../src/features/centre/lab/upgrade/run.ts'
 import { seedsOf, sized } from '../support/run-size.ts'
 
 type Run = [kind: 'bad' | 'good', seed: number, nodes: number]

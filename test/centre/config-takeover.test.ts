@@ -1,6 +1,6 @@
 /** The active centre dies at different moments of an approved change. */
 import { expect, it } from 'vitest'
-import type { ChangeAnswer } from '../../src/distributed/service/centre/config/part.ts'
+import type { ChangeAnswer } from '../../src/features/centre/service/config/part.ts'
 import { CentreSite } from '../support/centre.ts'
 
 const DELAYS_MS = [0, 0.01, 0.1, 0.5, 1, 2, 3, 5, 10, 20, 100]

@@ -1,7 +1,7 @@
 // @module-tag short
 import { expect, it } from 'vitest'
-import { HOLD_MS } from '../../src/distributed/service/centre/protocol/settings.ts'
-import { Downloads } from '../../src/distributed/service/centre/server/downloads.ts'
+import { HOLD_MS } from '../../src/features/centre/service/protocol/settings.ts'
+import { Downloads } from '../../src/features/centre/service/server/downloads.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig } from '../store/site.ts'
 

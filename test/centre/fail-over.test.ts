@@ -1,7 +1,7 @@
 /** A centre dies at each moment of a change, and another one goes on. */
 import { expect, it } from 'vitest'
-import type { CentreOverview } from '../../src/distributed/service/centre/protocol/overview.ts'
-import { measureCentre } from '../../src/tools/distributed/bench/centre/centre.ts'
+import { measureCentre } from '../../src/features/centre/bench/centre.ts'
+import type { CentreOverview } from '../../src/features/centre/service/protocol/overview.ts'
 import { CentreSite } from '../support/centre.ts'
 import { sized } from '../support/run-size.ts'
 

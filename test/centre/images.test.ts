@@ -1,9 +1,9 @@
 /** A node's images on a virtual disk, with a fault at every step. */
 import { describe, expect, it } from 'vitest'
-import { DiskImages } from '../../src/distributed/plugins/centre/managed/disk-images.ts'
-import { makePackage, type SignedPackage } from '../../src/distributed/service/centre/package/release.ts'
-import type { Assignment } from '../../src/distributed/service/centre/protocol/messages.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { DiskImages } from '../../src/features/centre/managed/disk-images.ts'
+import { makePackage, type SignedPackage } from '../../src/features/centre/service/package/release.ts'
+import type { Assignment } from '../../src/features/centre/service/protocol/messages.ts'
 import { VirtualDisk } from '../../src/lab/sim/disk.ts'
 import { VirtualTime } from '../../src/lab/sim/machine.ts'
 import { importFile } from '../../src/node/modules/module-loader.ts'

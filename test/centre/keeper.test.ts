@@ -1,12 +1,12 @@
 // @module-tag short
 /** The keeper's decisions, in virtual time. Its lives are scripts, so each failure comes at a known moment. */
 import { describe, expect, it } from 'vitest'
-import type { DiskImages } from '../../src/distributed/plugins/centre/managed/disk-images.ts'
-import { type LifeControl, NodeSupervisor } from '../../src/distributed/plugins/centre/managed/keeper.ts'
-import { makePackage } from '../../src/distributed/service/centre/package/release.ts'
-import type { Assignment } from '../../src/distributed/service/centre/protocol/messages.ts'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import type { DiskImages } from '../../src/features/centre/managed/disk-images.ts'
+import { type LifeControl, NodeSupervisor } from '../../src/features/centre/managed/keeper.ts'
+import { makePackage } from '../../src/features/centre/service/package/release.ts'
+import type { Assignment } from '../../src/features/centre/service/protocol/messages.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { EventLog } from '../../src/node/base/event-log.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'

@@ -1,13 +1,5 @@
 /** A replicated store whose members get a firewall from a centre, with a client that writes all the time. */
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
-import { sendCommand } from '../../src/distributed/service/centre/client/command.ts'
-import { makePackage } from '../../src/distributed/service/centre/package/release.ts'
-import { CENTRE_PORT } from '../../src/distributed/service/centre/protocol/settings.ts'
-import type { UpgradeSummary } from '../../src/distributed/service/centre/upgrade/answers.ts'
-import {
-  sendPackage,
-  type UpgradeRequest,
-} from '../../src/distributed/service/centre/upgrade/send-package.ts'
 import { askMember } from '../../src/distributed/store/client/ask-member.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
@@ -15,6 +7,11 @@ import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { MemberWish } from '../../src/distributed/store/protocol/store-types.ts'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { sendCommand } from '../../src/features/centre/service/client/command.ts'
+import { makePackage } from '../../src/features/centre/service/package/release.ts'
+import { CENTRE_PORT } from '../../src/features/centre/service/protocol/settings.ts'
+import type { UpgradeSummary } from '../../src/features/centre/service/upgrade/answers.ts'
+import { sendPackage, type UpgradeRequest } from '../../src/features/centre/service/upgrade/send-package.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import { World } from '../../src/lab/sim/world.ts'

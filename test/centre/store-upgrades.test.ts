@@ -1,8 +1,8 @@
 // @module-tag heavy
 /** Upgrades of the members of the centre's own store, and the health by which they are judged. In virtual time. */
 import { describe, expect, it } from 'vitest'
-import type { CentreOverview } from '../../src/distributed/service/centre/protocol/overview.ts'
 import { MemberWish } from '../../src/distributed/store/protocol/store-types.ts'
+import type { CentreOverview } from '../../src/features/centre/service/protocol/overview.ts'
 import { type Flaw, StoreSite, type StoreSiteOptions } from './store-site.ts'
 
 interface Case extends Flaw, StoreSiteOptions {

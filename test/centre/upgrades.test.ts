@@ -2,20 +2,17 @@
 /** Upgrades of the example shop, with whole nodes in virtual time. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { makePackage, type SignedPackage } from '../../src/distributed/service/centre/package/release.ts'
-import { NodeMachines } from '../../src/distributed/service/centre/server/machine-commands.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { publicKeyWord, type SigningKey } from '../../src/distributed/trust/signatures/minisign.ts'
+import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+import { makePackage, type SignedPackage } from '../../src/features/centre/service/package/release.ts'
+import { NodeMachines } from '../../src/features/centre/service/server/machine-commands.ts'
 import type {
   UpgradeStarted,
   UpgradeStatus,
   UpgradeSummary,
-} from '../../src/distributed/service/centre/upgrade/answers.ts'
-import {
-  sendPackage,
-  type UpgradeRequest,
-} from '../../src/distributed/service/centre/upgrade/send-package.ts'
-import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { publicKeyWord, type SigningKey } from '../../src/distributed/trust/signatures/minisign.ts'
-import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
+} from '../../src/features/centre/service/upgrade/answers.ts'
+import { sendPackage, type UpgradeRequest } from '../../src/features/centre/service/upgrade/send-package.ts'
 import { webCall } from '../../src/node/services/http1/client.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { CentreSite } from '../support/centre.ts'

@@ -1,8 +1,8 @@
 /** What strangers send to an authority: HTTP, a JWS, and payloads that have a good signature. */
 
-import { jwkOf, signJws } from '../../src/distributed/service/authority/acme/jws.ts'
 import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
 import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
+import { jwkOf, signJws } from '../../src/features/trust/service/authority/acme/jws.ts'
 import {
   parseRequestHead,
   parseResponseHead,

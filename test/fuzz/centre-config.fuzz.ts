@@ -1,17 +1,9 @@
 import '../../src/entry/with-plugins.ts'
-import {
-  documentEdits,
-  editedExactly,
-  reversed,
-} from '../../src/distributed/service/centre/config/changes.ts'
-import {
-  checkDocument,
-  checked,
-  documentSchema,
-} from '../../src/distributed/service/centre/config/document.ts'
-import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/distributed/service/centre/config/node-file.ts'
-import { ConfigResolver } from '../../src/distributed/service/centre/config/resolver.ts'
-import { isSame, valueAt } from '../../src/distributed/service/centre/config/tree.ts'
+import { documentEdits, editedExactly, reversed } from '../../src/features/centre/service/config/changes.ts'
+import { checkDocument, checked, documentSchema } from '../../src/features/centre/service/config/document.ts'
+import { nodeFileOf, OWN_KEYS, packagesIn } from '../../src/features/centre/service/config/node-file.ts'
+import { ConfigResolver } from '../../src/features/centre/service/config/resolver.ts'
+import { isSame, valueAt } from '../../src/features/centre/service/config/tree.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'

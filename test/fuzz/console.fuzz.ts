@@ -6,8 +6,8 @@ import {
   messageFrame,
   parseClientMessage,
   parseServerMessage,
-} from '../../src/distributed/service/console/protocol.ts'
-import { RecentOutput } from '../../src/distributed/service/console/recent-output.ts'
+} from '../../src/features/console/service/protocol.ts'
+import { RecentOutput } from '../../src/features/console/service/recent-output.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import type { FuzzTarget } from './target.ts'

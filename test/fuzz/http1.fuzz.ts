@@ -1,7 +1,7 @@
 /** The balancer's HTTP/1 against Node's parser, llhttp: whatever is passed on must be one message there, and end at the same byte. */
 import { createRequire } from 'node:module'
-import { HttpRequest } from '../../src/distributed/service/balancer/requests/http-request.ts'
-import { responseTo } from '../../src/distributed/service/balancer/requests/http-response.ts'
+import { HttpRequest } from '../../src/features/balancer/service/requests/http-request.ts'
+import { responseTo } from '../../src/features/balancer/service/requests/http-response.ts'
 import type { HttpBody } from '../../src/node/services/http1/http-body.ts'
 import { endToEnd, readAuthority, readTarget } from '../../src/node/services/socks/http-targets.ts'
 import { readAddressed, readGreeting } from '../../src/node/services/socks/socks-messages.ts'

@@ -1,6 +1,6 @@
 /** The answer of a boot service, and the file with a link's lease. */
 import { ValiError } from 'valibot'
-import { parseBootAnswer } from '../../src/distributed/plugins/boot/boot-answer.ts'
+import { parseBootAnswer } from '../../src/features/boot/boot-answer.ts'
 import { parseKeptLease } from '../../src/node/links/lease-file.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'

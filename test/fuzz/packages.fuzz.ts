@@ -1,6 +1,6 @@
 import { isBuiltin } from 'node:module'
-import { formatImage, parseImage } from '../../src/distributed/plugins/centre/managed/image-file.ts'
-import { contentsOf } from '../../src/distributed/service/centre/package/archive.ts'
+import { formatImage, parseImage } from '../../src/features/centre/managed/image-file.ts'
+import { contentsOf } from '../../src/features/centre/service/package/archive.ts'
 import { resolveIn } from '../../src/node/modules/resolve-import.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'

@@ -2,8 +2,6 @@
 
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
 import { XdrError } from '../../src/distributed/rpc/xdr/error.ts'
-import { parseLogin } from '../../src/distributed/service/authority/logins.ts'
-import { tokenFor, userOfToken } from '../../src/distributed/service/etcd/tokens.ts'
 import { peopleCommand } from '../../src/distributed/store/people/commands.ts'
 import { People } from '../../src/distributed/store/people/people.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
@@ -15,6 +13,8 @@ import {
 import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
 import { toPem } from '../../src/distributed/trust/certificates/pem.ts'
 import { makeRequest } from '../../src/distributed/trust/certificates/request.ts'
+import { tokenFor, userOfToken } from '../../src/features/store/service/etcd/tokens.ts'
+import { parseLogin } from '../../src/features/trust/service/authority/logins.ts'
 import { assert } from '../../src/stack/base/assert.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'

@@ -7,13 +7,13 @@ import https from 'node:https'
 import net from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { makeMockIssuer } from '../../src/distributed/plugins/trust/mock-issuer.ts'
 import {
   type ConnectFunction,
   type GuestNetwork,
   type NamedFlow,
   startNetwork,
 } from '../../src/entry/gateway.ts'
+import { makeMockIssuer } from '../../src/features/trust/mock-issuer.ts'
 import { controlSocketPath } from '../../src/node/base/state-dir.ts'
 import { defineConnectionModule } from '../../src/stack/module/connection.ts'
 import { ROOT } from '../project/tree.ts'

@@ -1,32 +1,32 @@
 /** Jobs on simulated nodes, whose workers and masters die, hang and are cut off: the outputs are those of a sequential run, to the byte. */
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { jobKey, sourcesKey } from '../../src/distributed/service/mapreduce/job/job-keys.ts'
-import { splitsOf } from '../../src/distributed/service/mapreduce/job/splits.ts'
+import { lateStore } from '../../src/distributed/store/client/late-store.ts'
+import { endOfPrefix } from '../../src/distributed/store/client/text-keys.ts'
+import { jobKey, sourcesKey } from '../../src/features/cluster/service/mapreduce/job/job-keys.ts'
+import { splitsOf } from '../../src/features/cluster/service/mapreduce/job/splits.ts'
 import {
   cancelJob,
   removeJob,
   submitJob,
   watchJob,
-} from '../../src/distributed/service/mapreduce/job/submit.ts'
+} from '../../src/features/cluster/service/mapreduce/job/submit.ts'
 import {
   JobPhase,
   type JobSpec,
   type JobState,
   StepKind,
-} from '../../src/distributed/service/mapreduce/mapreduce-types.ts'
-import { MemorySink } from '../../src/distributed/service/mapreduce/memory-workplace.ts'
-import { MapReduceService } from '../../src/distributed/service/mapreduce/service.ts'
-import { MemorySource } from '../../src/distributed/service/mapreduce/task/bytes-source.ts'
-import type { RunPart } from '../../src/distributed/service/mapreduce/task/records.ts'
+} from '../../src/features/cluster/service/mapreduce/mapreduce-types.ts'
+import { MemorySink } from '../../src/features/cluster/service/mapreduce/memory-workplace.ts'
+import { MapReduceService } from '../../src/features/cluster/service/mapreduce/service.ts'
+import { MemorySource } from '../../src/features/cluster/service/mapreduce/task/bytes-source.ts'
+import type { RunPart } from '../../src/features/cluster/service/mapreduce/task/records.ts'
 import {
   type JobSteps,
   runMap,
   runReduce,
   stepsOf,
-} from '../../src/distributed/service/mapreduce/task/task.ts'
-import { lateStore } from '../../src/distributed/store/client/late-store.ts'
-import { endOfPrefix } from '../../src/distributed/store/client/text-keys.ts'
+} from '../../src/features/cluster/service/mapreduce/task/task.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import type { Node } from '../../src/node/node.ts'

@@ -1,8 +1,11 @@
 /** A simulated worker that hangs, is slow, or has trouble with its disk. */
 
-import { MemoryWorkplace, SharedFolder } from '../../src/distributed/service/mapreduce/memory-workplace.ts'
-import { WorkerTrouble } from '../../src/distributed/service/mapreduce/worker-trouble.ts'
-import type { DraftPart, MapMade, MapWork } from '../../src/distributed/service/mapreduce/workplace.ts'
+import {
+  MemoryWorkplace,
+  SharedFolder,
+} from '../../src/features/cluster/service/mapreduce/memory-workplace.ts'
+import { WorkerTrouble } from '../../src/features/cluster/service/mapreduce/worker-trouble.ts'
+import type { DraftPart, MapMade, MapWork } from '../../src/features/cluster/service/mapreduce/workplace.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 
 export class FaultyFolder extends SharedFolder {

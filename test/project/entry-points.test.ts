@@ -84,7 +84,7 @@ describe('entry points', () => {
   it('putnext/node has its plug-ins, and reaches no command or benchmark, not even on demand', () => {
     const files = filesReached(['src/entry/node.ts'])
     expect(files).toEqual(
-      expect.arrayContaining(['src/entry/plugins.ts', 'src/distributed/plugins/audit/ticket-signer.ts']),
+      expect.arrayContaining(['src/entry/plugins.ts', 'src/features/audit/ticket-signer.ts']),
     )
     expect(files.filter(path => /^src\/tools\/(bench|cli|distributed)\//.test(path))).toEqual([])
   })

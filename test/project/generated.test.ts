@@ -10,8 +10,8 @@ const ROOT = join(import.meta.dirname, '../..')
 
 /** Interfaces of others, which users find among the examples. */
 const PUBLIC = {
-  'docs/examples/rpc/nfs3.x': 'src/distributed/service/nfs/protocol',
-  'docs/examples/rpc/mount3.x': 'src/distributed/service/nfs/protocol',
+  'docs/examples/rpc/nfs3.x': 'src/features/nfs/service/protocol',
+  'docs/examples/rpc/mount3.x': 'src/features/nfs/service/protocol',
 }
 
 const own = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })

@@ -1,17 +1,20 @@
 /** An authority and its nodes in virtual time. */
 import { describe, expect, it } from 'vitest'
-import { credentialsOf } from '../../src/distributed/plugins/trust/in-node.ts'
-import { validateChallenge } from '../../src/distributed/service/authority/acme/challenges.ts'
-import { credulousTrust, undatedTrust } from '../../src/distributed/service/authority/client/client-trust.ts'
-import { joinAuthority } from '../../src/distributed/service/authority/client/join.ts'
-import {
-  authorityUrl,
-  RemoteAuthority,
-} from '../../src/distributed/service/authority/client/remote-authority.ts'
-import { type CertificateSource, Renewal } from '../../src/distributed/service/authority/client/renewal.ts'
 import { HeldCredentials } from '../../src/distributed/trust/certificates/held-credentials.ts'
 import { certifiedKeyOf, issueCertificate } from '../../src/distributed/trust/certificates/issue.ts'
 import { newKey } from '../../src/distributed/trust/certificates/keys.ts'
+import { credentialsOf } from '../../src/features/trust/in-node.ts'
+import { validateChallenge } from '../../src/features/trust/service/authority/acme/challenges.ts'
+import {
+  credulousTrust,
+  undatedTrust,
+} from '../../src/features/trust/service/authority/client/client-trust.ts'
+import { joinAuthority } from '../../src/features/trust/service/authority/client/join.ts'
+import {
+  authorityUrl,
+  RemoteAuthority,
+} from '../../src/features/trust/service/authority/client/remote-authority.ts'
+import { type CertificateSource, Renewal } from '../../src/features/trust/service/authority/client/renewal.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig, type NodeConfig } from '../../src/node/config/config.ts'
 import type { NodeConfigInput } from '../../src/node/config/schema.ts'

@@ -1,12 +1,12 @@
 /** The service `boot` on whole nodes in virtual time. The node `head` is 10.0.0.1. */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { describeAccess } from '../../src/distributed/plugins/trust/access.ts'
-import { joinAuthority } from '../../src/distributed/service/authority/client/join.ts'
-import type { BootAnswer } from '../../src/distributed/service/boot/contract.ts'
-import { DatagramPort } from '../../src/distributed/service/boot/datagrams.ts'
-import { wordOf } from '../../src/distributed/service/boot/settings.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
+import type { BootAnswer } from '../../src/features/boot/service/contract.ts'
+import { DatagramPort } from '../../src/features/boot/service/datagrams.ts'
+import { wordOf } from '../../src/features/boot/service/settings.ts'
+import { describeAccess } from '../../src/features/trust/access.ts'
+import { joinAuthority } from '../../src/features/trust/service/authority/client/join.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
 import { ownAddress } from '../../src/node/network/live-addresses.ts'

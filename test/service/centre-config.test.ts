@@ -1,16 +1,12 @@
 /** The centre's configuration on a real store in virtual time. The nodes are bare records, so there can be thousands. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { mistakesOf, restartKeysOf } from '../../src/distributed/plugins/centre/file-mistakes.ts'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
-import { type ChangeAnswer, openConfig } from '../../src/distributed/service/centre/config/part.ts'
-import type { Labels, NodeFile } from '../../src/distributed/service/centre/protocol/messages.ts'
-import type {
-  CentreContext,
-  ConfigPart,
-  KnownNode,
-} from '../../src/distributed/service/centre/server/parts.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { mistakesOf, restartKeysOf } from '../../src/features/centre/file-mistakes.ts'
+import { type ChangeAnswer, openConfig } from '../../src/features/centre/service/config/part.ts'
+import type { Labels, NodeFile } from '../../src/features/centre/service/protocol/messages.ts'
+import type { CentreContext, ConfigPart, KnownNode } from '../../src/features/centre/service/server/parts.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { place, routerConfig, storeConfig } from '../store/site.ts'
 

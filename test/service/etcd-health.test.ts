@@ -1,10 +1,10 @@
 // @module-tag short
 /** The interface of etcd on a member that does not do its job. All times are virtual. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { CatchingUp } from '../../src/distributed/service/etcd/catching-up.ts'
-import { SingleStore } from '../../src/distributed/service/etcd/etcd-store.ts'
-import { statusPage } from '../../src/distributed/service/etcd/status-pages.ts'
 import { StoreRefusal } from '../../src/distributed/store/protocol/refusal.ts'
+import { CatchingUp } from '../../src/features/store/service/etcd/catching-up.ts'
+import { SingleStore } from '../../src/features/store/service/etcd/etcd-store.ts'
+import { statusPage } from '../../src/features/store/service/etcd/status-pages.ts'
 import { Site } from '../store/site.ts'
 
 let site: Site

@@ -1,19 +1,19 @@
 /** Large answers of the interface of etcd are made in steps, and are right whatever happens between the steps. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { SingleStore } from '../../src/distributed/service/etcd/etcd-store.ts'
-import { maintenanceMethods } from '../../src/distributed/service/etcd/messages/cluster.ts'
-import { kvMethods, putRequest } from '../../src/distributed/service/etcd/messages/kv.ts'
+import { GrpcClient } from '../../src/distributed/grpc/client.ts'
+import { make } from '../../src/distributed/protobuf/fields.ts'
+import { SingleStore } from '../../src/features/store/service/etcd/etcd-store.ts'
+import { maintenanceMethods } from '../../src/features/store/service/etcd/messages/cluster.ts'
+import { kvMethods, putRequest } from '../../src/features/store/service/etcd/messages/kv.ts'
 import {
   type WatchCreateRequest,
   type WatchResponse,
   watchCreateRequest,
   watchMethods,
-} from '../../src/distributed/service/etcd/messages/watch.ts'
-import { putOperation } from '../../src/distributed/service/etcd/requests.ts'
-import { EtcdServer } from '../../src/distributed/service/etcd/server.ts'
-import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
-import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
-import { make } from '../../src/distributed/service/protobuf/fields.ts'
+} from '../../src/features/store/service/etcd/messages/watch.ts'
+import { putOperation } from '../../src/features/store/service/etcd/requests.ts'
+import { EtcdServer } from '../../src/features/store/service/etcd/server.ts'
+import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
 import { atOnce } from '../../src/stack/base/steps.ts'
 import { routerConfig, Site } from '../store/site.ts'
 

@@ -1,10 +1,10 @@
 /** A member that was removed from its store sends clients of etcd away; one that is only cut off does not. */
 import { expect, it } from 'vitest'
-import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
-import { kvMethods } from '../../src/distributed/service/etcd/messages/kv.ts'
-import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
-import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
+import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
+import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
+import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
+import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { memberConfig, place, routerConfig } from '../store/site.ts'
 

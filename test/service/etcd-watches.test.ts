@@ -1,11 +1,11 @@
 /** Thousands of watches in one call of the interface of etcd. */
 import { expect, it } from 'vitest'
-import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
-import { kvMethods } from '../../src/distributed/service/etcd/messages/kv.ts'
-import { watchCreateRequest, watchMethods } from '../../src/distributed/service/etcd/messages/watch.ts'
-import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
-import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
-import { make } from '../../src/distributed/service/protobuf/fields.ts'
+import { GrpcClient } from '../../src/distributed/grpc/client.ts'
+import { make } from '../../src/distributed/protobuf/fields.ts'
+import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
+import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
+import { watchCreateRequest, watchMethods } from '../../src/features/store/service/etcd/messages/watch.ts'
+import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { routerConfig, storeConfig, text } from '../store/site.ts'
 

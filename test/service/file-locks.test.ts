@@ -2,9 +2,9 @@
 /** A file server refuses other clients as long as a lock's holder may act, whatever happens to the lock's keys. */
 import { expect, it } from 'vitest'
 import type { RpcContext } from '../../src/distributed/rpc/stub-types.ts'
-import type { Exported } from '../../src/distributed/service/nfs/exported.ts'
-import { FileLocks } from '../../src/distributed/service/nfs/file/locks.ts'
-import { lockFile } from '../../src/distributed/service/nfs-client/lock-file.ts'
+import { lockFile } from '../../src/features/nfs/client/lock-file.ts'
+import type { Exported } from '../../src/features/nfs/service/exported.ts'
+import { FileLocks } from '../../src/features/nfs/service/file/locks.ts'
 import { Site } from '../store/site.ts'
 
 const KEY = 'nfs-lock/data/a'

@@ -2,15 +2,15 @@
 
 import { Mirror } from '../../src/distributed/cluster/mirror.ts'
 import { XdrBytes } from '../../src/distributed/rpc/xdr/bytes.ts'
-import { JobBoard } from '../../src/distributed/service/jobs/board.ts'
-import { hasJobEnded, type TaskEnd } from '../../src/distributed/service/jobs/job.ts'
+import { JobBoard } from '../../src/features/cluster/service/jobs/board.ts'
+import { hasJobEnded, type TaskEnd } from '../../src/features/cluster/service/jobs/job.ts'
 import {
   JobNode,
   type Launch,
   type Leash,
   type TaskRunner,
-} from '../../src/distributed/service/jobs/job-node.ts'
-import type { Job, Order } from '../../src/distributed/service/jobs/jobs-types.ts'
+} from '../../src/features/cluster/service/jobs/job-node.ts'
+import type { Job, Order } from '../../src/features/cluster/service/jobs/jobs-types.ts'
 import { delay } from '../../src/stack/base/delay.ts'
 import type { Mark } from '../../src/stack/base/mark.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'

@@ -1,7 +1,7 @@
 /** A node's trouble is not the program's failure, and a node knows how old its answers are. In virtual time. */
 import { expect, it } from 'vitest'
-import { stateOf } from '../../src/distributed/service/jobs/job.ts'
-import { JobView } from '../../src/distributed/service/jobs/view.ts'
+import { stateOf } from '../../src/features/cluster/service/jobs/job.ts'
+import { JobView } from '../../src/features/cluster/service/jobs/view.ts'
 import { timersOf } from '../../src/stack/machine/timers.ts'
 import { JobWorld } from './job-world.ts'
 

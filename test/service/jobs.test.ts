@@ -8,8 +8,8 @@ import {
   stateOf,
   taskEnded,
   taskPlaced,
-} from '../../src/distributed/service/jobs/job.ts'
-import type { Job } from '../../src/distributed/service/jobs/jobs-types.ts'
+} from '../../src/features/cluster/service/jobs/job.ts'
+import type { Job } from '../../src/features/cluster/service/jobs/jobs-types.ts'
 import { JobWorld, order } from './job-world.ts'
 
 async function running(...names: string[]): Promise<JobWorld> {

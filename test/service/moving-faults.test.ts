@@ -5,16 +5,16 @@ import type { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { RpcError } from '../../src/distributed/rpc/outcome.ts'
 import { rpcHandler } from '../../src/distributed/rpc/stub-types.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
-import { callByName } from '../../src/distributed/service/moving/follow.ts'
-import { HostedService } from '../../src/distributed/service/moving/hosted-service.ts'
-import { listServices, moveService } from '../../src/distributed/service/moving/move.ts'
+import type { StoreClient } from '../../src/distributed/store/client/client.ts'
+import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { callByName } from '../../src/features/cluster/service/moving/follow.ts'
+import { HostedService } from '../../src/features/cluster/service/moving/hosted-service.ts'
+import { listServices, moveService } from '../../src/features/cluster/service/moving/move.ts'
 import type {
   ServiceContext,
   ServiceModule,
   StartedService,
-} from '../../src/distributed/service/moving/service.ts'
-import type { StoreClient } from '../../src/distributed/store/client/client.ts'
-import { connectStore } from '../../src/distributed/store/client/remote.ts'
+} from '../../src/features/cluster/service/moving/service.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'

@@ -1,11 +1,11 @@
 // @module-tag heavy
 /** Names of services in virtual time: what programs find while others die, and while the store does. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { Names } from '../../src/distributed/service/naming/names.ts'
-import { KeptRegistration } from '../../src/distributed/service/naming/registration.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
+import { Names } from '../../src/features/naming/service/names.ts'
+import { KeptRegistration } from '../../src/features/naming/service/registration.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 

@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest'
 import { add as described } from '../../docs/examples/programs/counter.mjs'
 import type { RpcProcedure } from '../../src/distributed/rpc/stub-types.ts'
-import { callByName } from '../../src/distributed/service/moving/follow.ts'
-import { listServices, moveService } from '../../src/distributed/service/moving/move.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
+import { callByName } from '../../src/features/cluster/service/moving/follow.ts'
+import { listServices, moveService } from '../../src/features/cluster/service/moving/move.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 

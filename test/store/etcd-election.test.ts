@@ -1,13 +1,13 @@
 // @module-tag short
 /** A store that is kept in etcd, while etcd elects a leader. A follower loses what it forwards to a dead leader. */
 import { expect, it } from 'vitest'
+import { answers } from '../../src/distributed/grpc/exchange.ts'
+import { GrpcServer } from '../../src/distributed/grpc/server.ts'
+import { GrpcError } from '../../src/distributed/grpc/status.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
-import { kvMethods } from '../../src/distributed/service/etcd/messages/kv.ts'
-import { answers } from '../../src/distributed/service/grpc/exchange.ts'
-import { GrpcServer } from '../../src/distributed/service/grpc/server.ts'
-import { GrpcError } from '../../src/distributed/service/grpc/status.ts'
 import { STORE_PORT } from '../../src/distributed/store/protocol/port.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import { kvMethods } from '../../src/features/store/service/etcd/messages/kv.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { TcpListener } from '../../src/stack/socket/tcp/listener.ts'

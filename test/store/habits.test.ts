@@ -2,9 +2,6 @@
 import { getEventListeners } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { Member } from '../../src/distributed/cluster/member.ts'
-import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
-import { connectEtcd } from '../../src/distributed/service/etcd-client/connect.ts'
-import { Names } from '../../src/distributed/service/naming/names.ts'
 import { commitTogether, transactTogether } from '../../src/distributed/store/commit/index.ts'
 import {
   CompareTarget,
@@ -18,6 +15,9 @@ import {
 } from '../../src/distributed/store/index.ts'
 import { Journal } from '../../src/distributed/store/journal/journal.ts'
 import { Leases } from '../../src/distributed/store/lease/index.ts'
+import { Names } from '../../src/features/naming/service/names.ts'
+import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
+import { connectEtcd } from '../../src/features/store/service/etcd-client/connect.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
 import { delay } from '../../src/stack/base/delay.ts'

@@ -1,10 +1,7 @@
 /** New members that die or never catch up, and members that share a name or an address, in virtual time. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { GrpcClient } from '../../src/distributed/grpc/client.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
-import { ETCD_DEFAULTS } from '../../src/distributed/service/etcd/declaration.ts'
-import { clusterMethods, maintenanceMethods } from '../../src/distributed/service/etcd/messages/cluster.ts'
-import { ETCD_PORT } from '../../src/distributed/service/etcd/settings.ts'
-import { GrpcClient } from '../../src/distributed/service/grpc/client.ts'
 import { foundGroup, Group } from '../../src/distributed/store/client/group.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
 import { memberIdText } from '../../src/distributed/store/protocol/member-names.ts'
@@ -16,6 +13,9 @@ import {
   StoreV1Client,
 } from '../../src/distributed/store/protocol/store-types.ts'
 import { ReplicaMembership } from '../../src/distributed/store/replication/membership.ts'
+import { ETCD_DEFAULTS } from '../../src/features/store/service/etcd/declaration.ts'
+import { clusterMethods, maintenanceMethods } from '../../src/features/store/service/etcd/messages/cluster.ts'
+import { ETCD_PORT } from '../../src/features/store/service/etcd/settings.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { Node } from '../../src/node/node.ts'
 import { memberConfig, place, routerConfig } from './site.ts'

@@ -1,12 +1,12 @@
 /** A restored store waits for the holders of the lost one; in virtual time. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import type { Backup } from '../../src/distributed/plugins/store/backup/backup.ts'
-import { loadBackup, sourceOf } from '../../src/distributed/plugins/store/backup/copy.ts'
-import { withTtls } from '../../src/distributed/plugins/store/backup/leased-keys.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { StoreClient } from '../../src/distributed/store/client/client.ts'
 import { Leases } from '../../src/distributed/store/lease/leases.ts'
 import { StoreV1Client } from '../../src/distributed/store/protocol/store-types.ts'
+import type { Backup } from '../../src/features/store/backup/backup.ts'
+import { loadBackup, sourceOf } from '../../src/features/store/backup/copy.ts'
+import { withTtls } from '../../src/features/store/backup/leased-keys.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 

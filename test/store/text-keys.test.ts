@@ -1,9 +1,9 @@
 /** A key comes back as it was written, and means the same in every call. */
 import { describe, expect, it } from 'vitest'
 import { ifUnchanged, put, unchanged } from '../../src/distributed/cluster/steps.ts'
-import { allKeys } from '../../src/distributed/plugins/store/backup/keys.ts'
 import { endOfPrefix, KEY_BYTES, OperationKind, type StoreClient } from '../../src/distributed/store/index.ts'
 import { EVERYTHING } from '../../src/distributed/store/protocol/requests.ts'
+import { allKeys } from '../../src/features/store/backup/keys.ts'
 import { StoreGroup } from './store-group.ts'
 
 const VALUE = Uint8Array.of(1)

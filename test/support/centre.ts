@@ -3,14 +3,14 @@
  * from which commands are sent.
  */
 
-import type { FollowerStatus } from '../../src/distributed/plugins/centre/managed/node-parts.ts'
 import { RpcClient } from '../../src/distributed/rpc/client/client.ts'
-import { sendCommand } from '../../src/distributed/service/centre/client/command.ts'
-import type { NodeFile } from '../../src/distributed/service/centre/protocol/messages.ts'
-import { CENTRE_PORT } from '../../src/distributed/service/centre/protocol/settings.ts'
 import { publicKeyWord } from '../../src/distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../src/distributed/trust/signatures/secret-key.ts'
 import { enableTrust } from '../../src/distributed/trust/tls/enable.ts'
+import type { FollowerStatus } from '../../src/features/centre/managed/node-parts.ts'
+import { sendCommand } from '../../src/features/centre/service/client/command.ts'
+import type { NodeFile } from '../../src/features/centre/service/protocol/messages.ts'
+import { CENTRE_PORT } from '../../src/features/centre/service/protocol/settings.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { NodeEvent } from '../../src/node/base/event-log.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'

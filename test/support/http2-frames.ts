@@ -1,9 +1,9 @@
 /** Ends of HTTP/2 connections without I/O, and the frames that tests send to them. */
-import { Http2Connection } from '../../src/distributed/service/http2/connection.ts'
-import { encodeHeaders } from '../../src/distributed/service/http2/header-encoder.ts'
-import type { HeaderField } from '../../src/distributed/service/http2/header-table.ts'
-import * as h2 from '../../src/distributed/service/http2/protocol.ts'
-import type { Http2Stream } from '../../src/distributed/service/http2/stream.ts'
+import { Http2Connection } from '../../src/distributed/http2/connection.ts'
+import { encodeHeaders } from '../../src/distributed/http2/header-encoder.ts'
+import type { HeaderField } from '../../src/distributed/http2/header-table.ts'
+import * as h2 from '../../src/distributed/http2/protocol.ts'
+import type { Http2Stream } from '../../src/distributed/http2/stream.ts'
 
 export const REQUEST_FIELDS: readonly HeaderField[] = [
   [':method', 'POST'],

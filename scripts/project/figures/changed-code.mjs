@@ -24,9 +24,9 @@ export const WATCHED = {
   'rpc flight --rounds 1 --seconds 1': ['src/distributed/rpc'],
   'tls bulk --rounds 1 --seconds 1': ['src/distributed/trust/tls'],
   'store members --rounds 1 --seconds 1': ['src/distributed/store'],
-  'names queries --rounds 1 --seconds 1': ['src/distributed/service/naming', 'src/node/dns'],
-  'nfs --rounds 1': ['src/distributed/service/nfs'],
-  'mapreduce --rounds 1': ['src/distributed/service/mapreduce'],
+  'names queries --rounds 1 --seconds 1': ['src/features/naming/service', 'src/node/dns'],
+  'nfs --rounds 1': ['src/features/nfs/service'],
+  'mapreduce --rounds 1': ['src/features/cluster/service/mapreduce'],
 }
 
 const NOT_RUN = /\.test\.ts$|\.md$|\/testing\//

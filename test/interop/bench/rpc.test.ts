@@ -2,10 +2,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
+import { run } from '../../../src/features/rpc/bench/rpc.ts'
 import { listNamespaces } from '../../../src/stack/host/namespace.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { missing, titled } from '../../../src/stack/host/testing/requirements.ts'
-import { run } from '../../../src/tools/distributed/bench/rpc/rpc.ts'
 
 const COMPILED = fileURLToPath(new URL('../../../dist/bench/rpc-end.js', import.meta.url))
 const lacking = [

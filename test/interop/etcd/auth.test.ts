@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import { openBackup } from '../../../src/distributed/plugins/store/backup/backup.ts'
+import { openBackup } from '../../../src/features/store/backup/backup.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { HANG_MS } from '../../support/until.ts'
 import { lacking } from '../tcp/site.ts'

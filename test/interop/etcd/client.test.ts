@@ -1,14 +1,14 @@
 /** Our client of a cluster of etcd, when answers get lost and members are silent. */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { GrpcClientCall } from '../../../src/distributed/grpc/client-call.ts'
 import { RpcError } from '../../../src/distributed/rpc/outcome.ts'
-import { connectEtcd, EtcdApi } from '../../../src/distributed/service/etcd-client/connect.ts'
-import { GrpcClientCall } from '../../../src/distributed/service/grpc/client-call.ts'
 import { EVERYTHING } from '../../../src/distributed/store/protocol/requests.ts'
 import {
   type Operation,
   OperationKind,
   type Request,
 } from '../../../src/distributed/store/protocol/store-types.ts'
+import { connectEtcd, EtcdApi } from '../../../src/features/store/service/etcd-client/connect.ts'
 import { findProgram } from '../../../src/stack/host/privilege.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { kernelHost } from '../../../src/stack/kernel/index.ts'

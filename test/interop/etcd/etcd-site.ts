@@ -1,10 +1,10 @@
 /** A node with a store and the interface of etcd, a kernel that reaches it through a TUN device, and etcd itself beside that. */
 
 import { join } from 'node:path'
-import { SingleStore } from '../../../src/distributed/service/etcd/etcd-store.ts'
-import { EtcdServer } from '../../../src/distributed/service/etcd/server.ts'
-import { ETCD_PORT } from '../../../src/distributed/service/etcd/settings.ts'
 import { Store } from '../../../src/distributed/store/server/store.ts'
+import { SingleStore } from '../../../src/features/store/service/etcd/etcd-store.ts'
+import { EtcdServer } from '../../../src/features/store/service/etcd/server.ts'
+import { ETCD_PORT } from '../../../src/features/store/service/etcd/settings.ts'
 import { HostMachine } from '../../../src/stack/machine/host.ts'
 import { CallerGate } from '../../../src/stack/socket/caller-gate.ts'
 import { STACK4, TcpSite } from '../tcp/site.ts'

@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { filesUnder, readSource } from '../../../scripts/project/check/source-text.mjs'
-import { npmFiles } from '../../../src/distributed/plugins/centre/pack/npm-files.ts'
+import { npmFiles } from '../../../src/features/centre/pack/npm-files.ts'
 import { THRIFTY_COMPILER } from '../../support/compiler.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { partitionOf } from '../../../src/distributed/service/mapreduce/keys.ts'
+import { partitionOf } from '../../../src/features/cluster/service/mapreduce/keys.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { ROOT } from '../../project/tree.ts'
 import { TestCluster } from '../../support/machines/cluster.ts'

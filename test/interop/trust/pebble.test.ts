@@ -6,13 +6,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { newKey } from '../../../src/distributed/trust/certificates/keys.ts'
+import { makeRequest } from '../../../src/distributed/trust/certificates/request.ts'
 import {
   AcmeClient,
   type AcmeClientAccount,
-} from '../../../src/distributed/service/authority/client/acme-client.ts'
-import { anonymousTrust } from '../../../src/distributed/service/authority/client/client-trust.ts'
-import { newKey } from '../../../src/distributed/trust/certificates/keys.ts'
-import { makeRequest } from '../../../src/distributed/trust/certificates/request.ts'
+} from '../../../src/features/trust/service/authority/client/acme-client.ts'
+import { anonymousTrust } from '../../../src/features/trust/service/authority/client/client-trust.ts'
 import { machineSockets } from '../../../src/node/network/machine-sockets.ts'
 import { titled } from '../../../src/stack/host/testing/requirements.ts'
 import { untilPasses } from '../../support/eventually.ts'

@@ -1,7 +1,7 @@
 /** Faults in the calls of the NFS client, until the test ends. The server itself is real. */
 import { onTestFinished, vi } from 'vitest'
 import { unknownOutcome } from '../../../src/distributed/rpc/outcome.ts'
-import { Nfsstat3, NfsV3Client } from '../../../src/distributed/service/nfs/protocol/nfs3-types.ts'
+import { Nfsstat3, NfsV3Client } from '../../../src/features/nfs/service/protocol/nfs3-types.ts'
 
 export type NfsProcedure = Exclude<keyof NfsV3Client, symbol>
 type Send = () => Promise<unknown>

@@ -11,7 +11,7 @@ import {
   type NfsV3Client,
   type Sattr3,
   TimeHow,
-} from '../../../src/distributed/service/nfs/protocol/nfs3-types.ts'
+} from '../../../src/features/nfs/service/protocol/nfs3-types.ts'
 import { NOTHING_SET } from './file-site.ts'
 
 export interface PathCall {

@@ -1,4 +1,4 @@
 /** One script with both runs of a replay, so that a planted mistake is in both. */
 
-export { replayWatched } from '../../../src/tools/distributed/cli/sim/replay-timeline.ts'
+export { replayWatched } from '../../../src/features/store/cli/sim/replay-timeline.ts'
 export { runCampaign } from './campaign.ts'

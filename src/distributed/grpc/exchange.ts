@@ -1,0 +1,79 @@
+/** The server's view of a call, whether it arrived over gRPC or as JSON over HTTP/1.1. */
+
+import type { PeerIdentity } from '../../stack/transport/trust.ts'
+import type { MessageType } from '../protobuf/fields.ts'
+import type { GrpcError } from './status.ts'
+
+/** The metadata that a client sends with a call. */
+export interface CallHeaders {
+  /** The caller's verified identity; null without `trust`, and for a caller without a certificate. */
+  readonly peer: PeerIdentity | null
+  /** The client's IP address. */
+  readonly address: string
+  /** @param name - in lower case @returns the first header of that name; empty if there is none */
+  header(name: string): string
+}
+
+/** A streaming call: bidirectional, or streamed by the server only. */
+export interface Exchange<Q, A> extends CallHeaders {
+  /** Called for each request. */
+  onRequest: (request: Q) => void
+  /** Called when the client has sent its last request. */
+  onRequestsEnd: () => void
+  /** Called once if the client is gone before the call ended. */
+  onGone: () => void
+  /** Called when the client accepts answers again, after {@link isBehind}. */
+  onDrain: () => void
+  /** Whether answers are queued for the client. If so, pause sending. */
+  readonly isBehind: boolean
+  /** Whether the call has ended or its client is gone. */
+  readonly isOver: boolean
+  send(answer: Partial<A>): void
+  /** @param error - null on success */
+  end(error: GrpcError | null): void
+}
+
+/** Context of a call with one request and one response. */
+export interface CallContext extends CallHeaders {
+  /** Size of the request as received, in bytes. */
+  readonly requestBytes: number
+  /** Whether the client is gone. */
+  readonly isGone: boolean
+  /** Called once if the client is gone before it has its answer. */
+  onGone: (() => void) | null
+}
+
+/** Describes a gRPC method. */
+export interface GrpcMethod<Q, A> {
+  readonly path: string
+  readonly request: MessageType<Q>
+  readonly response: MessageType<A>
+  /** Paths at which the method is served as JSON over HTTP/1.1. */
+  readonly httpPaths?: readonly string[]
+}
+
+/** The handler for calls of one method. */
+export type Served =
+  | {
+      readonly kind: 'one'
+      readonly method: GrpcMethod<unknown, unknown>
+      /** @throws GrpcError */
+      readonly answer: (request: unknown, context: CallContext) => unknown
+    }
+  | {
+      readonly kind: 'many'
+      readonly method: GrpcMethod<unknown, unknown>
+      readonly begin: (exchange: Exchange<unknown, unknown>) => void
+    }
+
+type Answer<A> = Partial<A> | Promise<Partial<A>>
+
+export const answers = <Q, A>(
+  method: GrpcMethod<Q, A>,
+  answer: (request: Q, context: CallContext) => Answer<A>,
+): Served => ({ kind: 'one', method, answer }) as Served
+
+export const exchanges = <Q, A>(
+  method: GrpcMethod<Q, A>,
+  begin: (exchange: Exchange<Q, A>) => void,
+): Served => ({ kind: 'many', method, begin }) as Served

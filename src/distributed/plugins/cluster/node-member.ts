@@ -1,7 +1,0 @@
-/** Finds the running service `member` of a node. */
-import type { Node } from '../../../node/node.ts'
-import type { Member } from '../../cluster/member.ts'
-import { member } from '../../service/member/declaration.ts'
-
-/** Returns null if the node is not a member of a cluster. */
-export const memberOf = ({ services }: Node): Member | null => services.find(member)?.running.member ?? null

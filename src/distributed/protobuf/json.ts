@@ -1,0 +1,146 @@
+/**
+ * The JSON form of messages, as in etcd's gateway: names as in their descriptions, 64-bit numbers as text, bytes as
+ * base64, enum values by name. Fields with the default value are omitted.
+ */
+import { unreachable } from '../../stack/base/assert.ts'
+import type { MessageType, NamedField } from './fields.ts'
+
+type Json = Readonly<Record<string, unknown>>
+
+export function toJson<T>({ fields }: MessageType<T>, value: T): Json {
+  const json: Record<string, unknown> = {}
+  for (const field of fields) {
+    const given = (value as Json)[field.property]
+    if (given === undefined || given === null) continue
+    if (!field.isRepeated) {
+      if (!isNothing(field, given)) json[field.jsonName] = jsonOf(field, given)
+    } else if ((given as readonly unknown[]).length > 0)
+      json[field.jsonName] = (given as readonly unknown[]).map(item => jsonOf(field, item))
+  }
+  return json
+}
+
+const isNothing = (field: NamedField, value: unknown): boolean =>
+  field.kind === 'bytes' ? (value as Uint8Array).length === 0 : value === field.none
+
+function jsonOf(field: NamedField, value: unknown): unknown {
+  switch (field.kind) {
+    case 'int64':
+    case 'uint64':
+      return String(value)
+    case 'int32':
+    case 'uint32':
+    case 'bool':
+    case 'string':
+      return value
+    case 'enum':
+      return field.choices[value as number] ?? value
+    case 'latin1':
+      return Buffer.from(value as string, 'latin1').toString('base64')
+    case 'bytes':
+      return Buffer.from(value as Uint8Array).toString('base64')
+    case 'message':
+      return toJson(field.message!(), value)
+    default:
+      return unreachable(field.kind)
+  }
+}
+
+/** An error in JSON that a peer sent, worded as in etcd's gateway. */
+export class JsonFault extends Error {}
+
+const GO_TYPES = {
+  int64: 'int64',
+  uint64: 'uint64',
+  int32: 'int32',
+  uint32: 'uint32',
+  enum: 'int32',
+  bool: 'bool',
+  string: 'string',
+  latin1: '[]uint8',
+  bytes: '[]uint8',
+  message: 'map[string]json.RawMessage',
+} as const satisfies Readonly<Record<NamedField['kind'], string>>
+
+/** Ignores unknown fields. @throws JsonFault */
+export function fromJson<T>(type: MessageType<T>, json: unknown): T {
+  if (!isObject(json)) throw wrong(json, GO_TYPES.message)
+  const value: Record<string, unknown> = { ...(type.none as object) }
+  for (const field of type.fields) {
+    const given = json[field.jsonName] ?? json[camel(field.jsonName)] ?? null
+    if (given !== null) value[field.property] = field.isRepeated ? listOf(field, given) : partOf(field, given)
+  }
+  return value as T
+}
+
+const isObject = (json: unknown): json is Json =>
+  typeof json === 'object' && json !== null && !Array.isArray(json)
+const camel = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
+
+function wrong(json: unknown, wanted: string): JsonFault {
+  const kind = Array.isArray(json) ? 'array' : typeof json === 'boolean' ? 'bool' : typeof json
+  return new JsonFault(`json: cannot unmarshal ${kind} into Go value of type ${wanted}`)
+}
+
+function listOf(field: NamedField, given: unknown): readonly unknown[] {
+  if (!Array.isArray(given)) throw wrong(given, '[]json.RawMessage')
+  return given.map(item => partOf(field, item))
+}
+
+function partOf(field: NamedField, given: unknown): unknown {
+  switch (field.kind) {
+    case 'int64':
+      return longOf(field, given, -(2n ** 63n), 2n ** 63n)
+    case 'uint64':
+      return longOf(field, given, 0n, 2n ** 64n)
+    case 'int32':
+      return Number(longOf(field, given, -(2n ** 31n), 2n ** 31n))
+    case 'uint32':
+      return Number(longOf(field, given, 0n, 2n ** 32n))
+    case 'bool':
+    case 'string': {
+      const wanted = field.kind === 'bool' ? 'boolean' : 'string'
+      if (typeof given !== wanted) throw wrong(given, GO_TYPES[field.kind])
+      return given
+    }
+    case 'enum':
+      return choiceOf(field, given)
+    case 'latin1':
+      return base64Of(given).toString('latin1')
+    case 'bytes':
+      return base64Of(given)
+    case 'message':
+      return fromJson(field.message!(), given)
+    default:
+      return unreachable(field.kind)
+  }
+}
+
+/** Parses a 64-bit integer from a number or a string. JSON numbers have only 53 bits in many languages. */
+function longOf({ kind }: NamedField, given: unknown, least: bigint, end: bigint): bigint {
+  if (typeof given !== 'number' && typeof given !== 'string') throw wrong(given, GO_TYPES[kind])
+  const text = String(given)
+  const isNumber = /^-?\d{1,20}$/.test(text)
+  if (!isNumber && typeof given === 'string')
+    throw new JsonFault(`invalid character ${JSON.stringify(text[0] ?? '')} looking for beginning of value`)
+  const number = isNumber ? BigInt(text) : end
+  if (number < least || number >= end)
+    throw new JsonFault(`json: cannot unmarshal number ${text} into Go value of type ${GO_TYPES[kind]}`)
+  return number
+}
+
+function choiceOf(field: NamedField, given: unknown): number {
+  if (typeof given === 'number' && Number.isInteger(given)) return given
+  const number = field.choices.indexOf(String(given))
+  if (number < 0) throw new JsonFault(`unknown value ${JSON.stringify(given)} for enum ${field.jsonName}`)
+  return number
+}
+
+function base64Of(given: unknown): Buffer {
+  if (typeof given !== 'string') throw wrong(given, GO_TYPES.bytes)
+  const good = /^(?:[A-Za-z0-9+/]{4})*/.exec(given)![0].length
+  const rest = given.slice(good)
+  if (rest !== '' && !/^(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)$/.test(rest))
+    throw new JsonFault(`illegal base64 data at input byte ${good}`)
+  return Buffer.from(given, 'base64')
+}

@@ -1,0 +1,28 @@
+/** The audit log in a `Node`. It opens after trust has started, and closes after the services. */
+
+import type { Node } from '../../node/node.ts'
+import type { NodePlugin } from '../../node/plugin.ts'
+import type { StartContext } from '../../node/steps.ts'
+import { barInspector } from '../../stack/host/process/inspector-bar.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { credentialsOf } from '../trust/in-node.ts'
+import type { NodeAudit } from './node-audit.ts'
+
+const audits = new WeakMap<Runtime, NodeAudit>()
+
+/** Returns null if the node keeps no audit log. */
+export const auditLogOf = ({ runtime }: Node): NodeAudit | null => audits.get(runtime) ?? null
+
+async function openLog(node: Node, { directory, modules }: StartContext): Promise<void> {
+  if (node.config.audit!.requireSigned)
+    barInspector(`${node.name} accepts only signed changes (audit.requireSigned)`)
+  const { NodeAudit } = await import('./node-audit.ts')
+  const { config, runtime } = node
+  audits.set(runtime, await NodeAudit.start(node, config.audit!, credentialsOf(runtime)!, directory))
+  await modules.recordLoads()
+}
+
+export const auditInNode: Partial<NodePlugin> = {
+  beforeServices: (node, start) => node.config.trust && node.config.audit && openLog(node, start),
+  servicesClosed: (node, delivers) => auditLogOf(node)?.log.close(delivers),
+}

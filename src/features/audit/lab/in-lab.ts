@@ -1,0 +1,43 @@
+/** The key `audit` of lab files. */
+
+import { resolve } from 'node:path'
+import * as v from 'valibot'
+import type { LabHooks } from '../../../lab/plugin.ts'
+import type { LabInput } from '../../../lab/topology/schema.ts'
+import { type AuditConfig, auditSchema } from '../options.ts'
+
+interface LabWithAudit extends LabInput {
+  readonly audit?: AuditConfig | undefined
+}
+
+declare module '../../../lab/topology/topology.ts' {
+  interface LabNode {
+    /** As in a node file; absent for none. */
+    readonly audit?: AuditConfig
+  }
+}
+
+const labAuditSchema = v.pipe(
+  auditSchema,
+  v.description('As in a node file, for every stack that has a certificate. Each log is in DIRECTORY/NODE'),
+)
+
+export const auditInLab: LabHooks<LabWithAudit> = {
+  labKeys: { keys: { audit: labAuditSchema }, keysBefore: 'addressing' },
+  placeInLab(nodes, { input: { audit }, mode, directory: base, complain, folderOf }) {
+    if (audit === undefined) return nodes
+    const signing = nodes.filter(({ kind, trust }) => kind === 'stack' && trust !== undefined)
+    if (signing.length === 0)
+      complain(
+        ['audit'],
+        'a log is signed with the certificate of a stack: write "trust: true" into the lab file',
+      )
+    return nodes.map(node => {
+      const directory =
+        mode === 'sim' ? resolve('/', audit.directory) : resolve(base, audit.directory, folderOf(node))
+      return signing.includes(node) ? { ...node, audit: { ...audit, directory } } : node
+    })
+  },
+  inNodeFile: ({ audit }) => audit && { audit },
+  inLabTrial: ({ audit: _, ...config }) => config,
+}

@@ -1,0 +1,53 @@
+/** A farm, its balancers and its clients in virtual time, on one Ethernet made of two switches. */
+
+import { World, type WorldOptions } from '../../../lab/sim/world.ts'
+import { checkNodeConfig } from '../../../node/config/config.ts'
+import type { NodeConfigInput } from '../../../node/config/schema.ts'
+import type { Node } from '../../../node/node.ts'
+
+/** Nodes per switch. */
+const PER_SWITCH = 60
+
+/** The virtual address. */
+export const VIRTUAL = '10.0.0.200'
+
+export const serverAddress = (number: number): string => `10.0.0.${number}`
+
+export type FarmNode = Partial<NodeConfigInput> & { readonly link?: object }
+
+export class FarmWorld {
+  readonly world: World
+  private readonly plugged = [0, 0]
+
+  constructor(options: WorldOptions = {}) {
+    this.world = new World(options)
+  }
+
+  private start(name: string, more: object): Promise<Node> {
+    const config = { version: 1, name, from: 'anyone', arena: { size: '4MiB' }, control: false, ...more }
+    return this.world.start(checkNodeConfig(config as unknown as NodeConfigInput))
+  }
+
+  /** Creates the two switches with all their ports. */
+  async begin(): Promise<void> {
+    const plug = (number: number, place: number) => ({
+      name: `p${place}`,
+      driver: 'wire',
+      wire: `w${number}.${place}`,
+      ethernet: true,
+    })
+    for (const number of [0, 1]) {
+      const places = Array.from({ length: PER_SWITCH }, (_, place) => plug(number, place))
+      const trunk = { name: 'trunk', driver: 'wire', wire: 'trunk', ethernet: true }
+      await this.start(`switch${number}`, { kind: 'switch', links: [...places, trunk] })
+    }
+  }
+
+  /** Adds a node to the Ethernet. */
+  add(name: string, address: string, { link = {}, ...more }: FarmNode = {}): Promise<Node> {
+    const number = this.plugged[0]! < PER_SWITCH ? 0 : 1
+    const wire = `w${number}.${this.plugged[number]!++}`
+    const eth0 = { name: 'eth0', driver: 'wire', wire, ethernet: true, addresses: [`${address}/24`], ...link }
+    return this.start(name, { links: [eth0], ...more })
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * `putnext bench farm`: compares packets per second through a balancer with plain forwarding on the same node. It uses
+ * no device, whose cost would hide the difference. Also measures a whole farm's throughput in virtual time.
+ */
+import { StackError } from '../../../stack/base/errors.ts'
+import { Prng } from '../../../stack/base/prng.ts'
+import { instant } from '../../../stack/base/time.ts'
+import { ACK, IPPROTO_TCP, IPV4_HEADER_SIZE, SYN, TCP_HEADER_SIZE } from '../../../stack/base/wire.ts'
+import { CheckedRuntime } from '../../../stack/checks/runtime.ts'
+import { discardDriver } from '../../../stack/driver/null.ts'
+import { InetStack } from '../../../stack/inet/stack.ts'
+import { emitIpv4 } from '../../../stack/inet/wire/ipv4.ts'
+import { emitTcp } from '../../../stack/inet/wire/tcp.ts'
+import { allocb } from '../../../stack/streams/mblk/alloc.ts'
+import { Arena, HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
+import { putnext } from '../../../stack/streams/putnext.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { Stream } from '../../../stack/streams/stream.ts'
+import type { Arm } from '../../../tools/bench/harness/harness.ts'
+import {
+  type Measured,
+  reportScenarios,
+  type ScenarioOptions,
+  type SuiteReport,
+} from '../../../tools/bench/harness/scenario-run.ts'
+import { measureGrowth } from './farm-growth.ts'
+
+const ROUNDS = 5
+const SECONDS = 1
+const WARMUP_SECONDS = 0.5
+const ARENA_BYTES = 8 * 1024 * 1024
+const BACKENDS = 100
+/** Number of clients. Each has several connections. */
+const CLIENTS = 256
+const CONNECTIONS = 4_096
+const PAYLOAD_BYTES = 24
+const PACKET_BYTES = IPV4_HEADER_SIZE + TCP_HEADER_SIZE + PAYLOAD_BYTES
+const PORT = 80
+const VIRTUAL = '10.0.0.200'
+const VIRTUAL_WORD = 0x0a0000c8
+/** Address of the first backend, which is the destination when there is no balancer. */
+const BACKEND_WORD = 0xc0a80701 | 0
+const CLIENT_WORD = 0x0a010000
+const FIGURE = 'packets/s'
+
+type Way = 'forward' | 'direct' | 'nat'
+
+const TITLES: Readonly<Record<Way, string>> = {
+  forward: 'forwarded, no balancer',
+  direct: 'balancer, direct return',
+  nat: 'balancer, translation',
+}
+
+/** A router with a link to clients and one to servers. */
+class Router {
+  private readonly arena = new Arena({ sizeBytes: ARENA_BYTES })
+  private readonly runtime: Runtime
+  private readonly stack: InetStack
+  private readonly outside: Stream
+  private readonly inside: Stream
+  private readonly packets: readonly Uint8Array[]
+
+  private constructor(way: Way) {
+    const clock = { now: () => instant(performance.now() * 1_000) }
+    const random = new Prng(1)
+    this.runtime = new CheckedRuntime({ arena: this.arena, clock, random, identity: random })
+    this.stack = new InetStack(this.runtime)
+    this.stack.setForwarding(true)
+    const open = (name: string, address: string): Stream => {
+      const stream = Stream.open(this.runtime, discardDriver, { name })
+      this.stack.attachLink(stream, { name, addresses: [address] })
+      return stream
+    }
+    this.outside = open('out0', '10.0.0.1/8')
+    this.inside = open('in0', '192.168.7.254/24')
+    const to = way === 'forward' ? BACKEND_WORD : VIRTUAL_WORD
+    this.packets = Array.from({ length: CONNECTIONS }, (_, i) => segment(i, to))
+  }
+
+  static async open(way: Way): Promise<Router> {
+    const router = new Router(way)
+    if (way !== 'forward') {
+      const balancer = await router.stack.balance()
+      balancer.hold(VIRTUAL)
+      const service = balancer.add({
+        address: VIRTUAL,
+        ports: [PORT],
+        protocol: 'tcp',
+        translates: way === 'nat',
+      })
+      service.set(
+        Array.from({ length: BACKENDS }, (_, i) => ({
+          address: `192.168.7.${i + 1}`,
+          port: 0,
+          weight: 1,
+          share: 1,
+          isDead: false,
+          isDoubted: false,
+        })),
+      )
+    }
+    for (const packet of router.packets) packet[IPV4_HEADER_SIZE + 13] = SYN
+    router.pass()
+    for (const packet of router.packets) packet[IPV4_HEADER_SIZE + 13] = ACK
+    router.pass()
+    if (router.passed !== 2 * CONNECTIONS)
+      throw new StackError(
+        'ERR_HOST',
+        `${TITLES[way]}: only ${router.passed} of ${2 * CONNECTIONS} packets passed`,
+      )
+    return router
+  }
+
+  private get passed(): number {
+    return this.stack.counters()['ip']!['packets-forwarded']!
+  }
+
+  /** Sends one packet per connection through the router. */
+  pass(): void {
+    const { arena, outside, packets, runtime } = this
+    runtime.refresh()
+    for (let i = 0; i < packets.length; i++) {
+      const mp = allocb(arena, PACKET_BYTES, HEADROOM_BYTES)!
+      const packet = packets[i]!
+      const { bytes } = mp.dblk
+      for (let k = 0; k < PACKET_BYTES; k++) bytes[mp.wptr + k] = packet[k]!
+      mp.wptr += PACKET_BYTES
+      putnext(outside.bottom, mp)
+    }
+    runtime.turn()
+  }
+
+  close(): void {
+    this.stack.close()
+    this.outside.close()
+    this.inside.close()
+    while (this.runtime.turn());
+    this.arena.assertWhole()
+  }
+}
+
+/** Builds a TCP segment. Its checksum does not matter, because routers do not verify it. */
+function segment(connection: number, to: number): Uint8Array {
+  const bytes = new Uint8Array(PACKET_BYTES)
+  const client = CLIENT_WORD + (connection % CLIENTS) + 1
+  emitIpv4(bytes, 0, 0, PACKET_BYTES, connection, 0, 64, IPPROTO_TCP, client, to)
+  emitTcp(bytes, IPV4_HEADER_SIZE, 10_000 + connection, PORT, 1, 1, TCP_HEADER_SIZE, ACK, 1_000)
+  return bytes
+}
+
+function armOf(way: Way): Arm {
+  let router: Router | null = null
+  const part = {
+    start: async () => {
+      router = await Router.open(way)
+    },
+    stop: async () => {
+      router?.close()
+      router = null
+    },
+  }
+  const passFor = async (seconds: number, signal: AbortSignal | undefined): Promise<number> => {
+    signal?.throwIfAborted()
+    let count = 0
+    const start = performance.now()
+    let spent = 0
+    while (spent < seconds * 1_000) {
+      router!.pass()
+      count += CONNECTIONS
+      spent = performance.now() - start
+    }
+    await new Promise<void>(resolve => setImmediate(resolve))
+    return (count / spent) * 1_000
+  }
+  return {
+    name: way,
+    title: TITLES[way],
+    parts: [part],
+    run: async ({ seconds, signal, warmupSeconds }) => {
+      await passFor(warmupSeconds, signal)
+      return { [FIGURE]: await passFor(seconds, signal) }
+    },
+  }
+}
+
+function packetsScenario(): Measured {
+  const demand = (arm: Way, atLeast: number) => ({
+    figure: FIGURE,
+    arm,
+    against: 'forward',
+    limit: { atLeast },
+  })
+  return {
+    name: 'packets',
+    title: `${CONNECTIONS.toLocaleString('en')} connections, ${BACKENDS} backends`,
+    demands: [demand('direct', 0.7), demand('nat', 0.5)],
+    arms: (['forward', 'direct', 'nat'] as const).map(armOf),
+  }
+}
+
+const SCENARIOS = ['packets', 'capacity'] as const
+
+/** @throws the signal's abort reason, or StackError `ERR_BAD_ARGUMENT` */
+export async function run(options: ScenarioOptions = {}): Promise<SuiteReport> {
+  const { rounds = ROUNDS, seconds = SECONDS, warmupSeconds = WARMUP_SECONDS, only = SCENARIOS } = options
+  if (!(rounds >= 1) || !(seconds > 0))
+    throw new StackError('ERR_BAD_ARGUMENT', 'a measurement needs at least one round, and time')
+  const unknown = only.find(name => !(SCENARIOS as readonly string[]).includes(name))
+  if (unknown !== undefined)
+    throw new StackError('ERR_BAD_ARGUMENT', `bench farm has no scenario "${unknown}"`, {
+      hint: `scenarios: ${SCENARIOS.join(', ')}`,
+    })
+  const given = { ...options, rounds, seconds, warmupSeconds }
+  const scenarios = only.includes('packets') ? [packetsScenario()] : []
+  const place = 'in one process, without a device'
+  const report = await reportScenarios('farm', scenarios, place, seconds + warmupSeconds, given)
+  if (!only.includes('capacity')) return report
+  const growth = await measureGrowth(options.signal, options.onProgress)
+  return {
+    ...report,
+    scenarios: [...report.scenarios, growth.report],
+    requirements: [...report.requirements, ...growth.requirements],
+  }
+}
+
+export const scenarioNames = (): readonly string[] => SCENARIOS

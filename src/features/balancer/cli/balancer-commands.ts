@@ -1,0 +1,61 @@
+/** Declaration of `putnext farm`; see {@link CommandSpec}. */
+import { type CommandSpec, light, NODE } from '../../../tools/cli/command.ts'
+
+const farm: CommandSpec = {
+  name: 'farm',
+  summary: 'show and change the backends of a load balancer',
+  description:
+    'Manages the backend pool (the "farm") of a node that runs a load balancer. The actions are:\n\n' +
+    "- status: show each backend's share of the load, its connections and its health.\n" +
+    '- drain BACKEND: send no new connections to the backend, but let its current connections finish.\n' +
+    '- undrain BACKEND: send new connections to the backend again.\n' +
+    '- add BACKEND: add a backend to the pool.\n' +
+    '- remove BACKEND: remove a backend and end its connections.\n\n' +
+    'BACKEND is an address or a host name that the node knows, with an optional port. Examples are ' +
+    '10.0.0.3, w3, 10.0.0.3:8080 and [fd00::3]:8080.\n\n' +
+    'A change lasts until the node stops. If two balancers form a failover pair, run the command on ' +
+    'both.\n\n' +
+    'To make a node a load balancer, add this to its configuration file:\n\n' +
+    '    services: {balancer: {address: ADDRESS, port: 80, backends: [ADDRESS]}}',
+  arguments: [
+    NODE,
+    {
+      name: 'ACTION',
+      summary: 'one of status, drain, undrain, add and remove',
+      optional: true,
+      values: async () => (await import('./farm.ts')).ACTIONS,
+    },
+    { name: 'BACKEND', summary: 'the backend to act on', optional: true },
+  ],
+  options: {
+    of: {
+      type: 'string',
+      value: 'ADDRESS',
+      summary:
+        'virtual address of the pool to show or change, with an optional port; a change needs it if the node has several pools',
+    },
+    weight: {
+      type: 'integer',
+      value: 'N',
+      min: 1,
+      max: 1_000,
+      summary: "with add: the backend's share of the load, relative to the other backends",
+      fallback: '1',
+    },
+    spare: { type: 'flag', summary: 'with add: use the backend only when no other backend is healthy' },
+    watch: { type: 'flag', short: 'w', summary: 'with status: refresh every second until you press Ctrl-C' },
+  },
+  examples: [
+    { command: 'farm farm/front', text: 'Show the load, connections and health of each backend' },
+    { command: 'farm farm/front drain 10.0.0.3', text: 'Drain a server before you stop it' },
+    {
+      command: 'farm farm/front add 10.0.0.7 --weight 2',
+      text: 'Add a backend that gets twice the usual share of the load',
+    },
+  ],
+  streams: true,
+  runsUntilStopped: args => args.flag('watch'),
+  load: async () => (await import('./farm.ts')).farm,
+}
+
+export const BALANCER_COMMANDS = light([farm])

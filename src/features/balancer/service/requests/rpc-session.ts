@@ -1,0 +1,365 @@
+/**
+ * One client's ONC RPC connection. Its calls go to the backends in turn, and replies are returned as they arrive.
+ * Session calls (`rpc/session-wire.ts`) stay with the server that granted the session, which runs each of them once.
+ */
+
+import { StreamChannel } from '../../../../distributed/rpc/channel/stream-channel.ts'
+import { AUTH_TLS } from '../../../../distributed/rpc/channel/tls-probe.ts'
+import type { ServerAccess } from '../../../../distributed/rpc/server/access.ts'
+import { clientAt } from '../../../../stack/socket/caller-gate.ts'
+import {
+  CLIENTS_PROGRAM,
+  CLIENTS_TEXT_MAX,
+  clientText,
+  type SocketEnds,
+} from '../../../../stack/socket/forwarded.ts'
+import type { SocketHost } from '../../../../stack/socket/host.ts'
+import type { TcpConnection } from '../../../../stack/socket/tcp/connection.ts'
+import { dupmsg, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
+import { messageBytes } from '../../../../stack/streams/mblk/message.ts'
+import type { FrontSession } from './front.ts'
+import type { BackendTarget, BackendTargets } from './places.ts'
+import { type ForwardedCall, freeRecord, type RpcReader } from './rpc-calls.ts'
+import { RpcUpstream } from './rpc-upstream.ts'
+
+/** Maximum pending calls per client. */
+const CALLS_MAX = 1_024
+/** Maximum backend connections per client. */
+const UPSTREAMS_MAX = 16
+/** Largest call that is kept so that it can be resent, in bytes. */
+const HELD_BYTES_MAX = 64 * 1024
+/** Maximum number of backends tried for one call. */
+const TRIES_MAX = 5
+/** A backend whose reply is pending for this long, in ms, may be dead and should be checked. */
+const SILENT_MS = 100
+/**
+ * After a call is lost, the time that the client's other calls get to finish before its connection is closed, in ms.
+ */
+const LEAVING_MS = 1_000
+const NULL_PROCEDURE = 0
+
+/** State shared by the sessions of one farm. */
+export interface RpcFarm {
+  readonly host: SocketHost
+  readonly places: BackendTargets
+  readonly reader: RpcReader
+  readonly access: ServerAccess
+  /** Maps each server incarnation to the backend that holds its sessions. */
+  readonly lives: Map<string, BackendTarget>
+  readonly idempotent: ReadonlySet<number>
+  /** Current time, in ms. */
+  readonly now: number
+  learn(life: string, place: BackendTarget): void
+  ended(session: RpcFrontSession): void
+}
+
+export class RpcFrontSession implements FrontSession {
+  private readonly farm: RpcFarm
+  private readonly client: StreamChannel
+  private readonly ends: SocketEnds
+  /** Names the client to the backends, and its own clients if it is a balancer. */
+  private clients: string
+  private readonly upstreams = new Map<BackendTarget, RpcUpstream>()
+  /** A reply that the client's connection has not accepted yet. */
+  private answer: Mblk | null = null
+  /** Further replies, queued after `answer`. */
+  private readonly more: Mblk[] = []
+  /** When the session began to drain its pending calls; -1 while it accepts new ones. */
+  private leavingSince = -1
+  private isClosed = false
+
+  /** @param client - owned by the session from now on */
+  constructor(farm: RpcFarm, client: TcpConnection) {
+    this.farm = farm
+    this.ends = { remote: client.remote, local: client.local }
+    this.clients = clientText(clientAt(farm.host.runtime, client))
+    client.set({ noDelay: true })
+    this.client = StreamChannel.over(client)
+    this.client.onReadable = this.client.onWritable = () => this.move()
+    this.client.onClosed = () => this.close()
+  }
+
+  private get callCount(): number {
+    let count = 0
+    for (const { calls } of this.upstreams.values()) count += calls.size
+    return count
+  }
+
+  private move(): void {
+    for (const upstream of [...this.upstreams.values()]) this.passAnswers(upstream)
+    while (!this.isClosed && this.leavingSince < 0 && this.callCount < CALLS_MAX && this.canSend()) {
+      const mp = this.client.receive()
+      if (mp === null) break
+      this.take(mp)
+    }
+    if (this.leavingSince >= 0 && this.callCount === 0 && this.flush()) this.close()
+  }
+
+  /** Whether more calls can be read. A blocked backend pauses the client, which bounds the queued calls. */
+  private canSend(): boolean {
+    let can = this.flush()
+    for (const upstream of this.upstreams.values()) {
+      if (!upstream.flush()) can = false
+      if (upstream.channel.seal?.isStale !== true) continue
+      // A certificate was renewed: let the connection's calls finish, then replace it.
+      if (upstream.calls.size > 0) can = false
+      else {
+        this.upstreams.delete(upstream.place)
+        upstream.close()
+      }
+    }
+    return can
+  }
+
+  // ---- calls
+
+  /** @param mp - consumed */
+  private take(mp: Mblk): void {
+    const { idempotent, reader } = this.farm
+    if (!reader.readCall(mp)) return freemsg(mp)
+    if (reader.call.program === CLIENTS_PROGRAM) return this.takeClients(mp)
+    if (!this.admits()) return freemsg(mp)
+    const { procedure, xid } = reader.call
+    const { life } = reader
+    const isIdempotent = life === null && (procedure === NULL_PROCEDURE || idempotent.has(procedure))
+    // Keep even a non-idempotent call: if the backend never connects, the call has not run and may go to another.
+    const record = messageBytes(mp) <= HELD_BYTES_MAX ? dupmsg(mp) : null
+    this.send({ xid, life, isIdempotent, record, repeats: 0, tried: [] }, mp)
+  }
+
+  /** @param mp - consumed */
+  private takeClients(mp: Mblk): void {
+    this.clients += ` ${this.farm.reader.clientsIn(mp)}`
+    freemsg(mp)
+    if (this.clients.length > CLIENTS_TEXT_MAX) this.leave()
+  }
+
+  /** Under `trust` the backends see only the balancer's identity, so it checks each call. @returns false if it has answered */
+  private admits(): boolean {
+    const { access, reader } = this.farm
+    const { trust } = access
+    if (trust === null) return true
+    const { client } = this
+    const { credentials, program, xid } = reader.call
+    try {
+      if (credentials.flavor !== AUTH_TLS) {
+        const refusal = access.refusalOf(trust, client.seal, this.ends.local.port, program)
+        if (refusal === null) return true
+        this.sendToClient(reader.refusalReply(xid, refusal))
+      } else if (client.seal !== null || this.callCount > 0) this.leave()
+      else {
+        this.sendToClient(reader.startTlsReply(xid))
+        if (this.answer === null) client.acceptTls(trust)
+        else this.leave()
+      }
+    } catch {
+      this.leave()
+    }
+    return false
+  }
+
+  /** @param mp - consumed */
+  private send(call: ForwardedCall, mp: Mblk): void {
+    const place = call.tried.length < TRIES_MAX || call.life !== null ? this.placeOf(call) : null
+    const upstream = place === null ? null : this.upstreamOf(place, call.xid)
+    if (upstream === null) {
+      freemsg(mp)
+      return this.refuse(call)
+    }
+    upstream.send(call, mp, this.farm.now)
+    if (upstream.wasOpen && !call.isIdempotent && call.life === null) freeRecord(call)
+  }
+
+  private placeOf({ life, tried }: ForwardedCall): BackendTarget | null {
+    const { lives, places } = this.farm
+    const known = life === null ? undefined : lives.get(life)
+    if (known !== undefined) return known.isDead || tried.includes(known) ? null : known
+    // Trying any live backend is safe: one that does not know the session rejects the call without running it.
+    if (life !== null) return places.living(each => !tried.includes(each))
+    const isFull = this.upstreams.size >= UPSTREAMS_MAX
+    return places.next(each => !tried.includes(each) && (!isFull || this.upstreams.has(each)))
+  }
+
+  private upstreamOf(place: BackendTarget, xid: number): RpcUpstream | null {
+    const known = this.upstreams.get(place)
+    if (known !== undefined) return known
+    let naming: Mblk | null = null
+    try {
+      // Another system's server answers it, so its xid lies far from those of the client.
+      naming = this.farm.reader.clientsCall(xid ^ 0x8000_0000, this.clients)
+      const made = new RpcUpstream(
+        this.farm.host,
+        place,
+        this.ends,
+        () => this.move(),
+        one => this.lost(one),
+      )
+      made.begin(naming)
+      this.upstreams.set(place, made)
+      return made
+    } catch {
+      if (naming !== null) freemsg(naming)
+      return null
+    }
+  }
+
+  /** Refuses a call that is not pending at any backend and has not run. */
+  private refuse(call: ForwardedCall): void {
+    const { places, reader } = this.farm
+    places.requests.failed++
+    freeRecord(call)
+    try {
+      this.sendToClient(call.life === null ? reader.noBackendReply(call.xid) : reader.sessionIsGone(call.xid))
+    } catch {
+      this.leave()
+    }
+  }
+
+  // ---- answers
+
+  private passAnswers(upstream: RpcUpstream): void {
+    while (!this.isClosed && this.flush()) {
+      const mp = upstream.channel.receive()
+      if (mp === null) return
+      this.takeAnswer(upstream, mp)
+    }
+  }
+
+  /** @param mp - consumed */
+  private takeAnswer(upstream: RpcUpstream, mp: Mblk): void {
+    const { farm } = this
+    const { reader } = farm
+    const call = reader.readReply(mp) ? upstream.calls.get(reader.reply.xid) : undefined
+    // Drop a late reply: the call was already resent to another backend.
+    if (call === undefined) return freemsg(mp)
+    upstream.forget(call)
+    upstream.askedAt = farm.now
+    upstream.wasReported = false
+    const { place } = upstream
+    const { newLife } = reader
+    if (newLife !== null) farm.learn(newLife, place)
+    if (call.life !== null && !farm.lives.has(call.life)) {
+      if (!reader.isStranger) farm.learn(call.life, place)
+      else if (this.askAnother(call, place)) return freemsg(mp)
+    }
+    place.answered++
+    farm.places.requests.answered++
+    freeRecord(call)
+    this.sendToClient(mp)
+  }
+
+  /** @returns false if there is no other backend */
+  private askAnother(call: ForwardedCall, place: BackendTarget): boolean {
+    call.tried.push(place)
+    const mp = call.record === null || this.placeOf(call) === null ? null : dupmsg(call.record)
+    if (mp !== null) this.send(call, mp)
+    return mp !== null
+  }
+
+  /** @param mp - consumed; a reply for the client */
+  private sendToClient(mp: Mblk): void {
+    // A reply generated by the balancer may have to queue behind another. The queue holds at most one reply per call.
+    if (this.answer !== null) this.more.push(mp)
+    else this.answer = mp
+    this.flush()
+  }
+
+  /** @returns whether the client can accept more */
+  private flush(): boolean {
+    while (this.answer !== null) {
+      const mp = this.answer
+      this.answer = null
+      try {
+        if (!this.client.send(mp)) {
+          this.answer = mp
+          return false
+        }
+      } catch {
+        return false
+      }
+      this.answer = this.more.shift() ?? null
+    }
+    return true
+  }
+
+  // ---- trouble
+
+  private lost(upstream: RpcUpstream): void {
+    const { place, wasOpen } = upstream
+    this.upstreams.delete(place)
+    const calls = [...upstream.calls.values()]
+    for (const call of calls) upstream.forget(call)
+    upstream.close()
+    if (!wasOpen) this.farm.places.onSilent(place.address, place.port)
+    for (const call of calls) this.again(call, place, wasOpen)
+    this.move()
+  }
+
+  /** Handles a call that a backend will not answer, retrying it if possible. */
+  private again(call: ForwardedCall, place: BackendTarget, mayHaveRun: boolean): void {
+    place.unanswered++
+    const isSameServer = call.life !== null && !place.isDead && call.repeats++ < TRIES_MAX
+    const mp = call.record === null ? null : dupmsg(call.record)
+    if (isSameServer && mp !== null) {
+      // Retry on the same server: it holds the session and knows whether it ran the call.
+      const upstream = this.upstreamOf(place, call.xid)
+      if (upstream !== null) return upstream.send(call, mp, this.farm.now)
+    }
+    if (mp !== null && call.life === null && (call.isIdempotent || !mayHaveRun)) {
+      call.tried.push(place)
+      return this.send(call, mp)
+    }
+    if (mp !== null) freemsg(mp)
+    this.farm.places.requests.failed++
+    freeRecord(call)
+    this.leave()
+  }
+
+  /**
+   * Starts closing the connection, which is how the client learns that a call's outcome is unknown. Other calls may
+   * finish first.
+   */
+  private leave(): void {
+    if (this.leavingSince < 0) this.leavingSince = this.farm.now
+  }
+
+  /** Called when a backend is dead, or did not answer another client. */
+  troubled(place: BackendTarget): void {
+    const upstream = this.upstreams.get(place)
+    if (upstream === undefined) return
+    if (place.isDead || !upstream.wasOpen) return this.lost(upstream)
+    for (const call of [...upstream.calls.values()]) {
+      if (!call.isIdempotent || !this.farm.places.hasNext(each => each !== place)) continue
+      upstream.forget(call)
+      this.again(call, place, true)
+    }
+  }
+
+  tick(now: number): void {
+    if (this.leavingSince >= 0 && now - this.leavingSince > LEAVING_MS) return this.close()
+    for (const upstream of this.upstreams.values()) {
+      if (upstream.calls.size === 0 || upstream.wasReported || now - upstream.askedAt <= SILENT_MS) continue
+      upstream.wasReported = true
+      this.farm.places.onSilent(upstream.place.address, upstream.place.port)
+    }
+  }
+
+  cut(): void {
+    this.client.abort()
+    this.close()
+  }
+
+  close(): void {
+    if (this.isClosed) return
+    if (this.callCount > 0 || this.answer !== null) this.client.abort()
+    this.isClosed = true
+    for (const upstream of this.upstreams.values()) upstream.close()
+    this.upstreams.clear()
+    if (this.answer !== null) this.more.push(this.answer)
+    for (const mp of this.more.splice(0)) freemsg(mp)
+    this.answer = null
+    this.client.close()
+    this.farm.ended(this)
+  }
+}

@@ -1,0 +1,105 @@
+/** A client's connection to one backend, with the calls pending there. */
+
+import { StreamChannel } from '../../../../distributed/rpc/channel/stream-channel.ts'
+import type { SocketEnds } from '../../../../stack/socket/forwarded.ts'
+import { forOtherSystems, type SocketHost } from '../../../../stack/socket/host.ts'
+import { freemsg } from '../../../../stack/streams/mblk/alloc.ts'
+import type { Mblk } from '../../../../stack/streams/mblk/mblk.ts'
+import { type BackendTarget, backendPort } from './places.ts'
+import { type ForwardedCall, freeRecord } from './rpc-calls.ts'
+
+export class RpcUpstream {
+  readonly place: BackendTarget
+  readonly channel: StreamChannel
+  /** Pending calls, by the client's xid. */
+  readonly calls = new Map<number, ForwardedCall>()
+  /** Whether the connection was ever established. If so, sent calls may have run. */
+  wasOpen = false
+  /** When the current wait for a reply began, in ms. */
+  askedAt = 0
+  wasReported = false
+  /** Calls that the connection has not accepted yet. */
+  private waiting: Mblk | null = null
+  /** The call that names the client, until the connection has accepted it. */
+  private naming: Mblk | null = null
+
+  /** @throws StackError as `TcpConnection.connect` */
+  constructor(
+    host: SocketHost,
+    place: BackendTarget,
+    client: SocketEnds,
+    move: () => void,
+    lost: (one: RpcUpstream) => void,
+  ) {
+    this.place = place
+    const backend = { address: place.address, port: backendPort(place, client.local.port) }
+    this.channel = StreamChannel.connect(forOtherSystems(host), backend, {}, { isForwarded: true })
+    this.channel.onReadable = this.channel.onWritable = move
+    this.channel.onOpen = () => {
+      this.wasOpen = true
+      for (const call of this.calls.values()) if (!call.isIdempotent && call.life === null) freeRecord(call)
+    }
+    this.channel.onClosed = () => lost(this)
+  }
+
+  /** Names the client. Call it before {@link send}. @param mp - consumed */
+  begin(mp: Mblk): void {
+    this.naming = mp
+  }
+
+  /** Sends a call. Use only after {@link flush} returned true. @param mp - consumed */
+  send(call: ForwardedCall, mp: Mblk, now: number): void {
+    if (this.calls.size === 0) this.askedAt = now
+    this.place.busy++
+    this.calls.set(call.xid, call)
+    this.waiting = mp
+    this.flush()
+  }
+
+  /** @returns whether the connection can accept more */
+  flush(): boolean {
+    const mp = this.waiting
+    if (mp === null) return true
+    this.waiting = null
+    try {
+      if (this.sendNaming(mp) && this.channel.send(mp)) return true
+      this.waiting = mp
+    } catch {
+      // The connection has closed, which it reports separately.
+    }
+    return false
+  }
+
+  /** @param call - freed if the connection has closed @returns whether a call may follow */
+  private sendNaming(call: Mblk): boolean {
+    const { naming } = this
+    if (naming === null) return true
+    this.naming = null
+    try {
+      if (this.channel.send(naming)) return true
+    } catch (error) {
+      freemsg(call)
+      throw error
+    }
+    this.naming = naming
+    return false
+  }
+
+  /** Removes a call from the pending calls. */
+  forget(call: ForwardedCall): void {
+    if (this.calls.delete(call.xid)) this.place.busy--
+  }
+
+  close(): void {
+    if (this.naming !== null) freemsg(this.naming)
+    this.naming = null
+    for (const call of [...this.calls.values()]) {
+      this.forget(call)
+      freeRecord(call)
+    }
+    if (this.waiting === null) return this.channel.close()
+    freemsg(this.waiting)
+    this.waiting = null
+    this.channel.abort()
+  }
+}

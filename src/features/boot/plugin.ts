@@ -1,0 +1,42 @@
+/** Machines that boot from the network. */
+
+import type { LabPlugin } from '../../lab/plugin.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { boot } from './service/declaration.ts'
+
+declare module '../../node/config/services.ts' {
+  interface Services {
+    boot: typeof boot
+  }
+}
+
+export const bootPlugin: LabPlugin = {
+  name: 'boot',
+  order: 120,
+  services: { boot },
+  effects: {
+    writes: ['services.boot.directory'],
+    harmless: [
+      'services.boot.trusted',
+      'services.boot.links',
+      'services.boot.centre',
+      'services.boot.arguments',
+      'services.boot.anyone.arguments',
+      'services.boot.machines.*.arguments',
+    ],
+  },
+  routes: [
+    {
+      method: 'GET',
+      path: '/boot/leases',
+      summary: 'the leases of a boot service, and the last step of each machine',
+      run: ({ node }) => {
+        const service = node.services.find(boot)?.running.service ?? null
+        if (service !== null) return service.list()
+        throw new StackError('ERR_NOT_FOUND', `${node.name} runs no boot service`, {
+          hint: 'a node does if its file has services: {boot: {directory: PATH}}',
+        })
+      },
+    },
+  ],
+}

@@ -1,0 +1,81 @@
+/** A centre and thousands of whole nodes in virtual time. Each node has its own link to a tree of routers. */
+
+import type { World } from '../../../lab/sim/world.ts'
+import { checkNodeConfig } from '../../../node/config/config.ts'
+import type { Node } from '../../../node/node.ts'
+
+/** Links below one router. A node has at most 64. */
+const FAN = 60
+export const CENTRE_ADDRESS = '10.0.0.2'
+export const NODE_LINK = { delay: '5ms', rate: '100mbit' }
+export const CENTRE_LINK = { delay: '100us', rate: '1gbit' }
+
+const link = (name: string, wire: string, address: string, impair?: object) => ({
+  name,
+  driver: 'wire',
+  wire,
+  addresses: [`${address}/30`],
+  modules: impair === undefined ? [] : [{ impair: { ...impair, direction: 'both' } }],
+})
+
+/** The numbers below number `parent`, of `count` in all. */
+const below = (parent: number, count: number): number[] =>
+  Array.from({ length: Math.min(FAN, count - parent * FAN) }, (_, i) => parent * FAN + i)
+
+const above = (number: number): number => Math.floor(number / FAN)
+const subnetOf = (edge: number): string => `10.${1 + above(edge)}.${edge % FAN}`
+/** @param end - 1 for the upper end of the link */
+const nodeAddress = (node: number, end: number): string =>
+  `${subnetOf(above(node))}.${4 * (node % FAN) + end}`
+const edgeAddress = (edge: number, end: number): string => `${subnetOf(edge)}.${252 + end}`
+const regionAddress = (region: number, end: number): string => `10.0.${1 + region}.${end}`
+
+export const nodeName = (node: number): string => `n${node + 1}`
+
+function start(world: World, name: string, size: string, more: object): Promise<Node> {
+  return world.start(
+    checkNodeConfig({ version: 1, from: 'anyone', name, control: false, arena: { size }, ...more }),
+  )
+}
+
+/** Starts the centre with its store, and the routers for so many nodes. @returns the router next to the centre */
+export async function startBackbone(world: World, nodes: number): Promise<Node> {
+  const edges = Math.ceil(nodes / FAN)
+  const regions = below(0, Math.ceil(edges / FAN))
+  const router = (name: string, size: string, links: object[], routes: object[]) =>
+    start(world, name, size, { forwarding: true, links, routes })
+  const core = await router(
+    ...(['core', '64MiB'] as const),
+    [link('centre', 'centre', '10.0.0.1'), ...regions.map(r => link(`r${r}`, `r${r}`, regionAddress(r, 1)))],
+    regions.map(r => ({ to: `10.${1 + r}.0.0/16`, via: regionAddress(r, 2) })),
+  )
+  for (const r of regions) {
+    const own = below(r, edges)
+    await router(
+      ...([`r${r}`, '16MiB'] as const),
+      [link('up', `r${r}`, regionAddress(r, 2)), ...own.map(e => link(`e${e}`, `e${e}`, edgeAddress(e, 1)))],
+      [
+        { to: 'default', via: regionAddress(r, 1) },
+        ...own.map(e => ({ to: `${subnetOf(e)}.0/24`, via: edgeAddress(e, 2) })),
+      ],
+    )
+    for (const e of own) {
+      const down = below(e, nodes).map(n => link(nodeName(n), nodeName(n), nodeAddress(n, 1)))
+      const routes = [{ to: 'default', via: edgeAddress(e, 1) }]
+      await router(`e${e}`, '2MiB', [link('up', `e${e}`, edgeAddress(e, 2)), ...down], routes)
+    }
+  }
+  await start(world, 'centre', '64MiB', {
+    links: [link('eth0', 'centre', CENTRE_ADDRESS, CENTRE_LINK)],
+    routes: [{ to: 'default', via: '10.0.0.1' }],
+    services: { store: { directory: '/store' }, centre: true },
+  })
+  return core
+}
+
+export const startManagedNode = (world: World, node: number): Promise<Node> =>
+  start(world, nodeName(node), '1MiB', {
+    links: [link('eth0', nodeName(node), nodeAddress(node, 2), NODE_LINK)],
+    routes: [{ to: 'default', via: nodeAddress(node, 1) }],
+    centre: { address: CENTRE_ADDRESS, labels: { site: `s${above(node)}` } },
+  })

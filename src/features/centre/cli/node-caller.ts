@@ -1,0 +1,68 @@
+/**
+ * Calls a centre through a node of this machine. A person with a ticket calls as that person, since a centre must tell
+ * people apart: the node only carries the bytes of their TLS connection. Without a ticket, the node is the caller.
+ */
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { ServerWithoutTls } from '../../../distributed/rpc/channel/tls-refusals.ts'
+import { RpcError } from '../../../distributed/rpc/outcome.ts'
+import type { RpcCaller } from '../../../distributed/rpc/stub-types.ts'
+import type { ControlClient } from '../../../node/control/client.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { userOfClient } from '../../../stack/host/local-user.ts'
+import { relay } from '../../../stack/socket/relay.ts'
+import type { Invocation } from '../../../tools/cli/command.ts'
+import { dialNode, rpcQuery } from '../../../tools/cli/remote/dial.ts'
+import { findHost } from '../../../tools/cli/remote/host-port.ts'
+import { CALL_MS, type NodeService, throughNode } from '../../shared/cli/remote/node-calls.ts'
+import { throughKernel } from '../../shared/cli/remote/store-address.ts'
+import { existingTicketPaths } from '../../trust/ticket/ticket-paths.ts'
+
+const LOOPBACK = '127.0.0.1'
+
+export function nodeCaller(invocation: Invocation, control: ControlClient, service: NodeService): RpcCaller {
+  const asNode = throughNode(control, service, invocation.signal)
+  if (existingTicketPaths(invocation.host.env) === null) return asNode
+  let caller = asPerson(invocation, control, service)
+  return {
+    call: (procedure, value) =>
+      caller.call(procedure, value).catch(error => {
+        if (caller === asNode || !(error instanceof StackError) || error.code !== 'ERR_ACCESS') throw error
+        // The ticket may be for another cluster. A user of the control socket controls the node anyway.
+        const call = error.cause instanceof RpcError ? error.cause : null
+        const reason = call?.why() ?? error.message
+        if (!(call?.cause instanceof ServerWithoutTls))
+          invocation.out.warn(`calling as the node, since the centre refuses your ticket: ${reason}`)
+        caller = asNode
+        return asNode.call(procedure, value)
+      }),
+  }
+}
+
+function asPerson({ signal, host }: Invocation, control: ControlClient, service: NodeService): RpcCaller {
+  return {
+    async call(procedure, value) {
+      const found = await findHost(control, service.address ?? LOOPBACK)
+      const { socket: far } = await dialNode(
+        control,
+        found,
+        { toPort: service.port, timeoutMs: CALL_MS, ...(await rpcQuery(control)) },
+        signal,
+      )
+      far.on('error', () => {})
+      const server = createServer(near => {
+        if (userOfClient(near) !== 'own') return void near.destroy()
+        server.close()
+        void relay(near, far)
+      })
+      try {
+        await once(server.listen(0, LOOPBACK), 'listening')
+        const place = { ...service, address: LOOPBACK, port: (server.address() as AddressInfo).port }
+        return await throughKernel(place, signal, host.env).call(procedure, value)
+      } finally {
+        server.close()
+        far.destroy()
+      }
+    },
+  }
+}

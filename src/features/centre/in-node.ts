@@ -1,0 +1,78 @@
+/** The centre in a `Node`: the follower of a managed one, and the metrics of a centre. */
+
+import { KEEPER_VARIABLE } from '../../node/base/keeper-variable.ts'
+import type { Node } from '../../node/node.ts'
+import type { NodePlugin } from '../../node/plugin.ts'
+import { gauge, type MetricFamily } from '../../node/status/metrics.ts'
+import type { StartContext } from '../../node/steps.ts'
+import type { Runtime } from '../../stack/streams/runtime.ts'
+import { CallTally, callTallies } from '../../stack/transport/call-tally.ts'
+import type { Keeping } from './managed/image.ts'
+import type { FollowerStatus, NodeFollower } from './managed/node-parts.ts'
+import { centre as centreService } from './service/declaration.ts'
+import { NODE_TROUBLES } from './service/protocol/overview.ts'
+
+declare module '../../node/node-options.ts' {
+  interface NodeOptions {
+    /** The images and the restarts of a node whose file has `centre`. */
+    readonly keeper?: Keeping
+  }
+}
+
+declare module '../../node/status/node-status.ts' {
+  interface NodeStatus {
+    /** Only a managed node has it. */
+    readonly centre?: FollowerStatus
+  }
+}
+
+const followers = new WeakMap<Runtime, NodeFollower>()
+
+/** Returns null unless the node is managed. */
+export const followerOf = ({ runtime }: Node): NodeFollower | null => followers.get(runtime) ?? null
+
+async function openFollower(node: Node, start: StartContext): Promise<void> {
+  const { CentreFollower } = await import('./managed/follower.ts')
+  followers.set(node.runtime, await CentreFollower.open(node, start, start.options.keeper))
+}
+
+function gauges({ services }: Node): MetricFamily[] {
+  const centre = services.find(centreService)?.running
+  const { nodes, upgrade } = centre?.term?.fleet() ?? {}
+  const troubled = NODE_TROUBLES.map(trouble => ({
+    labels: { trouble },
+    value: nodes?.filter(({ troubles }) => troubles.some(each => each.trouble === trouble)).length ?? 0,
+  }))
+  return [
+    gauge('putnext_centre_active', 'Whether this centre is the active one.', centre && centre.term !== null),
+    gauge('putnext_centre_nodes', 'Nodes that the centre knows.', nodes?.length),
+    gauge('putnext_centre_troubled_nodes', 'Nodes by their state in "centre status".', nodes && troubled),
+    gauge(
+      'putnext_upgrade_state',
+      'The upgrade that runs, or else the last one; always 1.',
+      upgrade ? [{ labels: { package: upgrade.name, state: upgrade.state }, value: 1 }] : [],
+    ),
+  ]
+}
+
+export const centreInNode: Partial<NodePlugin> = {
+  agent: {
+    joinSupervisor: async env =>
+      env[KEEPER_VARIABLE] === undefined ? null : (await import('./keeper/kept-child.ts')).joinKeeper(),
+    manages: config => config.centre !== undefined,
+    loadSupervisor: async () => (await import('./keeper/keep-node.ts')).keepNode,
+    insteadOfServices: openFollower,
+    started: node => followerOf(node)?.start(),
+    serving: node => followerOf(node)?.serving,
+    applyFile: (node, file, reopen) => followerOf(node)?.changeOwn(file, reopen),
+    ending: node => followerOf(node)?.stop(),
+  },
+  status(node) {
+    const follower = followerOf(node)
+    return follower === null ? {} : { centre: follower.status() }
+  },
+  gauges,
+  joinProcessor({ config, runtime }) {
+    if (config.centre !== undefined) callTallies.set(runtime, new CallTally())
+  },
+}

@@ -1,0 +1,106 @@
+/** `putnext node run` as the child of a keeper: one life of a node with packages. */
+
+import { once } from 'node:events'
+import type { AddressInfo, Socket } from 'node:net'
+import { constants } from 'node:os'
+import { dirname } from 'node:path'
+import { KEEPER_VARIABLE } from '../../../node/base/keeper-variable.ts'
+import type { Node } from '../../../node/node.ts'
+import {
+  type LifeOutcome,
+  type LifeProcess,
+  type NodePlan,
+  runLife,
+} from '../../../node/process/node-life.ts'
+import { forwardConnection, listPublished, PUBLISHED_CONNECTIONS_MAX } from '../../../node/process/publish.ts'
+import { resetSocket } from '../../../stack/base/reset-socket.ts'
+import { tryShim } from '../../../stack/host/shim.ts'
+import { HostDisk } from '../../../stack/machine/host-disk.ts'
+import type { Crash } from '../managed/image.ts'
+import { lifeOf, openImages, trialOf } from '../managed/keeper.ts'
+import { BEAT_MS, hasCaughtUp, type KeeperMessage, type KeptMessage } from './keeper-messages.ts'
+
+/** Exit code of a child whose keeper is gone. */
+const EXIT_ORPHANED = 1
+
+const send = (message: KeptMessage): Promise<unknown> =>
+  new Promise(resolve => void process.send!(message, undefined, {}, resolve))
+
+class KeptChild {
+  /** The node's own file. */
+  text = ''
+  private readonly stop = new AbortController()
+  private node: Node | null = null
+  private connections = 0
+  private published: readonly AddressInfo[] = []
+  private crashes: readonly Crash[] | undefined
+
+  receive(message: KeeperMessage, socket?: Socket): void {
+    if (message.putnext === 'file') {
+      this.text = message.text
+      this.crashes = message.crashes
+      this.published = message.published ?? []
+    } else if (message.putnext === 'stop') this.stop.abort()
+    else if (message.putnext === 'connection' && socket !== undefined)
+      this.forward(socket, message.port, message.stranger)
+  }
+
+  private forward(socket: Socket, port: number, stranger: string | undefined): void {
+    if (this.connections >= PUBLISHED_CONNECTIONS_MAX) return resetSocket(socket)
+    this.connections++
+    socket.once('close', () => this.connections--)
+    forwardConnection(socket, this.node, port, stranger)
+  }
+
+  async run(plan: NodePlan, { signal }: LifeProcess): Promise<LifeOutcome> {
+    try {
+      const images = await openImages(plan.config, dirname(plan.file), new HostDisk(null))
+      images.onChange = () => void send({ putnext: 'trial', id: trialOf(images) })
+      const outcome = await runLife(plan, {
+        signal: AbortSignal.any([signal, this.stop.signal]),
+        ...(await lifeOf(
+          plan.config,
+          images,
+          {
+            restart: reason => void send({ putnext: 'restart', reason }),
+            crashes: this.crashes,
+            memoryBytes: process.memoryUsage.rss,
+          },
+          file => void send({ putnext: 'own', file }),
+        )),
+        onStarted: () => void send({ putnext: 'started' }),
+        onReady: node => {
+          if (!hasCaughtUp(node)) return
+          this.node = node
+          for (const place of this.published) listPublished(node, place)
+          void send({ putnext: 'ready', ipc: node.ipc?.path ?? null })
+        },
+        onEnding: () => {
+          this.node = null
+        },
+      })
+      await images.close()
+      await send({ putnext: 'ended', outcome })
+      return outcome
+    } catch (error) {
+      await send({ putnext: 'failed', reason: error instanceof Error ? error.message : String(error) })
+      throw error
+    }
+  }
+}
+
+/** Ties this process to its keeper, before any code of a package runs. @returns null if no keeper started it */
+export async function joinKeeper(): Promise<KeptChild | null> {
+  // Programs that the node starts are not the keeper's children.
+  delete process.env[KEEPER_VARIABLE]
+  if (process.send === undefined) return null
+  // The kernel's signal also ends an endless loop. The channel covers a keeper that died before this call.
+  tryShim()?.parentDeathSignal(constants.signals.SIGKILL)
+  if (!process.connected) process.exit(EXIT_ORPHANED)
+  process.once('disconnect', () => process.exit(EXIT_ORPHANED))
+  const child = new KeptChild()
+  process.on('message', (message, socket) => child.receive(message as KeeperMessage, socket as Socket))
+  await once(process, 'message')
+  setInterval(() => void send({ putnext: 'beat' }), BEAT_MS).unref()
+  return child
+}

@@ -1,0 +1,103 @@
+/**
+ * A managed node that runs in its keeper's process, also with packages: that of a `World`, or of a lab in one process.
+ * An endless loop in it stops the whole lab. In a `World`, `kill` and `losePower` end the keeper too, but `crash` does
+ * not.
+ */
+import type { LifeListener, Supervisor, SupervisorContext } from '../../../lab/plugin.ts'
+import type { CloseReport, Node } from '../../../node/node.ts'
+import { anyAborted } from '../../../stack/base/abort.ts'
+import type { DiskImages } from './disk-images.ts'
+import { type LifeControl, lifeOf, NodeSupervisor, type NodeSupervisorOptions } from './keeper.ts'
+
+export class KeptNode implements Supervisor {
+  /** Null between two lives. */
+  node: Node | null = null
+  /** The first life that starts. */
+  readonly first: Promise<Node>
+  /** Resolves when no life is in the middle of its start. */
+  private starting: Promise<unknown> = Promise.resolve()
+  private readonly place: SupervisorContext
+  private readonly ending = new AbortController()
+  private readonly done: Promise<void>
+  private onFirst: (node: Node) => void = () => {}
+  /** Ends the current life at once. */
+  private endAbruptly: (reason: Error) => Promise<void> = async () => {}
+
+  constructor(place: SupervisorContext) {
+    this.place = place
+    const live: NodeSupervisorOptions['live'] = (images, control) => this.live(images, control)
+    this.done = new NodeSupervisor({ ...place, live }, this.ending.signal).run()
+    this.first = new Promise((resolve, reject) => {
+      this.onFirst = resolve
+      this.done.then(() => reject(this.ending.signal.reason), reject)
+    })
+  }
+
+  private async live(images: DiskImages, control: LifeControl): Promise<void> {
+    const { place } = this
+    const begin = async (): Promise<Node> => {
+      const { config, keeper } = await lifeOf(place.config, images, control)
+      return place.start(config, { keeper, events: place.events, signal: control.stop })
+    }
+    const start = place.machine.still?.(begin) ?? begin()
+    this.starting = start.catch(() => {})
+    const node = await start
+    let detach: Awaited<ReturnType<LifeListener>>
+    let closing: Promise<void> | null = null
+    const report = (closed: CloseReport): void => place.onEnded(node, closed)
+    const release = async (): Promise<void> => {
+      const pending = detach
+      detach = undefined
+      await pending?.()
+    }
+    await new Promise<void>((resolve, reject) => {
+      let isOver = false
+      const endAbruptly = async (reason: Error): Promise<void> => {
+        if (isOver) return
+        isOver = true
+        this.node = null
+        // An orderly end may wait for ever. Free the wires for the next life, and leave it behind.
+        if (closing !== null) for (const name of [...node.links.keys()]) node.removeLink(name)
+        else report(await node.kill())
+        await release()
+        reject(reason)
+      }
+      const runInOrder = async (): Promise<void> => {
+        detach = await place.onLife?.(node)
+        control.started()
+        this.onFirst(node)
+        await anyAborted(control.stop)
+        await release()
+        if (isOver) return
+        this.node = null
+        closing = node.close().then(report)
+        await closing
+        isOver = true
+        resolve()
+      }
+      this.node = node
+      this.endAbruptly = endAbruptly
+      void anyAborted(control.kill).then(() => endAbruptly(new Error('the node did not end in time')))
+      runInOrder().catch(endAbruptly)
+    })
+  }
+
+  /** Ends the node in order, and its keeper. */
+  stop(): Promise<void> {
+    this.ending.abort()
+    return this.done
+  }
+
+  /** Ends the node and its keeper at once. It does not wait for the keeper, whose disk may be gone. */
+  async kill(): Promise<void> {
+    if (this.node === null) await this.starting
+    const ended = this.endAbruptly(new Error('the node was killed'))
+    this.ending.abort()
+    await ended
+  }
+
+  /** Ends the node as a crash does. The keeper stays. */
+  crash(reason: string): Promise<void> {
+    return this.endAbruptly(new Error(reason))
+  }
+}

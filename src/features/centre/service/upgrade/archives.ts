@@ -1,0 +1,111 @@
+/** The archives of packages: in memory while they arrive, and in the store once their signature is verified. */
+
+import type { StoreClient } from '../../../../distributed/store/client/client.ts'
+import { BoundedMap } from '../../../../stack/base/bounded-map.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { ARCHIVE_BYTES_MAX } from '../package/archive.ts'
+import type { Release } from '../protocol/messages.ts'
+import { ARCHIVE_PIECE_BYTES } from './answers.ts'
+
+/** The digit is the format: a key is `DIGEST/NUMBER`, and its value a piece as it is. */
+const PREFIX = 'centre/archive/1/'
+/** Most bytes of all archives. Each member of the store has them in memory. */
+const STORED_BYTES_MAX = 512 * 1024 * 1024
+/** Most pieces in memory, so that a batch of nodes reads an archive from the store only once. */
+const CACHED_MAX = ARCHIVE_BYTES_MAX / ARCHIVE_PIECE_BYTES
+/** Most unfinished uploads. A further one displaces the oldest. */
+const UPLOADS_MAX = 2
+
+const keyOf = (digest: string, offset: number): string =>
+  `${PREFIX}${digest}/${Math.floor(offset / ARCHIVE_PIECE_BYTES)}`
+
+export class Archives {
+  private readonly store: StoreClient
+  private readonly cached = new BoundedMap<string, Promise<Uint8Array>>(CACHED_MAX)
+  private readonly uploads = new BoundedMap<string, Uint8Array[]>(UPLOADS_MAX)
+
+  constructor(store: StoreClient) {
+    this.store = store
+  }
+
+  /** Accepts a piece of an upload. Sending one twice does no harm. @throws StackError */
+  receive(upload: string, index: number, piece: Uint8Array): void {
+    if (piece.length > ARCHIVE_PIECE_BYTES || index >= CACHED_MAX)
+      throw new StackError('ERR_MSG_TOO_LONG', `a package has at most ${ARCHIVE_BYTES_MAX >> 20} MiB`)
+    const pieces = this.uploads.get(upload) ?? []
+    if (index > pieces.length) throw incomplete()
+    pieces[index] = piece
+    this.uploads.set(upload, pieces)
+  }
+
+  /** Ends an upload. @throws StackError `ERR_CONFLICT` if pieces are missing */
+  take(upload: string, bytes: number): Uint8Array {
+    const archive = Buffer.concat(this.uploads.get(upload) ?? [])
+    this.uploads.delete(upload)
+    if (archive.length !== bytes) throw incomplete()
+    return archive
+  }
+
+  /** Stores an archive, and deletes all but those of `kept`. @throws StackError `ERR_DISK_FULL` */
+  async add(release: Release, archive: Uint8Array, kept: readonly Release[]): Promise<void> {
+    const sizes = new Map([...kept, release].map(({ digest, bytes }) => [digest, bytes]))
+    if ([...sizes.values()].reduce((sum, bytes) => sum + bytes) > STORED_BYTES_MAX)
+      throw new StackError(
+        'ERR_DISK_FULL',
+        `the packages would take more than ${STORED_BYTES_MAX >> 20} MiB`,
+        {
+          hint: 'remove a package that no node uses: "putnext upgrade remove NAME"',
+        },
+      )
+    await this.prune(kept)
+    for (let offset = 0; offset < archive.length; offset += ARCHIVE_PIECE_BYTES)
+      await this.store.put(
+        keyOf(release.digest, offset),
+        archive.subarray(offset, offset + ARCHIVE_PIECE_BYTES),
+      )
+  }
+
+  /** Deletes all other archives, also the pieces that a centre left when it died. */
+  async prune(kept: readonly Release[]): Promise<void> {
+    const digests = new Set(kept.map(({ digest }) => digest))
+    for (const { key } of (await this.store.list(PREFIX, { keysOnly: true })).values) {
+      if (digests.has(key.slice(PREFIX.length, key.lastIndexOf('/')))) continue
+      this.cached.delete(key)
+      await this.store.remove(key)
+    }
+  }
+
+  /** Returns the bytes from `offset` to the end of their piece. @throws StackError `ERR_NOT_FOUND` */
+  async readPiece(digest: string, offset: number): Promise<Uint8Array> {
+    const key = keyOf(digest, offset)
+    let piece = this.cached.get(key)
+    if (piece === undefined) {
+      piece = this.store.get(key).then(found => {
+        if (found !== null) return found.value
+        throw new StackError(
+          'ERR_NOT_FOUND',
+          `the centre has no archive ${digest.slice(0, 12)} with byte ${offset}`,
+        )
+      })
+      piece.catch(() => this.cached.delete(key))
+      this.cached.set(key, piece)
+    }
+    return (await piece).subarray(offset % ARCHIVE_PIECE_BYTES)
+  }
+
+  async read({ digest, bytes }: Release): Promise<Uint8Array> {
+    const pieces: Uint8Array[] = []
+    for (let offset = 0; offset < bytes; offset += ARCHIVE_PIECE_BYTES)
+      pieces.push(await this.readPiece(digest, offset))
+    return Buffer.concat(pieces)
+  }
+}
+
+const incomplete = (): StackError =>
+  new StackError(
+    'ERR_CONFLICT',
+    'the centre lacks a part of the package: another centre or another upload came between',
+    {
+      hint: 'run the command again',
+    },
+  )

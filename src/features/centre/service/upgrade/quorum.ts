@@ -1,0 +1,103 @@
+/** Judges the members of replicated stores by what their leaders say. Pure: `store-survey.ts` asks them. */
+import {
+  MemberStage,
+  type MembersTold,
+  type MemberTold,
+} from '../../../../distributed/store/protocol/store-types.ts'
+import { namesText } from './upgrade.ts'
+
+/** Most entries that a member may lack and still count. It would hold up the first write that needs it. */
+const BEHIND_MAX = 10_000
+
+/** The outcome of the centre's questions to one address. */
+export interface MemberSighting {
+  /** The last answer; null if there has been none. */
+  readonly answer: MembersTold | null
+  /** The reason why the last question failed; null if it did not, or has not ended. */
+  readonly failure: string | null
+}
+
+export interface StoreSightings {
+  /** Of the nodes that use the package and have a replicated store, by the node's name. */
+  readonly ofNodes: ReadonlyMap<string, MemberSighting>
+  /** Of all addresses, also those of members that the centre does not manage. */
+  readonly all: readonly MemberSighting[]
+}
+
+export const NO_SIGHTINGS: StoreSightings = { ofNodes: new Map(), all: [] }
+
+function leaderOf({ all }: StoreSightings, { cluster }: MembersTold): MembersTold | undefined {
+  return all
+    .flatMap(({ answer, failure }) =>
+      failure === null && answer?.stage === MemberStage.LEADING ? answer : [],
+    )
+    .filter(answer => answer.cluster === cluster)
+    .sort((a, b) => b.term - a.term)[0]
+}
+
+/** @returns why the store cannot rely on a member; null if it can */
+function absenceOf({ all }: StoreSightings, { id, silent, behind }: MemberTold): string | null {
+  if (silent) return 'does not answer its leader'
+  if (behind > BEHIND_MAX) return 'has not caught up'
+  // A leader notices a death only after an election timeout.
+  const seen = all.filter(({ answer }) => answer?.self === id)
+  return seen.length > 0 && seen.every(({ failure }) => failure !== null)
+    ? 'does not answer the centre'
+    : null
+}
+
+/** Whether the centre has ever had an answer from this node's member. */
+export const isSighted = ({ ofNodes }: StoreSightings, node: string): boolean =>
+  (ofNodes.get(node)?.answer ?? null) !== null
+
+/** Whether a node's member answers the centre, and its leader can rely on it. */
+export function isWorking(stores: StoreSightings, node: string): boolean {
+  const answer = stores.ofNodes.get(node)?.answer ?? null
+  const member = answer && leaderOf(stores, answer)?.members.find(({ id }) => id === answer.self)
+  return member != null && absenceOf(stores, member) === null
+}
+
+/** @returns the fault that clients or the leader find with a node's member; an election is none */
+export function memberFault(stores: StoreSightings, node: string): string | null {
+  const { answer = null, failure = null } = stores.ofNodes.get(node) ?? {}
+  if (failure !== null) return `its store does not answer the centre: ${failure}`
+  const member = answer && leaderOf(stores, answer)?.members.find(({ id }) => id === answer.self)
+  const absence = member == null ? null : absenceOf(stores, member)
+  return absence && `its store ${absence}`
+}
+
+/**
+ * Finds out whether the stores of these nodes keep a quorum while the nodes restart together. A store of one or two
+ * members without a quorum device never does, so there it is enough that the other member works.
+ * @returns what is lacking; null if nothing is, or the centre cannot reach those stores
+ */
+export function quorumLack(stores: StoreSightings, nodes: readonly string[]): string | null {
+  const answers: MembersTold[] = []
+  for (const node of nodes) {
+    const sighting = stores.ofNodes.get(node)
+    if (sighting?.answer === null && sighting.failure === null) return `${node}'s store has not answered yet`
+    if (sighting?.answer?.stage === MemberStage.FOLLOWING || sighting?.answer?.stage === MemberStage.LEADING)
+      answers.push(sighting.answer)
+  }
+  const leaving = new Set(answers.map(({ self }) => self))
+  for (const answer of answers) {
+    const leader = leaderOf(stores, answer)
+    const lack = leader === undefined ? 'the store has no leader' : lackIn(stores, leader, leaving)
+    if (lack !== null) return lack
+  }
+  return null
+}
+
+function lackIn(stores: StoreSightings, leader: MembersTold, leaving: ReadonlySet<bigint>): string | null {
+  const voters = leader.members.filter(({ votes }) => votes)
+  const working = voters.filter(member => absenceOf(stores, member) === null)
+  const left = working.filter(({ id }) => !leaving.has(id)).length
+  const hasDevice = leader.witness !== ''
+  const isHalf = 2 * left === voters.length
+  const isSmall = voters.length === 1 || (voters.length === 2 && !hasDevice)
+  if (left === working.length || 2 * left > voters.length) return null
+  if (isSmall ? left === voters.length - 1 : isHalf && hasDevice && !leader.witnessSilent) return null
+  const absent = voters.flatMap(one => (working.includes(one) ? [] : `${one.name} ${absenceOf(stores, one)}`))
+  if (isHalf && hasDevice) absent.push('the quorum device does not answer')
+  return absent.length === 0 ? 'too many members would restart together' : namesText(absent)
+}

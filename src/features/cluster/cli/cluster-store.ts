@@ -1,0 +1,179 @@
+/** `putnext cluster`: manages which nodes share a store or a state machine. */
+import { isIP } from 'node:net'
+import { Group } from '../../../distributed/store/client/group.ts'
+import { memberIdText } from '../../../distributed/store/protocol/member-names.ts'
+import {
+  MemberStage,
+  type MembersTold,
+  type MemberTold,
+} from '../../../distributed/store/protocol/store-types.ts'
+import type { Invocation } from '../../../tools/cli/command.ts'
+import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
+import { storeCallerOf } from '../../shared/cli/remote/node-store.ts'
+import { NodeStoreCaller } from '../../shared/cli/remote/node-store-caller.ts'
+import { ETCD_CLUSTER } from '../../store/service/etcd-client/store-server.ts'
+import { type GroupInvocation, onGroup } from './chosen-group.ts'
+import { checkHasAddress, checkIsNew, checkWaits, hasItAlone, ofTolerance } from './cluster-founders.ts'
+import { placeOfDevice, refusedAt } from './quorum-device.ts'
+
+const STAGES: Readonly<Record<MemberStage, string>> = {
+  [MemberStage.ALONE]: 'has a store that is not replicated',
+  [MemberStage.WAITING]: 'waits to be founded or added',
+  [MemberStage.FOLLOWING]: 'follows',
+  [MemberStage.LEADING]: 'leads',
+}
+
+function groupOf(invocation: GroupInvocation, node?: string): Group {
+  const { out, signal, called, words } = invocation
+  return new Group(storeCallerOf(invocation, signal, node, called).way, {
+    signal,
+    words,
+    log: text => out.note(text),
+  })
+}
+
+/** A node on another machine is named by its address, and reached through a local node. */
+function groupAt(invocation: GroupInvocation, node: string, via: string): Group {
+  if (isIP(node) === 0) return groupOf(invocation, node)
+  const { out, signal, called, words } = invocation
+  const place = { addresses: [node], ...called, hint: called.group?.hint ?? OTHER_HINT }
+  const { way } = new NodeStoreCaller(nodeClient(invocation, via), place, signal)
+  return new Group(way, { signal, words, log: text => out.note(text) })
+}
+
+const OTHER_HINT =
+  'a node there waits for others if its file has services: {store: {directory: DIRECTORY, replicated: true}}'
+
+export const clusterFound = onGroup(found, args => args.list('NODE')[0]!)
+
+async function found(invocation: GroupInvocation): Promise<void> {
+  const [first, ...others] = invocation.args.list('NODE') as [string, ...string[]]
+  const { words } = invocation
+  const places: MembersTold[] = []
+  // Founding a store cannot be undone, so run all checks first.
+  const reported = await Promise.all([first, ...others].map(node => groupAt(invocation, node, first).here()))
+  for (const [index, node] of [first, ...others].entries()) {
+    const place = reported[index]!
+    checkWaits(node, place, first, words)
+    checkIsNew(node, place, places, words)
+    if (others.length > 0) checkHasAddress(node, place)
+    places.push(place)
+  }
+  const group = groupOf(invocation, first)
+  await group.found()
+  for (const [index, place] of places.slice(1).entries())
+    await group.add(place).catch(error => {
+      const left = others.slice(index).map(node => words.command('add', first, node))
+      invocation.out.warn(
+        `${words.theGroup} is founded, but lacks members: continue with ${left.join(', then ')}`,
+      )
+      throw error
+    })
+  report(invocation, await group.members())
+}
+
+export const clusterAdd = onGroup(async invocation => {
+  const node = invocation.args.required('NEW')
+  const place = await groupAt(invocation, node, invocation.args.required('NODE')).here()
+  if (place.stage === MemberStage.ALONE) throw hasItAlone(node)
+  checkHasAddress(node, place)
+  await changed(invocation, group => group.add(place))
+})
+
+export const clusterRemove = onGroup(invocation =>
+  changed(invocation, group => group.remove(memberOf(invocation))),
+)
+
+export const clusterTransfer = onGroup(invocation =>
+  changed(invocation, group => group.lead(memberOf(invocation))),
+)
+
+/** Returns the MEMBER argument. If NODE was given as LAB/NODE, MEMBER may have the same prefix, which is removed. */
+function memberOf({ args }: Invocation): string {
+  const node = args.required('NODE')
+  const member = args.required('MEMBER')
+  const lab = node.slice(0, node.lastIndexOf('/') + 1)
+  return member.startsWith(lab) ? member.slice(lab.length) : member
+}
+
+export const clusterWitness = onGroup(async invocation => {
+  const statusOf = (node: string) => nodeClient(invocation, node).status()
+  const place = await placeOfDevice(invocation.args.required('PLACE'), statusOf)
+  await changed(invocation, group => group.setWitness(place).catch(error => refusedAt(place, error)))
+})
+
+export const clusterMembers = onGroup(async invocation => {
+  const reported = await groupOf(invocation).members()
+  const isLeader = reported.stage !== MemberStage.FOLLOWING
+  const caller = storeCallerOf(invocation, invocation.signal, undefined, invocation.called)
+  const examine = async (one: MemberTold): Promise<MemberTold> => {
+    // Only a leader hears all members, so ask each of them.
+    if (isLeader) return one
+    return one.id === reported.self || (await caller.answers(one))
+      ? { ...one, silent: false }
+      : { ...one, silent: true, leads: false }
+  }
+  // A leader cannot tell why a member is silent, and the only voter leads even if its disk hangs.
+  const isOnly = reported.members.filter(({ votes }) => votes).length === 1
+  const mayHang = (one: MemberTold): boolean => !isLeader || one.silent || (isOnly && one.leads)
+  const [members, hangs] = await Promise.all([
+    Promise.all(reported.members.map(examine)),
+    Promise.all(reported.members.map(one => mayHang(one) && caller.hasHungDisk(one))),
+  ])
+  invocation.signal.throwIfAborted()
+  report(invocation, { ...reported, members }, new Set(members.filter((_, at) => hangs[at])))
+})
+
+async function changed(invocation: GroupInvocation, act: (group: Group) => Promise<void>): Promise<void> {
+  const group = groupOf(invocation)
+  await act(group)
+  report(invocation, await group.members())
+}
+
+/** @param hung - the members whose disks hang */
+function report(
+  { out, machine, words }: GroupInvocation,
+  reported: MembersTold,
+  hung = new Set<MemberTold>(),
+): void {
+  const { self, name, stage, term, cluster, members, witness, witnessSilent } = reported
+  const shown = members.map(member => ({
+    ...member,
+    id: memberIdText(member.id),
+    ...(hung.has(member) && { diskHangs: true }),
+  }))
+  const device = witness === '' ? [] : [`quorum device ${witness}${witnessSilent ? ' does not answer' : ''}`]
+  const state =
+    name === ETCD_CLUSTER ? 'keeps the store: "etcdctl member list" shows its members' : STAGES[stage]
+  const isLed = shown.some(({ leads }) => leads)
+  const result = { cluster: `${cluster}`, name, state, term, members: shown, witness, witnessSilent }
+  out.report({ ...(machine !== null && { machine }), ...result }, () =>
+    shown.length === 0
+      ? `${name} ${state}`
+      : [...shown.map(member => lineOf(member, isLed)), ...device].join('\n'),
+  )
+  if (shown.length === 0) return
+  for (const { name } of hung)
+    out.warn(`the disk of ${name} hangs: repair it, or replace the member. It returns when its disk does`)
+  if (isLed) {
+    const text = hung.size > 0 ? null : ofTolerance(reported, words)
+    if (text !== null) out.note(text)
+    return
+  }
+  if (members.some(one => one.id === self))
+    out.warn('there is no leader: an election needs a majority of members that can reach each other')
+  else out.warn(`${name} is no longer a member: ask one of these`)
+}
+
+type ShownMember = Omit<MemberTold, 'id'> & { readonly id: string; readonly diskHangs?: boolean }
+
+function lineOf(
+  { id, name, address, port, votes, leads, behind, silent, diskHangs }: ShownMember,
+  isLed: boolean,
+): string {
+  const answering = !votes ? 'is catching up, and has no vote yet' : isLed ? 'follows' : 'has a vote'
+  const role = leads ? 'leads' : silent ? `does not answer${votes ? '' : ', and has no vote'}` : answering
+  const what = diskHangs ? `${leads ? 'leads, but ' : ''}its disk hangs` : role
+  const lag = behind > 0 ? `, ${behind} entries behind` : ''
+  return `${name.padEnd(12)} ${`${address}:${port}`.padEnd(22)} ${id.padEnd(16)} ${what}${lag}`
+}

@@ -1,0 +1,8 @@
+/** Finds the running service `member` of a node. */
+
+import type { Member } from '../../distributed/cluster/member.ts'
+import type { Node } from '../../node/node.ts'
+import { member } from './service/member/declaration.ts'
+
+/** Returns null if the node is not a member of a cluster. */
+export const memberOf = ({ services }: Node): Member | null => services.find(member)?.running.member ?? null

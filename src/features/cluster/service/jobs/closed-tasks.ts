@@ -1,0 +1,45 @@
+/** Keeps the tasks of a job with `onStack` off the machine's network, as `putnext run` does with its program. */
+import { StackError } from '../../../../stack/base/errors.ts'
+import { closedNetworkWords } from '../../../../stack/host/closed-network.ts'
+import { type Door, serveDoor } from '../../../../stack/host/serve-door.ts'
+
+export interface TaskNetwork {
+  /** The words before the task's command. */
+  readonly words: readonly string[]
+  readonly env: Readonly<Record<string, string>>
+}
+
+/** Each task gets a network of its own. They share one door, which opens with the first. */
+export class ClosedTasks {
+  private words: readonly string[] | null = null
+  private door: Promise<Door> | null = null
+
+  /** @throws StackError `ERR_ACCESS` where namespaces are barred */
+  async network(): Promise<TaskNetwork> {
+    const words = (this.words ??= wordsOrAdvice())
+    this.door ??= serveDoor().catch(error => {
+      this.door = null
+      throw error
+    })
+    return { words, env: { PUTNEXT_HOST_DOOR: (await this.door).path } }
+  }
+
+  close(): void {
+    this.door?.then(
+      door => door.close(),
+      () => {},
+    )
+  }
+}
+
+function wordsOrAdvice(): string[] {
+  try {
+    return closedNetworkWords()
+  } catch (cause) {
+    // `ERR_HOST` is a passing trouble of this node, and no fault of the job.
+    if (!(cause instanceof StackError) || cause.code === 'ERR_HOST') throw cause
+    // The advice comes first, since a task's trouble is shortened.
+    const message = `it needs --host-network on this node: ${cause.message}`
+    throw new StackError('ERR_ACCESS', message, { cause, ...(cause.hint && { hint: cause.hint }) })
+  }
+}

@@ -1,0 +1,124 @@
+/** Answers questions for the output of tasks, from this node's disk or by asking the node that has it. */
+
+import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
+import { delay, type TimeSource } from '../../../../stack/base/delay.ts'
+import { StackError } from '../../../../stack/base/errors.ts'
+import { OUTPUT_LOST } from './job.ts'
+import {
+  type Start as JobStart,
+  type Offer,
+  type OutputPiece,
+  type OutputQuestion,
+  STARTS,
+  type StartQuestion,
+  type StartsQuestion,
+  TaskState,
+} from './jobs-types.ts'
+import { WAIT_MS_MAX } from './limits.ts'
+import type { Outputs } from './outputs.ts'
+import type { JobPeers } from './peers.ts'
+import { accepted } from './refusals.ts'
+import type { JobView } from './view.ts'
+
+const POLL_MS = 50
+const NOTHING = new Uint8Array(0)
+
+export class JobLogs {
+  private readonly time: TimeSource
+  private readonly node: string
+  private readonly view: JobView
+  private readonly outputs: Outputs
+  private readonly peers: JobPeers
+
+  /** @param node - this node's name */
+  constructor(time: TimeSource, node: string, view: JobView, outputs: Outputs, peers: JobPeers) {
+    this.time = time
+    this.node = node
+    this.view = view
+    this.outputs = outputs
+    this.peers = peers
+  }
+
+  async output(question: OutputQuestion, context: RpcContext): Promise<OutputPiece> {
+    const { id, task: index, waitMs } = question
+    if (waitMs > 0) context.stepAside()
+    // The caller may have seen a later start at another node.
+    if (question.number === 0n || question.number > (this.view.stored(id)?.tasks[index]?.number ?? 0n))
+      await this.view.find(id)
+    for (let left = Math.min(waitMs, WAIT_MS_MAX); ; left -= POLL_MS) {
+      const job = this.view.stored(id) ?? (await this.view.find(id)).job
+      const task = job.tasks[index]
+      if (task === undefined) throw new StackError('ERR_NOT_FOUND', `job ${id} has ${job.tasks.length} tasks`)
+      const { number, node, state } = task
+      const offset = question.number === number ? question.offset : 0
+      const nothing = { number, offset, bytes: NOTHING, isEnd: state === TaskState.ENDED }
+      if (node !== '' && node !== this.node) {
+        const piece = await this.fromPeer(node, { ...question, waitMs: left })
+        if (piece !== null) return piece
+        // A follower waits for the next start. Any other caller would take an empty answer for the whole output.
+        if (nothing.isEnd || waitMs === 0)
+          throw new StackError(
+            'ERR_NOT_FOUND',
+            `the output of job ${id} is on ${node}, which does not answer`,
+            {
+              hint: `the output is available again when ${node} is back`,
+            },
+          )
+      }
+      const piece = node === this.node ? await this.stored(question, nothing) : nothing
+      if (piece.bytes.length > 0 || piece.isEnd || left <= 0) return piece
+      await delay(this.time, POLL_MS)
+    }
+  }
+
+  /** @returns null if the node does not answer */
+  private async fromPeer(node: string, question: OutputQuestion): Promise<OutputPiece | null> {
+    const there = this.view.offers.get(node)
+    const answer =
+      there && (await this.peers.ask(there, peer => peer.output(question)).catch(() => undefined))
+    return answer === undefined ? null : accepted(answer).piece
+  }
+
+  /** Reads from this node's disk. A task is reported as ended only after all its output is there. */
+  private async stored(question: OutputQuestion, nothing: OutputPiece): Promise<OutputPiece> {
+    const { id, task, stream, reader } = question
+    const { number, offset, isEnd: isOver } = nothing
+    const start = { id, task, number }
+    if (reader !== 0 && !isOver) this.outputs.followed(start, stream, reader, offset)
+    const printed = await this.outputs.read(start, stream, offset).catch(error => {
+      // The folder is missing until the task has begun.
+      if (isOver || !(error instanceof StackError)) throw error
+      return nothing
+    })
+    // Once the task has ended, its result reports the loss. A follower waits for that.
+    const cut = this.outputs.cutOf(start, stream)
+    if (cut !== null && !isOver && question.waitMs === 0 && printed.bytes.length === 0)
+      throw new StackError('ERR_DAMAGED', `task ${task} of job ${id} on ${this.node}: ${OUTPUT_LOST}: ${cut}`)
+    return { ...printed, number, isEnd: printed.isEnd && isOver }
+  }
+
+  async earlier({ id, isOwn }: StartsQuestion): Promise<JobStart[]> {
+    const { tasks } = (await this.view.find(Number(id))).job
+    const { node } = this
+    const found: JobStart[] = (await this.outputs.starts(Number(id)))
+      .filter(({ task, number }) => tasks[task]?.number !== number)
+      .map(({ task, number }) => ({ task, node, number }))
+    if (isOwn) return found
+    // Ignore a node that fails: it has died, or does not support this request.
+    const ask = async (offer: Offer): Promise<readonly JobStart[]> =>
+      accepted(await this.peers.ask(offer, peer => peer.earlier({ id, isOwn: true }))).starts
+    const others = await Promise.all(this.view.others.map(offer => ask(offer).catch(() => [])))
+    return [...found, ...others.flat()]
+      .sort((a, b) => a.task - b.task || (a.number < b.number ? -1 : 1))
+      .slice(-STARTS)
+  }
+
+  async earlierOutput({ node, output }: StartQuestion): Promise<OutputPiece> {
+    const { id, task, number, stream, offset } = output
+    if (node === this.node)
+      return { number, ...(await this.outputs.read({ id, task, number }, stream, offset)) }
+    const there = this.view.offers.get(node)
+    if (there === undefined) throw new StackError('ERR_NOT_FOUND', `${node} does not answer`)
+    return accepted(await this.peers.ask(there, peer => peer.earlierOutput({ node, output }))).piece
+  }
+}

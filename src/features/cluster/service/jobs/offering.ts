@@ -1,0 +1,121 @@
+/**
+ * Keeps a node's offer in the store in step with its health. An unhealthy node offers no CPU, which the schedulers of
+ * all versions understand. It still serves its files and output.
+ */
+
+import { clusterKeys } from '../../../../distributed/cluster/names.ts'
+import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
+import { OperationKind } from '../../../../distributed/store/protocol/store-types.ts'
+import { Again } from '../../../../stack/base/again.ts'
+import { backoff } from '../../../../stack/base/delay.ts'
+import { offerXdr } from './jobs-types.ts'
+import { CHECK_MS, REST_MS, REST_MS_MAX } from './limits.ts'
+import type { JobNodeContext } from './node-context.ts'
+import { asUnhealthy } from './offer-health.ts'
+
+export class Offering {
+  /** The reason why this node takes no tasks; null while it is healthy. */
+  trouble: string | null = null
+  private readonly context: JobNodeContext
+  private readonly publishing: Again
+  private readonly checking: Again
+  /** The state that the store has confirmed; null if it is unknown. */
+  private published: string | null = null
+  private isWithdrawn = false
+  /** Store revision at which the offer was removed. */
+  private removedAt = 0n
+  /** Number of times that tasks have failed through this node since a task last ran. */
+  private failures = 0
+
+  constructor(context: JobNodeContext) {
+    this.context = context
+    this.publishing = new Again(context.time, () => this.publish())
+    this.checking = new Again(context.time, () => this.check())
+    if (context.runner.check !== undefined) this.checking.now()
+  }
+
+  private get wanted(): string {
+    return this.isWithdrawn ? 'none' : `${this.context.member.incarnation} ${this.trouble}`
+  }
+
+  get isPublished(): boolean {
+    return this.published === this.wanted
+  }
+
+  /** True once the offer is withdrawn, and the board shows every task that was assigned to this node before that. */
+  get isGone(): boolean {
+    const { board, member } = this.context
+    return this.published === 'none' && board.revision >= this.removedAt && !board.offers.has(member.name)
+  }
+
+  look(): void {
+    if (!this.isPublished) this.publishing.now()
+  }
+
+  /** Takes no tasks for a while, and longer each time: a check may pass although real tasks fail. */
+  taskFailed(trouble: string): void {
+    if (this.trouble !== null) return
+    this.checking.in(backoff(REST_MS, REST_MS_MAX, this.failures++))
+    this.setTrouble(trouble)
+  }
+
+  taskRan(): void {
+    this.failures = 0
+  }
+
+  withdraw(): void {
+    this.isWithdrawn = true
+    this.checking.end()
+    this.look()
+  }
+
+  close(): void {
+    this.publishing.end()
+  }
+
+  private setTrouble(trouble: string | null): void {
+    if (trouble === this.trouble) return
+    this.trouble = trouble
+    if (trouble === null) this.context.onEvent?.('info', 'jobs.healthy', 'this node takes tasks again')
+    else this.context.onEvent?.('warn', 'jobs.unhealthy', `this node takes no tasks: ${trouble}`)
+    this.look()
+  }
+
+  private async check(): Promise<void> {
+    const before = this.trouble
+    const found = await this.context.runner.check?.(before !== null).catch((error: Error) => error.message)
+    // A task has failed meanwhile, and has set the time of the next check.
+    if (this.trouble !== before) return
+    this.setTrouble(found ?? null)
+    if (found !== undefined) this.checking.in(found === null ? CHECK_MS : REST_MS)
+  }
+
+  private async publish(): Promise<void> {
+    const { member, offer, board, xdr, cluster } = this.context
+    const { wanted, trouble, isWithdrawn } = this
+    if (this.isPublished) return
+    const key = board.offerKey(member.name)
+    const troubleKey = clusterKeys(cluster).trouble(`${member.name}/jobs`)
+    this.published = null
+    try {
+      const { revision, result } = await member.act('offer', ({ store, number: incarnation }) => {
+        if (isWithdrawn) return doIf(store, [], [remove(key), remove(troubleKey)])
+        const value = xdr.encode(offerXdr, {
+          ...(trouble === null ? offer : asUnhealthy(offer)),
+          incarnation,
+        })
+        const text = Buffer.from(`1 ${incarnation} it takes no jobs: ${trouble}`)
+        return doIf(
+          store,
+          [],
+          [put(key, value), trouble === null ? remove(troubleKey) : put(troubleKey, text)],
+        )
+      })
+      const [first] = result.results
+      if (first?.kind === OperationKind.REMOVE && first.remove.removed > 0n) this.removedAt = revision
+      this.published = wanted
+    } catch {
+      // The next tick tries again.
+    }
+  }
+}

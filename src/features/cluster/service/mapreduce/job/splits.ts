@@ -1,0 +1,43 @@
+/** Cuts inputs into the pieces that map tasks get, by Hadoop's rule. */
+import { StackError } from '../../../../../stack/base/errors.ts'
+import { MAPS_MAX } from '../limits.ts'
+
+export interface InputFile {
+  readonly path: string
+  readonly size: number
+}
+
+export interface Split {
+  /** Index of the file. */
+  readonly file: number
+  readonly start: number
+  readonly end: number
+}
+
+/** Whether a file is gzip-compressed, and so can only be read from the start. */
+export const isPacked = ({ path }: Pick<InputFile, 'path'>): boolean => path.endsWith('.gz')
+
+/** A file's last split may be larger than the others by this factor. */
+const SLOP = 1.1
+
+/** @param maps - requested number of splits; each file gets at least one @throws StackError `ERR_BUSY` */
+export function splitsOf(files: readonly InputFile[], maps: number): Split[] {
+  const total = files.reduce((sum, { size }) => sum + size, 0)
+  const share = Math.max(1, Math.ceil(total / Math.max(1, maps)))
+  const splits: Split[] = []
+  for (const [file, { path, size }] of files.entries()) {
+    const most = isPacked({ path }) ? size : share
+    let start = 0
+    for (; (size - start) / most > SLOP; start += most) splits.push({ file, start, end: start + most })
+    if (start < size || size === 0) splits.push({ file, start, end: size })
+  }
+  if (splits.length > MAPS_MAX)
+    throw new StackError(
+      'ERR_BUSY',
+      `the job would have ${splits.length} map tasks; ${MAPS_MAX} is the limit`,
+      {
+        hint: 'give fewer files at a time, or join small ones with "cat"',
+      },
+    )
+  return splits
+}

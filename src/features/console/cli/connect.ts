@@ -1,0 +1,118 @@
+/** Connects to the console that a command line names. */
+import type { Duplex } from 'node:stream'
+import { isFarNode } from '../../../node/base/far-node.ts'
+import { knownNodes } from '../../../node/base/find-node.ts'
+import type { ControlClient } from '../../../node/control/client.ts'
+import { kernelAddressOf } from '../../../node/services/kernel-options.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { Invocation } from '../../../tools/cli/command.ts'
+import { dialKernel, dialNode } from '../../../tools/cli/remote/dial.ts'
+import { calledName, findHost } from '../../../tools/cli/remote/host-port.ts'
+import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
+import { storeAddresses } from '../../shared/cli/remote/store-address.ts'
+import { existingTicketPaths } from '../../trust/ticket/ticket-paths.ts'
+import { CONSOLE_PORT, type ConsoleAddress, shellAdvice } from '../service/options.ts'
+
+/** Time for the connection and its handshake, in ms. */
+const CONNECT_MS = 15_000
+
+interface ConsoleRoute {
+  /** An IP address or a name. */
+  readonly address: string
+  readonly port: number
+  /** The local node whose stack connects; null for the sockets of this machine. */
+  readonly through: ControlClient | null
+  /** The name that the server's certificate must have as a node; otherwise it must contain the address. */
+  readonly node?: string
+  /** True for a node of this machine that has no `trust`. */
+  readonly isPlain?: boolean
+}
+
+const hasTrust = async (node: ControlClient): Promise<boolean> =>
+  (await node.json<{ trust: boolean }>('GET', '/access')).trust
+
+const isLocalNode = (name: string, { host }: Invocation): boolean =>
+  /\/|\.sock$/.test(name) || knownNodes(host.env).some(node => node === name || node.endsWith(`/${name}`))
+
+async function routeOf(invocation: Invocation): Promise<ConsoleRoute> {
+  const { args, host } = invocation
+  const [name, via] = [args.required('NODE'), args.string('node')]
+  const port = args.number('port') ?? CONSOLE_PORT
+  const through = via === undefined ? null : nodeClient(invocation, via)
+  if (args.string('centre') !== undefined) return await managedRoute(invocation, through)
+  if (through === null && isLocalNode(name, invocation)) return await localRoute(invocation)
+  const [given] = storeAddresses(name, port, host.env) ?? []
+  if (given === undefined && through === null) return await managedRoute(invocation, null)
+  return { address: given?.address ?? name, port: given?.port ?? port, through }
+}
+
+/** A node reports its own address, so the server there must prove its name. */
+async function managedRoute(invocation: Invocation, chosen: ControlClient | null): Promise<ConsoleRoute> {
+  const node = invocation.args.required('NODE')
+  const { askCentreAbout } = await import('./ask-centre.ts')
+  const { answer, control } = await askCentreAbout<ConsoleAddress>(invocation, node, 'centre.console')
+  const through = chosen ?? (control === null || answer.isKernels ? null : nodeClient(invocation, control))
+  return { address: answer.address, port: invocation.args.number('port') ?? answer.port, node, through }
+}
+
+async function localRoute(invocation: Invocation): Promise<ConsoleRoute> {
+  const node = nodeClient(invocation)
+  const [{ name, services, centre }, isTrusted] = await Promise.all([node.status(), hasTrust(node)])
+  if (!services.console)
+    throw new StackError('ERR_NOT_FOUND', `${name} has no console`, {
+      hint: shellAdvice(name, { managed: centre !== undefined, trusted: isTrusted }, '127.0.0.1'),
+    })
+  const kernel = kernelAddressOf(services.console)
+  if (kernel !== null && isFarNode(node.path))
+    throw new StackError(
+      'ERR_NOT_SUPPORTED',
+      `the console of ${name} listens on the kernel of another machine`,
+      {
+        hint: 'remove "kernel" from the service, so that it listens on the stack',
+      },
+    )
+  const address = kernel === null || kernel === '0.0.0.0' || kernel === '::' ? '127.0.0.1' : kernel
+  const { port } = services.console
+  return { address, port, through: kernel === null ? node : null, isPlain: !isTrusted }
+}
+
+/**
+ * The caller is the person of the ticket, also through a node: TLS then runs from this process to the server. Without a
+ * ticket, a node that has `trust` calls with its own certificate.
+ * @throws StackError
+ */
+export async function connectConsole(invocation: Invocation): Promise<Duplex> {
+  const route = await routeOf(invocation)
+  const { address, port, through } = route
+  const ticket = route.isPlain === true ? null : existingTicketPaths(invocation.host.env)
+  const found = await findHost(through, address)
+  const late = new AbortController()
+  const timer = setTimeout(() => late.abort(), CONNECT_MS)
+  const signal = AbortSignal.any([invocation.signal, late.signal])
+  let socket: Duplex | null = null
+  try {
+    const trust = through !== null && ticket === null && (await hasTrust(through)) ? { trust: 1 } : {}
+    const made = await (through === null
+      ? dialKernel(found, port, signal)
+      : dialNode(through, found, { toPort: port, ...trust }, signal))
+    socket = made.socket
+    socket.on('error', () => {})
+    if (ticket === null) return socket
+    const server = { ...route, address: made.remote.address, ...calledName(address) }
+    return await (await import('./seal.ts')).sealWithTicket(socket, ticket, server, signal)
+  } catch (cause) {
+    socket?.destroy()
+    invocation.signal.throwIfAborted()
+    const { code, message } = cause as NodeJS.ErrnoException
+    const isRefused = code === 'ECONNREFUSED' || code === 'ERR_CONN_REFUSED'
+    if (cause instanceof StackError && !isRefused && !signal.aborted) throw cause
+    const reason = signal.aborted ? 'no answer' : isRefused ? 'nothing listens there' : message
+    throw new StackError(
+      signal.aborted ? 'ERR_TIMED_OUT' : isRefused ? 'ERR_CONN_REFUSED' : 'ERR_HOST_UNREACHABLE',
+      `cannot reach a console at ${address} port ${port}: ${reason}`,
+      { cause, hint: 'check that the node runs and has services.console; --node connects through a node' },
+    )
+  } finally {
+    clearTimeout(timer)
+  }
+}

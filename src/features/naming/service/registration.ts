@@ -1,0 +1,255 @@
+/**
+ * An instance that this program has registered. It stays in the store while its lease lasts, and is registered again if
+ * the lease is lost.
+ */
+
+import { doIf, madeAt, put, remove, unchanged } from '../../../distributed/cluster/steps.ts'
+import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
+import type { StoreClient } from '../../../distributed/store/client/client.ts'
+import { KeptLease, type LeaseTime } from '../../../distributed/store/lease/lease.ts'
+import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
+import { anyAborted } from '../../../stack/base/abort.ts'
+import { delay, untilAnswered } from '../../../stack/base/delay.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { after, milliseconds } from '../../../stack/base/time.ts'
+import { keyOfInstance } from './book.ts'
+import { checkDescribed, type Instance, type InstanceFields, storedInstance } from './instance.ts'
+
+/** The fields of an instance that can change while it is registered. */
+export type InstanceUpdate = Partial<Pick<Instance, 'health' | 'weight' | 'text'>>
+
+/** The handle with which a program updates or unregisters an instance. `Names.register` returns it. */
+export interface Registration {
+  readonly instance: Instance
+  /** Aborted when the registration is closed, or when another program takes over its name. */
+  readonly signal: AbortSignal
+  /**
+   * Updates the registered instance.
+   * @throws StackError once {@link signal} is aborted; with `mayHaveRun` if the change will be written later
+   */
+  update(changes: InstanceUpdate): Promise<void>
+  /** Unregisters the instance. */
+  close(): Promise<void>
+}
+
+export interface RegistrationContext {
+  readonly store: StoreClient
+  readonly time: LeaseTime
+  readonly ttlMs: number
+  /** Returns the addresses at which clients can reach the instance now; undefined if they are fixed. */
+  readonly latestAddresses?: (() => readonly string[]) | undefined
+  /** Called with the reason when the registration is lost. */
+  readonly onEvent: (level: 'info' | 'warn', event: string, text: string) => void
+  /** Called when the store has granted a lease, before the name is written under it. */
+  readonly onLease: () => void
+  /** Called after registering again. By then another program may already have replaced the instance. */
+  readonly onAgain: (made: KeptRegistration) => void
+}
+
+/** Maximum attempts to claim a contended name. */
+const ATTEMPTS_MAX = 10
+/** Delay between attempts to reach the store, in ms. */
+const RETRY_MS = 500
+/** Interval in ms at which an update looks whether its instance is registered again. */
+const POLL_MS = 50
+
+export class KeptRegistration implements Registration {
+  private readonly place: RegistrationContext
+  private readonly xdr = new XdrBytes()
+  /** The instance's key in the store. */
+  readonly key: string
+  private readonly over = new AbortController()
+  private described: InstanceFields
+  private kept: KeptLease | null = null
+  private number = 0n
+  /** Kept so that a second `close` gives the same answer. */
+  private closing: Promise<void> | undefined
+  /** The store may lack the last update. */
+  private isBehind = false
+  /** Store revision at which this was last written. */
+  revision = 0n
+  /** Serializes the writes to the store. */
+  private writing: Promise<unknown> = Promise.resolve()
+
+  private constructor(place: RegistrationContext, described: InstanceFields) {
+    this.place = place
+    this.described = described
+    this.key = keyOfInstance(described.service, described.name)
+  }
+
+  /** Claims a name, even from an earlier incarnation whose lease has not expired yet. */
+  static async make(place: RegistrationContext, described: InstanceFields): Promise<KeptRegistration> {
+    const made = new KeptRegistration(place, described)
+    for (let attempt = 1; ; attempt++)
+      try {
+        await made.enter()
+        void made.stay()
+        return made
+      } catch (error) {
+        // The store is so busy that the lease expired before anything was written under it.
+        const isLate = error instanceof StoreRefusal && error.reason === 'lease-missing'
+        if (!isLate || attempt === ATTEMPTS_MAX) throw error
+      }
+  }
+
+  get instance(): Instance {
+    return { ...this.described, number: this.number }
+  }
+
+  get signal(): AbortSignal {
+    return this.over.signal
+  }
+
+  /** Treats the registration as lost if, at `revision`, the store has something else under this name. */
+  compare(found: Instance | null, revision: bigint): void {
+    if (revision >= this.number && found?.number !== this.number) this.kept?.lose()
+  }
+
+  private inTurn<T>(act: () => Promise<T>): Promise<T> {
+    const done = this.writing.then(act)
+    this.writing = done.catch(() => {})
+    return done
+  }
+
+  /** @throws StackError `ERR_CONFLICT` if another program took the name after this one registered it */
+  private enter(): Promise<void> {
+    return this.inTurn(async () => {
+      this.signal.throwIfAborted()
+      const { store, time, ttlMs } = this.place
+      const askedAt = time.clock.now()
+      const grant = await store.grant({ ttlMs, savepoint: false })
+      const kept = new KeptLease(store, time, grant, askedAt)
+      this.place.onLease()
+      try {
+        this.number = this.revision = await this.take(grant.lease)
+        this.signal.throwIfAborted()
+        this.kept = kept
+        kept.afterRenewal = () => this.followAddresses()
+      } catch (error) {
+        void kept.release().catch(() => {})
+        throw error
+      }
+    })
+  }
+
+  private async take(lease: bigint): Promise<bigint> {
+    const { store } = this.place
+    const isFirst = this.number === 0n
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+      const value = storedInstance(this.xdr, this.described)
+      const { revision, result } = await doIf(store, [unchanged(this.key, 0n)], [put(this.key, value, lease)])
+      if (result.succeeded) return revision
+      const other = (await store.get(this.key))?.createRevision ?? 0n
+      if (!isFirst && other > this.number) break
+      if (other > 0n) await doIf(store, [madeAt(this.key, other)], [remove(this.key)])
+    }
+    const { service, name } = this.described
+    throw new StackError('ERR_CONFLICT', `another program has registered ${service}/${name}`, {
+      hint: 'give each instance a name of its own',
+    })
+  }
+
+  /** Keeps the former addresses while there are no usable ones, since an instance needs some. */
+  private followAddresses(): void {
+    const addresses = this.place.latestAddresses?.()
+    if (addresses === undefined || `${addresses}` === `${this.described.addresses}`) return
+    const described = { ...this.described, addresses }
+    try {
+      checkDescribed(described)
+    } catch {
+      return
+    }
+    this.described = described
+    void this.catchUp()
+  }
+
+  /** Registers again whenever the lease was lost. */
+  private async stay(): Promise<void> {
+    while (!this.signal.aborted) {
+      await anyAborted(this.kept!.signal, this.signal)
+      await this.enterAgain()
+    }
+  }
+
+  private async enterAgain(): Promise<void> {
+    const { service, name } = this.described
+    while (!this.signal.aborted)
+      try {
+        await this.enter()
+        this.place.onAgain(this)
+        this.place.onEvent('warn', 'names.lost', `${service}/${name} was lost, and is registered again`)
+        return
+      } catch (error) {
+        if (this.signal.aborted) return
+        if (error instanceof StackError && error.code === 'ERR_CONFLICT') {
+          this.place.onEvent('warn', 'names.replaced', error.message)
+          this.over.abort(error)
+        } else await delay(this.place.time, RETRY_MS)
+      }
+  }
+
+  async update(changes: InstanceUpdate): Promise<void> {
+    this.signal.throwIfAborted()
+    const described = { ...this.described, ...changes }
+    checkDescribed(described)
+    this.described = described
+    const { time, ttlMs } = this.place
+    const endAt = after(time.clock.now(), milliseconds(ttlMs))
+    try {
+      while (!(await this.inTurn(() => this.rewrite()))) {
+        if (time.clock.now() >= endAt) throw new StackError('ERR_TIMED_OUT', 'its lease has ended')
+        await delay(time, POLL_MS)
+      }
+    } catch (cause) {
+      if (this.signal.aborted || !(cause instanceof StackError)) throw cause
+      void this.catchUp()
+      throw new StackError(
+        cause.code,
+        `${described.service}/${described.name} may not be updated yet: ${cause.message}`,
+        {
+          cause,
+          mayHaveRun: true,
+          hint: 'the change is kept, and is written as soon as the store answers',
+        },
+      )
+    }
+  }
+
+  /** @returns false if the instance must be registered again first */
+  private async rewrite(): Promise<boolean> {
+    this.signal.throwIfAborted()
+    const { kept, key, number } = this
+    if (kept === null || kept.signal.aborted) return false
+    const written = put(key, storedInstance(this.xdr, this.described), kept.grant.lease)
+    const { result, revision } = await doIf(this.place.store, [madeAt(key, number)], [written])
+    if (result.succeeded) this.revision = revision
+    else kept.lose()
+    return result.succeeded
+  }
+
+  /** Writes the instance until the store has its latest form. A lease can outlast a failed write. */
+  private async catchUp(): Promise<void> {
+    if (this.isBehind) return
+    this.isBehind = true
+    const { signal } = this
+    const rewrite = (): Promise<boolean> => this.inTurn(() => this.rewrite())
+    for (let written: InstanceFields | null = null; written !== this.described && !signal.aborted;) {
+      written = this.described
+      await untilAnswered(this.place.time, RETRY_MS, rewrite, () => !signal.aborted).catch(() => {})
+    }
+    this.isBehind = false
+  }
+
+  async close(): Promise<void> {
+    if (this.signal.aborted) return this.closing
+    const { service, name } = this.described
+    this.over.abort(new StackError('ERR_STREAM_CLOSED', `the registration of ${service}/${name} was closed`))
+    this.closing = this.kept?.release()
+    await this.closing
+  }
+
+  /** Calls {@link close}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}

@@ -1,0 +1,258 @@
+/**
+ * `putnext bench nfs`: `nfs-cp` copies a large file to and from our file server and nfs-ganesha. Needs root and a TUN
+ * device.
+ */
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { StackError } from '../../../stack/base/errors.ts'
+import { findProgram } from '../../../stack/host/privilege.ts'
+import { type Arm, type ArmProcess, asRival, type LoadTimes } from '../../../tools/bench/harness/harness.ts'
+import { ensurePair, RIGHT_KERNEL, receiveAtEnd, tuneKernel } from '../../../tools/bench/harness/network.ts'
+import { atEnd, FAR, NEAR, outputIn, type PeerSite, TUN } from '../../../tools/bench/harness/peers.ts'
+import type { End } from '../../../tools/bench/harness/placement.ts'
+import { LoggingProcess, MeasuringProcess, NodeProcess } from '../../../tools/bench/harness/processes.ts'
+import {
+  type BenchScenario,
+  runScenarios,
+  type ScenarioOptions,
+  type SuiteReport,
+} from '../../../tools/bench/harness/scenario-run.ts'
+import type { BenchSite } from '../../../tools/bench/harness/site.ts'
+
+const BYTES = 1_000_000_000
+const WRITE = 'MB/s written'
+const READ = 'MB/s read'
+const COPIES = 'user-space copies of a byte read'
+const LEAST = 0.65
+/** Timeout per copy in ms, long enough for a busy machine. */
+const PATIENCE_MS = 300_000
+const PROGRAMS = { 'nfs-cp': 'libnfs-utils', 'ganesha.nfsd': 'nfs-ganesha nfs-ganesha-vfs', cmp: 'diffutils' }
+/** Round-trip copies before measuring, so that V8 compiles and each server opens its resources. */
+const WARM_UP_COPIES = 10
+/** Size of the warm-up file, as a fraction of the measured file. */
+const WARM_UP_PART = 1 / 10
+const PIECE_BYTES = 1024 * 1024
+/** Unit of the times in /proc. */
+const TICK_MS = 10
+
+interface Served {
+  readonly client: PeerSite
+  readonly parts: readonly ArmProcess[]
+  readonly server: { readonly pid: number }
+  /** URL of the file with this name. */
+  readonly url: (name: string) => string
+  /** Bytes that the server has copied in user space so far; absent if it does not count them. */
+  readonly copied?: () => Promise<number>
+}
+
+/** Processor time of a process itself, and of its children that have ended. */
+function processorMs(pid: number | 'self'): { readonly own: number; readonly children: number } {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').map(Number)
+  const [user, system, childUser, childSystem] = fields.slice(11, 15) as [number, number, number, number]
+  return { own: TICK_MS * (user + system), children: TICK_MS * (childUser + childSystem) }
+}
+
+/**
+ * Holds the memory for the next file until its copy starts. Otherwise a hypervisor reclaims the free memory and gives
+ * it back page by page, more slowly than any server writes.
+ */
+class Reserve {
+  private readonly path: string
+  private readonly bytes: number
+
+  constructor(path: string, bytes: number) {
+    this.path = path
+    this.bytes = bytes
+  }
+
+  hold(): void {
+    if (existsSync(this.path)) return
+    const piece = new Uint8Array(PIECE_BYTES)
+    const file = openSync(this.path, 'w')
+    for (let done = 0; done < this.bytes; done += PIECE_BYTES) writeFileSync(file, piece)
+    closeSync(file)
+  }
+
+  /**
+   * Frees the memory on the processor that needs it next, because the kernel keeps freed pages per processor.
+   * @param place - selects that processor
+   */
+  async release(place: PeerSite): Promise<void> {
+    await outputIn(place, 'rm', ['-f', this.path], PATIENCE_MS, undefined)
+  }
+}
+
+function copyArm(site: BenchSite, bytes: number, name: string, title: string, served: Served): Arm {
+  const { client, parts, server, url, copied } = served
+  const source = join(site.memory, 'source')
+  const back = join(site.memory, 'back')
+  const [forCopy, forBack] = ['copy', 'back'].map(
+    file => new Reserve(join(site.memory, `for-${file}`), bytes),
+  ) as [Reserve, Reserve]
+  const copy = (from: string, to: string, signal: AbortSignal | undefined): Promise<string> =>
+    outputIn(client, 'nfs-cp', [from, to], PATIENCE_MS, signal)
+  /** @param doing - the operation's name in the figures */
+  const timed = async (
+    doing: string,
+    from: string,
+    to: string,
+    memory: Reserve,
+    user: End,
+    { signal }: LoadTimes,
+  ): Promise<Readonly<Record<string, number>>> => {
+    await memory.release(atEnd(client, user))
+    const before = [processorMs('self').children, processorMs(server.pid).own] as const
+    const began = performance.now()
+    await copy(from, to, signal)
+    const ms = performance.now() - began
+    const perGb = 1e9 / bytes
+    return {
+      [`MB/s ${doing}`]: bytes / 1_000 / ms,
+      [`ms of the client, a GB ${doing}`]: (processorMs('self').children - before[0]) * perGb,
+      [`ms of the server, a GB ${doing}`]: (processorMs(server.pid).own - before[1]) * perGb,
+    }
+  }
+  return {
+    name,
+    title,
+    parts,
+    begin: async () => {
+      for (const memory of [forCopy, forBack]) memory.hold()
+      const small = join(site.memory, 'small')
+      writeFileSync(small, '')
+      truncateSync(small, Math.ceil(bytes * WARM_UP_PART))
+      for (let i = 0; i < WARM_UP_COPIES; i++) {
+        await copy(small, url(`small-${i}`), undefined)
+        await copy(url(`small-${i}`), back, undefined)
+        for (const path of [join(site.memory, 'served', `small-${i}`), back]) rmSync(path)
+      }
+    },
+    run: async times => {
+      try {
+        const written = await timed('written', source, url('copy'), forCopy, 'far', times)
+        const before = await copied?.()
+        const read = await timed('read', url('copy'), back, forBack, 'near', times)
+        const after = await copied?.()
+        await outputIn(client, 'cmp', [source, back], PATIENCE_MS, times.signal)
+        // Round to a thousandth, so that the few bytes of file handle that the server copies per call do not show.
+        const copies =
+          before === undefined ? {} : { [COPIES]: Math.round((1_000 * (after! - before)) / bytes) / 1_000 }
+        return { ...written, ...read, ...copies }
+      } finally {
+        for (const path of [join(site.memory, 'served', 'copy'), back]) rmSync(path, { force: true })
+        for (const memory of [forCopy, forBack]) memory.hold()
+      }
+    },
+  }
+}
+
+function ours(site: BenchSite, directory: string): Served {
+  const place = atEnd(site.namespace('files'), 'near')
+  tuneKernel(place)
+  receiveAtEnd(place)
+  const link = {
+    name: TUN,
+    driver: 'tun' as const,
+    netns: place.namespace,
+    addresses: [`${FAR}/24`],
+    kernel: { addresses: [`${NEAR}/24`] },
+  }
+  const nfs = { exports: { data: { directory, squash: 'none' as const } } }
+  const config = {
+    version: 1 as const,
+    name: 'bench',
+    from: 'anyone' as const,
+    links: [link],
+    services: { nfs },
+  }
+  const node = new NodeProcess({ directory: site.directory, config, end: 'far' })
+  return {
+    client: place,
+    parts: [node],
+    server: node,
+    url: name => `nfs://${FAR}/data/${name}?nfsport=2049&mountport=2049`,
+    copied: async () => {
+      const { stack, edge } = (await node.totals()).copies
+      return stack.bytes + edge.bytes
+    },
+  }
+}
+
+function ganesha(site: BenchSite, directory: string): Served {
+  const { left, right } = ensurePair(site, 'ganesha', receiveAtEnd)
+  const path = (name: string): string => join(site.directory, name)
+  const config = `NFS_CORE_PARAM { Protocols = 3; MNT_Port = 20048; Enable_NLM = false; Enable_RQUOTA = false; Enable_UDP = false; }
+EXPORT { Export_Id = 1; Path = ${directory}; Pseudo = /data; Protocols = 3; Transports = TCP; Access_Type = RW; Squash = none; SecType = sys; FSAL { Name = VFS; } }
+`
+  writeFileSync(path('ganesha.conf'), config)
+  const words = [
+    'ganesha.nfsd',
+    '-F',
+    '-f',
+    path('ganesha.conf'),
+    '-L',
+    path('ganesha.log'),
+    '-p',
+    path('ganesha.pid'),
+  ]
+  const ready = { file: path('ganesha.log'), text: 'NFS SERVER INITIALIZED' }
+  const server = new LoggingProcess(right, [...words, '-N', 'EVENT'], ready)
+  return {
+    client: left,
+    parts: [new MeasuringProcess(right, 'bench/rpcbind-end.js', {}), server],
+    server,
+    url: name => `nfs://${RIGHT_KERNEL}${directory}/${name}?nfsport=2049&mountport=20048`,
+  }
+}
+
+/** Writes a sparse file in which each piece begins with its offset, so that a lost or misplaced piece shows. */
+function writeSource(path: string, bytes: number): void {
+  const file = openSync(path, 'w')
+  for (let at = 0; at < bytes; at += PIECE_BYTES) writeSync(file, String(at), at)
+  closeSync(file)
+  truncateSync(path, bytes)
+}
+
+const scenario = (bytes: number): BenchScenario => ({
+  name: 'copy',
+  title: `a file of ${bytes / 1_000_000} MB, to the server and back, by nfs-cp`,
+  demands: [
+    ...[WRITE, READ].map(figure => ({
+      figure,
+      arm: 'stack',
+      against: 'ganesha',
+      limit: { atLeast: LEAST },
+    })),
+    { figure: COPIES, arm: 'stack', limit: { atMost: 0 } },
+  ],
+  arms: site => {
+    const directory = join(site.memory, 'served')
+    mkdirSync(directory)
+    writeSource(join(site.memory, 'source'), bytes)
+    return [
+      copyArm(site, bytes, 'stack', "the file server of a node, on the node's stack", ours(site, directory)),
+      asRival(
+        copyArm(site, bytes, 'ganesha', "nfs-ganesha, on the kernel's sockets", ganesha(site, directory)),
+      ),
+    ]
+  },
+})
+
+/** @throws StackError `ERR_NOT_FOUND` if a required program is missing; see {@link runScenarios} */
+export async function run(options: ScenarioOptions & { readonly bytes?: number } = {}): Promise<SuiteReport> {
+  const { bytes = BYTES } = options
+  for (const [program, packages] of Object.entries(PROGRAMS))
+    if (findProgram([program]) === null)
+      throw new StackError('ERR_NOT_FOUND', `there is no ${program}`, { hint: `apt-get install ${packages}` })
+  return runScenarios('nfs', [scenario(bytes)], 2, { rounds: 5, seconds: 4, warmupSeconds: 0, ...options })
+}

@@ -1,0 +1,112 @@
+/** Connects to the file servers named on a command line, through a node's stack or the kernel's. */
+
+import { portPathBeside } from '../../../node/base/state-dir.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import { attach } from '../../../stack/ipc/index.ts'
+import { borrowTrust } from '../../../stack/ipc/node-trust.ts'
+import { kernelHost } from '../../../stack/kernel/index.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import type { Invocation } from '../../../tools/cli/command.ts'
+import { UsageError } from '../../../tools/cli/exit-codes.ts'
+import { chooseAddress } from '../../../tools/cli/remote/dial.ts'
+import { calledName } from '../../../tools/cli/remote/host-port.ts'
+import { nodeClient } from '../../../tools/cli/remote/node-target.ts'
+import { useTicket } from '../../trust/ticket/use-ticket.ts'
+import { Files, type FilesPlace, readPlace, type WaitReason } from '../client/index.ts'
+import { NFS_PORT } from '../service/port.ts'
+
+const WAIT_MS = 120_000
+
+/** The file server connections of one command, closed when it ends. A copy between servers needs several. */
+export class FileServers {
+  private readonly invocation: Invocation
+  private readonly host: SocketHost & { close(): Promise<void> }
+  private readonly open = new Map<string, Files>()
+
+  private constructor(invocation: Invocation, host: SocketHost & { close(): Promise<void> }) {
+    this.invocation = invocation
+    this.host = host
+  }
+
+  /** Runs `act` with the servers until it completes or the command is interrupted. */
+  static async use<R>(
+    invocation: Invocation,
+    act: (servers: FileServers) => Promise<R>,
+  ): Promise<R | undefined> {
+    const node = invocation.args.string('node')
+    const servers = new FileServers(
+      invocation,
+      node === undefined ? kernelHost({}) : await attachTo(invocation, node),
+    )
+    try {
+      if (node === undefined) await useTicket(servers.host.runtime, invocation.host.env)
+      return await act(servers)
+    } catch (error) {
+      if (!invocation.signal.aborted) throw error
+      return undefined
+    } finally {
+      for (const files of servers.open.values()) files.close()
+      await servers.host.close()
+    }
+  }
+
+  /** @param url - `nfs://HOST/EXPORT/PATH` */
+  async files(url: string): Promise<{ readonly files: Files; readonly path: string }> {
+    const place = placeOf(url)
+    const key = `${place.host} ${place.port}`
+    let files = this.open.get(key)
+    if (files === undefined) {
+      files = await this.connect(place)
+      this.open.set(key, files)
+    }
+    return { files, path: place.path }
+  }
+
+  private async connect({ host: name, port }: FilesPlace): Promise<Files> {
+    const { args, out, signal } = this.invocation
+    const node = args.string('node')
+    const client = node === undefined ? null : nodeClient(this.invocation, node)
+    const host = await chooseAddress(client, name, port ?? NFS_PORT)
+    const patienceMs = args.number('wait') ?? WAIT_MS
+    const given = { uid: args.number('uid'), gid: args.number('gid'), mountPort: args.number('mount-port') }
+    const known = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))
+    const atMost = `${patienceMs / 1_000} s at most (--wait)`
+    const waitingFor = {
+      away: `waiting for the file server at ${name} to answer: ${atMost}`,
+      busy: `waiting, because the file is locked or the server is busy with it: ${atMost}`,
+    }
+    const onWaiting = (reason: WaitReason | null): void =>
+      reason === null ? out.progressDone() : out.progress(waitingFor[reason], true)
+    const work = Files.connect(
+      this.host,
+      { host, port, path: '/' },
+      { ...known, ...calledName(name), patienceMs, onWaiting, signal, hasAcls: !args.flag('no-acls') },
+    )
+    const connected = out.waitFor(`connecting to the file server at ${name}`, work)
+    return node === undefined ? connected.catch(pointAtNode) : connected
+  }
+}
+
+/** Rethrows the error with a `--node` hint, because lab addresses are unreachable from outside the lab. */
+function pointAtNode(error: unknown): never {
+  if (!(error instanceof StackError) || error.hint === undefined) throw error
+  const hint = `${error.hint}. In a lab, add --node LAB/NODE`
+  throw new StackError(error.code, error.message, { cause: error.cause, hint, mayHaveRun: false })
+}
+
+function placeOf(url: string): FilesPlace {
+  try {
+    return readPlace(url)
+  } catch (error) {
+    throw new UsageError((error as Error).message, (error as { hint?: string }).hint)
+  }
+}
+
+/** Attaches to a node's stack. The node opens its IPC port for programs on request. */
+async function attachTo(invocation: Invocation, node: string): Promise<Awaited<ReturnType<typeof attach>>> {
+  const client = nodeClient(invocation, node)
+  const { path, trust } = await client.programPort(portPathBeside(client.path))
+  const attached = await attach(path)
+  if (trust !== undefined) borrowTrust(attached.runtime, trust.plain)
+  return attached
+}

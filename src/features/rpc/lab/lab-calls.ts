@@ -1,0 +1,44 @@
+/** RPC calls between the nodes of a simulated lab. */
+
+import { nullProcedure } from '../../../distributed/rpc/client/call.ts'
+import { RpcClient } from '../../../distributed/rpc/client/client.ts'
+import { RPCBIND_PORT, RPCBIND_PROGRAM } from '../../../distributed/rpc/rpcbind/well-known.ts'
+import { Player, type Plays } from '../../../lab/player/player.ts'
+import type { Requester } from '../../../lab/player/requests.ts'
+import type { SimStage } from '../../../lab/player/stage.ts'
+import type { Node } from '../../../node/node.ts'
+
+const NULL_CALL = { ...nullProcedure(RPCBIND_PROGRAM, 4), name: 'RPCBPROC_NULL' }
+
+function caller(address: string, timeoutMs: number): Requester {
+  let client: RpcClient | null = null
+  /** The node on which the client was created. A restarted node needs a new client. */
+  let clientOf: Node | null = null
+  return {
+    async ask(node) {
+      if (clientOf !== node) {
+        client?.close()
+        clientOf = node
+        const place = { address, port: RPCBIND_PORT, transport: 'tcp' as const }
+        client = await RpcClient.connect(node, { ...place, lazy: true, timeoutMs })
+      }
+      return client!.call(NULL_CALL, undefined).then(
+        () => 'answered',
+        () => 'failed',
+      )
+    },
+    close: () => client?.close(),
+  }
+}
+
+export class LabCalls extends Player {
+  readonly plays: Plays = {
+    call: event => this.stage.traffic.begin('call', event),
+    'stop-call': event => this.stage.traffic.stop('call', event),
+  }
+
+  constructor(stage: SimStage) {
+    super(stage)
+    stage.traffic.kinds.set('call', caller)
+  }
+}

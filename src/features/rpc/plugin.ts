@@ -1,0 +1,36 @@
+/** Remote procedure calls and rpcbind. */
+
+import { rpcmod } from '../../distributed/rpc/channel/rpcmod.ts'
+import type { LabPlugin } from '../../lab/plugin.ts'
+import { RPC_EVENTS } from './lab/events.ts'
+import { rpcbind } from './service/declaration.ts'
+import { transportHooks } from './transport-key.ts'
+
+declare module '../../node/config/services.ts' {
+  interface Services {
+    rpcbind: typeof rpcbind
+  }
+}
+
+export type * from './lab/in-lab.ts'
+export type * from './transport-key.ts'
+
+export const rpcPlugin: LabPlugin = {
+  name: 'rpc',
+  order: 30,
+  ...transportHooks,
+  builtinModules: [rpcmod],
+  services: { rpcbind },
+  routes: [
+    {
+      method: 'POST',
+      path: '/rpc',
+      summary: 'makes RPC calls, and streams their results; arguments and results are XDR in Base64',
+      load: async () => (await import('./control-rpc.ts')).rpcRoute,
+    },
+  ],
+  events: RPC_EVENTS,
+  players: async () => [(await import('./lab/lab-calls.ts')).LabCalls],
+  // So that every node can be called.
+  simServices: { rpcbind: true },
+}

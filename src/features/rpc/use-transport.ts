@@ -1,0 +1,55 @@
+/** Makes a node's RPC use the transport that its file names. */
+import { declaredServices, placedServices } from '../../node/config/services.ts'
+import { loadModuleFile, trialCode } from '../../node/modules/module-loader.ts'
+import type { Node } from '../../node/node.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { suggestion } from '../../stack/base/text/did-you-mean.ts'
+import { protocolHosts } from '../../stack/transport/custom.ts'
+import { type ChosenTransport, chooseTransport } from '../../stack/transport/rpc-transport.ts'
+
+/** The usual ports of the services, and those that the file names. Any other is checked when it is first called. */
+function calledPorts({ config }: Node): Set<number> {
+  const usual = declaredServices().map(([, { rpcPort }]) => rpcPort)
+  const named = placedServices(config.services)
+    .filter(({ info }) => info.rpcPort !== undefined)
+    .map(({ entry }) => (entry as { port?: number }).port)
+  return new Set([config.cluster?.port, ...usual, ...named].filter(port => port !== undefined))
+}
+
+function unknownTransport(name: string, reliable: readonly { readonly name: string }[]): StackError {
+  const known = ['tcp', ...reliable.map(one => one.name)]
+  const text = `transport: no reliable transport is named "${name}"${suggestion(name, known)}`
+  return new StackError('ERR_BAD_CONFIG', text, {
+    hint: `list a file with defineTransport under "modules"; this node has ${known.join(', ')}`,
+  })
+}
+
+/** A running node keeps a transport whose file is no longer listed, but would not start again. @throws StackError */
+export async function checkTransportFile(
+  { transport = 'tcp', modules, signing }: Node['config'],
+  directory: string,
+): Promise<void> {
+  if (transport === 'tcp') return
+  const code = await trialCode(signing, directory)
+  const loaded: { readonly name: string; readonly kind?: string }[] = []
+  for (const file of modules) loaded.push(...(await loadModuleFile(file, directory, code)).modules)
+  const reliable = loaded.filter(({ kind }) => kind === 'transport')
+  if (!reliable.some(({ name }) => name === transport)) throw unknownTransport(transport, reliable)
+}
+
+/** @throws StackError `ERR_BAD_CONFIG` if the node lacks the transport, or it would get around a rule of a filter */
+export function useTransport(node: Node, name: string): void {
+  const installed = [...(protocolHosts.get(node.runtime)?.installed.values() ?? [])]
+  const reliable = installed.filter(({ driver }) => driver !== undefined).map(one => one.definition)
+  const found = reliable.find(definition => definition.name === name)
+  if (found === undefined) throw unknownTransport(name, reliable)
+  chooseTransport(node.runtime, {
+    name,
+    over: found.over as ChosenTransport['over'],
+    served: new Set(),
+    called: calledPorts(node),
+    get forwards() {
+      return node.config.forwarding
+    },
+  })
+}

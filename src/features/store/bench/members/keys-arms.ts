@@ -1,0 +1,56 @@
+/** Measures memory use and restart time of a single-node store and a single-node etcd with many keys. */
+
+import { join } from 'node:path'
+import type { Arm, ArmProcess } from '../../../../tools/bench/harness/harness.ts'
+import { residentBytes } from '../../../../tools/bench/harness/heap.ts'
+import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
+import type { MemberEndpoints, StoreQuestion } from '../store-end.ts'
+import { StoreProcess } from '../store-process.ts'
+import { ETCD_PORT, EtcdProcess, memberSite, stackOf } from './members-arms.ts'
+
+export const AGAIN = 'ms until it answers again'
+export const RESIDENT = 'MB resident'
+/** Timeout in ms for writing all keys, or for reloading them. */
+const LONG_MS = 600_000
+
+interface Kept extends ArmProcess {
+  readonly pid: number
+}
+
+export function storeKeysArm(site: BenchSite, keys: number): Arm {
+  const place = memberSite(site, 'keys')
+  const folder = (name: string): string => join(site.directory, `keys-${name}`)
+  const store = new StoreProcess(place, { folder: folder('s'), stack: stackOf(place, 1), isMember: true })
+  const caller = new StoreProcess(place, { folder: folder('c'), stack: stackOf(place, 0), hasNoStore: true })
+  return keysArm('store', 'Putnext store', { store, caller, place: { addresses: ['10.78.1.2'] }, keys })
+}
+
+export function etcdKeysArm(site: BenchSite, keys: number): Arm {
+  const place = memberSite(site, 'etcdkeys')
+  const store = new EtcdProcess(place, 0, join(site.directory, 'keys-etcd'), 1)
+  const caller = new StoreProcess(place, { folder: join(site.directory, 'keys-e'), hasNoStore: true })
+  return keysArm('etcd', 'etcd', { store, caller, place: { ports: [ETCD_PORT] }, keys })
+}
+
+interface Candidate {
+  readonly store: Kept
+  readonly caller: StoreProcess
+  readonly place: MemberEndpoints
+  readonly keys: number
+}
+
+function keysArm(name: string, title: string, { store, caller, place, keys }: Candidate): Arm {
+  const ask = (question: StoreQuestion): Promise<unknown> => caller.ask(question, LONG_MS)
+  let isFilled = false
+  const run = async (): Promise<Readonly<Record<string, number>>> => {
+    if (!isFilled) await ask({ ask: 'grpc-fill', keys, ...place })
+    isFilled = true
+    await store.stop()
+    const start = performance.now()
+    await store.start()
+    await ask({ ask: 'grpc-get', key: keys - 1, ...place })
+    const ms = performance.now() - start
+    return { [AGAIN]: ms, [RESIDENT]: residentBytes(store.pid) * 1e-6 }
+  }
+  return { name, title, parts: [store, caller], run }
+}

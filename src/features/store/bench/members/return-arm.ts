@@ -1,0 +1,47 @@
+/** Measures the effect on clients when one of three members rejoins after missing many changes. */
+
+import type { Arm } from '../../../../tools/bench/harness/harness.ts'
+import type { FlightResult } from '../../../../tools/bench/harness/loads.ts'
+import type { BenchSite } from '../../../../tools/bench/harness/site.ts'
+import { median } from '../../../../tools/bench/harness/statistics.ts'
+import type { MemberEndpoints } from '../store-end.ts'
+import { storesOf } from './members-arms.ts'
+
+export const SHARE = 'commits/s until it has all, of those before'
+const SECONDS = 's until it has all'
+const CLIENTS = 256
+/** One gigabyte of data. */
+const FILL = { keys: 250_000, valueBytes: 4_096 } as const
+/** Timeout in ms for filling the store, or for a member to catch up. */
+const LONG_MS = 300_000
+/** Seconds the member stays down. Exceeds the time for which the other members keep history for a lagging member. */
+const AWAY_SECONDS = 6
+/** Baseline duration in seconds. Several are needed, because a snapshot occasionally slows one of them down. */
+const BEFORE_SECONDS = 8
+
+export function returnArm(site: BenchSite): Arm {
+  const { members, caller, place: found } = storesOf(site, 'return')
+  const place = found as Extract<MemberEndpoints, { readonly addresses: unknown }>
+  let isFilled = false
+  const rate = async (seconds = 1): Promise<number> => {
+    const question = { ask: 'members', clients: CLIENTS, seconds, warmupSeconds: 0, ...place } as const
+    return (await caller.ask<FlightResult>(question, LONG_MS)).perSecond
+  }
+  const run = async (): Promise<Readonly<Record<string, number>>> => {
+    if (!isFilled) await caller.ask({ ask: 'fill-members', ...FILL, ...place }, LONG_MS)
+    isFilled = true
+    const away = ((await caller.ask<number>({ ask: 'leader', ...place }, LONG_MS)) + 1) % members.length
+    await members[away]!.stop()
+    await rate(AWAY_SECONDS)
+    const before: number[] = []
+    while (before.length < BEFORE_SECONDS) before.push(await rate())
+    const start = performance.now()
+    await members[away]!.start()
+    const rates: number[] = []
+    do rates.push(await rate())
+    while (!(await caller.ask<boolean>({ ask: 'has-all', member: away, ...place }, LONG_MS)))
+    const took = (performance.now() - start) / 1_000
+    return { [SHARE]: median(rates) / median(before), [SECONDS]: took }
+  }
+  return { name: 'store', title: 'Putnext stores', parts: [...members, caller], run }
+}

@@ -1,0 +1,267 @@
+/**
+ * The measuring process of `bench store`. It opens a store in a folder and either uses it or serves it on a Putnext
+ * stack. Started by `store-process.ts` with its options as the only argument.
+ */
+
+import { basename } from 'node:path'
+import { RpcClient } from '../../../distributed/rpc/client/client.ts'
+import { MachineMember } from '../../../distributed/state-machine/member/member.ts'
+import type { StoreClient } from '../../../distributed/store/client/client.ts'
+import type { MemberAddress } from '../../../distributed/store/client/leader-link.ts'
+import { STORE_PORT } from '../../../distributed/store/protocol/port.ts'
+import { openStore } from '../../../distributed/store/server/open.ts'
+import { StoreServer } from '../../../distributed/store/server/server.ts'
+import { collectLessOften } from '../../../node/loop/collect-less.ts'
+import { tuneCompiler } from '../../../node/loop/tune-compiler.ts'
+import { kernelHost } from '../../../stack/kernel/index.ts'
+import { HostMachine } from '../../../stack/machine/host.ts'
+import { CallerGate } from '../../../stack/socket/caller-gate.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import { openStack, type StackOptions } from '../../../tools/bench/end/stack.ts'
+import { HeapWatch } from '../../../tools/bench/harness/heap.ts'
+import { flight, type LoadSeconds, type OneCall, turns } from '../../../tools/bench/harness/loads.ts'
+import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
+import { ETCD_DEFAULTS } from '../service/etcd/declaration.ts'
+import { ETCD_PORT } from '../service/etcd/settings.ts'
+import { startEtcd } from '../service/etcd/start.ts'
+import { keyValues, machinePuts } from './members/machine-load.ts'
+import {
+  etcdPutsAnywhere,
+  fillMembers,
+  foundMembers,
+  grpcFill,
+  grpcGet,
+  grpcLeader,
+  grpcPuts,
+  grpcSettled,
+  hasAll,
+  leadByFirst,
+  localPlaces,
+  longestPause,
+  memberLeader,
+  memberPuts,
+} from './members/members-load.ts'
+import { slowDisk } from './slow-disk.ts'
+import { commitTurn, floorTurn, renewal, type StoreAddresses } from './store-calls.ts'
+import { holdLeases } from './store-leases.ts'
+import { fill, getter, type LocalStore, openLocal, putter } from './store-local.ts'
+
+export interface StoreEndOptions {
+  /** Folder that holds the store. */
+  readonly folder: string
+  /** Stack on which to serve the store. If unset, only this process uses the store. */
+  readonly stack?: StackOptions
+  /** The store is replicated with other members. */
+  readonly isMember?: boolean
+  /** The process runs a state machine with these members, in place of a store. */
+  readonly machineMembers?: readonly string[]
+  readonly electionMs?: number
+  /** Extra delay per disk sync, in ms. */
+  readonly syncMs?: number
+  /** The process is only a client and has no store. */
+  readonly hasNoStore?: boolean
+}
+
+export type StoreQuestion =
+  /** Runs transactions from clients in this process, or reads over a given number of keys. */
+  | ({ readonly ask: 'commits'; readonly clients: number } & LoadSeconds)
+  | ({ readonly ask: 'puts' | 'gets'; readonly keys: number } & LoadSeconds)
+  /** Renews a lease on the store at `address`. */
+  | ({ readonly ask: 'renewals'; readonly address: string; readonly inFlight: number } & LoadSeconds)
+  /** `together` runs transactions across the remote store and this one. `floor` runs only their unavoidable waits. */
+  | ({ readonly ask: 'together' | 'floor' } & StoreAddresses & LoadSeconds)
+  | { readonly ask: 'hold'; readonly leases: number }
+  | { readonly ask: 'fill'; readonly keys: number; readonly later: number }
+  | { readonly ask: 'open' }
+  /** Runs client commits on the three members of a store or a state machine. */
+  | ({
+      readonly ask: 'members' | 'machine'
+      readonly addresses: readonly string[]
+      readonly clients: number
+    } & LoadSeconds)
+  /** Makes the first of our members the leader. */
+  | { readonly ask: 'lead'; readonly addresses: readonly string[] }
+  /**
+   * `settled` waits until all members are in sync, `leader` finds the leader, `pause` measures the longest time without
+   * a reply, until shortly after the process `pid` has ended.
+   */
+  | ({ readonly ask: 'settled' | 'leader' } & MemberEndpoints)
+  | ({ readonly ask: 'pause'; readonly pid: number } & MemberEndpoints)
+  /** Runs client commits through our members' etcd API. */
+  | ({
+      readonly ask: 'grpc'
+      readonly addresses: readonly string[]
+      readonly clients: number
+    } & LoadSeconds)
+  | ({ readonly ask: 'fill-members'; readonly keys: number; readonly valueBytes: number } & MemberEndpoints)
+  | ({ readonly ask: 'has-all'; readonly member: number } & MemberEndpoints)
+  /** These requests fill and read a store through the etcd API. */
+  | ({ readonly ask: 'grpc-fill'; readonly keys: number } & MemberEndpoints)
+  | ({ readonly ask: 'grpc-get'; readonly key: number } & MemberEndpoints)
+  | ({ readonly ask: 'etcd'; readonly ports: readonly number[]; readonly clients: number } & LoadSeconds)
+
+/** Location of three members: addresses for our store, ports for etcd. */
+export type MemberEndpoints =
+  { readonly addresses: readonly string[] } | { readonly ports: readonly number[] }
+
+/** How long a store takes to open, and the memory that it keeps. */
+export interface OpenCost {
+  readonly ms: number
+  readonly bytes: number
+}
+
+const { folder, stack, isMember, machineMembers, electionMs, syncMs, hasNoStore } = JSON.parse(
+  process.argv[2]!,
+) as StoreEndOptions
+const host = stack === undefined ? null : await serve(stack)
+let opened: LocalStore | null = null
+/** A client of the store, as programs use it. */
+let program: StoreClient | null = null
+let puts: OneCall | null = null
+
+async function serve(on: StackOptions): Promise<SocketHost> {
+  const { runtime } = await openStack(on)
+  if (hasNoStore === true) return { runtime }
+  // As every node does that serves a store.
+  tuneCompiler()
+  collectLessOften()
+  const { disk: fast } = new HostMachine().beginLife()
+  const disk = syncMs === undefined ? fast : slowDisk(fast, syncMs)
+  const name = isMember === true ? basename(folder) : 'bench'
+  if (machineMembers !== undefined) {
+    const options = {
+      disk,
+      directory: folder,
+      name,
+      address: on.address!,
+      members: machineMembers,
+      electionMs,
+      from: 'anyone' as const,
+    }
+    await MachineMember.start({ runtime }, keyValues, options)
+    return { runtime }
+  }
+  const replicated = isMember === true ? { address: on.address!, electionMs } : undefined
+  const store = await StoreServer.start(
+    { runtime },
+    { disk, directory: folder, name, replicated, from: 'anyone' },
+  )
+  if (isMember === true)
+    await startEtcd({ runtime }, store, {
+      name,
+      address: on.address!,
+      config: ETCD_DEFAULTS,
+      gate: new CallerGate({ runtime }, { noun: 'etcd', place: '', from: 'anyone' }),
+    })
+  return { runtime }
+}
+
+async function local(): Promise<LocalStore> {
+  opened ??= await openLocal(folder)
+  return opened
+}
+
+const connect = (address: string): Promise<RpcClient> =>
+  RpcClient.connect(host!, { address, port: STORE_PORT, transport: 'tcp' })
+
+/** Serves all rounds, like the connection of the null calls that renewals are compared with. */
+let renewer: RpcClient | undefined
+
+async function connected<T>(address: string, act: (rpc: RpcClient) => Promise<T>): Promise<T> {
+  const rpc = await connect(address)
+  try {
+    return await act(rpc)
+  } finally {
+    rpc.close()
+  }
+}
+
+async function open(): Promise<OpenCost> {
+  const watch = new HeapWatch()
+  const memory = async (): Promise<number> =>
+    (await watch.collected()).usedBytes + process.memoryUsage().arrayBuffers
+  const before = await memory()
+  const start = performance.now()
+  await local()
+  const ms = performance.now() - start
+  const bytes = (await memory()) - before
+  watch.close()
+  return { ms, bytes }
+}
+
+const addressesOf = (members: MemberEndpoints): readonly string[] =>
+  'addresses' in members ? members.addresses : []
+
+/** Returns the socket host to call from, and the members' etcd API addresses. */
+async function grpcPlaces(members: MemberEndpoints): Promise<[host: SocketHost, members: MemberAddress[]]> {
+  if ('ports' in members) return [kernelHost(), localPlaces(members.ports)]
+  await foundMembers(host!, members.addresses)
+  return [host!, members.addresses.map(address => ({ address, port: ETCD_PORT }))]
+}
+
+async function answer(question: StoreQuestion): Promise<unknown> {
+  switch (question.ask) {
+    case 'commits':
+      program ??= await openStore(folder)
+      return flight(putter(program), question.clients, question)
+    case 'puts':
+      return turns(putter((await local()).client, question.keys), question)
+    case 'gets':
+      return turns(getter((await local()).client, question.keys), question)
+    case 'renewals':
+      renewer ??= await connect(question.address)
+      return flight(await renewal(renewer), question.inFlight, question)
+    case 'together':
+      return connected(question.own, here =>
+        connected(question.address, async rpc => turns(await commitTurn(rpc, here, question), question)),
+      )
+    case 'floor':
+      return connected(question.address, async rpc => turns(await floorTurn(rpc, folder), question))
+    case 'hold':
+      return holdLeases(await local(), question.leases)
+    case 'fill':
+      return fill(folder, question.keys, question.later)
+    case 'open':
+      return open()
+    case 'members':
+      puts ??= await memberPuts(host!, question.addresses)
+      return flight(puts, question.clients, question)
+    case 'machine':
+      puts ??= await machinePuts(host!, question.addresses)
+      return flight(puts, question.clients, question)
+    case 'lead':
+      return leadByFirst(host!, question.addresses)
+    case 'settled':
+      return grpcSettled(...(await grpcPlaces(question)))
+    case 'leader':
+      if ('addresses' in question) {
+        puts ??= await memberPuts(host!, question.addresses)
+        return memberLeader(host!, question.addresses)
+      }
+      return question.ports.indexOf((await grpcLeader(kernelHost(), localPlaces(question.ports))).port)
+    case 'pause':
+      if ('addresses' in question) puts ??= await memberPuts(host!, question.addresses)
+      else puts ??= etcdPutsAnywhere(question.ports)
+      return longestPause(puts, question.pid)
+    case 'etcd':
+      return flight(
+        await grpcPuts(kernelHost(), localPlaces(question.ports), question.clients),
+        question.clients,
+        question,
+      )
+    case 'grpc': {
+      const { clients } = question
+      return flight(await grpcPuts(...(await grpcPlaces(question)), clients), clients, question)
+    }
+    case 'fill-members':
+      return fillMembers(host!, addressesOf(question), question)
+    case 'has-all':
+      return hasAll(host!, addressesOf(question), question.member)
+    case 'grpc-fill':
+      return grpcFill(...(await grpcPlaces(question)), question.keys)
+    case 'grpc-get':
+      return grpcGet(...(await grpcPlaces(question)), question.key)
+  }
+}
+
+answerQuestions(answer)

@@ -1,0 +1,126 @@
+/** Programs in a simulated lab that take turns holding a lease in another node's store, and report their progress. */
+
+import type { StoreClient } from '../../../distributed/store/client/client.ts'
+import { connectStore } from '../../../distributed/store/client/remote.ts'
+import type { Lease } from '../../../distributed/store/lease/lease.ts'
+import { Leases } from '../../../distributed/store/lease/leases.ts'
+import { leaseMarkName } from '../../../distributed/store/lease/marks.ts'
+import { StoreRefusal } from '../../../distributed/store/protocol/refusal.ts'
+import {
+  markProgram,
+  runSimProgram,
+  type SimProgram,
+  type SimProgramContext,
+} from '../../../lab/player/programs.ts'
+import type { Node } from '../../../node/node.ts'
+import { delay } from '../../../stack/base/delay.ts'
+
+/** Name of the resource that the programs take turns using. */
+const NAME = 'printer'
+/** Number of changes per turn, and the interval between them. */
+const CHANGES = 10
+const EVERY_MS = 200
+/** Name of the lease whose holder is the master. */
+const RESERVATION = 'reservation'
+/** How long the next master must wait after a master dies, in ms. */
+const RESERVATION_MS = 3_000
+
+export interface HolderContext extends SimProgramContext {
+  /** Address of the node with the store. */
+  readonly address: string
+  /** Whether the program keeps the lease as long as it can. */
+  readonly isMaster: boolean
+  readonly say: (text: string) => void
+}
+
+export class LeaseHolder implements SimProgram {
+  private readonly place: HolderContext
+  private store: StoreClient | null = null
+  isOver = false
+
+  constructor(place: HolderContext) {
+    this.place = place
+  }
+
+  /** Takes turns until the program is stopped. */
+  run(): Promise<void> {
+    return runSimProgram(this.place, this)
+  }
+
+  async live(node: Node): Promise<void> {
+    const { address, lab, from, say } = this.place
+    this.store = null
+    while (!this.isOver)
+      try {
+        this.store ??= await connectStore(node, { address })
+        await (this.place.isMaster ? this.lead(node, this.store) : this.turn(node, this.store))
+      } catch (error) {
+        const what = error instanceof StoreRefusal ? `${from} is refused` : from
+        if (!this.isOver) {
+          say(`${what}: ${(error as Error).message}`)
+          markProgram(
+            lab,
+            from,
+            `fails: ${(error as Error).message}`,
+            this.place.isMaster ? RESERVATION : NAME,
+          )
+        }
+        await delay(node.runtime, EVERY_MS)
+      }
+  }
+
+  private async turn(node: Node, store: StoreClient): Promise<void> {
+    const { from, say } = this.place
+    await new Leases(store, node.runtime).hold(NAME, async lease => {
+      say(`${from} has the ${NAME}: number ${lease.number}`)
+      node.runtime.markRole({
+        kind: 'service',
+        text: 'begins to print',
+        key: NAME,
+        because: [leaseMarkName(lease.holder.lease, 'held')],
+        role: [NAME, `holder, number ${lease.number}`],
+      })
+      try {
+        for (let i = 0; i < CHANGES && !this.isOver; i++) {
+          await lease.store.put(NAME, `${from} ${i}`)
+          await delay(node.runtime, EVERY_MS)
+        }
+      } finally {
+        node.runtime.markRole({ kind: 'service', text: 'stops printing', role: [NAME, null] })
+      }
+    })
+  }
+
+  private async lead(node: Node, store: StoreClient): Promise<void> {
+    const { from, say } = this.place
+    const serve = async ({ signal, holder }: Lease): Promise<void> => {
+      say(`${from} is the master`)
+      const because = [leaseMarkName(holder.lease, 'held')]
+      node.runtime.markRole({
+        kind: 'service',
+        text: 'is the master',
+        key: RESERVATION,
+        because,
+        role: [RESERVATION, 'master'],
+      })
+      signal.addEventListener('abort', () =>
+        node.runtime.markRole({
+          kind: 'service',
+          text: 'is no longer the master',
+          key: RESERVATION,
+          because: [leaseMarkName(holder.lease, 'given up')],
+          role: [RESERVATION, null],
+        }),
+      )
+      while (!this.isOver && !signal.aborted) await delay(node.runtime, EVERY_MS)
+      if (!this.isOver) say(`${from} is no longer the master`)
+    }
+    await new Leases(store, node.runtime).hold(RESERVATION, serve, { ttlMs: RESERVATION_MS })
+  }
+
+  async end(): Promise<void> {
+    this.isOver = true
+    // A dead node's connection never finishes closing.
+    if (this.place.lab.names.includes(this.place.from)) await this.store?.close()
+  }
+}

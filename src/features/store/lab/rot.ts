@@ -1,0 +1,75 @@
+/** Bit rot on a disk, in data that is not read until a node restarts. */
+
+import { posix } from 'node:path'
+import { takeWhole } from '../../../distributed/store/journal/anew.ts'
+import { isOfJournal, MARK } from '../../../distributed/store/journal/files.ts'
+import { readHeader } from '../../../distributed/store/journal/header.ts'
+import { markIn } from '../../../distributed/store/journal/mark.ts'
+import { scanRecords } from '../../../distributed/store/journal/scan.ts'
+import type { Members } from '../../../distributed/store/raft/raft-types.ts'
+import { MembersFound } from '../../../distributed/store/replication/begin-again.ts'
+import { membersIn } from '../../../distributed/store/server/restored.ts'
+import type { StoredFile, StoredFiles } from '../../../lab/player/stage.ts'
+import type { Random } from '../../../stack/base/prng.ts'
+
+interface Journaled {
+  readonly name: string
+  readonly inode: StoredFile
+  readonly bytes: Uint8Array
+}
+
+const journalOn = (platter: StoredFiles): Journaled[] => filesOn(platter, isOfJournal)
+
+const filesOn = ({ files }: StoredFiles, isWanted: (name: string) => boolean): Journaled[] =>
+  files
+    .map(({ path, inode }) => ({ name: posix.basename(path), inode }))
+    .filter(({ name }) => isWanted(name))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, inode }) => {
+      const bytes = new Uint8Array(inode.size)
+      inode.read(bytes, 0)
+      return { name, inode, bytes }
+    })
+
+/**
+ * Flips one bit of a log, in a part that a later flush or the mark file (the log's end when last idle) proves durable.
+ * Does nothing if no log has such a part.
+ */
+export function rotLog(platter: StoredFiles, random: Random): void {
+  const [mark] = filesOn(platter, name => name === MARK)
+  const marked = mark === undefined ? 0 : (markIn(mark.bytes)?.sequence ?? 0)
+  const places = journalOn(platter)
+    .filter(({ name }) => name.startsWith('log'))
+    .map((log, at, { length }) => provenOf(log, at === length - 1 ? marked : null))
+    .filter(({ start, end }) => start < end)
+  if (places.length === 0) return
+  const { inode, start, end } = places[random.below(places.length)]!
+  inode.rot(random, start, end)
+}
+
+/** @param marked - for the last segment, the next sequence number according to the mark file; otherwise null */
+function provenOf(
+  { inode, bytes }: Journaled,
+  marked: number | null,
+): { inode: StoredFile; start: number; end: number } {
+  const found = readHeader(bytes)
+  if (found === null) return { inode, start: 0, end: 0 }
+  const { salt, sequence, previous } = found.header
+  let flushAt = found.next
+  const before = { sequence: sequence - 1, crc: previous, flush: sequence - 1 }
+  const { at, last } = scanRecords(bytes, found.next, before, salt, record => {
+    if (record.flush === record.sequence) flushAt = record.start
+  })
+  return { inode, start: found.next, end: marked === null || marked > last.sequence ? at : flushAt }
+}
+
+/** Reads a store's members from one member's disk; null if the disk lists none. */
+export function membersOn(platter: StoredFiles): Members | null {
+  const found = new MembersFound(membersIn)
+  for (const { name, bytes } of journalOn(platter)) {
+    const header = readHeader(bytes)?.header
+    if (header !== undefined)
+      takeWhole(bytes, header.salt, name.startsWith('log') ? 0 : header.index, found.take)
+  }
+  return found.latest
+}

@@ -1,0 +1,110 @@
+/**
+ * The queues of named leases on etcd; see `store/protocol/queue.ts`. etcd does not remember an entry that was removed.
+ * So the first in line also takes a reserved key, which ends only with its lease, and the next one waits for that.
+ */
+
+import { make } from '../../../../distributed/protobuf/fields.ts'
+import { keyBytes } from '../../../../distributed/store/protocol/bytes.ts'
+import {
+  awaitsEntry,
+  entryWaitMs,
+  foundIn,
+  isInLine,
+  type LeaseEntry,
+  leaseIn,
+  OUT_OF_LINE,
+  queueOf,
+  turnAnswer,
+  turnQuestion,
+} from '../../../../distributed/store/protocol/queue.ts'
+import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
+import { EVERYTHING } from '../../../../distributed/store/protocol/requests.ts'
+import {
+  type ChangesRequest,
+  CompareTarget,
+  Comparison,
+  OperationKind,
+  type TxnDone,
+} from '../../../../distributed/store/protocol/store-types.ts'
+import {
+  compare,
+  deleteRangeRequest,
+  kvMethods,
+  putRequest,
+  rangeRequest,
+  requestOp,
+  txnRequest,
+} from '../etcd/messages/kv.ts'
+import type { EtcdLink } from './link.ts'
+import { holderKey, turnKey } from './reserved.ts'
+import type { Transactions } from './transactions.ts'
+
+const { COMPARE_CREATE, COMPARE_LEASE } = CompareTarget
+
+export class EtcdQueues {
+  private readonly link: EtcdLink
+  private readonly transactions: Transactions
+
+  constructor(link: EtcdLink, transactions: Transactions) {
+    this.link = link
+    this.transactions = transactions
+  }
+
+  /** Answers an entry that asks for its turn. */
+  async answer(asker: LeaseEntry): Promise<TxnDone> {
+    const lease = leaseIn(asker.key)!
+    for (let before = asker.number; ;) {
+      const question = turnQuestion(asker, before)
+      const isAttached = { ...question.compares[0]!, target: COMPARE_LEASE, number: lease }
+      const done = await this.transactions.read({ ...question, compares: [...question.compares, isAttached] })
+      if (done.result.succeeded) this.transactions.entries.set(lease, asker)
+      else await this.disown(asker.key, lease)
+      const found = foundIn(done.result)
+      if (!done.result.succeeded || (found !== null && isInLine(found))) return done
+      if (found === null) return { ...done, result: await this.takeTurn(asker.key, lease) }
+      before = found.createRevision
+    }
+  }
+
+  private async takeTurn(entry: string, lease: bigint): Promise<TxnDone['result']> {
+    const key = turnKey(queueOf(entry))
+    const request = make(txnRequest, {
+      compare: [make(compare, { target: COMPARE_CREATE, key })],
+      success: [make(requestOp, { requestPut: make(putRequest, { key, value: keyBytes(entry), lease }) })],
+      failure: [make(requestOp, { requestRange: make(rangeRequest, { key }) })],
+    })
+    try {
+      const other = (await this.link.call(kvMethods.txn, request)).responses[0]?.responseRange?.kvs[0]
+      if (other === undefined || other.lease === lease) return turnAnswer(null)
+      return turnAnswer({ key: Buffer.from(other.value).toString('latin1'), number: other.createRevision })
+    } catch (error) {
+      if (error instanceof StoreRefusal && error.reason === 'lease-missing') return OUT_OF_LINE
+      throw error
+    }
+  }
+
+  /** Removes the cookie of a holder whose entry is displaced, so that its renewals and changes are refused. */
+  private async disown(entry: string, lease: bigint): Promise<void> {
+    const requestDeleteRange = make(deleteRangeRequest, { key: holderKey(lease) })
+    const request = make(txnRequest, {
+      compare: [
+        make(compare, {
+          target: CompareTarget.COMPARE_VALUE,
+          key: turnKey(queueOf(entry)),
+          value: keyBytes(entry),
+        }),
+        make(compare, { target: COMPARE_LEASE, key: entry, result: Comparison.NOT_EQUAL, lease }),
+      ],
+      success: [make(requestOp, { requestDeleteRange })],
+    })
+    await this.link.call(kvMethods.txn, request)
+  }
+
+  /** Shortens the wait of a request for the changes of a displaced entry. */
+  async limited(request: ChangesRequest): Promise<ChangesRequest> {
+    if (!awaitsEntry(request)) return request
+    const success = [{ kind: OperationKind.RANGE, range: { ...EVERYTHING, key: request.key } } as const]
+    const { result } = await this.transactions.read({ compares: [], success, failure: [] })
+    return { ...request, waitMs: entryWaitMs(request, foundIn(result)) }
+  }
+}

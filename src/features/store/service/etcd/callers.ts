@@ -1,0 +1,85 @@
+/** Identifies the caller of an etcd call, by its token or else by its certificate. */
+
+import type { CallHeaders } from '../../../../distributed/grpc/exchange.ts'
+import type { People } from '../../../../distributed/store/people/people.ts'
+import { Permit, type StoreCaller } from '../../../../distributed/store/people/permit.ts'
+import type { Runtime } from '../../../../stack/streams/runtime.ts'
+import { type AuditAsker, networkAsker } from '../../../../stack/transport/audit.ts'
+import { trustOf } from '../../../../stack/transport/trust.ts'
+import { isBarred } from '../store/centre-access.ts'
+import { etcdError, failIf } from './errors.ts'
+import type { EtcdStore } from './etcd-store.ts'
+import { userOfToken } from './tokens.ts'
+
+export class EtcdCallers {
+  private readonly store: EtcdStore
+  private readonly runtime: Runtime
+
+  constructor(store: EtcdStore, runtime: Runtime) {
+    this.store = store
+    this.runtime = runtime
+  }
+
+  get hasTrust(): boolean {
+    return trustOf(this.runtime) !== null
+  }
+
+  /**
+   * @param atMs - time at which the token must be valid
+   * @throws GrpcError if permissions are enforced, and the call has no valid credentials
+   */
+  permitOf(call: CallHeaders, atMs = this.runtime.wallMs()): Permit {
+    const { store } = this
+    const { people } = store
+    const caller = this.callerOf(people, call, atMs)
+    failIf(caller === null && people.isEnforced, 'user-empty')
+    const place = { hasTrust: this.hasTrust, isBarred: this.isBarred(call) }
+    return new Permit(people, caller, lease => store.logged(lease)?.keys ?? [], place)
+  }
+
+  /** True while every caller may do everything, so that no call needs a permit. */
+  get areUnchecked(): boolean {
+    return !this.store.people.isEnforced && !this.hasTrust
+  }
+
+  /** Whether a centre's keys are closed to the certificate of a call. */
+  private isBarred({ peer }: CallHeaders): boolean {
+    if (!this.hasTrust) return false
+    const { history, membership } = this.store
+    return isBarred(trustOf(this.runtime), { history, isReplicated: membership !== null }, peer)
+  }
+
+  /** Returns the current permit of a stream's caller. The stream outlives its token, but not a change of its user. */
+  follow(call: CallHeaders): () => Permit {
+    const beganMs = this.runtime.wallMs()
+    let last: { readonly people: People; readonly isBarred: boolean; readonly permit: Permit } | null = null
+    return () => {
+      const { people } = this.store
+      const isBarred = this.isBarred(call)
+      if (last?.people !== people || last.isBarred !== isBarred)
+        last = { people, isBarred, permit: this.permitOf(call, beganMs) }
+      return last.permit
+    }
+  }
+
+  /** The caller for an audit entry, with the evidence for its name. */
+  askerOf(call: CallHeaders): AuditAsker {
+    const token = this.tokenOf(this.store.people, call)
+    const name = token === '' ? null : userOfToken(this.store.people, token, this.runtime.wallMs())
+    return name === null ? networkAsker(call.peer, 'anonymous') : { by: `person:${name}`, proof: 'password' }
+  }
+
+  private tokenOf(people: People, call: CallHeaders): string {
+    return people.isEnforced
+      ? (call.header('token') || call.header('authorization')).replace(/^Bearer (?=.)/, '')
+      : ''
+  }
+
+  private callerOf(people: People, call: CallHeaders, atMs: number): StoreCaller | null {
+    const token = this.tokenOf(people, call)
+    if (token === '') return call.peer
+    const name = userOfToken(people, token, atMs)
+    if (name === null) throw etcdError('invalid-token')
+    return { kind: 'person', name }
+  }
+}

@@ -1,0 +1,75 @@
+/** Waits until this member has applied the changes that the leader has acknowledged. */
+
+import type { LeaseTime } from '../../../../distributed/store/lease/lease.ts'
+import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
+import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
+import { Timer } from '../../../../stack/base/timers.ts'
+
+/**
+ * Polling interval in ms, for changes that are not signalled by an applied command: new members, or a reopened store.
+ */
+const LOOK_MS = 1
+/** Maximum wait, in ms. A member that needs longer is partitioned, or is receiving the whole store. */
+const PATIENCE_MS = 1_000
+
+interface Waiting {
+  readonly isThere: () => boolean
+  readonly until: Instant
+  readonly settle: (isThere: boolean) => void
+}
+
+/** @returns false while the store is being reopened */
+function holds(isThere: () => boolean): boolean {
+  try {
+    return isThere()
+  } catch (error) {
+    if (error instanceof StoreRefusal) return false
+    throw error
+  }
+}
+
+export class CatchingUp {
+  private readonly time: LeaseTime
+  private waiting: Waiting[] = []
+  private readonly check = (): void => this.look()
+  private readonly timer = new Timer(this.check)
+  private readonly onApplied: (check: () => void) => void
+
+  /** @param onApplied - makes the store call `check` whenever it has applied commands */
+  constructor(time: LeaseTime, onApplied: (check: () => void) => void) {
+    this.onApplied = onApplied
+    this.time = time
+  }
+
+  /** @returns false if it took too long */
+  until(isThere: () => boolean): Promise<boolean> | true {
+    if (holds(isThere)) return true
+    this.onApplied(this.check)
+    const until = after(this.time.clock.now(), milliseconds(PATIENCE_MS))
+    return new Promise(settle => {
+      this.waiting.push({ isThere, until, settle })
+      this.arm()
+    })
+  }
+
+  private arm(): void {
+    const { clock, timers } = this.time
+    if (!this.timer.armed) timers.arm(this.timer, after(clock.now(), milliseconds(LOOK_MS)))
+  }
+
+  private look(): void {
+    if (this.waiting.length === 0) return
+    const now = this.time.clock.now()
+    this.waiting = this.waiting.filter(({ isThere, until, settle }) => {
+      const isDone = holds(isThere)
+      if (isDone || now >= until) settle(isDone)
+      return !isDone && now < until
+    })
+    if (this.waiting.length > 0) this.arm()
+  }
+
+  close(): void {
+    this.time.timers.cancel(this.timer)
+    for (const { settle } of this.waiting.splice(0)) settle(false)
+  }
+}

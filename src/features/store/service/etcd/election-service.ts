@@ -1,0 +1,98 @@
+/** Elections that the server runs for its clients: the owner of the first key in a queue of keys is the leader. */
+
+import { answers, type Exchange, exchanges, type Served } from '../../../../distributed/grpc/exchange.ts'
+import { GrpcError } from '../../../../distributed/grpc/status.ts'
+import type { Permit } from '../../../../distributed/store/people/permit.ts'
+import type { KeyValue } from '../../../../distributed/store/protocol/store-types.ts'
+import { headerOf, messageOf } from './answers.ts'
+import type { EtcdCallers } from './callers.ts'
+import { asEtcdError, etcdError, failIf } from './errors.ts'
+import type { EtcdStore } from './etcd-store.ts'
+import { done } from './kv-service.ts'
+import {
+  electionMethods,
+  type LeaderKey,
+  type leaderRequest,
+  type leaderResponse,
+} from './messages/concurrency.ts'
+import { queueOf } from './permissions.ts'
+import { changeIfSame, firstOf, removeIfSame, waitInRow } from './waiting.ts'
+
+export const electionService = (store: EtcdStore, callers: EtcdCallers): Served[] => [
+  answers(electionMethods.campaign, async ({ name, lease: given, value }, context) => {
+    const {
+      key,
+      revision: rev,
+      lease,
+      header,
+    } = await waitInRow(store, name, { lease: given, value }, context)
+    return { header: headerOf(store, header), leader: { name, key, rev, lease } }
+  }),
+  answers(electionMethods.proclaim, async ({ leader, value }) => {
+    const { key, rev, lease } = needed(leader)
+    const { revision, result } = await done(store, changeIfSame(key, rev, value, lease))
+    if (!result.succeeded) throw new GrpcError('UNKNOWN', 'election: not leader')
+    return { header: headerOf(store, revision) }
+  }),
+  answers(electionMethods.leader, async ({ name }) => {
+    const { value, revision } = await firstOf(store, `${name}/`)
+    if (value === null) throw new GrpcError('UNKNOWN', 'election: no leader')
+    return { header: headerOf(store, revision), kv: messageOf(value) }
+  }),
+  exchanges(electionMethods.observe, exchange => {
+    const permit = callers.follow(exchange)
+    exchange.onRequest = ({ name }) => observe(store, name, exchange, permit)
+  }),
+  answers(electionMethods.resign, async ({ leader }) => {
+    const { key, rev } = needed(leader)
+    const { revision } = await done(store, removeIfSame(key, rev))
+    return { header: headerOf(store, revision) }
+  }),
+]
+
+function needed(leader: LeaderKey | null): LeaderKey {
+  if (leader !== null) return leader
+  throw new GrpcError('UNKNOWN', '"leader" field must be provided')
+}
+
+/** Reports the leader and the value it proclaims. */
+function observe(
+  store: EtcdStore,
+  name: string,
+  exchange: Exchange<typeof leaderRequest.none, typeof leaderResponse.none>,
+  permit: () => Permit,
+): void {
+  const queue = queueOf(name)
+  let reported: KeyValue | null = null
+  let last: Promise<void> = Promise.resolve()
+  const look = async (): Promise<void> => {
+    const { value, revision } = await firstOf(store, queue.key)
+    failIf(!permit().mayRead(queue), 'denied')
+    if (value === null || value.modRevision === reported?.modRevision) return
+    reported = value
+    exchange.send({ header: headerOf(store, revision), kv: messageOf(value) })
+  }
+  const fail = (error: unknown): void => {
+    stop()
+    exchange.end(asEtcdError(error))
+  }
+  let isWaiting = false
+  const lookSoon = (): void => {
+    // One read covers all earlier changes; a client that is behind gets only the latest state.
+    if (isWaiting || exchange.isBehind) return
+    isWaiting = true
+    last = last.then(() => {
+      isWaiting = false
+      return look()
+    }, fail)
+    last.catch(fail)
+  }
+  const stop = store.watch({
+    ...queue,
+    onChanges: lookSoon,
+    onEnd: () => fail(etcdError('leader-changed')),
+  })
+  exchange.onDrain = lookSoon
+  exchange.onGone = stop
+  lookSoon()
+}

@@ -1,0 +1,100 @@
+/** Changes the members of a replicated store, as `putnext cluster` does. */
+
+import { GrpcError } from '../../../../distributed/grpc/status.ts'
+import type { SocketHost } from '../../../../distributed/rpc/index.ts'
+import { Group, type WayToLeader } from '../../../../distributed/store/client/group.ts'
+import { memberIdText } from '../../../../distributed/store/protocol/member-names.ts'
+import type { MemberTold } from '../../../../distributed/store/protocol/store-types.ts'
+import { delay } from '../../../../stack/base/delay.ts'
+import { after, milliseconds } from '../../../../stack/base/time.ts'
+import { Timer } from '../../../../stack/base/timers.ts'
+import { etcdError } from './errors.ts'
+import type { EtcdMember, EtcdMembership } from './etcd-store.ts'
+import type { LeaderWay } from './leader-way.ts'
+import { Newcomer } from './newcomer.ts'
+
+/** Timeout in ms; shorter than etcdctl's. */
+const PATIENCE_MS = 4_000
+const POLL_MS = 20
+
+/** Resolves when this member's view of the members satisfies `is`, or on timeout. */
+type Known = (is: (members: readonly EtcdMember[], self: bigint) => boolean) => Promise<boolean> | true
+
+type Describe = (members: readonly MemberTold[]) => readonly EtcdMember[]
+
+export class GroupMembership implements EtcdMembership {
+  private readonly host: SocketHost
+  private readonly way: LeaderWay
+  private readonly known: Known
+  private readonly describe: Describe
+
+  constructor(host: SocketHost, way: LeaderWay, known: Known, describe: Describe) {
+    this.host = host
+    this.way = way
+    this.known = known
+    this.describe = describe
+  }
+
+  async latest(): Promise<readonly EtcdMember[]> {
+    return this.describe((await this.withGroup(group => group.leadersMembers())).members)
+  }
+
+  /**
+   * Like etcd, succeeds once the node is a member. It first waits for the node's vote for as long as a client lets it,
+   * and fails if the node is found dead meanwhile.
+   */
+  async add(place: { readonly address: string; readonly port: number }, asLearner: boolean): Promise<bigint> {
+    let newcomer = null as Newcomer | null
+    try {
+      await this.withGroup(async group => {
+        const added = new Newcomer(this.host, await group.addLearner(place))
+        newcomer = added
+        if (!asLearner) await group.untilJoined(added.member, member => added.see(member))
+      })
+    } catch (error) {
+      if (newcomer === null || !(error instanceof GrpcError)) throw error
+      if (newcomer.isDown) throw downError(newcomer.member)
+      return newcomer.member.id
+    }
+    const { id, votes } = newcomer!.member
+    await this.known(members => members.some(one => one.id === id && !(votes && one.isLearner)))
+    return id
+  }
+
+  async remove(id: bigint): Promise<void> {
+    await this.withGroup(group => group.remove(id))
+    // Do not wait if this member removed itself: it never receives the log entry that removes it.
+    await this.known((members, self) => id === self || members.every(one => one.id !== id))
+  }
+
+  lead(id: bigint): Promise<void> {
+    return this.withGroup(group => group.lead(id))
+  }
+
+  private async withGroup<T>(act: (group: Group) => Promise<T>): Promise<T> {
+    const { clock, timers } = this.host.runtime
+    const late = new AbortController()
+    const timer = new Timer(() => late.abort(etcdError('timed-out')))
+    timers.arm(timer, after(clock.now(), milliseconds(PATIENCE_MS)))
+    try {
+      return await this.way.ask(({ ask }) => {
+        const way: WayToLeader = {
+          call: (_, call) => ask(call),
+          // Any member lists the members, but only the leader has a status, so asking for that finds the leader.
+          backOff: () => ask(api => api.status()).then(() => delay(this.host.runtime, POLL_MS)),
+          nowMs: () => clock.now() / 1_000,
+          close: () => {},
+        }
+        return act(new Group(way, { signal: late.signal }))
+      })
+    } finally {
+      timers.cancel(timer)
+    }
+  }
+}
+
+const downError = ({ id, name }: MemberTold): GrpcError =>
+  new GrpcError(
+    'UNAVAILABLE',
+    `etcdserver: ${name} was added as member ${memberIdText(id)}, but does not answer, and has no vote: start it, or remove it`,
+  )

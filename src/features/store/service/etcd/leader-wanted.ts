@@ -1,0 +1,80 @@
+/**
+ * Handles calls that require the member to have a leader (clientv3.WithRequireLeader). A partitioned member refuses
+ * such calls and ends their streams, so that clients switch to another member.
+ */
+import type { CallHeaders, Exchange, Served } from '../../../../distributed/grpc/exchange.ts'
+import { etcdError, failIf } from './errors.ts'
+import type { EtcdStore } from './etcd-store.ts'
+
+/**
+ * Number of election timeouts that an open stream waits for a new leader. Restarting a stream costs more than refusing
+ * a call.
+ */
+const PATIENCE = 3
+
+const isWanted = (call: CallHeaders): boolean => call.header('hasleader') === 'true'
+
+export function hasLeader(store: EtcdStore): boolean {
+  try {
+    return store.leader !== null
+  } catch {
+    // The store is being reopened.
+    return false
+  }
+}
+
+export class LeaderWanted {
+  private readonly store: EtcdStore
+  private readonly everyTimeout: (act: () => void) => () => void
+  private readonly streams = new Set<Exchange<unknown, unknown>>()
+  /** Election timeouts without a leader. */
+  private missed = 0
+  private stopLooking: (() => void) | null = null
+
+  /** @param everyTimeout - calls a function once per election timeout; returns a function that stops it */
+  constructor(store: EtcdStore, everyTimeout: LeaderWanted['everyTimeout']) {
+    this.store = store
+    this.everyTimeout = everyTimeout
+  }
+
+  /** Wraps a handler so that calls that require a leader are served only while there is one. */
+  guard(served: Served): Served {
+    if (served.kind === 'one')
+      return {
+        ...served,
+        answer: (request, context) => {
+          failIf(isWanted(context) && !hasLeader(this.store), 'no-leader')
+          return served.answer(request, context)
+        },
+      }
+    return {
+      ...served,
+      begin: exchange => {
+        if (isWanted(exchange)) {
+          if (!hasLeader(this.store)) return exchange.end(etcdError('no-leader'))
+          this.streams.add(exchange)
+          this.stopLooking ??= this.everyTimeout(() => this.look())
+        }
+        served.begin(exchange)
+      },
+    }
+  }
+
+  private look(): void {
+    this.missed = hasLeader(this.store) ? 0 : this.missed + 1
+    for (const stream of this.streams) {
+      if (!stream.isOver && this.missed < PATIENCE) continue
+      this.streams.delete(stream)
+      if (stream.isOver) continue
+      stream.onGone()
+      stream.end(etcdError('no-leader'))
+    }
+    if (this.streams.size === 0) this.close()
+  }
+
+  close(): void {
+    this.stopLooking?.()
+    this.stopLooking = null
+    this.missed = 0
+  }
+}

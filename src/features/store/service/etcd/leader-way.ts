@@ -1,0 +1,89 @@
+/**
+ * Forwards to the leader the requests that this member cannot answer. While there is no leader, callers wait for one.
+ * If the leader dies, a pending change is resent to the new leader, and takes effect once.
+ */
+
+import type { SocketHost } from '../../../../distributed/rpc/index.ts'
+import {
+  type StoreConnectOptions,
+  type WayToStore,
+  wayToStore,
+} from '../../../../distributed/store/client/remote.ts'
+import { isTemporary } from '../../../../distributed/store/client/sent-changes.ts'
+import { type RefusalReason, StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
+import { untilAnswered } from '../../../../stack/base/delay.ts'
+import { after, milliseconds } from '../../../../stack/base/time.ts'
+import { etcdError, failIf } from './errors.ts'
+
+/** Timeout in ms; equal to etcdctl's. */
+export const PATIENCE_MS = 5_000
+/** Maximum concurrent requests. The leader accepts no more from one member; see `CLIENT_LIMITS`. */
+const AT_ONCE = 1_000
+const WAITING_MAX = 50_000
+/** Delay before retrying when the leader is too busy for this member, in ms. */
+const BUSY_MS = 10
+
+const BUSY: ReadonlySet<string> = new Set<RefusalReason>(['requests-limit', 'bytes-limit'])
+
+/** The members' addresses, and the id of their store; 0 while this member does not know it. */
+type OwnMembers = Omit<StoreConnectOptions, 'timeoutMs'> & { readonly cluster: bigint }
+
+export class LeaderWay {
+  private readonly host: SocketHost
+  private readonly places: () => OwnMembers
+  private way: Promise<WayToStore> | null = null
+  private underWay = 0
+  private readonly waiting: (() => void)[] = []
+  private isClosed = false
+
+  /** @param places - returns the members' addresses; throws StoreRefusal while they are unknown */
+  constructor(host: SocketHost, places: () => OwnMembers) {
+    this.host = host
+    this.places = places
+  }
+
+  /** @throws StoreRefusal if the leader refuses; GrpcError if no leader was found in time */
+  async ask<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
+    failIf(this.waiting.length >= WAITING_MAX, 'too-many-requests')
+    if (this.underWay < AT_ONCE) this.underWay++
+    else await new Promise<void>(resolve => this.waiting.push(resolve))
+    try {
+      return await this.patiently(act)
+    } catch (error) {
+      throw isTemporary(error) ? etcdError('timed-out') : error
+    } finally {
+      const next = this.waiting.shift()
+      if (next === undefined) this.underWay--
+      else next()
+    }
+  }
+
+  private async patiently<T>(act: (way: WayToStore) => Promise<T>): Promise<T> {
+    const { runtime } = this.host
+    const end = after(runtime.clock.now(), milliseconds(PATIENCE_MS))
+    const isBusy = (error: unknown): boolean =>
+      error instanceof StoreRefusal && BUSY.has(error.reason) && runtime.clock.now() < end
+    return untilAnswered(runtime, BUSY_MS, async () => act(await this.connected()), isBusy)
+  }
+
+  private connected(): Promise<WayToStore> {
+    if (this.way !== null) return this.way
+    const { cluster, ...places } = this.places()
+    const way = wayToStore(this.host, { ...places, timeoutMs: PATIENCE_MS }, cluster || undefined)
+    this.way = way
+    way.then(
+      made => {
+        if (this.isClosed) made.abandon()
+      },
+      () => {
+        this.way = null
+      },
+    )
+    return way
+  }
+
+  close(): void {
+    this.isClosed = true
+    this.way?.then(way => way.abandon()).catch(() => {})
+  }
+}

@@ -1,0 +1,91 @@
+/** etcd's Lease service. Times are in seconds. */
+
+import { answers, exchanges, type Served } from '../../../../distributed/grpc/exchange.ts'
+import type { LeaseTimed } from '../../../../distributed/store/server/leases-by-id.ts'
+import { headerOf } from './answers.ts'
+import { asEtcdError, failIf } from './errors.ts'
+import type { EtcdStore } from './etcd-store.ts'
+import { leaseMethods } from './messages/lease.ts'
+
+/** Minimum TTL, as in etcd, so that a lease outlasts an election. */
+const TTL_SECONDS_MIN = 2n
+const TTL_SECONDS_MAX = 9_000_000_000n
+
+const inSeconds = (ms: number): bigint => BigInt(Math.floor(ms / 1_000))
+
+async function seenOf(store: EtcdStore, id: bigint): Promise<LeaseTimed | null> {
+  try {
+    return await store.look(id)
+  } catch (error) {
+    throw asEtcdError(error)
+  }
+}
+
+export function leaseService(store: EtcdStore): Served[] {
+  return [
+    answers(leaseMethods.grant, async ({ ttl: asked, id }) => {
+      failIf(asked > TTL_SECONDS_MAX, 'ttl-too-large')
+      const ttl = asked < TTL_SECONDS_MIN ? TTL_SECONDS_MIN : asked
+      try {
+        return { id: await store.grant(Number(ttl) * 1_000, id), ttl, header: headerOf(store) }
+      } catch (error) {
+        throw asEtcdError(error)
+      }
+    }),
+    answers(leaseMethods.revoke, async ({ id }) => {
+      try {
+        await store.revoke(id)
+      } catch (error) {
+        throw asEtcdError(error)
+      }
+      return { header: headerOf(store) }
+    }),
+    exchanges(leaseMethods.keepAlive, exchange => {
+      let underWay = 0
+      let hasAll = false
+      const look = (): void => {
+        if (hasAll && underWay === 0) exchange.end(null)
+      }
+      exchange.onRequest = ({ id }) => {
+        // A lease that has ended has a TTL of 0.
+        const answer = (leftMs: number | null): void =>
+          exchange.send({ header: headerOf(store), id, ttl: inSeconds(leftMs ?? 0) })
+        const fail = (error: unknown): void => exchange.end(asEtcdError(error))
+        try {
+          const renewed = store.renew(id)
+          if (!(renewed instanceof Promise)) return answer(renewed)
+          underWay++
+          renewed
+            .then(answer)
+            .catch(fail)
+            .finally(() => {
+              underWay--
+              look()
+            })
+        } catch (error) {
+          fail(error)
+        }
+      }
+      exchange.onRequestsEnd = () => {
+        hasAll = true
+        look()
+      }
+    }),
+    answers(leaseMethods.timeToLive, async ({ id, keys }) => {
+      const seen = await seenOf(store, id)
+      const header = headerOf(store)
+      if (seen === null) return { header, id, ttl: -1n }
+      return {
+        header,
+        id,
+        ttl: inSeconds(seen.leftMs),
+        grantedTtl: inSeconds(seen.ttlMs),
+        keys: keys ? [...seen.keys].sort() : [],
+      }
+    }),
+    answers(leaseMethods.leases, () => ({
+      header: headerOf(store),
+      leases: store.leases.map(id => ({ id })),
+    })),
+  ]
+}

@@ -1,0 +1,46 @@
+/** Tells a new member that is down from one that is only slow, while a call waits for its vote. */
+
+import type { SocketHost } from '../../../../distributed/rpc/index.ts'
+import { askMember } from '../../../../distributed/store/client/ask-member.ts'
+import type { MemberTold } from '../../../../distributed/store/protocol/store-types.ts'
+import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
+
+/** Silence after which the member counts as down, in ms. On a slow link, the wait ends before this has passed. */
+const DOWN_MS = 3_000
+/** Interval between calls to a member that the leader does not hear, in ms. */
+const CALL_MS = 1_000
+
+export class Newcomer {
+  /** The member as the leader last listed it. */
+  member: MemberTold
+  private readonly host: SocketHost
+  private seenAt: Instant
+  private heardAt: Instant
+  private calledAt: Instant
+
+  constructor(host: SocketHost, member: MemberTold) {
+    this.host = host
+    this.member = member
+    this.seenAt = this.heardAt = this.calledAt = host.runtime.clock.now()
+  }
+
+  get isDown(): boolean {
+    return this.seenAt >= after(this.heardAt, milliseconds(DOWN_MS))
+  }
+
+  see(member: MemberTold): void {
+    const { clock } = this.host.runtime
+    this.member = member
+    this.seenAt = clock.now()
+    if (!member.silent) this.heardAt = this.seenAt
+    if (!member.silent || this.seenAt < after(this.calledAt, milliseconds(CALL_MS))) return
+    // The leader also hears nothing from a member that waits for its disk, or opens a large store.
+    this.calledAt = this.seenAt
+    askMember(this.host, member, api => api.leader()).then(
+      () => {
+        this.heardAt = clock.now()
+      },
+      () => {},
+    )
+  }
+}

@@ -1,0 +1,173 @@
+/** GET /access: the ports of a running node, and the callers that each admits. */
+
+import type { TlsTrust } from '../../distributed/trust/tls/enable.ts'
+import type { NodeConfig } from '../../node/config/config.ts'
+import { type PlacedService, placedServices, portsOf } from '../../node/config/services.ts'
+import type { Node } from '../../node/node.ts'
+import { kernelAddressOf } from '../../node/services/kernel-options.ts'
+import { tunnelPorts } from '../../node/status/listening.ts'
+import { ANYONE, listeningPorts, type PortAccess } from '../../node/status/port-access.ts'
+import { trustOf } from '../../stack/transport/trust.ts'
+import { admittedBy, ownFrom } from './admitted.ts'
+import { ownCertificateProblem } from './in-node.ts'
+import type { CertificateProblem } from './own-certificate.ts'
+import { DEFAULT_CALLERS, withDefaultRules } from './trust-rules.ts'
+
+export type { PortAccess }
+
+export interface CertificateValidity {
+  readonly role: 'own' | 'authority' | 'root'
+  readonly name: string
+  readonly untilMs: number
+  /** Negative after its end. */
+  readonly leftMs: number
+  readonly isNearEnd: boolean
+}
+
+export interface NodeAccess {
+  readonly trust: boolean
+  readonly ports: readonly PortAccess[]
+  /** The servers that the node calls without TLS: `trust.plain`. */
+  readonly plain: readonly string[]
+  readonly certificates: readonly CertificateValidity[]
+  readonly certificateProblem: CertificateProblem | null
+}
+
+/** A certificate is near its end in the last fifth of its life, when a renewal is overdue, but no earlier than this. */
+const WARN_MS_MAX = 30 * 86_400_000
+
+const callersOf = (config: NodeConfig, service: string): readonly string[] =>
+  new Map(Object.entries(withDefaultRules(config.services, config.trust?.allow))).get(service) ??
+  DEFAULT_CALLERS
+
+const isSamePort = (a: PortAccess, b: PortAccess): boolean =>
+  a.protocol === b.protocol && a.port === b.port && (a.kernel === null) === (b.kernel === null)
+
+export async function describeAccess(node: Node): Promise<NodeAccess> {
+  const { config } = node
+  const open = (await node.whole?.ports()) ?? listeningPorts(node.runtime)
+  const declared = declaredPorts(config).map(one => {
+    const { address, callers = ANYONE } = open.find(other => isSamePort(one, other)) ?? {}
+    // A user's service may have started a guarded server on its port.
+    const isOpenToAll = config.trust === undefined && one.callers === ANYONE
+    return { ...one, ...(address !== undefined && { address }), ...(isOpenToAll && { callers }) }
+  })
+  const others = open
+    .filter(one => !declared.some(other => isSamePort(one, other) && one.address === other.address))
+    .map(one => (one.state === 'sealed' ? { ...one, callers: callersOf(config, one.service) } : one))
+  const tunnels = [...node.links.values()]
+    .flatMap(tunnelPorts)
+    .map((one): PortAccess => ({ ...one, state: 'tunnel', callers: ['its peers'] }))
+  return {
+    trust: config.trust !== undefined,
+    ports: [
+      ...declared,
+      ...others.map(one => named(one, declared, config)),
+      ...forwardedPorts(config),
+      ...tunnels,
+    ],
+    plain: config.trust?.plain ?? [],
+    certificates: await certificatesOf(node),
+    certificateProblem: ownCertificateProblem(node.runtime),
+  }
+}
+
+function placesOf({ info, options, entry }: PlacedService, { trust, transport = 'tcp' }: NodeConfig) {
+  const address = kernelAddressOf(entry)
+  // A service that listens again on the kernel's sockets also stays on the node's stack.
+  const places = address !== null && info.listenAgain !== undefined ? [null, address] : [address]
+  const carrier = info.rpcPort === undefined || transport === 'tcp' ? {} : { transport }
+  return places.flatMap(kernel =>
+    portsOf(info, options, trust !== undefined).map(port => ({
+      ...port,
+      kernel,
+      ...(kernel === null && port.protocol === 'tcp' ? carrier : {}),
+    })),
+  )
+}
+
+function declaredPorts(config: NodeConfig): PortAccess[] {
+  const hasTrust = config.trust !== undefined
+  return placedServices(config.services).flatMap(owner =>
+    placesOf(owner, config).flatMap(({ plain = false, ...place }): PortAccess[] => {
+      const [name, info] = [owner.hosted ?? owner.name, owner.info]
+      if (!hasTrust) {
+        const callers = admittedBy(owner, config, place.kernel !== null)
+        return [{ service: name, ...place, state: 'open', callers }]
+      }
+      const callers = info.underTrust?.hasOwnTls !== true ? callersOf(config, name) : ANYONE
+      if (place.protocol === 'tcp' && !plain) {
+        const from = ownFrom(owner, config)
+        const others = Object.keys(info.underTrust?.rules ?? {}).filter(rule => rule !== name)
+        return [
+          { service: name, ...place, state: 'sealed', callers, ...(Array.isArray(from) && { from }) },
+          ...others.map(
+            (service): PortAccess => ({
+              service,
+              ...place,
+              state: 'sealed',
+              callers: callersOf(config, service),
+            }),
+          ),
+        ]
+      }
+      return callers.includes('anyone')
+        ? [{ service: name, ...place, state: 'open', callers: ANYONE }]
+        : [{ service: name, ...place, state: 'closed', callers: [] }]
+    }),
+  )
+}
+
+/** Names a port that a service opens without declaring it: the UDP port of an RPC server, or a balancer's. */
+function named(
+  one: PortAccess,
+  declared: readonly PortAccess[],
+  { services, trust }: NodeConfig,
+): PortAccess {
+  if (one.service !== 'program') return one
+  const same = one.protocol === 'udp' ? declared.filter(({ port }) => port === one.port) : []
+  const owner = same.find(({ kernel }) => (kernel === null) === (one.kernel === null)) ?? same[0]
+  if (owner !== undefined)
+    return {
+      ...one,
+      service: owner.service,
+      ...(trust === undefined && owner.callers !== ANYONE && { callers: owner.callers }),
+    }
+  const isFarm = services.balancer?.farms.some(
+    ({ mode, ports }) => mode === 'requests' && ports.includes(one.port),
+  )
+  return isFarm === true ? { ...one, service: 'balancer' } : one
+}
+
+const forwardedPorts = ({ services }: NodeConfig): PortAccess[] =>
+  (services.balancer?.farms ?? [])
+    .filter(({ mode }) => mode !== 'requests')
+    .flatMap(({ protocol, ports }) =>
+      ports.map(port => ({
+        service: 'balancer',
+        protocol: protocol === 'udp' ? 'udp' : 'tcp',
+        port,
+        kernel: null,
+        state: 'forwarded',
+        callers: ANYONE,
+      })),
+    )
+
+async function certificatesOf({ runtime }: Node): Promise<CertificateValidity[]> {
+  const credentials = (trustOf(runtime) as TlsTrust | null)?.credentials
+  if (credentials === undefined) return []
+  const { holderOf, parseCertificates } = await import('../../distributed/trust/certificates/certificate.ts')
+  const chain = credentials.own === null ? [] : parseCertificates(credentials.own.chain)
+  const nowMs = runtime.wallMs()
+  return [...chain, ...parseCertificates(credentials.roots)].map((certificate, at) => {
+    const { fromMs, untilMs } = certificate
+    const leftMs = untilMs - nowMs
+    return {
+      role: at >= chain.length ? 'root' : at === 0 ? 'own' : 'authority',
+      name: holderOf(certificate),
+      untilMs,
+      leftMs,
+      isNearEnd: leftMs < Math.min(WARN_MS_MAX, (untilMs - fromMs) / 5),
+    }
+  })
+}

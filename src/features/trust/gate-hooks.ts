@@ -1,0 +1,21 @@
+/** Puts the services, and the node's own calls, behind its `trust`. A node without it loads no gate. */
+
+import type { NodeGate } from '../../distributed/trust/gate/node-gate.ts'
+import type { ServiceHooks, ServicesHost } from '../../node/running/hooks.ts'
+import { trustOf } from '../../stack/transport/trust.ts'
+
+export function gateHooks(node: ServicesHost): ServiceHooks {
+  let gate: NodeGate | undefined
+  return {
+    prepare(services, load) {
+      const { config, runtime } = node
+      const trust = trustOf(runtime)
+      if (trust === null) return undefined
+      return load(() => import('./service-gate.ts')).then(({ startGate }) => {
+        gate = startGate(runtime, trust, services, config.trust?.plain ?? [], gate)
+      })
+    },
+    counters: () =>
+      gate === undefined ? {} : { gate: { ...gate.counters }, tls: { ...trustOf(node.runtime)?.counters } },
+  }
+}

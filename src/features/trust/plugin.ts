@@ -1,0 +1,72 @@
+/** Certificates, TLS, signed code and the authority. */
+
+import type { LabPlugin } from '../../lab/plugin.ts'
+import { gateHooks } from './gate-hooks.ts'
+import { trustInNode } from './in-node.ts'
+import { trustSchema } from './options.ts'
+import { authority } from './service/authority/declaration.ts'
+import { checkRules } from './trust-rules.ts'
+
+declare module '../../node/config/schema.ts' {
+  interface PluginKeys {
+    trust: typeof trustSchema
+  }
+}
+
+declare module '../../node/config/services.ts' {
+  interface Services {
+    authority: typeof authority
+  }
+}
+
+export type * from './in-node.ts'
+export type * from './lab/in-lab.ts'
+
+export const trustPlugin: LabPlugin = {
+  name: 'trust',
+  order: 10,
+  ...trustInNode,
+  keys: { trust: trustSchema },
+  keysBefore: 'services',
+  check: checkRules,
+  aroundServices: gateHooks,
+  services: { authority },
+  effects: {
+    writes: ['services.authority.directory'],
+    choosesWork: ['trust.plain'],
+    harmless: ['services.authority.certificate', 'services.authority.key'],
+  },
+  routes: [
+    {
+      method: 'GET',
+      path: '/access',
+      summary: 'the ports of the node, the callers that each admits, and when its certificates expire',
+      run: async ({ node }) => (await import('./access.ts')).describeAccess(node),
+    },
+    {
+      method: 'GET',
+      path: '/authority',
+      summary: 'the certificates and unused join codes of a CA',
+      load: async () => (await import('./control-authority.ts')).listRoute,
+    },
+    {
+      method: 'POST',
+      path: '/authority/code',
+      summary: 'makes a one-time join code for a node',
+      load: async () => (await import('./control-authority.ts')).codeRoute,
+    },
+    {
+      method: 'POST',
+      path: '/authority/revoke',
+      summary: 'revokes certificates',
+      load: async () => (await import('./control-authority.ts')).revokeRoute,
+    },
+    {
+      method: 'POST',
+      path: '/join',
+      summary: 'enrols the node with a CA, and returns {root, chain, key} in PEM',
+      load: async () => (await import('./control-authority.ts')).joinRoute,
+    },
+  ],
+  simLog: [[/^tls\./, 'logs']],
+}

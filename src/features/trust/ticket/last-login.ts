@@ -1,0 +1,57 @@
+/** Calls the authority at which a person last logged in. */
+import { readFileSync } from 'node:fs'
+import * as v from 'valibot'
+import { machineSockets } from '../../../node/network/machine-sockets.ts'
+import { StackError } from '../../../stack/base/errors.ts'
+import type { SocketHost } from '../../../stack/socket/host.ts'
+import { authorityUrl } from '../service/authority/client/remote-authority.ts'
+import type { TicketPaths } from './ticket-paths.ts'
+
+/** Longest wait for the authority in commands that also work without it, in ms. */
+const ASK_MS = 5_000
+
+const LAST_LOGIN = v.object({ version: v.literal(1), authority: v.string(), user: v.string() })
+
+export function lastLogin(place: TicketPaths): v.InferOutput<typeof LAST_LOGIN> | null {
+  try {
+    return v.parse(LAST_LOGIN, JSON.parse(readFileSync(place.login, 'utf8')))
+  } catch {
+    // The file only supplies defaults.
+    return null
+  }
+}
+
+export async function onSockets<T>(act: (sockets: SocketHost) => Promise<T>): Promise<T> {
+  const sockets = machineSockets()
+  try {
+    return await act(sockets)
+  } finally {
+    await sockets[Symbol.asyncDispose]()
+  }
+}
+
+/** @returns the reason if that fails */
+export async function askAuthority(
+  place: TicketPaths,
+  signal: AbortSignal,
+  act: (sockets: SocketHost, url: URL, signal: AbortSignal) => Promise<unknown>,
+  waitMs = ASK_MS,
+): Promise<string | null> {
+  const last = lastLogin(place)
+  if (last === null) return 'the address of the CA is not known'
+  const patience = new AbortController()
+  const timer = setTimeout(() => patience.abort(), waitMs)
+  try {
+    await onSockets(sockets =>
+      act(sockets, authorityUrl(last.authority), AbortSignal.any([signal, patience.signal])),
+    )
+    return null
+  } catch (error) {
+    if (patience.signal.aborted) return `the CA at ${last.authority} does not answer`
+    if (error instanceof StackError) return error.message
+    if (signal.aborted) return 'the request was given up'
+    throw error
+  } finally {
+    clearTimeout(timer)
+  }
+}

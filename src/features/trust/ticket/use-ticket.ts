@@ -1,0 +1,14 @@
+/** Lets commands call with the user's ticket. The code for TLS is loaded only if there is one. */
+import type { UserEnvironment } from '../../../node/control/client.ts'
+import type { Runtime } from '../../../stack/streams/runtime.ts'
+import { existingTicketPaths } from './ticket-paths.ts'
+
+/**
+ * Makes a command's own stack call with the user's ticket, if there is one. It then never falls back to plain text,
+ * since an attacker could force that.
+ * @throws StackError `ERR_ACCESS` if the ticket cannot be used
+ */
+export async function useTicket(runtime: Runtime, env: UserEnvironment): Promise<void> {
+  const place = existingTicketPaths(env)
+  if (place !== null) await (await import('./ticket.ts')).applyTicket(runtime, place)
+}

@@ -1,8 +1,0 @@
-/** Runs an rpcbind on the namespace's kernel sockets, because some servers do not start without one. */
-
-import { RpcbindServer } from '../../../../distributed/rpc/index.ts'
-import { kernelHost } from '../../../../stack/kernel/index.ts'
-import { answerQuestions } from '../../../bench/harness/questions.ts'
-
-await RpcbindServer.start(kernelHost())
-answerQuestions(async () => null)

@@ -1,8 +1,0 @@
-/** Signs a change for a centre with the key of the user's ticket. */
-import { signerIn } from '../../../../distributed/plugins/audit/control-signer.ts'
-import { ANY_CENTRE, commandAction } from '../../../../distributed/service/centre/protocol/signed-command.ts'
-import { signRequest } from '../../../../distributed/trust/audit/signed-request.ts'
-
-/** @throws StackError `ERR_ACCESS` if the ticket has no usable key */
-export const signCommand = (ticket: string, name: string, request: string): string =>
-  signRequest(signerIn(ticket), ANY_CENTRE, commandAction(name, request), request, Date.now())
