@@ -1,10 +1,10 @@
-// The five floors of src, with the folders that each has.
+// The six floors of src, with the folders that each has.
 
 import { filesUnder } from '../../scripts/project/check/source-text.mjs'
 import { box, picture, text } from './svg.mjs'
 
 /** From the top down. The core has the colour `a`. */
-const FLOORS = ['tools', 'distributed', 'lab', 'node', 'stack']
+const FLOORS = ['features', 'tools', 'distributed', 'lab', 'node', 'stack']
 const [LEFT, BOX_WIDTH, BOX_HEIGHT, GAP, COLUMNS] = [100, 84, 26, 6, 7]
 
 /** @param {string} root @param {string} floor @returns {string[]} */
@@ -23,14 +23,14 @@ export function drawLayers(root) {
     for (const [at, folder] of folders.entries()) {
       const x = LEFT + (at % COLUMNS) * (BOX_WIDTH + GAP)
       const y = top + Math.floor(at / COLUMNS) * (BOX_HEIGHT + GAP)
-      const colour = [floor, folder].includes('distributed') ? 'c' : 'a'
+      const colour = ['features', 'distributed'].includes(floor) ? 'c' : 'a'
       shapes.push(box({ x, y, width: BOX_WIDTH, height: BOX_HEIGHT }, folder, colour))
     }
     top += Math.ceil(folders.length / COLUMNS) * (BOX_HEIGHT + GAP) + 2 * GAP
   }
   const width = LEFT + COLUMNS * (BOX_WIDTH + GAP) + GAP
   return picture(
-    'The five floors of src; the distributed layer is yellow, and the core blue',
+    'The six floors of src; the distributed layer is yellow, and the core blue',
     width,
     top - GAP,
     shapes,

@@ -36,7 +36,7 @@ function filesReached(starts: readonly string[]): string[] {
 
 /** Finds the files that a command's `load` imports, by the table that has the same `import()`. */
 function lightCommandFiles(): string[] {
-  const tables = filesUnder(ROOT, 'src/tools', /-commands\.ts$/).map(path => ({
+  const tables = filesUnder(ROOT, 'src', /-commands\.ts$/).map(path => ({
     path,
     source: readSource(ROOT, path),
   }))
@@ -86,7 +86,7 @@ describe('entry points', () => {
     expect(files).toEqual(
       expect.arrayContaining(['src/entry/plugins.ts', 'src/features/audit/ticket-signer.ts']),
     )
-    expect(files.filter(path => /^src\/tools\/(bench|cli|distributed)\//.test(path))).toEqual([])
+    expect(files.filter(path => /^src\/(tools|features\/[^/]+)\/(bench|cli)\//.test(path))).toEqual([])
   })
 
   it('the stack of its own comes with all of TCP', () => {

@@ -121,9 +121,29 @@ describe('check-layers', () => {
     [
       'the layer in a command of the core',
       'src/tools/cli/a.ts',
-      `await import('../../distributed/plugins/x.ts')`,
-      'not distributed/plugins',
+      `await import('../../distributed/store/x.ts')`,
+      'not distributed/store',
     ],
+    [
+      'a feature in a library',
+      'src/distributed/rpc/a.ts',
+      `import '../../features/f/x.ts'`,
+      'not features/*',
+    ],
+    [
+      'a feature in the core',
+      'src/tools/cli/a.ts',
+      `import '../../features/f/cli/x.ts'`,
+      'not features/*/cli',
+    ],
+    [
+      'a protocol in a service',
+      'src/features/f/service/a.ts',
+      `import '../../../stack/inet/x.ts'`,
+      'not stack/inet',
+    ],
+    ['a lab in a service', 'src/features/f/service/a.ts', `import '../lab/x.ts'`, 'not features/*'],
+    ['a command in a lab', 'src/features/f/lab/a.ts', `import '../cli/x.ts'`, 'not features/*/cli'],
     [
       'a list of plug-ins in a command',
       'src/tools/cli/a.ts',

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { ROOT } from './tree.ts'
 
-const sources = ['stack', 'node', 'lab', 'distributed'].flatMap(floor =>
+const sources = ['stack', 'node', 'lab', 'distributed', 'features'].flatMap(floor =>
   readdirSync(join(ROOT, 'src', floor), { recursive: true, encoding: 'utf8' })
     .filter(path => /(?<!\.test)\.ts$/.test(path))
     .map(path => ({ path: join(floor, path), text: readFileSync(join(ROOT, 'src', floor, path), 'utf8') })),

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { filesUnder, readSource } from '../../scripts/project/check/source-text.mjs'
 
 /** Where programs are. */
-const PROGRAMS = ['src/node', 'src/lab', 'src/distributed/plugins', 'src/tools']
+const PROGRAMS = ['src/node', 'src/lab', 'src/tools', 'src/features']
 /** The script door does what its script says. */
 const SCRIPTS = 'src/lab/sim/'
 

@@ -216,5 +216,7 @@ export function buildInputs(root) {
     ...FOR_THE_PROJECT,
   }
   if (existsSync(`${root}src/distributed`)) return all
-  return Object.fromEntries(Object.entries(all).filter(([, source]) => !source.includes('/distributed/')))
+  return Object.fromEntries(
+    Object.entries(all).filter(([, source]) => !/\/(distributed|features)\//.test(source)),
+  )
 }

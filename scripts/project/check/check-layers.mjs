@@ -39,14 +39,21 @@ const LAB = on(
   'base topology player plugin.ts flows/plan.ts file state inproc netns cable tunnel machines capture inspect forward kinds flows sim play keeper',
 )
 const CORE = [...STACK, ...NODE, ...LAB]
-const LAYER = on('distributed', 'rpc store state-machine cluster trust lecture service plugins')
+const LIBRARIES = on(
+  'distributed',
+  'rpc store state-machine cluster trust lecture protobuf http2 grpc serving',
+)
+/** The parts of every feature, from the bottom up. Its hooks for nodes and its folder `lab` are one part. */
+const [SERVICES, HOOKS, COMMANDS] = ['features/*/service', 'features/*', 'features/*/cli']
+/** @type {Readonly<Record<string, string>>} */
+const PART_BY_FOLDER = { service: SERVICES, client: SERVICES, cli: COMMANDS, bench: COMMANDS }
 /** A service sees sockets, and not the protocols behind them. */
 const FOR_SERVICES = on('stack', 'base host machine streams checks transport socket')
 
 /**
  * The folders that each folder may import: the one place where the architecture is written down for a machine. A file belongs
  * to the innermost folder that is named here, unless it is named itself. A floor imports only earlier ones, and
- * of the tools only `tools/distributed` imports the distributed layer.
+ * the tools do not import the distributed layer.
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 export const ALLOWED = {
@@ -79,8 +86,10 @@ export const ALLOWED = {
   'distributed/cluster': ['stack/base', ...on('distributed', 'rpc store')],
   'distributed/trust': [...FOR_SERVICES, ...NODE_WITHOUT_SERVICES, ...on('distributed', 'rpc store')],
   'distributed/lecture': [...FOR_SERVICES, 'stack/packet', ...on('distributed', 'rpc store trust')],
-  'distributed/service': [...FOR_SERVICES, ...NODE, ...LAYER.slice(0, -2)],
-  'distributed/plugins': [...CORE, ...LAYER],
+  'distributed/protobuf': ['stack/base'],
+  'distributed/http2': FOR_SERVICES,
+  'distributed/grpc': [...FOR_SERVICES, 'node/services', ...on('distributed', 'protobuf http2')],
+  'distributed/serving': [...FOR_SERVICES, ...NODE, ...on('distributed', 'rpc store cluster')],
 
   'tools/timeline': ['stack/base', 'stack/packet', ...NODE_WITHOUT_SERVICES],
   'tools/map': NODE_WITHOUT_SERVICES,
@@ -91,12 +100,18 @@ export const ALLOWED = {
   'tools/bench': [...CORE, ...on('tools', 'plot timeline view copies')],
   'tools/sweep': [...CORE, ...on('tools', 'plot timeline')],
   'tools/cli': [...CORE, ...on('tools', 'timeline view copies bench sweep')],
-  'tools/distributed': [
+
+  [SERVICES]: [...FOR_SERVICES, ...NODE, ...LIBRARIES],
+  [HOOKS]: [...CORE, ...LIBRARIES, SERVICES],
+  [COMMANDS]: [
     ...CORE,
-    ...LAYER,
+    ...LIBRARIES,
     'distributed/state-machine/check',
     ...on('tools', 'timeline view bench cli'),
+    SERVICES,
+    HOOKS,
   ],
+
   // All that it imported would be loaded without the compile cache.
   'entry/start': [],
 }
@@ -112,7 +127,7 @@ const TESTED_ON = {
   'stack/driver': ['stack/inet', 'stack/socket'],
   'stack/socket': ['stack/inet'],
   'node/services': ['stack/inet'],
-  'distributed/service': ['stack/inet'],
+  [SERVICES]: ['stack/inet'],
 }
 
 /** Floors whose tests may import all their folders, since they start whole nodes or labs. */
@@ -143,14 +158,14 @@ const BUILTINS = {
   'lab/sim': /^node:(path|async_hooks)$/,
   'distributed/state-machine/check': ANY_BUILTIN,
   'distributed/trust': ANY_BUILTIN,
-  'distributed/service': OF_SERVICES,
-  'distributed/plugins': ANY_BUILTIN,
   'tools/view': ANY_BUILTIN,
   'tools/copies': ANY_BUILTIN,
   'tools/bench': ANY_BUILTIN,
   'tools/sweep': ANY_BUILTIN,
   'tools/cli': ANY_BUILTIN,
-  'tools/distributed': ANY_BUILTIN,
+  [SERVICES]: OF_SERVICES,
+  [HOOKS]: ANY_BUILTIN,
+  [COMMANDS]: ANY_BUILTIN,
   entry: ANY_BUILTIN,
 }
 
@@ -172,8 +187,7 @@ const PACKAGES = {
     '@peculiar/asn1-schema',
     '@peculiar/asn1-x509',
   ],
-  'distributed/service': ['modern-tar', 'valibot'],
-  'distributed/plugins': ['yaml', 'valibot'],
+  'distributed/serving': ['valibot'],
   // The build puts these into the page's one script.
   'tools/page': ['preact', '@preact/signals', 'uplot'],
   'tools/timeline': ['csv-stringify'],
@@ -182,7 +196,9 @@ const PACKAGES = {
   // gRPC is compared with where it is installed.
   'tools/bench': ['valibot', '@grpc/grpc-js'],
   'tools/cli': ['yaml', 'valibot', 'ws'],
-  'tools/distributed': ['yaml', 'valibot'],
+  [SERVICES]: ['modern-tar', 'valibot'],
+  [HOOKS]: ['yaml', 'valibot'],
+  [COMMANDS]: ['yaml', 'valibot'],
 }
 
 /** Folders that run compliance suites for the user, outside the tests, and the entry point that has them. */
@@ -212,7 +228,10 @@ function placeOf(path) {
   const parts = path.split('/')
   const [floor = 'src', folder] = parts.slice(1, -1)
   const file = parts.slice(1).join('/')
-  const inner = [file, parts.slice(1, 4).join('/')].find(name => name in ALLOWED) ?? `${floor}/${parts[2]}`
+  const inner =
+    floor === 'features'
+      ? (PART_BY_FOLDER[parts[3] ?? ''] ?? HOOKS)
+      : ([file, parts.slice(1, 4).join('/')].find(name => name in ALLOWED) ?? `${floor}/${parts[2]}`)
   // The parts of entry points that are deleted with the distributed layer.
   const isOfEntry = inner === 'entry/distributed'
   return {

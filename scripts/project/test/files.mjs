@@ -1,6 +1,5 @@
 // The kinds of test files. `scripts/test --all` runs every test of the product; these lists say where.
 
-import { readdirSync } from 'node:fs'
 import { filesUnder } from '../check/source-text.mjs'
 
 /** @param {string} root of the clone @returns {string[]} */
@@ -12,9 +11,7 @@ export const CORE = [
   'src/stack',
   'src/node',
   'src/lab',
-  ...readdirSync(new URL('../../../src/tools', import.meta.url), { withFileTypes: true })
-    .filter(entry => entry.isDirectory() && entry.name !== 'distributed')
-    .map(({ name }) => `src/tools/${name}`),
+  'src/tools',
   'test/bench',
   'test/conformance',
   'test/heap',

@@ -11,7 +11,7 @@ import type { CopyOrigin } from './profile.ts'
 import { shortFunctionName, symbolFinder } from './symbols.ts'
 import type { RowKey } from './table.ts'
 
-const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|entry)\/.*)$/
+const SOURCE_PATH = /^(.*)\/(src\/(?:stack|node|lab|distributed|tools|features|entry)\/.*)$/
 /** Files of Putnext that copy on behalf of their caller. */
 const HELPERS = /^src\/stack\/(base\/|packet\/|streams\/mblk\/|checks\/calls\/|driver\/shim-memory)/
 /** Files of Node that do so. */
@@ -19,7 +19,8 @@ const NODE_HELPERS = /^node:(buffer|fs|zlib|internal\/(fs\/(promises|read)|crypt
 /** Files of Node whose frames only pass on a call, partly for the profiler itself. */
 const PASSES_ON = /^node:(internal\/)?async_/
 /** The word in a path that names a module, such as `tcp`, `wire`, `socket` or `store`. */
-const MODULE = /^src\/(?:stack\/(?:inet|module|driver)|node\/services|distributed\/service|\w+)\/([a-z\d]+)/
+const MODULE =
+  /^src\/(?:stack\/(?:inet|module|driver)|node\/services|features\/(?:cluster|store|trust)\/service|\w+)\/([a-z\d]+)/
 
 const TEXT = 'text for '
 

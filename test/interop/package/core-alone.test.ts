@@ -1,4 +1,4 @@
-/** The core, in a copy of the tree from which the distributed layer is deleted. */
+/** The core, in a copy of the tree from which the distributed layer and the features are deleted. */
 import { spawnSync } from 'node:child_process'
 import {
   cpSync,
@@ -76,7 +76,7 @@ beforeAll(() => {
   for (const path of COPIED)
     cpSync(PACKAGE_ROOT + path, at(path), {
       recursive: true,
-      filter: from => !/\/(distributed|node_modules|released)$/.test(from),
+      filter: from => !/\/(distributed|features|node_modules|released)$/.test(from),
     })
   // The copy's build replaces build/code-cache. The clone must keep its own, or all later commands start slowly.
   mkdirSync(at('build'))
@@ -85,7 +85,7 @@ beforeAll(() => {
   for (const list of LISTS.map(name => at(`src/entry/${name}.ts`)))
     writeFileSync(
       list,
-      readFileSync(list, 'utf8').replace(/^.*(distributed|signChangesWithTicket).*\n/gm, ''),
+      readFileSync(list, 'utf8').replace(/^.*(distributed|features\/|signChangesWithTicket).*\n/gm, ''),
     )
   writeFileSync(at('noting.mjs'), MODULE)
   writeFileSync(at('lab.yaml'), LAB)
