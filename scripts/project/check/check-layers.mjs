@@ -36,7 +36,7 @@ const NODE_WITHOUT_SERVICES = NODE.filter(folder => folder !== 'node/services')
 /** From the bottom up, without `simulate`, which only entry points import. */
 const LAB = on(
   'lab',
-  'base topology player plugin.ts flows/plan.ts file state inproc netns cable tunnel machines capture inspect forward kinds flows sim play keeper',
+  'base topology player plugin.ts flows/plan.ts file state inproc netns cable tunnel machines capture inspect forward flows sim play kinds keeper',
 )
 const CORE = [...STACK, ...NODE, ...LAB]
 const LIBRARIES = on(

@@ -12,12 +12,10 @@ import { namedNode } from '../kinds/lab-nodes.ts'
 import { readFault } from '../kinds/read-fault.ts'
 import type { PlayedReports } from '../play/play.ts'
 import type { LabEvent } from '../topology/topology.ts'
-import type { HeldLab } from './held-lab.ts'
 
 export interface KeeperContext {
   /** The keeper is in the lab's user namespace already, so `enter` never runs it again. */
   readonly lab: LabHandle
-  readonly held: HeldLab
   /** For the methods of {@link lab}. It has {@link signal}, and discards all output. */
   readonly caller: LabCaller
   /** Aborted if the caller aborts or stops the call, if it dies, and before the lab ends. */
@@ -28,7 +26,7 @@ export interface KeeperContext {
   notify(news: unknown): void
 }
 
-export async function fault({ lab, held, caller }: KeeperContext, words: string): Promise<void> {
+export async function fault({ lab, caller }: KeeperContext, words: string): Promise<void> {
   const asked = readFault(words, lab.topology)
   if (asked.event.forMs !== undefined && !(await lab.accepts(asked.event)))
     throw new StackError('ERR_NOT_SUPPORTED', `"${words}": in real time, only play() takes "for="`, {
@@ -43,7 +41,7 @@ export async function fault({ lab, held, caller }: KeeperContext, words: string)
       },
     )
   await lab.apply(asked, caller)
-  held.noteFault?.(asked.event)
+  lab.noteFault(asked.event)
 }
 
 export async function status({ lab, caller }: KeeperContext, _: null): Promise<LabStatus> {
@@ -55,12 +53,12 @@ export async function status({ lab, caller }: KeeperContext, _: null): Promise<L
 export const verdict = ({ lab }: KeeperContext, _: null): Promise<Verdict> => lab.verdict()
 
 export async function play(
-  { lab, held, signal }: KeeperContext,
+  { lab, signal }: KeeperContext,
   events: readonly LabEvent[],
 ): Promise<PlayedReports> {
   const unknown = (await unknownNames({ ...lab.topology, events })).find(Boolean)
   if (unknown) throw new StackError('ERR_BAD_ARGUMENT', unknown)
-  const reports = await held.play(events, signal)
+  const reports = await lab.play(events, signal)
   // The reports of an interrupted play are incomplete.
   signal.throwIfAborted()
   return reports

@@ -4,6 +4,7 @@ import type { Verdict } from '../../stack/base/verdict.ts'
 import { goneVerdict } from '../../stack/base/verdict-rules.ts'
 import { loadShim, tryShim } from '../../stack/host/shim.ts'
 import type { InprocLab } from '../inproc/inproc-lab.ts'
+import { LabInOneProcess } from '../kinds/in-one-process.ts'
 import type { LabHandle } from '../kinds/lab-handle.ts'
 import { openLab } from '../kinds/open-lab.ts'
 import { isInside } from '../netns/privileges.ts'
@@ -11,40 +12,9 @@ import { removeLab } from '../netns/remove.ts'
 import { bringUp } from '../netns/up.ts'
 import type { PlayedLab } from '../play/play.ts'
 import { playedInProcess } from '../play/played-in-process.ts'
-import { withEvents } from '../topology/ignored.ts'
-import type { LabEvent, Topology } from '../topology/topology.ts'
-import type { HeldLab, HoldSteps } from './held-lab.ts'
-
-/** @param playCount - above 0 if the lab may have been used before */
-function playing(
-  topology: Topology,
-  labFor: () => PlayedLab,
-  playCount = 0,
-): Pick<HeldLab, 'play' | 'noteFault'> {
-  let isPlaying = false
-  const faults = new Map<string, LabEvent>()
-  const play: HeldLab['play'] = async (events, signal) => {
-    const { playableEvents, playEvents } = await import('../play/play.ts')
-    const asked = withEvents(topology, events)
-    playableEvents(asked)
-    if (isPlaying)
-      throw new StackError('ERR_BUSY', `the lab ${topology.name} is playing events already`, {
-        hint: 'give all events to one play(), or await the first',
-      })
-    isPlaying = true
-    try {
-      const lab = { ...labFor(), wasUp: playCount++ > 0, ownFaults: [...faults.values()] }
-      return await playEvents(asked, lab, () => {}, signal)
-    } finally {
-      isPlaying = false
-    }
-  }
-  const noteFault = (event: LabEvent): void => {
-    if (event.action === 'reset') faults.clear()
-    else faults.set([event.action, ...event.targets].join(' '), event)
-  }
-  return { play, noteFault }
-}
+import { LabDirectory } from '../state/lab-directory.ts'
+import type { Topology } from '../topology/topology.ts'
+import type { HoldSteps } from './hold-steps.ts'
 
 export async function holdInNamespaces(
   topology: Topology,
@@ -59,46 +29,37 @@ export async function holdInNamespaces(
       hint: `leave out the option "name", or run: putnext lab down ${name}`,
     })
   const lab = await openLab(name)
-  const held = heldAsItIs(lab, 0)
+  lab.isFresh = true
   try {
-    return await useToEnd(lab, held, use)
+    return await useToEnd(lab, use)
   } finally {
-    if (held.refusal('hold') === null) await removeLab(lab.directory, shim)
+    if (lab.refusal('hold') === null) await removeLab(lab.directory, shim)
   }
 }
 
 /** Uses a lab that another process has started, and leaves it up. */
 export async function holdAttached({ name }: Topology, { use }: HoldSteps): Promise<Verdict> {
-  const lab = await openLab(name)
-  return await useToEnd(lab, heldAsItIs(lab, 1), use)
+  return await useToEnd(await openLab(name), use)
 }
 
-async function useToEnd(lab: LabHandle, held: HeldLab, use: HoldSteps['use']): Promise<Verdict> {
-  await use(held)
-  return held.refusal('verdict') === null ? await lab.verdict() : goneVerdict(Date.now())
+async function useToEnd(lab: LabHandle, use: HoldSteps['use']): Promise<Verdict> {
+  await use(lab)
+  return lab.refusal('verdict') === null ? await lab.verdict() : goneVerdict(Date.now())
 }
 
-/** For a lab whose nodes run in other processes. */
-function heldAsItIs(lab: LabHandle, playCount: number): HeldLab {
-  const { id } = lab.summary()
-  const labFor = (): PlayedLab => {
-    const running = lab.namespaces()
-    if (running === null)
-      throw new StackError(
-        'ERR_NOT_SUPPORTED',
-        'only the program that started a lab in one process can play',
-        {
-          hint: "use fault(), or start the lab with the mode 'netns'",
-        },
-      )
-    return { running }
+/** A lab whose nodes run in the keeper, which can therefore play in it. */
+class LabInKeeper extends LabInOneProcess {
+  override isFresh = true
+  private readonly lab: InprocLab
+
+  constructor(topology: Topology, lab: InprocLab) {
+    super(new LabDirectory(topology.name), topology)
+    this.lab = lab
   }
-  // After a `lab down`, the name may belong to another lab.
-  const refusal = (): StackError | null =>
-    lab.summary().id === id
-      ? null
-      : new StackError('ERR_HANGUP', `the lab ${lab.name} was removed by another command`)
-  return { ...playing(lab.topology, labFor, playCount), refusal }
+
+  protected override played(): PlayedLab {
+    return playedInProcess(this.lab)
+  }
 }
 
 export async function holdInProcess(topology: Topology, { use }: HoldSteps): Promise<Verdict> {
@@ -106,7 +67,7 @@ export async function holdInProcess(topology: Topology, { use }: HoldSteps): Pro
   let started!: InprocLab
   const onUp = (lab: InprocLab): Promise<void> => {
     started = lab
-    return use({ ...playing(topology, () => playedInProcess(lab)), refusal: () => null })
+    return use(new LabInKeeper(topology, lab))
   }
   // A node in this process gets its port for programs only at its start, and the caller may ask for any node's sockets.
   const ipc = tryShim() !== null

@@ -3,50 +3,75 @@ import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { VerdictError } from '../../stack/base/verdict-rules.ts'
 import { withSite } from '../inproc/inproc-foreground.ts'
+import { LabInOneProcess } from '../kinds/in-one-process.ts'
+import type { PlayedReports } from '../play/play.ts'
 import { Simulation } from '../sim/lab.ts'
+import { LabDirectory } from '../state/lab-directory.ts'
 import { refuseIgnored, withEvents } from '../topology/ignored.ts'
-import type { Topology } from '../topology/topology.ts'
-import type { HeldLab, HoldSteps } from './held-lab.ts'
+import type { LabEvent, Topology } from '../topology/topology.ts'
+import type { HoldSteps } from './hold-steps.ts'
 
 /** Virtual time between two checks for an abort, in ms. */
 const SLICE_MS = 1_000
 
 const SILENT = (): void => {}
 
+class HeldSimulation extends LabInOneProcess {
+  private readonly simulation: Simulation
+  private readonly moving = new AbortController()
+  private readonly standing: Promise<unknown>
+  /** Resolves when the play has ended; null until it begins. */
+  private playEnded: Promise<unknown> | null = null
+
+  constructor(topology: Topology, simulation: Simulation) {
+    super(new LabDirectory(topology.name), topology)
+    this.simulation = simulation
+    this.standing = simulation.standStill(this.moving.signal)
+  }
+
+  override refusal(call: string): StackError | null {
+    if (this.playEnded === null || call === 'verdict') return null
+    return new StackError('ERR_NOT_SUPPORTED', `play() has run the simulation ${this.name} to its end`, {
+      hint: 'make this call before play(), or start another lab; verdict() still works',
+    })
+  }
+
+  override play(events: readonly LabEvent[], signal: AbortSignal): Promise<PlayedReports> {
+    if (this.playEnded !== null) throw this.refusal('play')
+    refuseIgnored(withEvents(this.topology, events))
+    const report = this.runToEnd(events, signal)
+    this.playEnded = report.catch(SILENT)
+    return report
+  }
+
+  private async runToEnd(events: readonly LabEvent[], signal: AbortSignal): Promise<PlayedReports> {
+    const { simulation } = this
+    this.moving.abort()
+    await this.standing
+    await simulation.release(events)
+    await simulation.runToEnd(async ms => {
+      do await simulation.runTo(Math.min(ms, simulation.world.nowMs + SLICE_MS))
+      while (simulation.world.nowMs < ms && !signal.aborted)
+      signal.throwIfAborted()
+    })
+    return await simulation.end()
+  }
+
+  async close(): Promise<void> {
+    this.moving.abort()
+    await this.standing
+    await (this.playEnded ?? this.simulation.end().catch(unlessVerdict))
+  }
+}
+
 /** @returns the lab's last verdict */
 export function holdSimulation(topology: Topology, { use }: HoldSteps): Promise<Verdict> {
   return withSite(topology, { say: SILENT }, async site => {
     const simulation = await Simulation.start(topology, { say: SILENT, sockets: site.sockets, isHeld: true })
     await site.up(simulation)
-    const moving = new AbortController()
-    const standing = simulation.standStill(moving.signal)
-    let played: Promise<unknown> | null = null
-    const run: HeldLab['play'] = async (events, signal) => {
-      moving.abort()
-      await standing
-      await simulation.release(events)
-      await simulation.runToEnd(async ms => {
-        do await simulation.runTo(Math.min(ms, simulation.world.nowMs + SLICE_MS))
-        while (simulation.world.nowMs < ms && !signal.aborted)
-        signal.throwIfAborted()
-      })
-      return await simulation.end()
-    }
-    const hasPlayed = (): StackError =>
-      new StackError('ERR_NOT_SUPPORTED', `play() has run the simulation ${topology.name} to its end`, {
-        hint: 'make this call before play(), or start another lab; verdict() still works',
-      })
-    const play: HeldLab['play'] = (events, signal) => {
-      if (played !== null) throw hasPlayed()
-      refuseIgnored(withEvents(topology, events))
-      const report = run(events, signal)
-      played = report.catch(SILENT)
-      return report
-    }
-    await use({ play, refusal: call => (played === null || call === 'verdict' ? null : hasPlayed()) })
-    moving.abort()
-    await standing
-    await (played ?? simulation.end().catch(unlessVerdict))
+    const lab = new HeldSimulation(topology, simulation)
+    await use(lab)
+    await lab.close()
     return simulation.verdict()
   })
 }

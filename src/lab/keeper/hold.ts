@@ -5,8 +5,8 @@ import { reportStalls } from '../../stack/host/process/own-process.ts'
 import type { LabSource } from '../file/lab-file.ts'
 import { checkOwnOptions } from '../inspect/own-options.ts'
 import type { LabMode, Topology } from '../topology/topology.ts'
-import type { HoldSteps } from './held-lab.ts'
 import { holdAttached, holdInNamespaces, holdInProcess } from './hold-in-real-time.ts'
+import type { HoldSteps } from './hold-steps.ts'
 import { removeVersionFiles } from './version-files.ts'
 
 export interface HoldRequest {

@@ -5,12 +5,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { sentError } from '../../stack/base/sent-error.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
 import { VerdictError } from '../../stack/base/verdict-rules.ts'
-import { silentCaller } from '../kinds/lab-handle.ts'
-import { openLab } from '../kinds/open-lab.ts'
+import { type LabHandle, silentCaller } from '../kinds/lab-handle.ts'
 import { AgentChannel } from '../machines/channel.ts'
 import { messagesOf, send } from '../machines/messages.ts'
 import type { KeeperContext } from './calls.ts'
-import type { HeldLab } from './held-lab.ts'
 import { type HoldRequest, holdLab } from './hold.ts'
 import { BYTES_PREFIX, type KeeperReply, type KeeperRequest } from './protocol.ts'
 
@@ -28,7 +26,7 @@ export class KeeperServer {
   private readonly calls = new Map<AbortController, Promise<void>>()
   private readonly holding = new AbortController()
   private held: Promise<void> = Promise.resolve()
-  private up: Pick<KeeperContext, 'lab' | 'held'> | null = null
+  private lab: LabHandle | null = null
 
   /** Resolves when the channel has closed and the lab is gone. */
   async serve(socket: Duplex): Promise<void> {
@@ -64,10 +62,9 @@ export class KeeperServer {
     signal: AbortSignal,
     notify: (news: HoldNews) => void,
   ): Promise<Verdict> {
-    const use = async (held: HeldLab): Promise<void> => {
-      const lab = await openLab(request.topology.name)
-      this.up = { lab, held }
-      notify({ id: lab.summary().id })
+    const use = async (lab: LabHandle): Promise<void> => {
+      this.lab = lab
+      notify({ id: lab.id })
       if (!signal.aborted) await once(signal, 'abort')
       for (const abort of this.calls.keys()) abort.abort()
       await Promise.race([Promise.all(this.calls.values()), delay(WIND_UP_MS)])
@@ -83,10 +80,11 @@ export class KeeperServer {
   ): Promise<unknown> {
     const calls = await import('./calls.ts')
     const call = calls[name as keyof typeof calls] as (context: KeeperContext, argument: unknown) => unknown
-    const refusal = this.up!.held.refusal(name)
+    const lab = this.lab!
+    const refusal = lab.refusal(name)
     if (refusal !== null) throw refusal
     const stream = (id: number): Duplex => this.streams.get(id)!
-    return await call({ ...this.up!, caller: silentCaller(signal), signal, stream, notify }, argument)
+    return await call({ lab, caller: silentCaller(signal), signal, stream, notify }, argument)
   }
 }
 

@@ -1,4 +1,4 @@
-/** A lab whose nodes all run in one other process, in real time or as a paced simulation. */
+/** A lab whose nodes all run in one process, in real time or as a paced simulation. */
 import { existsSync } from 'node:fs'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Verdict } from '../../stack/base/verdict.ts'
@@ -6,6 +6,7 @@ import type { FaultState } from '../file/events/differences.ts'
 import { askInprocVerdict, askLab } from '../inproc/lab-client.ts'
 import { pingAllPairs, type Reached } from '../inspect/all-pairs.ts'
 import { inprocStatus, type LabStatus } from '../inspect/status.ts'
+import type { PlayedLab } from '../play/play.ts'
 import type { LabEvent, LabNode } from '../topology/topology.ts'
 import { type LabCaller, type LabFault, LabHandle, type LabProblem, type NodeRemedy } from './lab-handle.ts'
 
@@ -50,6 +51,12 @@ export class LabInOneProcess extends LabHandle {
   async apply({ words }: LabFault, { signal }: LabCaller): Promise<[FaultState, FaultState]> {
     const before = await askLab(this.directory, undefined, { signal })
     return [before.state, (await askLab(this.directory, words, { signal })).state]
+  }
+
+  protected override played(): PlayedLab {
+    throw new StackError('ERR_NOT_SUPPORTED', 'only the program that started a lab in one process can play', {
+      hint: "use fault(), or start the lab with the mode 'netns'",
+    })
   }
 
   override async remedyFor({ name }: LabNode): Promise<NodeRemedy | null> {

@@ -1,6 +1,6 @@
 /**
- * All that a command may do with a running lab. `openLab` picks the implementation, so a command need not ask which kind
- * of lab it has. A kind refuses what it cannot do.
+ * All that a command or a keeper may do with a running lab. `openLab` picks the implementation, so a caller need not ask
+ * which kind of lab it has. A kind refuses what it cannot do.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { StackError } from '../../stack/base/errors.ts'
@@ -16,10 +16,12 @@ import type { ExecOptions } from '../netns/exec.ts'
 import { conditionOf, type LabIntegrity } from '../netns/prune.ts'
 import { type Removal, removeLab } from '../netns/remove.ts'
 import { notUp, type RunningLab, withoutNamespaces } from '../netns/running-lab.ts'
+import type { PlayedLab, PlayedReports } from '../play/play.ts'
 import { type JournalSummary, readSummary } from '../state/journal.ts'
 import type { LabDirectory } from '../state/lab-directory.ts'
 import { isAlive, signalProcess } from '../state/marks.ts'
 import { lifeState } from '../state/node-life.ts'
+import { withEvents } from '../topology/ignored.ts'
 import type { LabEvent, LabNode, Topology } from '../topology/topology.ts'
 
 /** Time in ms allowed for an unfinished `lab up` to roll back. */
@@ -83,11 +85,18 @@ export interface EndedLab {
 
 export abstract class LabHandle {
   readonly directory: LabDirectory
+  /** The id that the lab had when it was opened; null if there was no lab. */
+  readonly id: string | null
+  /** True if this process has started the lab, and has not played in it yet. */
+  isFresh = false
   private readonly saved: Topology | null
+  private readonly ownFaults = new Map<string, LabEvent>()
+  private isPlaying = false
 
   constructor(directory: LabDirectory, topology: Topology | null) {
     this.directory = directory
     this.saved = topology
+    this.id = this.summary().id
   }
 
   get name(): string {
@@ -106,6 +115,13 @@ export abstract class LabHandle {
 
   condition(): LabIntegrity {
     return conditionOf(this.directory, this.summary())
+  }
+
+  /** For a caller that keeps the handle. @returns the error for a call of this name, or null if the lab accepts it */
+  refusal(_call: string): StackError | null {
+    // After a `lab down`, the name may belong to another lab.
+    if (this.summary().id === this.id) return null
+    return new StackError('ERR_HANGUP', `the lab ${this.name} was removed by another command`)
   }
 
   abstract status(caller: LabCaller): Promise<LabStatus | LabProblem>
@@ -131,6 +147,35 @@ export abstract class LabHandle {
 
   /** Applies a fault that the lab {@link accepts}. @returns the lab's state before and after */
   abstract apply(fault: LabFault, caller: LabCaller): Promise<[FaultState, FaultState]>
+
+  /** Notes a fault of the caller, which later plays count as a part of the experiment. */
+  noteFault(event: LabEvent): void {
+    if (event.action === 'reset') this.ownFaults.clear()
+    else this.ownFaults.set([event.action, ...event.targets].join(' '), event)
+  }
+
+  /** Plays events as those of a lab file. @throws StackError `ERR_BUSY` during another play */
+  async play(events: readonly LabEvent[], signal: AbortSignal): Promise<PlayedReports> {
+    const { playableEvents, playEvents } = await import('../play/play.ts')
+    const asked = withEvents(this.topology, events)
+    playableEvents(asked)
+    if (this.isPlaying)
+      throw new StackError('ERR_BUSY', `the lab ${this.name} is playing events already`, {
+        hint: 'give all events to one play(), or await the first',
+      })
+    const lab = { ...this.played(), wasUp: !this.isFresh, ownFaults: [...this.ownFaults.values()] }
+    this.isFresh = false
+    this.isPlaying = true
+    try {
+      return await playEvents(asked, lab, () => {}, signal)
+    } finally {
+      this.isPlaying = false
+    }
+  }
+
+  protected played(): PlayedLab {
+    return { running: this.requireNamespaces() }
+  }
 
   /** Runs a program in a node. @returns its exit code */
   async run(

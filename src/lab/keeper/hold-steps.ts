@@ -1,0 +1,10 @@
+import type { LabHandle } from '../kinds/lab-handle.ts'
+
+/** What a keeper gives to the function that starts and holds its lab. */
+export interface HoldSteps {
+  /** Aborts the start. */
+  readonly signal: AbortSignal
+  warn(text: string): void
+  /** Called when the lab is up. The lab is removed when the promise settles. */
+  use(lab: LabHandle): Promise<void>
+}
