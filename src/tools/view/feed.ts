@@ -1,5 +1,6 @@
 /** A feed gives the entries of a lab to a timeline or to a recording. */
 
+import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink, FindingEntry, Outline } from '../../node/watch/entries.ts'
 import { hostNowUs } from '../../node/watch/host-clock.ts'
 import type { DeviationKind, Verdict } from '../../stack/base/verdict.ts'
@@ -32,6 +33,10 @@ export interface Feed {
    */
   run(sink: EntrySink, signal: AbortSignal, onOutline?: (outline: Outline) => void): Promise<void>
 }
+
+/** The {@link Feed.origin} of a lab in one process. */
+export const originInOneProcess = ({ mode, seed }: Topology): string =>
+  mode === 'sim' ? `virtual time, seed ${seed}` : 'one process'
 
 export const finding = (text: string, isProblem = false): FindingEntry[] => [
   { type: 'finding', us: hostNowUs(), text, isProblem },

@@ -7,7 +7,7 @@ import { LabWatch } from '../../lab/inproc/lab-watch.ts'
 import { outlineOf } from '../../lab/inspect/outline.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
-import type { Feed } from './feed.ts'
+import { type Feed, originInOneProcess } from './feed.ts'
 import { OwnControls } from './own-controls.ts'
 import { followVerdict } from './verdict-follower.ts'
 
@@ -22,7 +22,7 @@ export function inprocFeed(topology: Topology, state: string | null, say: (text:
     outline: outlineOf(topology),
     expect: topology.expect,
     verdict: async () => lastRead,
-    origin: 'one process',
+    origin: originInOneProcess(topology),
     controls,
     started: controls.attached,
     async run(sink, signal) {

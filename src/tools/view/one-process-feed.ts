@@ -9,7 +9,7 @@ import type { LabDirectory } from '../../lab/state/lab-directory.ts'
 import type { Topology } from '../../lab/topology/topology.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import { actionsOf, checkHappening, refusePace } from './abilities.ts'
-import type { Feed } from './feed.ts'
+import { type Feed, originInOneProcess } from './feed.ts'
 import { healthOf } from './health-follower.ts'
 import { labNodeClient } from './lab-clients.ts'
 import { portControls } from './port-controls.ts'
@@ -28,7 +28,7 @@ export function oneProcessFeed(directory: LabDirectory, topology: Topology): Fee
   return {
     ...source,
     outline: outlineOf(topology),
-    origin: mode === 'sim' ? `virtual time, seed ${topology.seed}` : 'one process',
+    origin: originInOneProcess(topology),
     controls: {
       ...portControls(
         node => labNodeClient(directory, topology, node),

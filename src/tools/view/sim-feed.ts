@@ -8,7 +8,7 @@ import type { Topology } from '../../lab/topology/topology.ts'
 import type { EntrySink } from '../../node/watch/entries.ts'
 import type { VerdictRules } from '../../stack/base/verdict-rules.ts'
 import { CLEAN_VERDICT } from '../../stack/base/verdict-sum.ts'
-import type { Feed } from './feed.ts'
+import { type Feed, originInOneProcess } from './feed.ts'
 import { OwnControls } from './own-controls.ts'
 
 /** Virtual time between two looks at the signal in a run without a pace, in ms. */
@@ -25,7 +25,7 @@ export interface SimFeedOptions {
 
 const describe = (topology: Topology): Pick<Feed, 'outline' | 'origin' | 'expect'> => ({
   outline: outlineOf(topology),
-  origin: `virtual time, seed ${topology.seed}`,
+  origin: originInOneProcess(topology),
   expect: topology.expect,
 })
 

@@ -1,11 +1,9 @@
-/** Finds the feed that the argument LAB names. Each kind loads only its own code. */
+/** Finds the feed that the argument LAB names. */
 
 import { statSync } from 'node:fs'
-import type { LabHandle } from '../../../lab/kinds/lab-handle.ts'
 import { labsInUse, openLab } from '../../../lab/kinds/open-lab.ts'
 import { notUp } from '../../../lab/netns/running-lab.ts'
 import { LabDirectory } from '../../../lab/state/lab-directory.ts'
-import { type LabKind, labKind } from '../../../lab/state/lab-kind.ts'
 import { refuseIgnored } from '../../../lab/topology/ignored.ts'
 import type { Topology } from '../../../lab/topology/topology.ts'
 import { knownNodes } from '../../../node/base/find-node.ts'
@@ -13,6 +11,7 @@ import { stateDirectory } from '../../../node/base/state-dir.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { didYouMean } from '../../../stack/base/text/did-you-mean.ts'
 import type { Feed } from '../../view/feed.ts'
+import { openFeed, type StartFeedOptions, startFeed } from '../../view/open-feed.ts'
 import type { Invocation } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 import { variablesOf } from '../lab/set-option.ts'
@@ -20,22 +19,10 @@ import { nodeClient } from '../remote/node-target.ts'
 
 export const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true
 
-const namespaceFeed = async (lab: LabHandle): Promise<Feed> =>
-  new (await import('../../view/namespace-feed.ts')).NamespaceFeed(lab.requireNamespaces())
-
-const FEEDS: Readonly<Record<LabKind, (lab: LabHandle) => Promise<Feed>>> = {
-  namespaces: namespaceFeed,
-  share: namespaceFeed,
-  'one-process': async ({ directory, topology }) =>
-    (await import('../../view/one-process-feed.ts')).oneProcessFeed(directory, topology),
-  machines: async ({ directory, topology }) =>
-    new (await import('../../view/spread-feed.ts')).SpreadFeed(directory, topology),
-}
-
 async function runningFeed(name: string, state: string): Promise<Feed> {
   const lab = await openLab(name, state)
   if (!lab.summary().up) throw notUp(lab.directory)
-  return await FEEDS[labKind(lab.topology)](lab)
+  return await openFeed(lab)
 }
 
 /** The feed of the lab that has the node NODE, or that of the node alone if no lab has it. */
@@ -135,45 +122,40 @@ function plumbingOfRunning({ name, view }: NamedLab, state: string): string | un
   )
 }
 
-/** What only `putnext view` does with a lab's key `view`. */
-interface ViewHooks {
+/** What `putnext view` does with a lab's key `view`, and how `lab record` runs a simulation. */
+interface FeedHooks extends Pick<StartFeedOptions, 'simulate'> {
   /** May make the feed of a lab file, before any of its code is loaded. */
-  takeOver(lab: OwnLab, state: string): Promise<Feed | null>
+  takeOver?(lab: OwnLab, state: string): Promise<Feed | null>
   /** Takes the node whose plumbing the page shows first, if there is one. */
-  openOn(plumbing: string | undefined): void
+  openOn?(plumbing: string | undefined): void
 }
 
-/** @param simulated - makes the feed of a lab file in mode sim */
-export async function findFeed(
-  invocation: Invocation,
-  simulated: (topology: Topology, state: string) => Promise<Feed>,
-  hooks?: ViewHooks,
-): Promise<Feed> {
+export async function findFeed(invocation: Invocation, hooks: FeedHooks): Promise<Feed> {
   const { args, out, host } = invocation
   const state = stateDirectory(host.env)
   const up = labsInUse(state)
   const word = args.optional('LAB') ?? onlyLab(up)
   const isLabFile = !up.includes(word) && (isFile(word) || /\.ya?ml$/.test(word))
   const found = isLabFile ? await readToRun(invocation, word, up) : { name: word }
-  if (args.number('pace') !== undefined && (!('topology' in found) || found.topology.mode !== 'sim'))
+  const pace = args.number('pace')
+  if (pace !== undefined && (!('topology' in found) || found.topology.mode !== 'sim'))
     throw new UsageError(
       '--pace is for a simulation that this command starts',
       'name a lab file, with --mode sim',
     )
   if ('topology' in found) {
-    hooks?.openOn(found.topology.view?.plumbing)
-    const taken = await hooks?.takeOver(found, state)
+    hooks.openOn?.(found.topology.view?.plumbing)
+    const taken = await hooks.takeOver?.(found, state)
     if (taken) return taken
     const { file, topology } = found
     await (await import('../../../lab/inspect/own-options.ts')).checkOwnOptions(file, topology)
-    if (topology.mode === 'sim') return simulated(topology, state)
-    return (await import('../../view/inproc-feed.ts')).inprocFeed(topology, state, text => out.detail(text))
+    return startFeed(topology, { pace, state, say: text => out.detail(text), simulate: hooks.simulate })
   }
   if (asksForRun(invocation))
     throw new UsageError('--mode, --seed and --set are for a lab that this command starts', 'name a lab file')
   const { name } = found
   if (up.includes(name)) {
-    hooks?.openOn(plumbingOfRunning(found, state))
+    hooks.openOn?.(plumbingOfRunning(found, state))
     return runningFeed(name, state)
   }
   const nodes = knownNodes(host.env)

@@ -4,6 +4,7 @@ import { truncate } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { WorkloadReports } from '../../../lab/play/workloads.ts'
 import { CUT_SHORT } from '../../../lab/sim/cut-short.ts'
+import type { Topology } from '../../../lab/topology/topology.ts'
 import { expectedKinds } from '../../../node/base/expected-deviations.ts'
 import type { EntrySink, TimelineEntry } from '../../../node/watch/entries.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
@@ -11,6 +12,7 @@ import type { Deviation, Verdict } from '../../../stack/base/verdict.ts'
 import { VerdictError } from '../../../stack/base/verdict-rules.ts'
 import { verdictBetween } from '../../../stack/base/verdict-span.ts'
 import { CLEAN_VERDICT, deviationKey } from '../../../stack/base/verdict-sum.ts'
+import type { Feed } from '../../view/feed.ts'
 import { isSeriesFile, RecordingFile } from '../../view/recording-file.ts'
 import type { CommandRun } from '../command.ts'
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
@@ -66,7 +68,7 @@ export const labRecord: CommandRun = async invocation => {
   if (path === undefined) throw new UsageError('the file is missing', 'write: -o lab.jsonl.gz')
   await out.beginDaemon()
   let exitCode: number = EXIT_DONE
-  const feed = await findFeed(invocation, async topology => {
+  const simulate = async (topology: Topology): Promise<Feed> => {
     const { fastSimFeed } = await import('../../view/sim-feed.ts')
     const { workloadExitCode } = await import('../lab/workload-results.ts')
     const judge = (reports: WorkloadReports): void => {
@@ -74,7 +76,8 @@ export const labRecord: CommandRun = async invocation => {
       if (seconds === undefined && !signal.aborted) exitCode = workloadExitCode(reports, out)
     }
     return fastSimFeed(topology, seconds, () => file.hasRoom(), judge)
-  })
+  }
+  const feed = await findFeed(invocation, { simulate })
   const file: RecordingFile = new RecordingFile(path, feed.outline)
   const isSeries = isSeriesFile(path)
   feed.hasPackets = !isSeries

@@ -6,8 +6,8 @@ import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { hasCause } from '../../../stack/base/causes.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { endIfStalledOrphan } from '../../../stack/host/process/own-process.ts'
-import type { Feed } from '../../view/feed.ts'
 import type { RunNews, RunOrder } from '../../view/live/lab-process.ts'
+import { startFeed } from '../../view/open-feed.ts'
 import type { CommandRun } from '../command.ts'
 import { UsageError } from '../exit-codes.ts'
 
@@ -15,13 +15,6 @@ import { UsageError } from '../exit-codes.ts'
 const BEAT_MS = 200
 
 const send = (news: RunNews): Promise<unknown> => new Promise(done => process.send!(news, done))
-
-async function feedOf({ topology, state, pace }: RunOrder): Promise<Feed> {
-  const say = (text: string): void => void send({ type: 'say', text })
-  return topology.mode === 'sim'
-    ? (await import('../../view/sim-feed.ts')).simFeed(topology, { pace, state, say })
-    : (await import('../../view/inproc-feed.ts')).inprocFeed(topology, state, say)
-}
 
 /** A stack knows only the names of its modules. The check of the lab's files also says which file defines which. */
 async function explained(error: unknown, { topology }: RunOrder): Promise<unknown> {
@@ -40,8 +33,9 @@ export const labRun: CommandRun = async ({ signal }) => {
   // A module in an endless loop would keep this thread from seeing the end of stdin.
   await endIfStalledOrphan()
   try {
-    await checkOwnOptions(order.file, order.topology)
-    const feed = await feedOf(order)
+    const { file, topology, state, pace } = order
+    await checkOwnOptions(file, topology)
+    const feed = await startFeed(topology, { pace, state, say: text => void send({ type: 'say', text }) })
     const beat = (): void => void send({ type: 'runs', pace: feed.controls!.abilities().pace })
     void feed.started!.then(() => {
       beat()

@@ -25,22 +25,15 @@ export const view: CommandRun = async invocation => {
     return showFeed(invocation, await loading(invocation, word))
   const pace = args.number('pace')
   let plumbing: string | undefined
-  const feed = await findFeed(
-    invocation,
-    async (topology, state) => {
-      const { simFeed } = await import('../../view/sim-feed.ts')
-      return simFeed(topology, { pace, state, say: text => out.detail(text) })
+  const feed = await findFeed(invocation, {
+    openOn(node) {
+      plumbing = node
     },
-    {
-      openOn(node) {
-        plumbing = node
-      },
-      async takeOver({ file, topology, read }, state) {
-        if (!topology.view?.watch) return null
-        const { LiveFeed } = await import('../../view/live/live-feed.ts')
-        return new LiveFeed(topology, { file, read, state, pace, out })
-      },
+    async takeOver({ file, topology, read }, state) {
+      if (!topology.view?.watch) return null
+      const { LiveFeed } = await import('../../view/live/live-feed.ts')
+      return new LiveFeed(topology, { file, read, state, pace, out })
     },
-  )
+  })
   return showFeed(invocation, feed, plumbing === undefined ? {} : { opening: { plumbing } })
 }

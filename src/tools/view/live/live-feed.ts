@@ -16,7 +16,7 @@ import { FAILED_ROLE } from '../../../node/base/failure-words.ts'
 import { withImports } from '../../../node/modules/imported-paths.ts'
 import type { EntrySink, Outline, TimelineEntry } from '../../../node/watch/entries.ts'
 import type { CodeMistake, CodeStatus } from '../../timeline/answers.ts'
-import type { Feed } from '../feed.ts'
+import { type Feed, originInOneProcess } from '../feed.ts'
 import { oneProcessFeed } from '../one-process-feed.ts'
 import type { LabControls } from '../service/shown.ts'
 import { LabProcess, type RunNews } from './lab-process.ts'
@@ -61,7 +61,7 @@ export class LiveFeed implements Feed {
     this.options = options
     this.pace = options.pace
     this.outline = outlineOf(topology)
-    this.origin = topology.mode === 'sim' ? `virtual time, seed ${topology.seed}` : 'one process'
+    this.origin = originInOneProcess(topology)
     const file = basename(moduleFilesOf(topology)[0] ?? options.file)
     this.code = { file, state: 'starts', saves: 0, mistake: null }
   }

@@ -35,9 +35,7 @@ export const courseStart: CommandRun = async invocation => {
 /** No lab has a folder or a control port, so a class can run the same one on one machine. */
 async function feedOf(path: string): Promise<Feed> {
   const topology = (await import('../../../../lab/file/lab-file.ts')).readLab(path)
-  return topology.mode === 'sim'
-    ? (await import('../../../../tools/view/sim-feed.ts')).simFeed(topology)
-    : (await import('../../../../tools/view/inproc-feed.ts')).inprocFeed(topology, null, () => {})
+  return (await import('../../../../tools/view/open-feed.ts')).startFeed(topology)
 }
 
 /** The lab with the student's file in place of the solution. */
