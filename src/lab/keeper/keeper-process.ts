@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { stateDirectory } from '../../node/base/state-dir.ts'
 import { compiledFile } from '../base/compiled-file.ts'
 import { cannotStart, describeEnd } from '../netns/node-process.ts'
-import { accessFor } from '../netns/privileges.ts'
+import { needsUserNamespace } from '../netns/privileges.ts'
 import { uplinkVariables } from '../netns/uplink.ts'
 import type { HoldRequest } from './hold.ts'
 import { CHANNEL_DESCRIPTOR, IN_RUNNING_LAB, IN_USER_NAMESPACE } from './protocol.ts'
@@ -14,7 +14,7 @@ const OUTPUT_MAX = 2_000
 
 function placeOf({ topology, source }: HoldRequest): string[] {
   if (source === null) return [IN_RUNNING_LAB, topology.name]
-  return topology.mode === 'netns' && accessFor(topology).way === 'user-namespace' ? [IN_USER_NAMESPACE] : []
+  return needsUserNamespace(topology) ? [IN_USER_NAMESPACE] : []
 }
 
 export class KeeperProcess {

@@ -94,6 +94,10 @@ export function accessFor(topology: Topology): Access {
   }
 }
 
+/** True if this process cannot start the lab outside a new user namespace. @throws as {@link accessFor} */
+export const needsUserNamespace = (topology: Topology): boolean =>
+  topology.mode === 'netns' && accessFor(topology).way === 'user-namespace'
+
 export function isInside(env: NodeJS.ProcessEnv = process.env): boolean {
   return env[INSIDE_VARIABLE] === '1'
 }

@@ -7,10 +7,10 @@ import { netnsPath } from '../../stack/host/namespace.ts'
 import type { Shim } from '../../stack/host/shim.ts'
 import { type JournalSummary, readSummary } from '../state/journal.ts'
 import { knownLabs, LabDirectory, removeStaleClaims } from '../state/lab-directory.ts'
+import { traitsOf } from '../state/lab-kind.ts'
 import { isAlive } from '../state/marks.ts'
 import { lifeState } from '../state/node-life.ts'
-import { isSpread, nodesHere } from '../topology/placement.ts'
-import { isInOneProcess } from '../topology/topology.ts'
+import { nodesHere } from '../topology/placement.ts'
 import { type Removal, removeLab } from './remove.ts'
 
 const SETTLE_MS = 50
@@ -28,7 +28,7 @@ export function conditionOf(directory: LabDirectory, summary: JournalSummary): L
   if (summary.changer !== null && isAlive(summary.changer)) return 'coming up'
   const topology = directory.readTopology()
   if (topology === null) return 'half made'
-  if (isInOneProcess(topology) || isSpread(topology))
+  if (traitsOf(topology).endsWithOwner)
     return summary.owner !== null && isAlive(summary.owner) ? 'whole' : 'damaged'
   if (summary.holder !== null && !isAlive(summary.holder)) return 'damaged'
   for (const node of nodesHere(topology)) {

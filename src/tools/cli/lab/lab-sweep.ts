@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { moduleFilesOf } from '../../../lab/file/module-files.ts'
 import { equalPathsNote } from '../../../lab/file/routes/equal-paths.ts'
-import { accessFor, isInside, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
+import { isInside, needsUserNamespace, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
 import { passUplinkSubnet } from '../../../lab/netns/uplink.ts'
 import { parseSeeds } from '../../../lab/sim/seeds.ts'
 import { refuseIgnored, withIgnored } from '../../../lab/topology/ignored.ts'
-import type { Topology } from '../../../lab/topology/topology.ts'
+import type { LabMode, Topology } from '../../../lab/topology/topology.ts'
 import { VERSION } from '../../../node/base/version.ts'
 import { counted } from '../../../stack/base/text/counted.ts'
 import { readTextFile } from '../../../stack/host/file/text-file.ts'
@@ -23,14 +23,35 @@ import { type SweepSummary, writeResults } from '../../sweep/results.ts'
 import type { SweepRow } from '../../sweep/rows.ts'
 import { runSweep } from '../../sweep/run-sweep.ts'
 import { SavedInputs } from '../../sweep/saved-inputs.ts'
-import { SimRunner } from '../../sweep/sim-runner.ts'
+import { type LabRunner, SimRunner } from '../../sweep/sim-runner.ts'
 import type { CommandRun, Invocation } from '../command.ts'
 import { EXIT_CHECK_FAILED, EXIT_DONE, EXIT_FAILED, UsageError } from '../exit-codes.ts'
 import type { Output } from '../output.ts'
 import { verdictRules } from '../verdict.ts'
 import { variablesOf } from './set-option.ts'
-import { checkPlayable, realTimeRunner } from './sweep-real-time.ts'
+import { checkPlayable, inNamespaces, inThisProcess, realTimeRunner } from './sweep-real-time.ts'
 import { tryLab } from './sweep-trial.ts'
+
+/** The steps of a sweep that depend on the lab's mode. */
+interface ModeSteps {
+  check?(topology: Topology): void
+  runners(folder: string, invocation: Invocation): LabRunner[]
+}
+
+const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
+  netns: { check: checkPlayable, runners: (folder, { out }) => [realTimeRunner(inNamespaces, folder, out)] },
+  inproc: {
+    check: checkPlayable,
+    runners: (folder, { out }) => [realTimeRunner(inThisProcess, folder, out)],
+  },
+  sim: {
+    runners: (_folder, { args }) =>
+      Array.from(
+        { length: args.number('jobs') ?? grantedCpus() },
+        () => new SimRunner(args.required('FILE')),
+      ),
+  },
+}
 
 export const labSweep: CommandRun = async invocation => {
   const { args, out, signal } = invocation
@@ -55,8 +76,8 @@ export const labSweep: CommandRun = async invocation => {
       'in mode inproc, the variables of your modules would pass from run to run',
       'use --mode sim or --mode netns',
     )
-  if (mode === 'netns') passUplinkSubnet(first)
-  if (mode === 'netns' && accessFor(first).way === 'user-namespace') {
+  passUplinkSubnet(first)
+  if (needsUserNamespace(first)) {
     out.handOver()
     return await runInNewUserNamespace(signal)
   }
@@ -76,17 +97,12 @@ export const labSweep: CommandRun = async invocation => {
   try {
     const saved = new SavedInputs(folder, inputs.directory)
     saved.add(inputs.namedInputs)
-    const jobs = args.number('jobs') ?? grantedCpus()
-    const runners =
-      mode === 'sim'
-        ? Array.from({ length: jobs }, () => new SimRunner(args.required('FILE')))
-        : [realTimeRunner(path, out)]
     await runSweep({
       plan,
       inputs,
       folder,
       saved,
-      runners,
+      runners: STEPS[mode].runners(path, invocation),
       signal,
       onFinished: showProgress(plan, folder, out),
     })
@@ -130,7 +146,7 @@ async function checkAll(plan: SweepPlan, inputs: SweepInputs, invocation: Invoca
         if (!warnings.has(text)) out.warn(text)
         warnings.add(text)
       }
-      if (topology.mode !== 'sim') checkPlayable(topology)
+      STEPS[topology.mode].check?.(topology)
     } catch (error) {
       // An interruption ends the thread, which is no mistake in the lab.
       await nextTurn(null, { signal })

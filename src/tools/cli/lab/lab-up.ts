@@ -6,7 +6,12 @@ import { isHealthy } from '../../../lab/inspect/ill-health.ts'
 import { checkOwnOptions } from '../../../lab/inspect/own-options.ts'
 import { differenceLines, type LabStatus, labStatus } from '../../../lab/inspect/status.ts'
 import { namespacesOf } from '../../../lab/netns/namespaces.ts'
-import { accessFor, isInside, runInLab, runInNewUserNamespace } from '../../../lab/netns/privileges.ts'
+import {
+  isInside,
+  needsUserNamespace,
+  runInLab,
+  runInNewUserNamespace,
+} from '../../../lab/netns/privileges.ts'
 import { previewChange, reconfigure } from '../../../lab/netns/reconfigure.ts'
 import { RunningLab } from '../../../lab/netns/running-lab.ts'
 import { bringUp } from '../../../lab/netns/up.ts'
@@ -141,43 +146,66 @@ async function warnOfTrials(topology: Topology, { out }: Invocation): Promise<vo
 /** Smallest number of stacks for which `lab up` suggests shared processes. */
 const MANY_STACKS = 50
 
-function adviseOnSharing({ name, mode, nodes, shareProcesses }: Topology, { out }: Invocation): void {
+function adviseOnSharing({ name, nodes, shareProcesses }: Topology, { out }: Invocation): void {
   const { length } = nodes.filter(({ kind, load, ownProcess }) => kind !== 'linux' && !load && !ownProcess)
-  if (
-    mode === 'netns' &&
-    shareProcesses === undefined &&
-    length >= MANY_STACKS &&
-    !new LabDirectory(name).exists
-  )
+  if (shareProcesses === undefined && length >= MANY_STACKS && !new LabDirectory(name).exists)
     out.note(
       `${length} stacks get a process each; with --share-processes they start faster and need less memory`,
     )
 }
 
+interface Preview {
+  readonly lines: readonly string[]
+  readonly nodes?: object
+}
+
+/** The steps of `lab up` that depend on the lab's mode. */
+interface ModeSteps {
+  advise?(topology: Topology, invocation: Invocation): void
+  /** Absent if the lab plays its events by itself. */
+  preparePlay?(topology: Topology, invocation: Invocation): Promise<PlayFile | undefined>
+  /** What `--reconfigure` would do. Absent if a running lab cannot be changed. */
+  preview?(topology: Topology): Preview
+  start(topology: Topology, invocation: Invocation, play?: PlayFile): Promise<number | undefined>
+}
+
+const STEPS: Readonly<Record<LabMode, ModeSteps>> = {
+  netns: { advise: adviseOnSharing, preparePlay, preview: previewInNamespaces, start: upInNamespaces },
+  inproc: { preparePlay, start: runHere },
+  sim: { start: simulate },
+}
+
 async function upOrRun(topology: Topology, invocation: Invocation): Promise<number | undefined> {
-  const { args, out, signal } = invocation
+  const { args, out } = invocation
+  const steps = STEPS[topology.mode]
   if (!isInside()) await warnOfTrials(topology, invocation)
-  if (!isInside()) adviseOnSharing(topology, invocation)
+  if (!isInside()) steps.advise?.(topology, invocation)
   const note = isInside() ? null : equalPathsNote(topology)
   if (note !== null) out.note(note)
   const on = args.string('on')
   if (on !== undefined) return await upOnMachines(on, topology, invocation)
   await checkOwnOptions(args.required('FILE'), topology)
-  const play = await preparePlay(topology, invocation)
+  const play = await steps.preparePlay?.(topology, invocation)
   if (args.flag('dry-run')) return await dryRun(topology, invocation)
-  if (topology.mode === 'inproc') return await runHere(topology, play, invocation)
-  if (topology.mode === 'sim') return await simulate(topology, invocation)
+  return await steps.start(topology, invocation, play)
+}
+
+async function upInNamespaces(
+  topology: Topology,
+  invocation: Invocation,
+  play?: PlayFile,
+): Promise<number | undefined> {
+  const { args, out, signal } = invocation
   passUplinkSubnet(topology)
   const isThere = new LabDirectory(topology.name).exists
   const changes = args.flag('reconfigure') && isThere
   // Re-run inside the lab if needed: a non-root user's lab keeps its network namespaces in its own user namespace.
-  const inLab = changes || (isThere && play !== null) ? runInLab(topology.name, signal) : null
+  const inLab = changes || (isThere && play !== undefined) ? runInLab(topology.name, signal) : null
   if (inLab !== null) {
     out.handOver()
     return await inLab
   }
-  const access = accessFor(topology)
-  if (access.way === 'user-namespace') {
+  if (needsUserNamespace(topology)) {
     out.note(
       `${process.geteuid?.() === 0 ? 'root lacks capabilities here' : 'not root'}: the lab starts in a separate user namespace (only "lab exec" can see its network namespaces)`,
     )
@@ -221,14 +249,13 @@ const exitCodeOf = ({ reports, hasPassed }: JudgedReports, out: Output): number 
 
 type PlayFile = (lab: PlayedLab) => Promise<JudgedReports>
 
-/** Refuses the events that a lab in real time cannot play. @returns null unless it is to play events */
-async function preparePlay(topology: Topology, invocation: Invocation): Promise<PlayFile | null> {
+/** Refuses the events that a lab in real time cannot play. @returns nothing unless it is to play events */
+async function preparePlay(topology: Topology, invocation: Invocation): Promise<PlayFile | undefined> {
   const { args, out, signal } = invocation
-  if (topology.mode === 'sim') return null
   if (!args.flag('play')) {
     if (topology.events !== undefined && !isInside() && !args.flag('dry-run'))
       out.note(`the events of ${topology.name} are not played: they need --play, or --mode sim`)
-    return null
+    return
   }
   const { playableEvents, playEvents } = await import('../../../lab/play/play.ts')
   if (topology.events === undefined)
@@ -245,19 +272,23 @@ async function preparePlay(topology: Topology, invocation: Invocation): Promise<
   }
 }
 
+function previewInNamespaces(topology: Topology): Preview {
+  const { name } = topology
+  if (new LabDirectory(name).exists) return previewChange(new RunningLab(name, loadShim()), topology)
+  return { lines: [`the lab ${name} is not up: all its nodes are new`] }
+}
+
 async function dryRun(topology: Topology, { args, out }: Invocation): Promise<undefined> {
   const { name, mode, nodes, links } = topology
   await checkModuleFiles(topology, nodes)
   const warnings = await (await import('../node/try-start.ts')).tryStartAll(trialConfigs(topology))
   for (const text of warnings) out.warn(text)
-  const isChange = args.flag('reconfigure') && mode === 'netns'
-  const isUp = isChange && new LabDirectory(name).exists
-  const change = isUp ? previewChange(new RunningLab(name, loadShim()), topology) : null
+  const change = args.flag('reconfigure') ? STEPS[mode].preview?.(topology) : undefined
   const machines = topology.machines?.names
   const placeOf = (node: string): string[] => (machines ? [machines[machineOf(topology, node)]!] : [])
   const rows = nodes.map(node => [node.name, node.kind, ...placeOf(node.name), node.addresses.join(' ')])
   const sizes = `${counted(nodes.length, 'node')}, ${counted(links.length, 'link')}`
-  const result = { ...describe(topology), ...(change === null ? {} : { change: change.nodes }) }
+  const result = { ...describe(topology), ...(change?.nodes && { change: change.nodes }) }
   const table = tableText(
     [['NODE', 'KIND', ...(machines ? ['MACHINE'] : []), 'ADDRESSES'], ...rows],
     out.columns,
@@ -266,15 +297,13 @@ async function dryRun(topology: Topology, { args, out }: Invocation): Promise<un
     warnings.length === 0 ? 'nothing wrong' : `it can start, with ${counted(warnings.length, 'warning')}`
   const text = `${table}\nlab ${name} (${mode}), ${sizes}: ${found}`
   out.report(result, text)
-  if (isChange)
-    for (const line of change?.lines ?? [`the lab ${name} is not up: all its nodes are new`])
-      out.note(`dry run: ${line}`)
+  for (const line of change?.lines ?? []) out.note(`dry run: ${line}`)
 }
 
 async function runHere(
   topology: Topology,
-  play: PlayFile | null,
   invocation: Invocation,
+  play?: PlayFile,
 ): Promise<number | undefined> {
   const { out, signal } = invocation
   await out.beginDaemon()

@@ -27,7 +27,7 @@ export function checkPlayable(topology: Topology): void {
     })
 }
 
-async function inNamespaces(
+export async function inNamespaces(
   topology: Topology,
   say: Say,
   signal: AbortSignal,
@@ -41,7 +41,7 @@ async function inNamespaces(
   return reports
 }
 
-async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal): Promise<FlowReports> {
+export async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal): Promise<FlowReports> {
   let reports: FlowReports | undefined
   await runInForeground(topology, {
     say,
@@ -55,7 +55,7 @@ async function inThisProcess(topology: Topology, say: Say, signal: AbortSignal):
 }
 
 /** @param folder - of the sweep. The lab is named after it, so that a lab of the user's is never touched. */
-export function realTimeRunner(folder: string, out: Output): LabRunner {
+export function realTimeRunner(run: typeof inNamespaces, folder: string, out: Output): LabRunner {
   const name = `sweep-${createHash('sha256').update(realpathSync(folder)).digest('hex').slice(0, 8)}`
   const say: Say = text => out.detail(text)
   // Every run would repeat the same warnings.
@@ -72,7 +72,6 @@ export function realTimeRunner(folder: string, out: Output): LabRunner {
     async run(topology, signal) {
       // A sweep that was killed has left its lab.
       await remove()
-      const run = topology.mode === 'netns' ? inNamespaces : inThisProcess
       return await run({ ...topology, name }, say, signal, warn).finally(remove)
     },
   }
