@@ -12,14 +12,13 @@
  * docs/guides/copy-avoidance.md#compare-your-own-variant.
  */
 
-export type { StateMachineArguments } from '../distributed/state-machine/check/options.ts'
 export {
   formatHistory,
   type HistoryEvent,
   type Operation,
   operationsOf,
   parseHistory,
-} from '../lab/sim/checkers/history.ts'
+} from '../distributed/campaign/history.ts'
 export {
   COUNTER,
   findNoOrder,
@@ -27,9 +26,10 @@ export {
   LOCK,
   REGISTER,
   type SequentialModel,
-} from '../lab/sim/checkers/linearizable.ts'
-export { type Intent, RecordedClient, Recorder } from '../lab/sim/checkers/recorder.ts'
-export { type Disorder, findDisorder, type Step } from '../lab/sim/checkers/serializable.ts'
+} from '../distributed/campaign/linearizable.ts'
+export { type Intent, RecordedClient, Recorder } from '../distributed/campaign/recorder.ts'
+export { type Disorder, findDisorder, type Step } from '../distributed/campaign/serializable.ts'
+export type { StateMachineArguments } from '../distributed/state-machine/check/options.ts'
 export {
   type ControlComparison,
   type ControlComparisonOptions,

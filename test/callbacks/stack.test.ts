@@ -2,7 +2,7 @@
 /** Exceptions in the callbacks of streams, sockets, nodes and simulations. */
 import { once } from 'node:events'
 import { expect, it } from 'vitest'
-import { Recorder } from '../../src/lab/sim/checkers/recorder.ts'
+import { Recorder } from '../../src/distributed/campaign/recorder.ts'
 import { COMMANDS } from '../../src/lab/sim/script/commands.ts'
 import { Session } from '../../src/lab/sim/script/session.ts'
 import { World } from '../../src/lab/sim/world.ts'

@@ -1,10 +1,10 @@
 /** The programs of the clients' campaign. They use the public API, and note all that they are told. */
 
+import type { Survivor } from '../../src/distributed/campaign/recovery.ts'
 import { commitAmong, transactTogether } from '../../src/distributed/store/commit/index.ts'
 import { connectStore, type StoreClient, type Transaction } from '../../src/distributed/store/index.ts'
 import { type Lease, Leases } from '../../src/distributed/store/lease/index.ts'
 import { StandingWatch } from '../../src/features/store/lab/campaign/survivors.ts'
-import type { Survivor } from '../../src/lab/sim/checkers/recovery.ts'
 import { chance, pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { Node } from '../../src/node/node.ts'
 import { delay } from '../../src/stack/base/delay.ts'

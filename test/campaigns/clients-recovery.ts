@@ -1,6 +1,7 @@
 /** The last phase of the clients' campaign: the old programs and members work as well as fresh ones. */
+
+import { judgeRecovery } from '../../src/distributed/campaign/recovery.ts'
 import { memberSurvivors } from '../../src/features/store/lab/campaign/survivors.ts'
-import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
 import type { ClientProgram } from './clients-programs.ts'
 import { type ClientSite, PATIENCE_MS } from './clients-site.ts'
 

@@ -42,7 +42,7 @@ export const MISTAKES: readonly Found[] = [
   },
   {
     name: 'a snapshot gets its name before the disk has its bytes',
-    file: 'src/stack/machine/whole-file.ts',
+    file: 'src/distributed/base/whole-file.ts',
     right: 'await file.sync()',
     wrong: '',
     seed: 1,

@@ -1,5 +1,5 @@
 /** The last phase of the campaign of planned operations: the fleet changes for good, and its old parts must work. */
-import { judgeRecovery, type Survivor } from '../../src/lab/sim/checkers/recovery.ts'
+import { judgeRecovery, type Survivor } from '../../src/distributed/campaign/recovery.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import type { Random } from '../../src/stack/base/prng.ts'
 import { impairModule } from '../../src/stack/driver/index.ts'

@@ -4,11 +4,11 @@
  * ends with the law of recovery, and then with a revocation in the settled world.
  */
 import '../../src/entry/with-plugins.ts'
+import { judgeRecovery, type Survivor } from '../../src/distributed/campaign/recovery.ts'
 import { RpcClient, RpcServer, rpcHandler } from '../../src/distributed/rpc/index.ts'
 import { xdrInt } from '../../src/distributed/rpc/xdr/index.ts'
 import { credentialsOf } from '../../src/features/trust/in-node.ts'
 import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { judgeRecovery, type Survivor } from '../../src/lab/sim/checkers/recovery.ts'
 import { chance, faultText, lastingDelay, logarithmic, pick } from '../../src/lab/sim/fault-kinds.ts'
 import { startLab } from '../../src/lab/sim/start-lab.ts'
 import type { World } from '../../src/lab/sim/world.ts'

@@ -1,7 +1,7 @@
 /** What happens to members of a cluster by chance, and what has to hold then. */
 import '../../src/entry/with-plugins.ts'
+import { judgeRecovery } from '../../src/distributed/campaign/recovery.ts'
 import { doIf, put } from '../../src/distributed/cluster/steps.ts'
-import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
 import { pick } from '../../src/lab/sim/fault-kinds.ts'
 import { MemberWorld, type Process } from './member-world.ts'
 

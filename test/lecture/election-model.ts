@@ -6,6 +6,7 @@
  * a round begins without a majority that has given up the one before.
  */
 
+import type { Model, Move } from '../../src/distributed/campaign/explore.ts'
 import * as core from '../../src/distributed/lecture/election/election.ts'
 import { ruleOf } from '../../src/distributed/lecture/election/rules.ts'
 import {
@@ -17,7 +18,6 @@ import {
   sitesOf,
   toAll,
 } from '../../src/distributed/store/commit/sites.ts'
-import type { Model, Move } from '../../src/lab/sim/checkers/explore.ts'
 
 type Sent = Envelope<core.ElectionMessage>
 

@@ -1,9 +1,9 @@
 // @module-tag heavy
 /** Election by nomination among three members, in every run that there is within bounds. */
 import { describe, expect, it } from 'vitest'
+import { type Exploration, explore } from '../../src/distributed/campaign/explore.ts'
 import * as core from '../../src/distributed/lecture/election/election.ts'
 import { allOf, type SiteSet, setOf, siteCount, sitesOf } from '../../src/distributed/store/commit/sites.ts'
-import { type Exploration, explore } from '../../src/lab/sim/checkers/explore.ts'
 import { type ElectionLimits, ElectionRuns, type Mistake, undecided } from './election-model.ts'
 
 /** Looks at every state, and from each lets every majority go on alone. */

@@ -1,6 +1,6 @@
 /** Two stacks with promises between them, joined by a wire that can be made a bad one: what the campaigns of RPC run on. */
 
-import { judgeRecovery, type RecoveryBounds, type Survivor } from '../../src/lab/sim/checkers/recovery.ts'
+import { judgeRecovery, type RecoveryBounds, type Survivor } from '../../src/distributed/campaign/recovery.ts'
 import { type StackSide, Stacks } from '../../src/lab/sim/stacks.ts'
 import { after, milliseconds } from '../../src/stack/base/time.ts'
 import { Timer } from '../../src/stack/base/timers.ts'

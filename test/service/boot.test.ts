@@ -1,6 +1,7 @@
 /** The service `boot` on whole nodes in virtual time. The node `head` is 10.0.0.1. */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { replaceWhole } from '../../src/distributed/base/whole-file.ts'
 import { certifiedKeyOf } from '../../src/distributed/trust/certificates/issue.ts'
 import type { BootAnswer } from '../../src/features/boot/service/contract.ts'
 import { DatagramPort } from '../../src/features/boot/service/datagrams.ts'
@@ -11,7 +12,6 @@ import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig, type NodeConfigInput } from '../../src/node/config/config.ts'
 import { ownAddress } from '../../src/node/network/live-addresses.ts'
 import { webCall } from '../../src/node/services/http1/client.ts'
-import { replaceWhole } from '../../src/stack/machine/whole-file.ts'
 import { TcpConnection } from '../../src/stack/socket/tcp/connection.ts'
 import { trustOf } from '../../src/stack/transport/trust.ts'
 import { dhcpReply, dhcpRequest, pxe, tftpAck, tftpRequest } from '../support/boot.ts'

@@ -1,6 +1,7 @@
 /** Services that move while nodes die, stand still and are cut off: one instance runs at a time, and no call runs twice. */
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { judgeRecovery } from '../../src/distributed/campaign/recovery.ts'
 import type { RpcClient } from '../../src/distributed/rpc/client/client.ts'
 import { RpcError } from '../../src/distributed/rpc/outcome.ts'
 import { rpcHandler } from '../../src/distributed/rpc/stub-types.ts'
@@ -17,7 +18,6 @@ import type {
 } from '../../src/features/cluster/service/moving/service.ts'
 import { readEvent } from '../../src/lab/file/events/events.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
-import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
 import { clockStep, type Fault, faultText, lastingDelay } from '../../src/lab/sim/fault-kinds.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import { lostLinkCheck } from '../../src/node/links/served-address.ts'

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
+import { readWhole, replaceWhole } from '../../src/distributed/base/whole-file.ts'
 import type { StateMachine } from '../../src/distributed/state-machine/definition.ts'
 import {
   defineStateMachine,
@@ -8,7 +9,6 @@ import {
   saveStateMachine,
 } from '../../src/distributed/state-machine/index.ts'
 import { readSurvivingLog, type SurvivingLog } from '../../src/distributed/store/journal/survivor.ts'
-import { readWhole, replaceWhole } from '../../src/stack/machine/whole-file.ts'
 import { endGroupsAfterEach, ledger, MachineGroup, MEMBERS, upTo } from './group.ts'
 
 endGroupsAfterEach()

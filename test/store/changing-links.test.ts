@@ -1,5 +1,6 @@
 /** Members, clients and other stores work as well as fresh ones after their links have changed. In virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
+import { judgeRecovery } from '../../src/distributed/campaign/recovery.ts'
 import { Cluster } from '../../src/distributed/cluster/cluster.ts'
 import { describeCluster } from '../../src/distributed/cluster/describe.ts'
 import { Member } from '../../src/distributed/cluster/index.ts'
@@ -16,7 +17,6 @@ import { memberSurvivors } from '../../src/features/store/lab/campaign/survivors
 import { EtcdApi } from '../../src/features/store/service/etcd-client/connect.ts'
 import { parseLab } from '../../src/lab/file/lab-file.ts'
 import type { InprocLab } from '../../src/lab/inproc/inproc-lab.ts'
-import { judgeRecovery } from '../../src/lab/sim/checkers/recovery.ts'
 import { Simulation } from '../../src/lab/sim/lab.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import type { SocketHost } from '../../src/stack/socket/host.ts'

@@ -1,9 +1,9 @@
 /** A store as its clients see it, while its node loses its power: like one register for each key. */
 import { expect, it } from 'vitest'
+import { formatHistory, operationsOf } from '../../src/distributed/campaign/history.ts'
+import { findNoOrder, REGISTER } from '../../src/distributed/campaign/linearizable.ts'
+import { Recorder } from '../../src/distributed/campaign/recorder.ts'
 import { connectStore } from '../../src/distributed/store/client/remote.ts'
-import { formatHistory, operationsOf } from '../../src/lab/sim/checkers/history.ts'
-import { findNoOrder, REGISTER } from '../../src/lab/sim/checkers/linearizable.ts'
-import { Recorder } from '../../src/lab/sim/checkers/recorder.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import { seedsOf } from '../support/run-size.ts'

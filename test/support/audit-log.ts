@@ -1,5 +1,6 @@
 /** An audit log on a virtual disk, with the means to sign requests and to verify a copy. */
 
+import { readIfThere } from '../../src/distributed/base/whole-file.ts'
 import { firstEntryOf } from '../../src/distributed/trust/audit/entry.ts'
 import { AuditLog, type AuditLogOptions } from '../../src/distributed/trust/audit/log.ts'
 import { RequestCheck } from '../../src/distributed/trust/audit/request-check.ts'
@@ -13,7 +14,6 @@ import {
 import { VirtualDisk } from '../../src/lab/sim/disk.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
 import type { Instant } from '../../src/stack/base/time.ts'
-import { readIfThere } from '../../src/stack/machine/whole-file.ts'
 import type { AuditAction, AuditAsker } from '../../src/stack/transport/audit.ts'
 import { TestAuthority } from './trust.ts'
 

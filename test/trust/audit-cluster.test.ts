@@ -1,6 +1,7 @@
 /** The audit logs of a replicated store and of an authority, in virtual time. */
 
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { readIfThere } from '../../src/distributed/base/whole-file.ts'
 import { callSigners } from '../../src/distributed/rpc/call-audit.ts'
 import { RpcClient } from '../../src/distributed/rpc/index.ts'
 import { foundGroup } from '../../src/distributed/store/client/group.ts'
@@ -20,7 +21,6 @@ import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
 import { StackError } from '../../src/stack/base/errors.ts'
 import { Prng } from '../../src/stack/base/prng.ts'
-import { readIfThere } from '../../src/stack/machine/whole-file.ts'
 import { routerConfig } from '../store/site.ts'
 import { TestAuthority } from '../support/trust.ts'
 

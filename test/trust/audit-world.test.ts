@@ -1,12 +1,12 @@
 /** The audit log of a node in virtual time. */
 
 import { expect, it } from 'vitest'
+import { readIfThere } from '../../src/distributed/base/whole-file.ts'
 import { connectStore } from '../../src/distributed/store/index.ts'
 import { fileNameOf } from '../../src/distributed/trust/audit/entry.ts'
 import { verifyAudit } from '../../src/distributed/trust/audit/verify.ts'
 import { World } from '../../src/lab/sim/world.ts'
 import { checkNodeConfig } from '../../src/node/config/config.ts'
-import { readIfThere } from '../../src/stack/machine/whole-file.ts'
 import { TestAuthority } from '../support/trust.ts'
 
 it('has an entry for every key in the store, after a kill and a loss of power in the middle of writes', async () => {

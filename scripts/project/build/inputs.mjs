@@ -185,7 +185,7 @@ const FOR_THE_PROJECT = {
   'service/nfs/server': 'src/features/nfs/service/server.ts',
   'sim/campaign/clients': 'src/features/store/lab/campaign/clients.ts',
   'sim/campaign/judge': 'src/features/store/lab/campaign/judge.ts',
-  'sim/checkers/recorder': 'src/lab/sim/checkers/recorder.ts',
+  'sim/checkers/recorder': 'src/distributed/campaign/recorder.ts',
   'sim/lab': 'src/lab/sim/lab.ts',
   'socket/dgram': 'src/stack/socket/dgram/dgram.ts',
   'store/server/server': 'src/distributed/store/server/server.ts',

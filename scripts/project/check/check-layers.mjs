@@ -41,7 +41,7 @@ const LAB = on(
 const CORE = [...STACK, ...NODE, ...LAB]
 const LIBRARIES = on(
   'distributed',
-  'rpc store state-machine cluster trust lecture protobuf http2 grpc serving',
+  'base rpc store state-machine cluster trust lecture protobuf http2 grpc serving',
 )
 /** The parts of every feature, from the bottom up. Its hooks for nodes and its folder `lab` are one part. */
 const [SERVICES, HOOKS, COMMANDS] = ['features/*/service', 'features/*', 'features/*/cli']
@@ -79,17 +79,19 @@ export const ALLOWED = {
   ...inOrder(LAB, [...STACK, ...NODE]),
   'lab/simulate': CORE,
 
-  'distributed/rpc': on('stack', 'base streams checks transport socket'),
-  'distributed/store': [...on('stack', 'base machine'), 'distributed/rpc'],
-  'distributed/state-machine/check': [...CORE, ...on('distributed', 'rpc store state-machine')],
-  'distributed/state-machine': [...FOR_SERVICES, 'node/network', ...on('distributed', 'rpc store')],
-  'distributed/cluster': ['stack/base', ...on('distributed', 'rpc store')],
-  'distributed/trust': [...FOR_SERVICES, ...NODE_WITHOUT_SERVICES, ...on('distributed', 'rpc store')],
-  'distributed/lecture': [...FOR_SERVICES, 'stack/packet', ...on('distributed', 'rpc store trust')],
+  'distributed/base': on('stack', 'base machine'),
+  'distributed/campaign': CORE,
+  'distributed/rpc': [...on('stack', 'base streams checks transport socket'), 'distributed/base'],
+  'distributed/store': [...on('stack', 'base machine'), ...on('distributed', 'base rpc')],
+  'distributed/state-machine/check': [...CORE, ...on('distributed', 'base campaign rpc store state-machine')],
+  'distributed/state-machine': [...FOR_SERVICES, 'node/network', ...on('distributed', 'base rpc store')],
+  'distributed/cluster': ['stack/base', ...on('distributed', 'base rpc store')],
+  'distributed/trust': [...FOR_SERVICES, ...NODE_WITHOUT_SERVICES, ...on('distributed', 'base rpc store')],
+  'distributed/lecture': [...FOR_SERVICES, 'stack/packet', ...on('distributed', 'base rpc store trust')],
   'distributed/protobuf': ['stack/base'],
   'distributed/http2': FOR_SERVICES,
   'distributed/grpc': [...FOR_SERVICES, 'node/services', ...on('distributed', 'protobuf http2')],
-  'distributed/serving': [...FOR_SERVICES, ...NODE, ...on('distributed', 'rpc store cluster')],
+  'distributed/serving': [...FOR_SERVICES, ...NODE, ...on('distributed', 'base rpc store cluster')],
 
   'tools/timeline': ['stack/base', 'stack/packet', ...NODE_WITHOUT_SERVICES],
   'tools/map': NODE_WITHOUT_SERVICES,
@@ -102,11 +104,11 @@ export const ALLOWED = {
   'tools/cli': [...CORE, ...on('tools', 'timeline view copies bench sweep')],
 
   [SERVICES]: [...FOR_SERVICES, ...NODE, ...LIBRARIES],
-  [HOOKS]: [...CORE, ...LIBRARIES, SERVICES],
+  [HOOKS]: [...CORE, ...LIBRARIES, 'distributed/campaign', SERVICES],
   [COMMANDS]: [
     ...CORE,
     ...LIBRARIES,
-    'distributed/state-machine/check',
+    ...on('distributed', 'campaign state-machine/check'),
     ...on('tools', 'timeline view bench cli'),
     SERVICES,
     HOOKS,
@@ -156,6 +158,7 @@ const BUILTINS = {
   'node/services': OF_SERVICES,
   lab: ANY_BUILTIN,
   'lab/sim': /^node:(path|async_hooks)$/,
+  'distributed/base': /^node:path$/,
   'distributed/state-machine/check': ANY_BUILTIN,
   'distributed/trust': ANY_BUILTIN,
   'tools/view': ANY_BUILTIN,

@@ -12,6 +12,8 @@ export const PURE_FOLDERS = [
   'stack/checks',
   'stack/transport',
   'stack/inet',
+  'distributed/base',
+  'distributed/campaign',
   'distributed/rpc',
   'distributed/store',
   'distributed/state-machine',

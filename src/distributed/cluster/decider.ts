@@ -3,9 +3,9 @@
  * its groups. A successor takes over from a missing master.
  */
 
-import { Again } from '../../stack/base/again.ts'
 import { rethrow } from '../../stack/base/rethrow.ts'
 import { between, type Instant } from '../../stack/base/time.ts'
+import { Again } from '../base/again.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import type { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'

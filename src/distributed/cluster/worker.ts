@@ -1,8 +1,8 @@
 /** Runs a member's pieces of work: starts them, stops them, and hands each to its next owner once it has stopped. */
 
-import { Again } from '../../stack/base/again.ts'
 import { backoff, delay } from '../../stack/base/delay.ts'
 import { followsFromAbort } from '../../stack/base/rethrow.ts'
+import { Again } from '../base/again.ts'
 import type { XdrBytes } from '../rpc/xdr/bytes.ts'
 import { StoreClient } from '../store/client/client.ts'
 import type { LeaseTime } from '../store/lease/lease.ts'

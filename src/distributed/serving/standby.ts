@@ -7,9 +7,9 @@
  * - An unhealthy server that is of some use takes a lease that nobody holds or awaits. It never waits in the queue.
  */
 import { anyAborted } from '../../stack/base/abort.ts'
-import { within } from '../../stack/base/again.ts'
 import { pause } from '../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
+import { within } from '../base/again.ts'
 import type { Lease, LeaseTime } from '../store/lease/lease.ts'
 import { takeTurns } from '../store/lease/turns.ts'
 import { HealthWatch } from './health-watch.ts'

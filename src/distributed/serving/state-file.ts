@@ -3,7 +3,7 @@
 import { crc32c } from '../../stack/base/crc32c.ts'
 import { StackError } from '../../stack/base/errors.ts'
 import type { Disk, DiskLock } from '../../stack/machine/disk.ts'
-import { readWhole, removeRest, replaceWhole, temporaryName } from '../../stack/machine/whole-file.ts'
+import { readWhole, removeRest, replaceWhole, temporaryName } from '../base/whole-file.ts'
 
 /** Tables that `JSON.stringify` can write. Code that changes them increments `changes`. */
 interface CountedState {

@@ -1,10 +1,10 @@
 /** Records the audited calls of an RPC service. */
 
 import type { RpcContext, RpcHandler, RpcService } from '../../distributed/rpc/stub-types.ts'
+import { shortText } from '../../distributed/trust/audit/audit-details.ts'
 import { actionOfCall } from '../../distributed/trust/audit/audited-calls.ts'
 import { type ErrorCode, StackError } from '../../stack/base/errors.ts'
 import { type Audit, type AuditAction, type AuditAsker, recordedAskers } from '../../stack/transport/audit.ts'
-import { shortText } from '../../stack/transport/audit-details.ts'
 import { knownCall } from './calls.ts'
 
 interface CallResult {

@@ -1,9 +1,9 @@
 /** Describes a request of the control port for the audit log. The command that signs it and the node do this alike. */
 
+import { factsOf, namesOf } from '../../distributed/trust/audit/audit-details.ts'
 import { actionOfBytes } from '../../distributed/trust/audit/audited-calls.ts'
 import type { ControlCall } from '../../node/control/change-signer.ts'
 import type { AuditAction } from '../../stack/transport/audit.ts'
-import { factsOf, namesOf } from '../../stack/transport/audit-details.ts'
 import { knownCall } from './calls.ts'
 
 /** Fields of requests that hold no secret. Options of modules may, so only their names are shown. */

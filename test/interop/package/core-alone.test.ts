@@ -85,7 +85,9 @@ beforeAll(() => {
   for (const list of LISTS.map(name => at(`src/entry/${name}.ts`)))
     writeFileSync(
       list,
-      readFileSync(list, 'utf8').replace(/^.*(distributed|features\/|signChangesWithTicket).*\n/gm, ''),
+      readFileSync(list, 'utf8')
+        .replace(/^export \{[^}]*\} from '.*\/distributed\/.*\n/gm, '')
+        .replace(/^.*(distributed|features\/|signChangesWithTicket).*\n/gm, ''),
     )
   writeFileSync(at('noting.mjs'), MODULE)
   writeFileSync(at('lab.yaml'), LAB)

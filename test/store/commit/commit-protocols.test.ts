@@ -1,8 +1,8 @@
 // @module-tag heavy
 /** Three-phase commit and E3PC, in every run that there is within bounds. */
 import { describe, expect, it } from 'vitest'
+import { type Exploration, explore } from '../../../src/distributed/campaign/explore.ts'
 import { allOf, type SiteSet, siteCount, sitesOf } from '../../../src/distributed/store/commit/sites.ts'
-import { type Exploration, explore } from '../../../src/lab/sim/checkers/explore.ts'
 import { type E3pcLimits, E3pcRuns, type Mistake, undecided } from './e3pc-model.ts'
 import { type Faults, isStuck, threePhaseModel } from './three-phase-model.ts'
 

@@ -3,6 +3,7 @@
  * site may take over at any time, or die and start again. So every order of messages, every partition and every crash is among these runs.
  */
 
+import type { Model, Move } from '../../../src/distributed/campaign/explore.ts'
 import * as e3pc from '../../../src/distributed/store/commit/e3pc.ts'
 import {
   type Envelope,
@@ -12,7 +13,6 @@ import {
   setOf,
   sitesOf,
 } from '../../../src/distributed/store/commit/sites.ts'
-import type { Model, Move } from '../../../src/lab/sim/checkers/explore.ts'
 import { nameOf, problemOf, setName } from './commit-problems.ts'
 
 /** A site's state and each message have numbers, and the messages that were sent are a set of bits. */

@@ -3,6 +3,7 @@
  * reach any more, but only when all that those had sent has arrived or is lost.
  */
 
+import type { Model, Move } from '../../../src/distributed/campaign/explore.ts'
 import * as threePhase from '../../../src/distributed/lecture/commit/three-phase.ts'
 import {
   allOf,
@@ -13,7 +14,6 @@ import {
   setOf,
   sitesOf,
 } from '../../../src/distributed/store/commit/sites.ts'
-import type { Model, Move } from '../../../src/lab/sim/checkers/explore.ts'
 import { nameOf, problemOf, setName } from './commit-problems.ts'
 
 export interface ThreePhaseWorld {

@@ -1,12 +1,12 @@
 /** Raft with a quorum device: every run that there is within bounds, thousands by chance beyond, and mistakes that these must find. */
 import { describe, expect, it } from 'vitest'
+import { type Exploration, explore } from '../../../src/distributed/campaign/explore.ts'
 import { type DeviceReading, decide } from '../../../src/distributed/store/device/rule.ts'
 import {
   type DeviceState,
   type Question,
   QuestionKind,
 } from '../../../src/distributed/store/device/witness-types.ts'
-import { type Exploration, explore } from '../../../src/lab/sim/checkers/explore.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import { repeats } from '../../support/run-size.ts'
 import { type Bounds, DeviceRuns, type Mistake } from './device-model.ts'

@@ -3,10 +3,10 @@
  * once, or never. So what was said once stays, and whoever it was for may hear it at any time.
  */
 
+import type { Model, Move } from '../../../src/distributed/campaign/explore.ts'
 import { decide, NOTHING } from '../../../src/distributed/store/device/rule.ts'
 import { type Question, QuestionKind, Verdict } from '../../../src/distributed/store/device/witness-types.ts'
 import { reached } from '../../../src/distributed/store/raft/quorum.ts'
-import type { Model, Move } from '../../../src/lab/sim/checkers/explore.ts'
 import {
   bit,
   commonOf,

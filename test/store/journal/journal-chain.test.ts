@@ -1,12 +1,12 @@
 /** Intact records with the right sequence numbers are still rejected if they were written after other records. */
 import { beforeEach, expect, it } from 'vitest'
+import { readWhole } from '../../../src/distributed/base/whole-file.ts'
 import { fileName } from '../../../src/distributed/store/journal/files.ts'
 import { Journal } from '../../../src/distributed/store/journal/journal.ts'
 import { readSnapshot } from '../../../src/distributed/store/journal/snapshot.ts'
 import { World } from '../../../src/lab/sim/world.ts'
 import { Prng } from '../../../src/stack/base/prng.ts'
 import type { Disk } from '../../../src/stack/machine/disk.ts'
-import { readWhole } from '../../../src/stack/machine/whole-file.ts'
 
 const BODY_BYTES = 100
 

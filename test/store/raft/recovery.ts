@@ -1,5 +1,5 @@
 /**
- * The law of src/lab/sim/checkers/recovery.ts for the bare core, which has no world and no promises: a group that lived
+ * The law of src/distributed/campaign/recovery.ts for the bare core, which has no world and no promises: a group that lived
  * through faults works as well as a fresh one.
  */
 

@@ -9,10 +9,10 @@
  * Pure: takes the time as input and returns what to do.
  */
 import { assert } from '../../../stack/base/assert.ts'
-import { seqDiff } from '../../../stack/base/seq32.ts'
 import { HEADER_BLOCK_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { freeReply, type KeptCall, type KeptState, type ReplyBudget, replyBytes } from './kept-reply.ts'
+import { seqDiff } from './seq32.ts'
 import type { CallVerdict } from './session.ts'
 
 interface DuplicateCacheLimits {

@@ -8,10 +8,10 @@
  * Pure: decides what to do with a call, and never runs one.
  */
 import { assert } from '../../../stack/base/assert.ts'
-import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from '../../../stack/base/seq32.ts'
 import type { Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { freeReply, type KeptCall, type KeptState, type ReplyBudget, replyBytes } from './kept-reply.ts'
 import { type SavedCall, savedReply } from './saved-sessions.ts'
+import { seqAdd, seqDiff, seqGeq, seqGt, seqLt } from './seq32.ts'
 
 /** The action to take for a call. */
 export type CallVerdict =

@@ -1,10 +1,11 @@
 /** Reads bytes from a message's blocks, across block boundaries. The base of the XDR decoder. */
-import { unfilled } from '../../../stack/base/unfilled.ts'
+
 import { dupb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { copyBytes } from '../../../stack/streams/mblk/copy.ts'
 import type { BorrowedMblk, Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import { M_DATA } from '../../../stack/streams/mblk/types.ts'
+import { unfilled } from '../../base/unfilled.ts'
 
 /**
  * Arrays up to this size, in bytes, are copied: V8 keeps them in its own heap, so a copy is cheaper than a subarray.

@@ -1,10 +1,10 @@
 /** Large opaque data without copying: lent program memory when encoding, a view of the message when decoding. */
 import { StackError } from '../../../stack/base/errors.ts'
-import { unfilled } from '../../../stack/base/unfilled.ts'
 import { dupmsg, esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import type { Arena } from '../../../stack/streams/mblk/arena.ts'
 import type { BorrowedMblk, Mblk } from '../../../stack/streams/mblk/mblk.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'
+import { unfilled } from '../../base/unfilled.ts'
 
 /**
  * The input for encoding an `opaque`: a `Uint8Array` is copied and can be reused at once, an {@link XdrOpaque} is lent.

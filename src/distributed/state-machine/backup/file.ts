@@ -4,7 +4,7 @@
  */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { removeRest } from '../../../stack/machine/whole-file.ts'
+import { removeRest } from '../../base/whole-file.ts'
 import { isDamage } from '../../store/journal/recover.ts'
 import { readSnapshot, writeSnapshotFile } from '../../store/journal/snapshot.ts'
 import { type BackupRecord, chunksOf } from './records.ts'

@@ -1,8 +1,5 @@
 /** One run of a real group and its clients in virtual time: faults, recovery, and the history that it leaves. */
 import { parseLab } from '../../../lab/file/lab-file.ts'
-import { Recorder } from '../../../lab/sim/checkers/recorder.ts'
-import { judgeRecovery, type Survivor } from '../../../lab/sim/checkers/recovery.ts'
-import { drawPassingFaults } from '../../../lab/sim/draw-faults.ts'
 import { chance, pick } from '../../../lab/sim/fault-kinds.ts'
 import { Simulation } from '../../../lab/sim/lab.ts'
 import { World } from '../../../lab/sim/world.ts'
@@ -11,6 +8,9 @@ import { type LabEvent, nodeOf, type Topology } from '../../../lab/topology/topo
 import { Prng, type Random, seedOf } from '../../../stack/base/prng.ts'
 import { thrownMessage } from '../../../stack/base/user-code.ts'
 import { faultCheckRules } from '../../../stack/base/verdict-rules.ts'
+import { drawPassingFaults } from '../../campaign/draw-faults.ts'
+import { Recorder } from '../../campaign/recorder.ts'
+import { judgeRecovery, type Survivor } from '../../campaign/recovery.ts'
 import { CheckCallers } from './callers.ts'
 import { type GroupHistory, groupMistake } from './judge.ts'
 import { type Closing, LedgeredMachine } from './ledger.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { Operation } from '../../../lab/sim/checkers/history.ts'
 import { START_WALL_MS } from '../../../lab/sim/machine.ts'
+import type { Operation } from '../../campaign/history.ts'
 import { findWrongTime } from './judge-time.ts'
 
 /** @param timesMs - that the group gave to calls which were a second apart */

@@ -1,6 +1,7 @@
 /** Judges the times that a group gave its commands against the true time of the simulation. */
-import type { Operation } from '../../../lab/sim/checkers/history.ts'
+
 import { START_WALL_MS } from '../../../lab/sim/machine.ts'
+import type { Operation } from '../../campaign/history.ts'
 import type { LedgerLine } from './ledger.ts'
 
 /** Commands of one entry, and the first of a new leader, may share a time. Three calls that are this far apart may not. */

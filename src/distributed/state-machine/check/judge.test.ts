@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { HistoryEvent } from '../../../lab/sim/checkers/history.ts'
+import type { HistoryEvent } from '../../campaign/history.ts'
 import { encodeArgument } from '../calls.ts'
 import { defineStateMachine } from '../definition.ts'
 import { judgeGroup } from './judge.ts'

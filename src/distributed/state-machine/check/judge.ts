@@ -3,8 +3,8 @@
  * commands. A single copy runs them in that order, and must give every answer that a client got. The search then has to
  * fit that order, and the queries, between the starts and ends of the calls.
  */
-import { type HistoryEvent, type Operation, operationsOf } from '../../../lab/sim/checkers/history.ts'
-import { findNoOrder, type SequentialModel } from '../../../lab/sim/checkers/linearizable.ts'
+import { type HistoryEvent, type Operation, operationsOf } from '../../campaign/history.ts'
+import { findNoOrder, type SequentialModel } from '../../campaign/linearizable.ts'
 import { type DueCommand, Schedule } from '../schedule.ts'
 import { findWrongTime } from './judge-time.ts'
 import {

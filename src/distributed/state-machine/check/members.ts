@@ -1,9 +1,10 @@
 /** The members of a simulated group: it starts them with their nodes, restarts them, and changes who belongs to the group. */
-import type { Survivor } from '../../../lab/sim/checkers/recovery.ts'
+
 import { chance, pick } from '../../../lab/sim/fault-kinds.ts'
 import type { Node } from '../../../node/node.ts'
 import { delay } from '../../../stack/base/delay.ts'
 import type { Random } from '../../../stack/base/prng.ts'
+import type { Survivor } from '../../campaign/recovery.ts'
 import { Group } from '../../store/client/group.ts'
 import { linkToLeader } from '../client/link.ts'
 import type { StateMachine } from '../definition.ts'

@@ -5,7 +5,7 @@
  */
 
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { isTemporaryFile, readWhole, replaceWhole } from '../../../stack/machine/whole-file.ts'
+import { isTemporaryFile, readWhole, replaceWhole } from '../../base/whole-file.ts'
 import { ANEW, DAMAGED, fileName, isOfJournal, MARK, MARK_ANEW, numbersOf } from './files.ts'
 import { readHeader, type Vote, writeHeader } from './header.ts'
 import { ENTRY_HEAD_BYTES, type LogEnd } from './log-index.ts'

@@ -3,7 +3,7 @@
  * flush from an incomplete one, and shows a member which entries it has lost.
  */
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { readWhole } from '../../../stack/machine/whole-file.ts'
+import { readWhole } from '../../base/whole-file.ts'
 import { fileName, MARK, numbersOf } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import { KIND_MARK, putU64, RECORD_HEADER_BYTES, readRecord, recordBytes, sealRecord, u64 } from './record.ts'

@@ -6,7 +6,7 @@
 import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
 import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
-import { replaceWhole } from '../../../stack/machine/whole-file.ts'
+import { replaceWhole } from '../../base/whole-file.ts'
 import { MARK } from './files.ts'
 import { type JournalMark, writeMark } from './mark.ts'
 

@@ -4,7 +4,7 @@
  */
 import { type ErrorCode, StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { readWhole } from '../../../stack/machine/whole-file.ts'
+import { readWhole } from '../../base/whole-file.ts'
 import { type Finding, RECOVERY_CASES, type RecoveryId } from './cases.ts'
 import { fileName, numbersOf } from './files.ts'
 import { type FileHeader, readHeader } from './header.ts'

@@ -2,7 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
-import { removeRest, temporaryName } from '../../../stack/machine/whole-file.ts'
+import { removeRest, temporaryName } from '../../base/whole-file.ts'
 import { fileName } from './files.ts'
 
 /** Zeros are written in pieces of this size. */

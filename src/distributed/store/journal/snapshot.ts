@@ -2,7 +2,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile } from '../../../stack/machine/disk.ts'
-import { replaceWhole } from '../../../stack/machine/whole-file.ts'
+import { replaceWhole } from '../../base/whole-file.ts'
 import { fileName } from './files.ts'
 import { type FileHeader, readHeader, writeHeader } from './header.ts'
 import {

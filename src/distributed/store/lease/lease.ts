@@ -3,12 +3,12 @@
  * request, and shortens it for clock drift; the store counts it from the grant. So the lease ends for the holder first.
  */
 
-import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { MarkTarget } from '../../../stack/base/mark.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { after, type Clock, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer, type Timers } from '../../../stack/base/timers.ts'
+import { within } from '../../base/again.ts'
 import { abortable, aborted, type StoreCallOptions } from '../client/abortable.ts'
 import { refuseBareSignal } from '../client/arguments.ts'
 import type { StoreClient } from '../client/client.ts'

@@ -2,9 +2,10 @@
  * Ends a lease that has a savepoint. Only its holder's release commits, and any other end rolls back. So the outcome is
  * in doubt only if a release may have reached the store.
  */
-import { within } from '../../../stack/base/again.ts'
+
 import { pause, type TimeSource } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
+import { within } from '../../base/again.ts'
 import type { StoreApi } from '../client/client.ts'
 import { type RefusalReason, StoreRefusal } from '../protocol/refusal.ts'
 import type { Grant } from '../protocol/store-types.ts'

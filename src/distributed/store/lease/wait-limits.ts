@@ -1,10 +1,10 @@
 /** Makes every step of an `acquire` obey its `waitMs` and its `signal`, whether or not the store answers. */
 import { unlessAborted } from '../../../stack/base/abort.ts'
-import { within } from '../../../stack/base/again.ts'
 import { pause, type TimeSource } from '../../../stack/base/delay.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
+import { within } from '../../base/again.ts'
 import type { Awaitable } from '../../rpc/stub-types.ts'
 
 /** Interval between probes of a store whose answer is due, in ms. */

@@ -3,7 +3,7 @@
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
-import { watchFullDisk } from '../../../stack/machine/full-disk.ts'
+import { watchFullDisk } from '../../base/full-disk.ts'
 import type { RelayConnect } from '../../rpc/channel/relay-call.ts'
 import { RpcServer, type SocketHost } from '../../rpc/index.ts'
 import type { Callers } from '../../rpc/server/gate.ts'

@@ -6,7 +6,7 @@
 
 import { assert } from '../../../stack/base/assert.ts'
 import type { Budget, Steps } from '../../../stack/base/steps.ts'
-import { unfilled } from '../../../stack/base/unfilled.ts'
+import { unfilled } from '../../base/unfilled.ts'
 
 /** The location of a version, as a comparable number. It may later be reused for another version. */
 export type VersionPosition = number

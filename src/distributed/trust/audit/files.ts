@@ -5,7 +5,7 @@
 
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk, DiskFile, DiskLock } from '../../../stack/machine/disk.ts'
-import { readIfThere } from '../../../stack/machine/whole-file.ts'
+import { readIfThere } from '../../base/whole-file.ts'
 import { AUDIT_FILE_BYTES_MAX, fileNameOf, firstEntryOf, lineBefore, wholeLength } from './entry.ts'
 
 /** Ignores one kind of error. */

@@ -1,8 +1,8 @@
 /** Writes a node's audit log. Entries that arrive during a write share the next one. */
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { watchFullDisk } from '../../../stack/machine/full-disk.ts'
 import type { Audit, AuditAction, AuditAsker, RequestSignature } from '../../../stack/transport/audit.ts'
+import { watchFullDisk } from '../../base/full-disk.ts'
 import type { Credentials } from '../credentials.ts'
 import {
   AUDIT_FORMAT,

@@ -1,9 +1,9 @@
 /** The calls of the store that an audit log records. Reads, watches and renewals of leases are left out. */
 
 import type { AuditDetail } from '../../../stack/transport/audit.ts'
-import { factsOf, writesOf } from '../../../stack/transport/audit-details.ts'
 import { readSeveral } from '../../store/protocol/several.ts'
 import { storeV1Procedures } from '../../store/protocol/store-types.ts'
+import { factsOf, writesOf } from './audit-details.ts'
 import { type AuditRule, auditedCalls } from './audited-calls.ts'
 
 /** Fields of the store's requests that hold no value, cookie or password. */

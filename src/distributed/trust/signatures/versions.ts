@@ -5,7 +5,7 @@ import type { SignedFiles } from '../../../node/base/verified-code.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { isoTime } from '../../../stack/base/text/timestamp.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { readIfThere, replaceWhole } from '../../../stack/machine/whole-file.ts'
+import { readIfThere, replaceWhole } from '../../base/whole-file.ts'
 import { compareVersions } from './claims.ts'
 
 const FORMAT = 1

@@ -4,6 +4,7 @@
  * writes by a former holder are harmless.
  */
 
+import { within } from '../../../distributed/base/again.ts'
 import type { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import { Standby } from '../../../distributed/serving/standby.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
@@ -11,7 +12,6 @@ import type { Lease, LeaseTime } from '../../../distributed/store/lease/lease.ts
 import { leaseMarkName } from '../../../distributed/store/lease/marks.ts'
 import type { PacketBalancer } from '../../../node/base/packet-balancer.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
-import { within } from '../../../stack/base/again.ts'
 import { pause } from '../../../stack/base/delay.ts'
 import { tooOldText, UPGRADE_HINT } from '../../../stack/base/too-old.ts'
 import { flowPageXdr, type SharedFlow } from './farm-types.ts'

@@ -4,12 +4,12 @@
  */
 
 import { join } from 'node:path'
+import { readIfThere, replaceWhole } from '../../../distributed/base/whole-file.ts'
 import { mountPackage } from '../../../distributed/trust/signatures/memory-import.ts'
 import type { SigningKey } from '../../../distributed/trust/signatures/minisign.ts'
 import { mounted } from '../../../node/modules/module-path.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import type { Disk } from '../../../stack/machine/disk.ts'
-import { readIfThere, replaceWhole } from '../../../stack/machine/whole-file.ts'
 import { ARCHIVE_BYTES_MAX, type PackageContents } from '../service/package/archive.ts'
 import { openRelease } from '../service/package/release.ts'
 import type { Assignment, Release } from '../service/protocol/messages.ts'

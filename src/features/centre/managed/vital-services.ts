@@ -8,9 +8,9 @@
  * an upgraded member that cannot reach it rolls back after `takeBackMs` plus `leaseMs`.
  */
 
+import { Again } from '../../../distributed/base/again.ts'
 import type { StoreServer } from '../../../distributed/store/server/server.ts'
 import type { StartContext } from '../../../node/steps.ts'
-import { Again } from '../../../stack/base/again.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
 import { after, type Instant, milliseconds } from '../../../stack/base/time.ts'
 import { store } from '../../store/service/store/declaration.ts'

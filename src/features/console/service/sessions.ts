@@ -1,11 +1,11 @@
 /** The sessions of a node: starts them, finds them by name, and keeps its serial devices open. */
 import { randomBytes } from 'node:crypto'
+import { shortText } from '../../../distributed/trust/audit/audit-details.ts'
 import type { ServiceContext } from '../../../node/services/declaration.ts'
 import { withoutSecrets } from '../../../node/services/option-effects.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { Terminal, type TerminalEvents, type TerminalProgram } from '../../../stack/host/process/terminal.ts'
 import type { AuditDetail } from '../../../stack/transport/audit.ts'
-import { shortText } from '../../../stack/transport/audit-details.ts'
 import type { ConsoleClient } from './client.ts'
 import type { ConsoleConfig } from './options.ts'
 import { PipedCommand } from './piped-command.ts'

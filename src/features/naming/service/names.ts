@@ -1,8 +1,8 @@
 /** Services by name: a registered instance can be found by all other programs as long as it lives. */
 
+import { within } from '../../../distributed/base/again.ts'
 import { checkOptions, need } from '../../../distributed/store/client/arguments.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
-import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { callGuarded } from '../../../stack/base/rethrow.ts'
 import { NameCache, type NamesTime } from './cache.ts'

@@ -7,11 +7,11 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { replaceWhole } from '../../../distributed/base/whole-file.ts'
 import { crc32c } from '../../../stack/base/crc32c.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { nullIf } from '../../../stack/host/file/calls.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
-import { replaceWhole } from '../../../stack/machine/whole-file.ts'
 import { OwnerMark } from './owner-mark.ts'
 
 const TITLE = 'putnext-change'

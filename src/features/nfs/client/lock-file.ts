@@ -1,12 +1,12 @@
 /** Locks a file on a Putnext file server, whichever NFS client the program writes with. */
 
+import { within } from '../../../distributed/base/again.ts'
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import type { Lease, LeaseTime } from '../../../distributed/store/lease/lease.ts'
 import { type LeaseOptions, Leases } from '../../../distributed/store/lease/leases.ts'
 import { unlessAborted } from '../../../stack/base/abort.ts'
 import { formatAddress, parseAddress } from '../../../stack/base/address/address.ts'
-import { within } from '../../../stack/base/again.ts'
 import { StackError } from '../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { LOCK_CALLERS, LOCKS } from '../service/file/locks.ts'

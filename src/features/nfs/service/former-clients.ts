@@ -5,6 +5,7 @@
  */
 
 import { readFile } from 'node:fs/promises'
+import { replaceWhole } from '../../../distributed/base/whole-file.ts'
 import { StreamChannel } from '../../../distributed/rpc/channel/stream-channel.ts'
 import type { RpcServer } from '../../../distributed/rpc/server/server.ts'
 import { XdrBytes } from '../../../distributed/rpc/xdr/bytes.ts'
@@ -13,7 +14,6 @@ import { BoundedMap } from '../../../stack/base/bounded-map.ts'
 import { after, milliseconds } from '../../../stack/base/time.ts'
 import { Timer } from '../../../stack/base/timers.ts'
 import { HostDisk } from '../../../stack/machine/host-disk.ts'
-import { replaceWhole } from '../../../stack/machine/whole-file.ts'
 import type { SocketHost } from '../../../stack/socket/host.ts'
 import { TcpConnection } from '../../../stack/socket/tcp/connection.ts'
 import { CLIENTS, storedClientsXdr } from './clients-types.ts'

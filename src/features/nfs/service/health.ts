@@ -1,7 +1,8 @@
 /** What a file server needs to do its job: its directories, and the link of the address that its clients use. */
+
+import { Again } from '../../../distributed/base/again.ts'
 import type { AddressLinks } from '../../../node/base/address-link.ts'
 import { problemOfAny, ServedAddress } from '../../../node/links/served-address.ts'
-import { Again } from '../../../stack/base/again.ts'
 import type { TimeSource } from '../../../stack/base/delay.ts'
 import { ExportHealth } from './export-health.ts'
 import type { NfsServerOptions } from './server.ts'

@@ -1,4 +1,4 @@
-/** Replaces files of this host durably, for code that cannot wait. On a node's `Disk`, use `machine/whole-file.ts`. */
+/** Replaces files of this host durably, for code that cannot wait. On a node's `Disk`, use `whole-file.ts`. */
 import * as fs from 'node:fs'
 import { dirname, isAbsolute } from 'node:path'
 import { writeError } from './write-error.ts'

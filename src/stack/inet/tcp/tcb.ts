@@ -1,6 +1,6 @@
 /**
  * The transmission control block: the state of an idle TCP connection (RFC 9293 §3.3.1), in about 480 bytes. All
- * numbers but some times are int32, which V8 keeps in the object; sequence numbers are `base/seq32.ts`'s. State that
+ * numbers but some times are int32, which V8 keeps in the object; sequence numbers wrap as int32 does. State that
  * only an active connection needs is in two pooled records: {@link Flight} while data is unacknowledged or waits to be
  * sent, {@link Intake} while received data waits for the program or for a gap to close.
  */

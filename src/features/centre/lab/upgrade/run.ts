@@ -1,6 +1,6 @@
 /** One run of the campaign for upgrades: a site, an upgrade, the faults of a seed during it, and the verdict. */
 
-import { judgeRecovery } from '../../../../lab/sim/checkers/recovery.ts'
+import { judgeRecovery } from '../../../../distributed/campaign/recovery.ts'
 import { clockStep, lastingDelay } from '../../../../lab/sim/fault-kinds.ts'
 import type { LabEvent } from '../../../../lab/topology/topology.ts'
 import { Prng } from '../../../../stack/base/prng.ts'

@@ -3,6 +3,7 @@
  * managed and run the shop. The desk sends the commands, and calls each shop.
  */
 
+import type { Survivor } from '../../../../distributed/campaign/recovery.ts'
 import { RpcClient } from '../../../../distributed/rpc/client/client.ts'
 import { foundGroup } from '../../../../distributed/store/client/group.ts'
 import { type WayToStore, wayToStore } from '../../../../distributed/store/client/remote.ts'
@@ -10,7 +11,6 @@ import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { publicKeyWord, type SigningKey } from '../../../../distributed/trust/signatures/minisign.ts'
 import { newSigningKey } from '../../../../distributed/trust/signatures/secret-key.ts'
 import { parseLab } from '../../../../lab/file/lab-file.ts'
-import type { Survivor } from '../../../../lab/sim/checkers/recovery.ts'
 import { Simulation } from '../../../../lab/sim/lab.ts'
 import type { Platter } from '../../../../lab/sim/platter.ts'
 import { World } from '../../../../lab/sim/world.ts'

@@ -1,9 +1,9 @@
 /** The records of known nodes in the store, from which the next centre knows what each node runs. */
 
+import { Again } from '../../../../distributed/base/again.ts'
 import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Operation } from '../../../../distributed/store/protocol/store-types.ts'
-import { Again } from '../../../../stack/base/again.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import type { KnownNode } from './parts.ts'

@@ -1,9 +1,9 @@
 /** The commands `centre.status`, `centre.nodes` and `centre.forget`. */
 
 import * as v from 'valibot'
+import { within } from '../../../../distributed/base/again.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { byName } from '../../../../node/services/options.ts'
-import { within } from '../../../../stack/base/again.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import {

@@ -1,5 +1,6 @@
 /** Decides which of the centres of one store is active: the holder of a lease. */
 
+import { Again, within } from '../../../../distributed/base/again.ts'
 import { isAway } from '../../../../distributed/store/client/away.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Lease } from '../../../../distributed/store/lease/lease.ts'
@@ -8,7 +9,6 @@ import { leaseMarkName } from '../../../../distributed/store/lease/marks.ts'
 import { takeTurns } from '../../../../distributed/store/lease/turns.ts'
 import { CENTRE_MARK } from '../../../../distributed/store/people/centre-keys.ts'
 import { anyAborted } from '../../../../stack/base/abort.ts'
-import { Again, within } from '../../../../stack/base/again.ts'
 import { after, type Instant, milliseconds } from '../../../../stack/base/time.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import type { ActiveCentre } from '../protocol/centre-types.ts'

@@ -1,9 +1,9 @@
 /** The calls of jobs that an audit log records. Reads and the transfer of files are left out. */
 
+import { shortText } from '../../../../distributed/trust/audit/audit-details.ts'
 import { auditedCalls } from '../../../../distributed/trust/audit/audited-calls.ts'
 import type { StackError } from '../../../../stack/base/errors.ts'
 import type { AuditDetail } from '../../../../stack/transport/audit.ts'
-import { shortText } from '../../../../stack/transport/audit-details.ts'
 import { jobsV1Procedures, type Order, type Submitted } from './jobs-types.ts'
 
 /** Arguments and the values of variables may be secret, so only their number and names are shown. */

@@ -4,9 +4,9 @@
  * changed that state first.
  */
 
+import { within } from '../../../../distributed/base/again.ts'
 import { Mirror } from '../../../../distributed/cluster/mirror.ts'
 import { XdrBytes } from '../../../../distributed/rpc/xdr/bytes.ts'
-import { within } from '../../../../stack/base/again.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'

@@ -3,10 +3,10 @@
  * all versions understand. It still serves its files and output.
  */
 
+import { Again } from '../../../../distributed/base/again.ts'
 import { clusterKeys } from '../../../../distributed/cluster/names.ts'
 import { doIf, put, remove } from '../../../../distributed/cluster/steps.ts'
 import { OperationKind } from '../../../../distributed/store/protocol/store-types.ts'
-import { Again } from '../../../../stack/base/again.ts'
 import { backoff } from '../../../../stack/base/delay.ts'
 import { offerXdr } from './jobs-types.ts'
 import { CHECK_MS, REST_MS, REST_MS_MAX } from './limits.ts'

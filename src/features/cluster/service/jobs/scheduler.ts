@@ -1,5 +1,6 @@
 /** Writes the decisions of `plan` to the store. The first member that accepts jobs does this, master or not. */
 
+import { Again } from '../../../../distributed/base/again.ts'
 import { clusterKeys } from '../../../../distributed/cluster/names.ts'
 import { doIf, ifUnchanged, madeAt, put, remove, unchanged } from '../../../../distributed/cluster/steps.ts'
 import {
@@ -7,7 +8,6 @@ import {
   type Operation,
   OperationKind,
 } from '../../../../distributed/store/protocol/store-types.ts'
-import { Again } from '../../../../stack/base/again.ts'
 import { jobXdr, storedPastsXdr, TaskState } from './jobs-types.ts'
 import { planMarks } from './marks.ts'
 import type { JobNodeContext } from './node-context.ts'

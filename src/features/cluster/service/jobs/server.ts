@@ -1,11 +1,11 @@
 /** A node that accepts jobs: answers authorized clients, and runs its share of the jobs. */
 
+import { within } from '../../../../distributed/base/again.ts'
 import type { Member } from '../../../../distributed/cluster/member.ts'
 import { RpcServer, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import { peerAddress } from '../../../../distributed/rpc/peer-address.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
-import { within } from '../../../../stack/base/again.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { TooOld } from '../../../../stack/base/too-old.ts'

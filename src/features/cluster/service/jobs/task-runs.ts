@@ -1,7 +1,7 @@
 /** Runs the tasks that are assigned to this node, and reports how they ended. */
 
+import { Again } from '../../../../distributed/base/again.ts'
 import type { Piece } from '../../../../distributed/cluster/piece.ts'
-import { Again } from '../../../../stack/base/again.ts'
 import { delay, untilAnswered } from '../../../../stack/base/delay.ts'
 import { hasJobEnded, holds, shortened, type TaskEnd } from './job.ts'
 import { type Job, TaskState } from './jobs-types.ts'

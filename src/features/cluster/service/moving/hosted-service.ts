@@ -4,6 +4,7 @@
  * the complete state.
  */
 
+import { Again, within } from '../../../../distributed/base/again.ts'
 import { Mirror } from '../../../../distributed/cluster/mirror.ts'
 import {
   doIf,
@@ -22,7 +23,6 @@ import type { StoreClient } from '../../../../distributed/store/client/client.ts
 import { KeptLease } from '../../../../distributed/store/lease/lease.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
 import type { Operation, TxnDone } from '../../../../distributed/store/protocol/store-types.ts'
-import { Again, within } from '../../../../stack/base/again.ts'
 import { untilAnswered } from '../../../../stack/base/delay.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { callGuarded, warnOfException } from '../../../../stack/base/rethrow.ts'

@@ -1,5 +1,6 @@
 /** One instance of a service on a node: starts from its predecessor's state, and saves state for its successor. */
 
+import { within } from '../../../../distributed/base/again.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { SavedSession } from '../../../../distributed/rpc/server/saved-sessions.ts'
 import { RpcServer } from '../../../../distributed/rpc/server/server.ts'
@@ -7,7 +8,6 @@ import type { RpcService } from '../../../../distributed/rpc/stub-types.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { KeptLease } from '../../../../distributed/store/lease/lease.ts'
 import { checkHealth } from '../../../../node/services/check-health.ts'
-import { within } from '../../../../stack/base/again.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { after, milliseconds } from '../../../../stack/base/time.ts'
 import { Timer } from '../../../../stack/base/timers.ts'

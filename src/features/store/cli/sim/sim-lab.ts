@@ -1,9 +1,9 @@
 /** `putnext sim run LAB`, `sim replay`, `sim shrink`: campaigns of faults over a simulated lab. */
 
 import { setImmediate } from 'node:timers/promises'
+import { formatHistory } from '../../../../distributed/campaign/history.ts'
 import { eventText } from '../../../../lab/file/events/events.ts'
 import { readLab } from '../../../../lab/file/lab-file.ts'
-import { formatHistory } from '../../../../lab/sim/checkers/history.ts'
 import type { SeedList } from '../../../../lab/sim/seeds.ts'
 import { shrink } from '../../../../lab/sim/shrink.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'

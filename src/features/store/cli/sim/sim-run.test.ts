@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, describe, expect, it } from 'vitest'
 import { runLine } from '../../../../../test/support/cli/run-line.ts'
+import { parseHistory } from '../../../../distributed/campaign/history.ts'
 import { COMMANDS, GROUPS } from '../../../../entry/commands.ts'
-import { parseHistory } from '../../../../lab/sim/checkers/history.ts'
 
 const PROGRAM = { commands: COMMANDS, groups: GROUPS }
 

@@ -1,12 +1,12 @@
 /** Programs on the nodes of a simulated lab, which use its stores until they are asked to finish. */
 
+import type { RecordedClient, Recorder } from '../../../../distributed/campaign/recorder.ts'
 import type { SocketHost } from '../../../../distributed/rpc/index.ts'
 import { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { Group } from '../../../../distributed/store/client/group.ts'
 import type { MemberAddress } from '../../../../distributed/store/client/leader-link.ts'
 import { connectStore } from '../../../../distributed/store/client/remote.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import type { RecordedClient, Recorder } from '../../../../lab/sim/checkers/recorder.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import type { Random } from '../../../../stack/base/prng.ts'
 import { operationMark } from './operation-marks.ts'

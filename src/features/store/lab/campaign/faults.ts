@@ -3,7 +3,7 @@
  * faults, and a user can read, change and replay them.
  */
 
-import { drawPassingFaults } from '../../../../lab/sim/draw-faults.ts'
+import { drawPassingFaults } from '../../../../distributed/campaign/draw-faults.ts'
 import { FAULT_KINDS } from '../../../../lab/sim/fault-kinds.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'
 import { membersOf } from './lab-stores.ts'

@@ -1,14 +1,14 @@
 /** Checks that a history from `work.ts` is correct. */
 
-import { type HistoryEvent, type Operation, operationsOf } from '../../../../lab/sim/checkers/history.ts'
+import { type HistoryEvent, type Operation, operationsOf } from '../../../../distributed/campaign/history.ts'
 import {
   COUNTER,
   findNoOrder,
   GUARDED,
   REGISTER,
   type SequentialModel,
-} from '../../../../lab/sim/checkers/linearizable.ts'
-import { findDisorder, type Step } from '../../../../lab/sim/checkers/serializable.ts'
+} from '../../../../distributed/campaign/linearizable.ts'
+import { findDisorder, type Step } from '../../../../distributed/campaign/serializable.ts'
 
 /** Sequential models, by operation name. */
 const MODELS: Readonly<Record<string, SequentialModel<never>>> = {

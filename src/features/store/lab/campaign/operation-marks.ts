@@ -1,7 +1,7 @@
 /** The operations of a campaign's clients, as marks for the timeline. */
 
-import type { HistoryEvent } from '../../../../lab/sim/checkers/history.ts'
-import type { Step } from '../../../../lab/sim/checkers/serializable.ts'
+import type { HistoryEvent } from '../../../../distributed/campaign/history.ts'
+import type { Step } from '../../../../distributed/campaign/serializable.ts'
 import type { Mark } from '../../../../stack/base/mark.ts'
 
 const VERBS: Readonly<Record<HistoryEvent['type'], string>> = {

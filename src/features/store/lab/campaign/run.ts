@@ -3,10 +3,10 @@
  * recover, and the verdict.
  */
 
+import type { HistoryEvent } from '../../../../distributed/campaign/history.ts'
+import { Recorder } from '../../../../distributed/campaign/recorder.ts'
+import { judgeRecovery, type Survivor } from '../../../../distributed/campaign/recovery.ts'
 import type { LabWatch } from '../../../../lab/inproc/lab-watch.ts'
-import type { HistoryEvent } from '../../../../lab/sim/checkers/history.ts'
-import { Recorder } from '../../../../lab/sim/checkers/recorder.ts'
-import { judgeRecovery, type Survivor } from '../../../../lab/sim/checkers/recovery.ts'
 import { Simulation } from '../../../../lab/sim/lab.ts'
 import { World } from '../../../../lab/sim/world.ts'
 import type { LabEvent, Topology } from '../../../../lab/topology/topology.ts'

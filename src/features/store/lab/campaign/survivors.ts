@@ -1,10 +1,10 @@
 /** The clients, watches, leases and members that must work again after a campaign's faults. */
 
+import type { Survivor } from '../../../../distributed/campaign/recovery.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import { Leases } from '../../../../distributed/store/lease/index.ts'
 import { MemberStage, type MembersTold } from '../../../../distributed/store/protocol/store-types.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
-import type { Survivor } from '../../../../lab/sim/checkers/recovery.ts'
 import type { Node } from '../../../../node/node.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { store as storeService } from '../../service/store/declaration.ts'

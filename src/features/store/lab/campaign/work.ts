@@ -2,6 +2,8 @@
  * The operations that a campaign's clients perform on stores. Each is recorded in the history, for `judge.ts` to check.
  */
 
+import type { Intent, RecordedClient, Recorder } from '../../../../distributed/campaign/recorder.ts'
+import type { Step } from '../../../../distributed/campaign/serializable.ts'
 import { RpcError, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { StoreClient } from '../../../../distributed/store/client/client.ts'
 import type { Transaction } from '../../../../distributed/store/client/transaction.ts'
@@ -13,8 +15,6 @@ import {
   Comparison,
   OperationKind,
 } from '../../../../distributed/store/protocol/store-types.ts'
-import type { Intent, RecordedClient, Recorder } from '../../../../lab/sim/checkers/recorder.ts'
-import type { Step } from '../../../../lab/sim/checkers/serializable.ts'
 import { delay } from '../../../../stack/base/delay.ts'
 import type { Random } from '../../../../stack/base/prng.ts'
 

@@ -1,5 +1,5 @@
 /** The health of a store that is kept in etcd: etcd has answered a read lately. */
-import { Again } from '../../../../stack/base/again.ts'
+import { Again } from '../../../../distributed/base/again.ts'
 import type { TimeSource } from '../../../../stack/base/delay.ts'
 
 /** Pause between two reads, in ms. A read itself outlasts an election of etcd. */

@@ -1,5 +1,6 @@
 /** Serves an etcd cluster as the store of a node: clients of that store need no knowledge of etcd. */
 
+import { within } from '../../../../distributed/base/again.ts'
 import { RpcServer, type SocketHost } from '../../../../distributed/rpc/index.ts'
 import type { RpcContext } from '../../../../distributed/rpc/stub-types.ts'
 import { CENTRE_MARK, hasCentreKeys } from '../../../../distributed/store/people/centre-keys.ts'
@@ -30,7 +31,6 @@ import {
 } from '../../../../distributed/store/protocol/store-types.ts'
 import { weightOfResult } from '../../../../distributed/store/protocol/weight.ts'
 import { isReadOnly } from '../../../../distributed/store/state/execute.ts'
-import { within } from '../../../../stack/base/again.ts'
 import { StackError } from '../../../../stack/base/errors.ts'
 import { CallerGate, NODE_FILE } from '../../../../stack/socket/caller-gate.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'

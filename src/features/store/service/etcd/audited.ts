@@ -2,9 +2,9 @@
 
 import type { Served } from '../../../../distributed/grpc/exchange.ts'
 import { GrpcError } from '../../../../distributed/grpc/status.ts'
+import { factsOf, writesOf } from '../../../../distributed/trust/audit/audit-details.ts'
 import type { Runtime } from '../../../../stack/streams/runtime.ts'
 import { type AuditAction, auditOf } from '../../../../stack/transport/audit.ts'
-import { factsOf, writesOf } from '../../../../stack/transport/audit-details.ts'
 import type { EtcdCallers } from './callers.ts'
 import { etcdError } from './errors.ts'
 

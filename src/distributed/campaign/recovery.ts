@@ -3,7 +3,7 @@
  * perhaps in a new state, a system that lived through the faults works as well as one that is started fresh there.
  * So it is judged by the clients, connections, watches and members that it already had, never by new ones.
  */
-import type { World } from '../world.ts'
+import type { World } from '../../lab/sim/world.ts'
 
 /** A client, connection, watch or member that lived through the faults. */
 export interface Survivor {

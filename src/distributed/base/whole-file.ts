@@ -1,7 +1,7 @@
 /** Reads and replaces whole files on a {@link Disk}. Code that cannot wait uses `host/file/replace-file.ts`. */
 import { dirname } from 'node:path'
-import { StackError } from '../base/errors.ts'
-import type { Disk, DiskFile } from './disk.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import type { Disk, DiskFile } from '../../stack/machine/disk.ts'
 
 const TEMPORARY = '.tmp'
 

@@ -1,5 +1,5 @@
 /** Remembers that a write found a disk full, until there is room again. */
-import type { Disk } from './disk.ts'
+import type { Disk } from '../../stack/machine/disk.ts'
 
 /**
  * Call it when the write has failed.

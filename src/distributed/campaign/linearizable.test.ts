@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../../stack/base/prng.ts'
+import { Prng } from '../../stack/base/prng.ts'
 import { formatHistory, type HistoryEvent, operationsOf, parseHistory } from './history.ts'
 import { findNoOrder, LOCK, REGISTER } from './linearizable.ts'
 
@@ -20,7 +20,7 @@ function history(...lines: string[]): HistoryEvent[] {
 const isFine = (events: HistoryEvent[], model: typeof REGISTER | typeof LOCK = REGISTER): boolean =>
   findNoOrder(operationsOf(parseHistory(formatHistory(events))), model as typeof REGISTER) === null
 
-describe('sim/checkers/linearizable', () => {
+describe('campaign/linearizable', () => {
   it.each([
     ['a read sees what was written before', true, ['1 write 5', '1 ok', '2 read', '2 ok 5']],
     ['and nothing older', false, ['1 write 5', '1 ok', '2 read', '2 ok null']],

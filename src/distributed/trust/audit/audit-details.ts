@@ -1,5 +1,5 @@
 /** Picks the facts of a request that an audit entry may show. Fields are chosen by name, so a new one stays out of the log. */
-import type { AuditDetail } from './audit.ts'
+import type { AuditDetail } from '../../../stack/transport/audit.ts'
 
 const TEXT_MAX = 256
 const FACTS_MAX = 32

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../../stack/base/prng.ts'
+import { Prng } from '../../stack/base/prng.ts'
 import type { Operation } from './history.ts'
 import { findDisorder, type Step } from './serializable.ts'
 
@@ -20,7 +20,7 @@ function transactions(...lines: string[]): Operation[] {
   })
 }
 
-describe('sim/checkers/serializable', () => {
+describe('campaign/serializable', () => {
   it.each([
     ['one after the other', null, ['1-2 ax1', '3-4 rx1 ay2', '5-6 rx1 ry2']],
     ['beside each other, in any order', null, ['1-9 ax1 ay1', '1-9 rx ry', '1-9 rx1 ry1']],

@@ -1,5 +1,5 @@
 /** Records a history of client operations. */
-import { callGuarded } from '../../../stack/base/rethrow.ts'
+import { callGuarded } from '../../stack/base/rethrow.ts'
 import type { HistoryEvent } from './history.ts'
 
 /** An operation that a client is about to perform. */

@@ -1,7 +1,8 @@
 /** Draws the faults of a run from its seed, as events of a lab. */
+
+import { chance, FAULT_KINDS, logarithmic, pick } from '../../lab/sim/fault-kinds.ts'
+import type { LabEvent, Topology } from '../../lab/topology/topology.ts'
 import { Prng } from '../../stack/base/prng.ts'
-import type { LabEvent, Topology } from '../topology/topology.ts'
-import { chance, FAULT_KINDS, logarithmic, pick } from './fault-kinds.ts'
 
 const FAULTS_MIN = 6
 const FAULTS_MAX = 24

@@ -1,7 +1,7 @@
 /** A repeatable task that never runs concurrently with itself. If triggered while running, it runs once more. */
-import type { TimeSource } from './delay.ts'
-import { after, milliseconds } from './time.ts'
-import { Timer } from './timers.ts'
+import type { TimeSource } from '../../stack/base/delay.ts'
+import { after, milliseconds } from '../../stack/base/time.ts'
+import { Timer } from '../../stack/base/timers.ts'
 
 export class Again {
   private readonly time: TimeSource

@@ -4,8 +4,8 @@
  * will be) or `info` (outcome unknown), or nothing.
  */
 
-import { StackError } from '../../../stack/base/errors.ts'
-import { parseJson } from '../../../stack/base/text/json.ts'
+import { StackError } from '../../stack/base/errors.ts'
+import { parseJson } from '../../stack/base/text/json.ts'
 
 /** The start or the outcome of a client's operation. */
 export interface HistoryEvent {
