@@ -1,5 +1,5 @@
 /** Putnext's own services have had all their procedures since the previous release, so a missing one shows an older. */
-import { hasCause } from '../../stack/base/causes.ts'
+import { hasCause } from '../../stack/base/errors.ts'
 import { TooOld } from '../../stack/base/too-old.ts'
 
 /** The status is that of an `RpcError`, or of a call that a node has made for a command. */

@@ -9,7 +9,7 @@
 
 import { validNodeConfig } from '../../node/config/meaning.ts'
 import { ControlPort, errorAnswer, readText, sendJson } from '../../node/control/control.ts'
-import { tuneCompiler } from '../../node/loop/tune-compiler.ts'
+import { tuneCompiler } from '../../node/loop/tune-v8.ts'
 import { blameModules } from '../../node/modules/stray-faults.ts'
 import { Node } from '../../node/node.ts'
 import { seedOf } from '../../stack/base/prng.ts'

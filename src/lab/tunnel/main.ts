@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { errorAnswer, readText, sendJson } from '../../node/control/control.ts'
-import { tuneCompiler } from '../../node/loop/tune-compiler.ts'
+import { tuneCompiler } from '../../node/loop/tune-v8.ts'
 import { parseJson } from '../../stack/base/text/json.ts'
 import { createServer } from '../../stack/host/node-http.ts'
 import { loadShim } from '../../stack/host/shim.ts'

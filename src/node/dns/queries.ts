@@ -4,10 +4,9 @@ import { u16 } from '../../stack/base/bytes.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { DNS_PORT, FLAG, HEADER_BYTES, RCODE, TYPE } from './constants.ts'
 import { askServers, type InquiryResult } from './inquiry.ts'
-import { readName } from './names-text.ts'
+import { isDnsName, readName } from './names-text.ts'
 import { skipName } from './question.ts'
 import { shortestTtl } from './ttl.ts'
-import { isDnsName } from './valid-name.ts'
 import { DnsWriter } from './writer.ts'
 
 /** The C library gives each of its first three servers this time, twice. In ms. */

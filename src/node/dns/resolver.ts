@@ -16,8 +16,8 @@ import { after, type Instant, milliseconds } from '../../stack/base/time.ts'
 import type { SocketHost } from '../../stack/socket/host.ts'
 import { networkChanges } from '../../stack/transport/network-changes.ts'
 import { TYPE } from './constants.ts'
+import { isDnsName } from './names-text.ts'
 import type { AddressAnswer } from './queries.ts'
-import { isDnsName } from './valid-name.ts'
 
 /** The name servers, and the search domains for short names. */
 export interface Known {

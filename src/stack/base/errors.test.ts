@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { StackError } from './errors.ts'
+import { hasCause, StackError } from './errors.ts'
 
 describe('base/errors', () => {
   it('an error is printed with its hint, and without the word if it has none', () => {
@@ -27,4 +27,13 @@ describe('base/errors', () => {
     expect(foreign instanceof StackError && own instanceof StackError && own instanceof Own).toBe(true)
     expect(foreign instanceof Own || new Error('no') instanceof StackError).toBe(false)
   })
+})
+
+it('hasCause looks at the error and at its causes, which may form a circle', () => {
+  const inner = new RangeError('inner')
+  const outer = new Error('outer', { cause: inner })
+  inner.cause = outer
+  const isRange = (cause: Error): boolean => cause instanceof RangeError
+  expect([inner, outer, 'text'].map(error => hasCause(error, isRange))).toEqual([true, true, false])
+  expect(hasCause(outer, () => false)).toBe(false)
 })

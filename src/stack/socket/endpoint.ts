@@ -5,6 +5,7 @@
 
 import { formatAddress, fromWords, type IpAddress, parseAddress } from '../base/address/address.ts'
 import { StackError } from '../base/errors.ts'
+import { rethrow } from '../base/rethrow.ts'
 import { checkSent } from '../checks/calls/sent.ts'
 import { esballoc, freemsg } from '../streams/mblk/alloc.ts'
 import type { BorrowedMblk, Mblk } from '../streams/mblk/mblk.ts'
@@ -336,4 +337,14 @@ export class UdpEndpoint {
 
 function noBlock(): StackError {
   return new StackError('ERR_NO_BUFFERS', 'no block of memory is left for a datagram')
+}
+
+/**
+ * An endpoint still delivers its queued datagrams after the stack has ended, and an answer to them throws. This keeps
+ * that error from ending the process. Any other exception is an uncaught one, as usual.
+ */
+export function dropAnswersAfterHangup({ stream }: UdpEndpoint): void {
+  stream.onUncaught = error => {
+    if (!(error instanceof StackError && error.code === 'ERR_HANGUP')) rethrow(error)
+  }
 }

@@ -101,3 +101,7 @@ export const trustOf = (runtime: Runtime): Trust | null => trusts.get(runtime) ?
 export function setTrust(runtime: Runtime, trust: Trust | null): void {
   trusts.set(runtime, trust)
 }
+
+/** Whether a service may open ports without TLS: the stack has no `trust`, or the service's rule says `anyone`. */
+export const admitsPlainText = (runtime: Runtime, service: string): boolean =>
+  (trustOf(runtime)?.refusalOf(service, null) ?? null) === null

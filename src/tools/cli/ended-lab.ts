@@ -3,8 +3,7 @@ import { foreignLabs } from '../../lab/state/lab-directory.ts'
 import { endedLabs, readEnd, whyLabEnded } from '../../lab/state/launcher-state.ts'
 import { NoSuchLab, NoSuchNode } from '../../node/base/not-found.ts'
 import { stateDirectory } from '../../node/base/state-dir.ts'
-import { hasCause } from '../../stack/base/causes.ts'
-import { StackError } from '../../stack/base/errors.ts'
+import { hasCause, StackError } from '../../stack/base/errors.ts'
 import type { CommandHost } from './command-host.ts'
 
 /** @returns the error with the reason as its hint, if the command line names such a lab or one of its nodes */

@@ -1,8 +1,7 @@
 /** A UDP port whose datagrams are plain bytes, with the link on which they come and go. IPv4 only. */
 
 import { formatV4Word, MAPPED_WORD } from '../../../stack/base/address/address.ts'
-import { UdpEndpoint } from '../../../stack/socket/endpoint.ts'
-import { dropAnswersAfterHangup } from '../../../stack/socket/hangup.ts'
+import { dropAnswersAfterHangup, UdpEndpoint } from '../../../stack/socket/endpoint.ts'
 import { esballoc, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { msgdsize } from '../../../stack/streams/mblk/message.ts'
 import { readMessage } from '../../../stack/streams/mblk/pullup.ts'

@@ -6,7 +6,7 @@ import { declareService, type RunningService, type ServicePort } from '../../../
 import { byName, directoryOption, nodeName, portOption, timeOption } from '../../../node/services/options.ts'
 import { isHostMac, parseMac } from '../../../stack/base/address/mac.ts'
 import { DHCP_SERVER_PORT } from '../../../stack/base/dhcp.ts'
-import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
+import { admitsPlainText } from '../../../stack/transport/trust.ts'
 import { BOOT_PORT } from './contract.ts'
 import type { BootService } from './service.ts'
 import { type BootConfig, bootProblem, PXE_PORT, subnetsOf, TFTP_PORT, wordPrefixOf } from './settings.ts'

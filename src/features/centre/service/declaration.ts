@@ -2,10 +2,9 @@
 
 import * as v from 'valibot'
 import { CENTRE_KEYS_RULE } from '../../../distributed/store/protocol/port.ts'
-import { from } from '../../../node/services/callers.ts'
 import { declareService, onTcp } from '../../../node/services/declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../../../node/services/kernel-options.ts'
-import { portOption, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
+import { from, portOption, serviceOptions, wholeNumber } from '../../../node/services/options.ts'
 import { CENTRE_PORT, COMMANDS_RULE, NODES_RULE } from './protocol/settings.ts'
 
 const number = (min: number, max: number, standard: number, text: string) =>

@@ -2,8 +2,7 @@
 
 import type { StoreClient } from '../../../distributed/store/client/client.ts'
 import { lateStore } from '../../../distributed/store/client/late-store.ts'
-import { Player, type Plays } from '../../../lab/player/player.ts'
-import { runSimProgram } from '../../../lab/player/programs.ts'
+import { Player, type Plays, runSimProgram } from '../../../lab/player/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { anyAborted } from '../../../stack/base/abort.ts'
 import { StackError } from '../../../stack/base/errors.ts'

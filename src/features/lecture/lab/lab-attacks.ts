@@ -1,8 +1,7 @@
 /** Attacks in a simulated lab. The lab file alone decides whether one succeeds: by `trust`, or by a filter. */
 
 import type { Attack, AttackOutcome, AttackScene } from '../../../distributed/lecture/attacks/bank.ts'
-import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
-import { markProgram, runtimeEnd } from '../../../lab/player/programs.ts'
+import { markProgram, Player, type Plays, type ResultLine, runtimeEnd } from '../../../lab/player/player.ts'
 import type { TrustedNodes } from '../../trust/lab/lab-authority.ts'
 import type { AttackName } from './events.ts'
 

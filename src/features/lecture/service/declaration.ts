@@ -3,9 +3,8 @@
 import * as v from 'valibot'
 import { RULES } from '../../../distributed/lecture/election/rules.ts'
 import { ELECTION_PORT, MEMBERS_MAX, PATIENCE_MS } from '../../../distributed/lecture/election/settings.ts'
-import { from } from '../../../node/services/callers.ts'
 import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
-import { byName, ipAddress, portOption, wholeNumber } from '../../../node/services/options.ts'
+import { byName, from, ipAddress, portOption, wholeNumber } from '../../../node/services/options.ts'
 
 const PATIENCE = 'must be 100 to 60000 milliseconds'
 const NAME_MAX = 63

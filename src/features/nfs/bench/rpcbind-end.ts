@@ -1,7 +1,7 @@
 /** Runs an rpcbind on the namespace's kernel sockets, because some servers do not start without one. */
 
 import { RpcbindServer } from '../../../distributed/rpc/index.ts'
-import { kernelHost } from '../../../stack/kernel/index.ts'
+import { kernelHost } from '../../../stack/kernel/host.ts'
 import { answerQuestions } from '../../../tools/bench/harness/questions.ts'
 
 await RpcbindServer.start(kernelHost())

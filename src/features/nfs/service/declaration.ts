@@ -2,12 +2,12 @@
 
 import * as v from 'valibot'
 import { locateStore, optionalStore, storeKeys } from '../../../distributed/serving/cluster-options.ts'
-import { callersOption } from '../../../node/services/callers.ts'
 import { declareService, onUdpAndTcp } from '../../../node/services/declaration.ts'
 import { kernel } from '../../../node/services/kernel-options.ts'
 import {
   addressOption,
   byName,
+  callersOption,
   directoryOption,
   ipAddress,
   portOption,

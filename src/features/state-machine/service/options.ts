@@ -2,9 +2,8 @@
 
 import * as v from 'valibot'
 import { STATE_MACHINE_PORT } from '../../../distributed/state-machine/port.ts'
-import { from } from '../../../node/services/callers.ts'
 import { kernelKeys } from '../../../node/services/kernel-options.ts'
-import { byName, directoryOption, portOption } from '../../../node/services/options.ts'
+import { byName, directoryOption, from, portOption } from '../../../node/services/options.ts'
 import { electionMsOption, snapshotBytesOption } from '../../store/service/store/group-options.ts'
 
 const MACHINES_MAX = 64

@@ -2,8 +2,7 @@
 
 import { connectStore } from '../../../distributed/store/client/remote.ts'
 import { commitAmong, commitTogether, type Share } from '../../../distributed/store/commit/together.ts'
-import { Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
-import { markProgram } from '../../../lab/player/programs.ts'
+import { markProgram, Player, type Plays, type ResultLine } from '../../../lab/player/player.ts'
 import { COMMIT_PROTOCOLS } from './events.ts'
 
 type CommitProtocol = (typeof COMMIT_PROTOCOLS)[number]

@@ -11,7 +11,7 @@ import {
   runSimProgram,
   type SimProgram,
   type SimProgramContext,
-} from '../../../lab/player/programs.ts'
+} from '../../../lab/player/player.ts'
 import type { Node } from '../../../node/node.ts'
 import { delay } from '../../../stack/base/delay.ts'
 

@@ -1,7 +1,7 @@
 /** Declares the service `iperf`: a server that iperf3 measures against. */
 
 import * as v from 'valibot'
-import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
+import { admitsPlainText } from '../../../stack/transport/trust.ts'
 import { declareService, onTcp, type RunningService } from '../declaration.ts'
 import { addressNeedsKernel, type KernelBinding, kernelBindingOf, kernelKeys } from '../kernel-options.ts'
 import { portOption } from '../options.ts'

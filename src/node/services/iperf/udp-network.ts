@@ -5,13 +5,13 @@ import type { StackError } from '../../../stack/base/errors.ts'
 import {
   type Destination,
   destination,
+  dropAnswersAfterHangup,
   localOf,
   remoteOf,
   type SendOptions,
   UdpEndpoint,
   type UdpError,
 } from '../../../stack/socket/endpoint.ts'
-import { dropAnswersAfterHangup } from '../../../stack/socket/hangup.ts'
 import { allocb, freemsg } from '../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../stack/streams/mblk/arena.ts'
 import { copyBytes } from '../../../stack/streams/mblk/copy.ts'

@@ -1,7 +1,7 @@
 /** Declares the services `echo`, `discard` and `chargen`. */
 
 import * as v from 'valibot'
-import { admitsPlainText } from '../../../stack/socket/plain-text.ts'
+import { admitsPlainText } from '../../../stack/transport/trust.ts'
 import { declareService } from '../declaration.ts'
 import { addressNeedsKernel, type KernelBinding, kernelBindingOf, kernelKeys } from '../kernel-options.ts'
 import { portNumber, portOption } from '../options.ts'

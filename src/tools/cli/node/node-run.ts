@@ -15,8 +15,7 @@ import { loneImpairKeys } from '../../../node/config/impair-entries.ts'
 import type { Contradiction } from '../../../node/config/meaning.ts'
 import { ownFileOf, validNodeConfig, withOwnFile } from '../../../node/config/meaning.ts'
 import { configured } from '../../../node/config/services.ts'
-import { collectLessOften } from '../../../node/loop/collect-less.ts'
-import { tuneCompiler } from '../../../node/loop/tune-compiler.ts'
+import { collectLessOften, tuneCompiler } from '../../../node/loop/tune-v8.ts'
 import { agentOf, nodePlugins } from '../../../node/plugin.ts'
 import {
   type LifeOutcome,

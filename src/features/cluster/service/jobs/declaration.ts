@@ -1,9 +1,15 @@
 /** Declares the service `jobs`: a node runs programs for the members of its cluster. */
 
 import * as v from 'valibot'
-import { addressOrPrefix, callersOption } from '../../../../node/services/callers.ts'
 import { declareService, onTcp } from '../../../../node/services/declaration.ts'
-import { directoryOption, portOption, size, wholeNumber } from '../../../../node/services/options.ts'
+import {
+  addressOrPrefix,
+  callersOption,
+  directoryOption,
+  portOption,
+  size,
+  wholeNumber,
+} from '../../../../node/services/options.ts'
 import { JOBS_PORT, SUBMITTERS_MAX } from './limits.ts'
 import type { JobsConfig } from './start.ts'
 

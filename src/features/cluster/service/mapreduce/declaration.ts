@@ -1,9 +1,8 @@
 /** Declares the service `mapreduce`: a node runs tasks of MapReduce jobs. */
 
 import * as v from 'valibot'
-import { from } from '../../../../node/services/callers.ts'
 import { declareService, onTcp } from '../../../../node/services/declaration.ts'
-import { portOption, wholeNumber } from '../../../../node/services/options.ts'
+import { from, portOption, wholeNumber } from '../../../../node/services/options.ts'
 import { MAPREDUCE_PORT } from './limits.ts'
 import type { MapReduceConfig } from './start.ts'
 

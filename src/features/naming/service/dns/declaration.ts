@@ -2,7 +2,7 @@
 
 import * as v from 'valibot'
 import { DNS_PORT, DNS_TLS_PORT, DNS_TLS_PROTOCOLS } from '../../../../node/dns/constants.ts'
-import { isDnsName } from '../../../../node/dns/valid-name.ts'
+import { isDnsName } from '../../../../node/dns/names-text.ts'
 import { declareService, onUdpAndTcp } from '../../../../node/services/declaration.ts'
 import { addressNeedsKernel, kernelKeys } from '../../../../node/services/kernel-options.ts'
 import { ipAddress, portNumber, portOption, wholeNumber } from '../../../../node/services/options.ts'

@@ -18,8 +18,7 @@ import {
   TALLY,
 } from '../../../../stack/base/counter-classes.ts'
 import type { Counters } from '../../../../stack/base/counters.ts'
-import { UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
-import { dropAnswersAfterHangup } from '../../../../stack/socket/hangup.ts'
+import { dropAnswersAfterHangup, UdpEndpoint } from '../../../../stack/socket/endpoint.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import { allocb, freemsg } from '../../../../stack/streams/mblk/alloc.ts'
 import { HEADROOM_BYTES } from '../../../../stack/streams/mblk/arena.ts'

@@ -8,7 +8,7 @@ import type { MemberAddress } from '../../../../distributed/store/client/leader-
 import { connectStore } from '../../../../distributed/store/client/remote.ts'
 import { STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { StoreRefusal } from '../../../../distributed/store/protocol/refusal.ts'
-import { kernelHost } from '../../../../stack/kernel/index.ts'
+import { kernelHost } from '../../../../stack/kernel/host.ts'
 import type { SocketHost } from '../../../../stack/socket/host.ts'
 import type { OneCall } from '../../../../tools/bench/harness/loads.ts'
 import { maintenanceMethods } from '../../service/etcd/messages/cluster.ts'

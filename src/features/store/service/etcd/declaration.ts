@@ -2,10 +2,9 @@
 
 import * as v from 'valibot'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
-import { callersOption } from '../../../../node/services/callers.ts'
 import { declareService, onTcp } from '../../../../node/services/declaration.ts'
 import { kernel } from '../../../../node/services/kernel-options.ts'
-import { addressOption, portOption, size } from '../../../../node/services/options.ts'
+import { addressOption, callersOption, portOption, size } from '../../../../node/services/options.ts'
 import { CallerGate } from '../../../../stack/socket/caller-gate.ts'
 import { type StoreConfig, store } from '../store/declaration.ts'
 import { ETCD_PORT, REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './settings.ts'

@@ -4,7 +4,6 @@ import * as v from 'valibot'
 import { RAFT_RULE, STORE_PORT } from '../../../../distributed/store/protocol/port.ts'
 import { CLIENT_LIMITS, type ClientLimits } from '../../../../distributed/store/server/client-limits.ts'
 import type { StoreServer } from '../../../../distributed/store/server/server.ts'
-import { from } from '../../../../node/services/callers.ts'
 import { declareService, onTcp, type ServiceContext } from '../../../../node/services/declaration.ts'
 import {
   addressHidesMember,
@@ -13,7 +12,7 @@ import {
   kernelKeys,
   stackAddressOf,
 } from '../../../../node/services/kernel-options.ts'
-import { directoryOption, portOption, size } from '../../../../node/services/options.ts'
+import { directoryOption, from, portOption, size } from '../../../../node/services/options.ts'
 import type { Callers } from '../../../../stack/socket/caller-gate.ts'
 import { trustOf } from '../../../../stack/transport/trust.ts'
 import { isEtcdUrl } from '../etcd-client/endpoints.ts'

@@ -2,14 +2,13 @@
 
 import * as v from 'valibot'
 import { WITNESS_PORT } from '../../../../distributed/store/device/port.ts'
-import { from } from '../../../../node/services/callers.ts'
 import { declareService, onTcp } from '../../../../node/services/declaration.ts'
 import {
   addressNeedsKernel,
   type KernelBinding,
   kernelKeys,
 } from '../../../../node/services/kernel-options.ts'
-import { directoryOption, portOption } from '../../../../node/services/options.ts'
+import { directoryOption, from, portOption } from '../../../../node/services/options.ts'
 import type { Callers } from '../../../../stack/socket/caller-gate.ts'
 
 /** Configuration of a witness, which keeps state for the clusters in which it has the third vote. */

@@ -1,4 +1,4 @@
-/** Sets when V8 compiles a node's code: see {@link tuneCompiler}. */
+/** Sets when V8 compiles a node's code, and when it collects its heap. */
 import { fixV8Flag } from '../../stack/memory/v8-flags.ts'
 
 /**
@@ -13,4 +13,13 @@ export function tuneCompiler(): void {
   // Some seconds after the start, V8 compacts the heap twice. The second time costs as much as the first, and frees
   // next to nothing.
   fixV8Flag('memory-reducer-gc-count', 1)
+}
+
+/**
+ * Lets the heap grow to four times its live size between full collections, the most that V8 itself chooses. A store
+ * keeps its values and its log outside the heap. V8 counts that memory as growth, but sets its limit by the small heap
+ * alone, so a busy follower would spend a quarter of its time on collections.
+ */
+export function collectLessOften(): void {
+  fixV8Flag('heap-growing-percent', 300)
 }
