@@ -30,6 +30,25 @@ describe('check-layers', () => {
     ])
   })
 
+  it("lets the distributed layer import only the files of the core's doors.txt", () => {
+    const both = (root: string): string =>
+      `import '${root}/stack/base/open.ts'\nimport '${root}/stack/base/inner.ts'`
+    const refusal = 'stack/base/inner.ts is private; use a file that src/doors.txt lists, or add it there'
+    expect(
+      judged({
+        'src/doors.txt': 'stack/base/open.ts\nstack/base/unused.ts\n',
+        'src/node/a.ts': `${both('..')}\nimport '../stack/base/unused.ts'`,
+        'src/distributed/rpc/a.ts': both('../..'),
+        'src/features/f/a.ts': `${both('../..')}\nimport '../../distributed/rpc/a.ts'`,
+        'src/features/f/a.test.ts': both('../..'),
+      }),
+    ).toEqual([
+      `src/distributed/rpc/a.ts:2: ${refusal}`,
+      `src/features/f/a.ts:2: ${refusal}`,
+      'src/doors.txt: no file of the distributed layer imports stack/base/unused.ts; remove the line',
+    ])
+  })
+
   it.each([
     [
       'an import of a floor above',

@@ -1,10 +1,12 @@
 // A folder's doors.txt lists its public files, which other folders may import, one path on each line.
 // All other files of the folder may be changed without a look outside. Tests may import any file.
+// src/doors.txt is the core's list: it has the files that the distributed layer may import.
 
 import { posix } from 'node:path'
 import { filesUnder, readSource } from './source-text.mjs'
 
 const FOR_TESTS = /\.test\.[cm]?ts$|\/testing\//
+const IN_LAYER = /^src\/(distributed|features)\//
 
 /**
  * @param {string} root of the tree to check
@@ -21,23 +23,33 @@ export function checkDoors(root, files) {
       used: new Set(),
     }))
     .sort((a, b) => b.folder.length - a.folder.length)
-  const ownerOf = (/** @type {string} */ path) => lists.find(({ folder }) => path.startsWith(folder))
+  const core = lists.find(({ folder }) => folder === 'src/')
+  /** The lists that an import must pass. @param {string} path @param {string} target */
+  function listsBetween(path, target) {
+    const inner = lists.find(({ folder }) => target.startsWith(folder))
+    return [
+      ...(inner && !path.startsWith(inner.folder) ? [inner] : []),
+      ...(core && IN_LAYER.test(path) && !IN_LAYER.test(target) ? [core] : []),
+    ]
+  }
   const sources = files.filter(file => !FOR_TESTS.test(file.path))
   const problems = []
   for (const { path, imports } of sources)
     for (const { specifier, line } of imports.filter(one => one.specifier.startsWith('.'))) {
       const target = posix.join(posix.dirname(path), specifier)
-      const owner = ownerOf(target)
-      if (owner === undefined || path.startsWith(owner.folder)) continue
-      const door = target.slice(owner.folder.length)
-      owner.used.add(door)
-      if (!owner.doors.includes(door))
-        problems.push(
-          `${path}:${line}: ${door} is private; use a file that ${owner.list} lists, or add it there`,
-        )
+      for (const owner of listsBetween(path, target)) {
+        const door = target.slice(owner.folder.length)
+        owner.used.add(door)
+        if (!owner.doors.includes(door))
+          problems.push(
+            `${path}:${line}: ${door} is private; use a file that ${owner.list} lists, or add it there`,
+          )
+      }
     }
   for (const { list, doors, used } of lists)
     for (const door of doors.filter(one => !used.has(one)))
-      problems.push(`${list}: no other folder imports ${door}; remove the line`)
+      problems.push(
+        `${list}: no ${list === core?.list ? 'file of the distributed layer' : 'other folder'} imports ${door}; remove the line`,
+      )
   return problems
 }
